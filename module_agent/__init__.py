@@ -9,13 +9,15 @@ from importlib.util import find_spec
 from pathlib import Path
 
 # Another project's `protocol` package may shadow decmesh's, so check it without importing it.
-_found = find_spec("protocol")
-_folders = [] if _found is None else list(_found.submodule_search_locations or ())
+_spec = find_spec("protocol")
+_folders = [] if _spec is None else list(_spec.submodule_search_locations or ())
 if not any(Path(folder, "wire", "board_file.py").is_file() for folder in _folders):
-    if _found is None:
-        _line = "decmesh's package protocol is missing; reinstall decmesh"
+    if _spec is None:
+        _message = "decmesh's package protocol is missing; reinstall decmesh"
     else:
-        _place = _folders[0] if _folders else _found.origin
-        _line = f"{_place} hides decmesh's package protocol; rename it or change the directory"
-    print(_line, file=sys.stderr)
+        _location = _folders[0] if _folders else _spec.origin
+        _message = (
+            f"{_location} hides decmesh's package protocol; rename it or change the directory"
+        )
+    print(_message, file=sys.stderr)
     sys.exit(9)  # `ExitCode.UNFIT`, which cannot be imported without `protocol`.

@@ -7,8 +7,8 @@ from pathlib import Path
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.process import configuration
 from module_agent.process.runtime import serve
-from protocol.process.exit_codes import ExitCode, refused
-from protocol.process.os_errors import run_among_controllers
+from protocol.process.exit_codes import ExitCode, rejection_code
+from protocol.process.os_errors import run_main_with_hard_exit
 from protocol.process.scenario_loader import load, load_module
 from protocol.process.stop_signals import StoppedError, stop_at_end_of_input, stop_on_signals
 from protocol.robot.modules import Module, ModuleError
@@ -23,16 +23,16 @@ class UnknownJointError(Exception):
 
 def main() -> int:
     """Start one board, and return its exit code."""
-    arguments = _arguments()
+    arguments = _parse_arguments()
     name = arguments.joint or arguments.configuration
     try:
         stop_on_signals()
         if arguments.lifeline:
             stop_at_end_of_input()
-        return serve(*_own_part(arguments))
+        return serve(*_load_config(arguments))
     except UnknownJointError as error:
         print(error, file=sys.stderr)
-        return refused(EnrolmentVerdict.UNKNOWN_JOINT)
+        return rejection_code(EnrolmentVerdict.UNKNOWN_JOINT)
     except (ScenarioError, ModuleError) as error:
         print(error, file=sys.stderr)
         return ExitCode.BAD_INPUT
@@ -41,7 +41,7 @@ def main() -> int:
         return ExitCode.STOPPED
 
 
-def _own_part(arguments: argparse.Namespace) -> tuple[BoardConfig, Rig]:
+def _load_config(arguments: argparse.Namespace) -> tuple[BoardConfig, Rig]:
     """Load the board's configuration and rig. Raises `ScenarioError` or `UnknownJointError`."""
     if arguments.configuration is not None:
         loaded = configuration.load(arguments.configuration)
@@ -50,11 +50,11 @@ def _own_part(arguments: argparse.Namespace) -> tuple[BoardConfig, Rig]:
     if arguments.joint not in scenario.joints:
         joints = ", ".join(scenario.joints)
         raise UnknownJointError(f"{arguments.joint}: unknown joint; the body has {joints}")
-    module = _module(scenario, arguments.joint, arguments.module)
+    module = _load_socket_module(scenario, arguments.joint, arguments.module)
     return board_config(scenario, arguments.joint, module), rig_of(scenario)
 
 
-def _module(scenario: Scenario, joint: str, source: str | None) -> Module | None:
+def _load_socket_module(scenario: Scenario, joint: str, source: str | None) -> Module | None:
     """Read the module that a socket needs. Raises `ModuleError`."""
     is_socket = scenario.joints.index(joint) in scenario.sockets
     if source is None:
@@ -66,7 +66,7 @@ def _module(scenario: Scenario, joint: str, source: str | None) -> Module | None
     return load_module(source, scenario.run.tick_s * 1e3)
 
 
-def _arguments() -> argparse.Namespace:
+def _parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m module_agent",
         description="Run one board: enrol with the plant and control a joint until the run ends.",
@@ -107,4 +107,4 @@ def _arguments() -> argparse.Namespace:
 
 
 if __name__ == "__main__":
-    run_among_controllers(main)
+    run_main_with_hard_exit(main)

@@ -12,7 +12,7 @@ from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.board import Board, Parts
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.body_view import BodyView
-from module_agent.firmware.compensation import compensating, estimated_support
+from module_agent.firmware.compensation import estimated_support, with_compensation
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import Controller, ElectionRule
 from module_agent.firmware.election import Election
@@ -29,7 +29,7 @@ from module_agent.firmware.realtime.mailbox import Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator
 from module_agent.firmware.rounded_rule import RoundedRule
 from module_agent.firmware.sensing import Sensing
-from module_agent.firmware.servo import servo as our_servo
+from module_agent.firmware.servo import build_servo
 from module_agent.firmware.superposition import Antenna
 from module_agent.firmware.wireless_consensus import AirElection
 from protocol.robot.clocks import Clock
@@ -48,7 +48,7 @@ class CustomParts(Protocol):
         ...
 
 
-class ExecutedParts:
+class SandboxedParts:
     """The default `CustomParts`, which executes the scenario's source files in a sandbox."""
 
     def servo(self, source: Source, config: BoardConfig, _incarnation: int) -> Controller:
@@ -60,36 +60,36 @@ class ExecutedParts:
         return SandboxedRule(source, config, config.rule_params)
 
 
-EXECUTED = ExecutedParts()
+SANDBOXED = SandboxedParts()
 
 
 def assemble(
-    config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
+    config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = SANDBOXED
 ) -> Board:
     """Build a Python lockstep board with the run ID and incarnation that the plant assigned."""
     receivers = [
         LinkReceiver(link, run_id=run_id, boards=config.boards) for link in _link_models(config)
     ]
-    parts = _parts(config, receivers, custom, run_id=run_id, incarnation=incarnation)
+    parts = _build_parts(config, receivers, custom, run_id=run_id, incarnation=incarnation)
     return Board(config, parts, run_id=run_id, incarnation=incarnation)
 
 
 def build_board(
-    config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
+    config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = SANDBOXED
 ) -> Firmware:
-    """Build a lockstep board: emulated if it has a microcontroller, otherwise `native`.
+    """Build a lockstep board: emulated if it has a microcontroller, otherwise `build_native_board`.
 
     Raises `ScenarioError` if its firmware cannot be emulated.
     """
     if config.mcu is None:
-        return native(config, run_id, incarnation, custom=custom)
-    from module_agent.emulation import emulated  # noqa: PLC0415 - other boards start faster without it
+        return build_native_board(config, run_id, incarnation, custom=custom)
+    from module_agent.emulation import build_emulated_board  # noqa: PLC0415 - other boards start faster without it
 
-    return emulated(assemble(config, run_id, incarnation))
+    return build_emulated_board(assemble(config, run_id, incarnation))
 
 
-def native(
-    config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = EXECUTED
+def build_native_board(
+    config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts = SANDBOXED
 ) -> Firmware:
     """Build a lockstep board with the backend that `choose_backend` selects; never run an ELF."""
     if choose_backend(config).backend == "C":
@@ -97,8 +97,8 @@ def native(
     return assemble(config, run_id, incarnation, custom=custom)
 
 
-def assemble_on_own_time(
-    config: BoardConfig, *, run_id: int, incarnation: int, custom: CustomParts = EXECUTED
+def assemble_realtime(
+    config: BoardConfig, *, run_id: int, incarnation: int, custom: CustomParts = SANDBOXED
 ) -> RealtimeBoard:
     """Build a realtime board. It has the same parts, but they count time in loop periods."""
     translator = SlotTranslator(config)
@@ -110,7 +110,7 @@ def assemble_on_own_time(
     identity = {"run_id": run_id, "incarnation": incarnation}
     board = Board(
         slot_config,
-        _parts(slot_config, mailboxes, custom, translator=translator, **identity),
+        _build_parts(slot_config, mailboxes, custom, translator=translator, **identity),
         **identity,
     )
     return RealtimeBoard(board, translator, mailboxes)
@@ -118,12 +118,12 @@ def assemble_on_own_time(
 
 def _link_models(config: BoardConfig) -> list[LinkModel]:
     return [
-        LinkModel(seed=config.seed, sender=sender, receiver=config.index, standing=faults)
+        LinkModel(seed=config.seed, sender=sender, receiver=config.index, initial_faults=faults)
         for sender, faults in zip(config.neighbours, config.standing_links, strict=True)
     ]
 
 
-def _parts(
+def _build_parts(
     config: BoardConfig,
     links: "list[LinkReceiver] | list[Mailbox]",
     custom: CustomParts,
@@ -132,16 +132,16 @@ def _parts(
     incarnation: int,
     translator: SlotTranslator | None = None,
 ) -> Parts:
-    view = _view(config, translator)
+    view = _build_view(config, translator)
     ends: list[LinkEnd] = [*links]
     writer = FrameWriter(
-        config, ends, view, run_id=run_id, incarnation=incarnation, own_time=translator
+        config, ends, view, run_id=run_id, incarnation=incarnation, translator=translator
     )
     steady = config.clock == STEADY
-    servo = _servo(config, custom, incarnation)
+    servo = _build_servo(config, custom, incarnation)
     clock = Clock(config.clock, seed=config.seed, board=config.index, tick_s=config.tick_s)
     return Parts(
-        hearings=ends,
+        receivers=ends,
         sensing=Sensing(
             config.sensor_sheet,
             tick_s=config.tick_s,
@@ -151,13 +151,15 @@ def _parts(
         view=view,
         writer=writer,
         servo=servo,
-        election=_election(config, custom, incarnation, always_buffers=translator is not None),
-        lateness=None if steady else MissedDeadline(clock, config.election),
+        election=_build_election(
+            config, custom, incarnation, always_buffers=translator is not None
+        ),
+        missed_deadline=None if steady else MissedDeadline(clock, config.election),
         support=estimated_support(servo, config),
     )
 
 
-def _view(config: BoardConfig, translator: SlotTranslator | None) -> BodyView:
+def _build_view(config: BoardConfig, translator: SlotTranslator | None) -> BodyView:
     hold_ticks_max = sample_spacing = 0
     if translator is not None:
         periods = translator.cadence.ticks_per_period
@@ -174,18 +176,18 @@ def _view(config: BoardConfig, translator: SlotTranslator | None) -> BodyView:
         branches=len(config.standing),
         imu_height_m=config.sensor_sheet.imu_height_m,
         hold_ticks_max=hold_ticks_max,
-        pitch=sample_spacing,
+        sample_spacing=sample_spacing,
         arithmetic=config.math,
     )
 
 
-def _servo(config: BoardConfig, custom: CustomParts, incarnation: int) -> Controller:
+def _build_servo(config: BoardConfig, custom: CustomParts, incarnation: int) -> Controller:
     if config.controller is not None:
         return custom.servo(config.controller, config, incarnation)
-    return compensating(our_servo(config), config)
+    return with_compensation(build_servo(config), config)
 
 
-def _election(
+def _build_election(
     config: BoardConfig, custom: CustomParts, incarnation: int, *, always_buffers: bool
 ) -> Election | None:
     if config.election is None:
@@ -196,7 +198,7 @@ def _election(
             config.election,
             AirElection(config.air, board=index, boards=config.boards),
             board=index,
-            listens_always=always_buffers,
+            always_buffers=always_buffers,
             antenna=Antenna(
                 config.air, seed=config.seed, receiver=index, senders=config.neighbours
             ),
@@ -209,12 +211,12 @@ def _election(
             rule = RoundedRule(rule)
     if isinstance(rule, Quorum):
         return LeasedElection(
-            config.election, rule, neighbours=config.neighbours, listens_always=always_buffers
+            config.election, rule, neighbours=config.neighbours, always_buffers=always_buffers
         )
     return Election(
         config.election,
         rule,
         board=index,
         neighbours=config.neighbours,
-        listens_always=always_buffers,
+        always_buffers=always_buffers,
     )

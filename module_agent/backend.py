@@ -6,10 +6,10 @@ Both give bit-identical results. C is faster, but runs no custom Python code.
 import os
 from typing import Literal, NamedTuple
 
-from module_agent.firmware.board_in_c import THERE, BoardInC
+from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from module_agent.firmware.config import BoardConfig
 
-BOARDS = "DECMESH_BOARDS"
+BACKEND_VARIABLE = "DECMESH_BOARDS"
 """Environment variable: "python" disables the C boards, e.g. for debugging."""
 
 
@@ -22,9 +22,9 @@ class BackendChoice(NamedTuple):
 
 def choose_backend(config: BoardConfig) -> BackendChoice:
     """Select C for a built-in board if it is available and supports the configuration."""
-    if os.environ.get(BOARDS) == "python":
-        return BackendChoice("Python", f"{BOARDS}=python is set")
-    if not THERE:
+    if os.environ.get(BACKEND_VARIABLE) == "python":
+        return BackendChoice("Python", f"{BACKEND_VARIABLE}=python is set")
+    if not C_AVAILABLE:
         return BackendChoice("Python", "the C extension is not built")
     if unsupported := _unsupported_features(config):
         return BackendChoice("Python", f"no C support for {', '.join(unsupported)}")

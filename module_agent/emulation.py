@@ -49,7 +49,7 @@ class BudgetedBoard(EmulatedBoard):
         return self._reporter.frame(memory, self.instructions_by_function)
 
 
-def emulated(host: Board) -> BudgetedBoard:
+def build_emulated_board(host: Board) -> BudgetedBoard:
     """Boot the firmware of a newly assembled board. Raises `ScenarioError`."""
     try:
         return BudgetedBoard(host, _image(host.config))

@@ -9,13 +9,13 @@ from importlib.util import find_spec
 from pathlib import Path
 
 # Another package named `protocol` may shadow decmesh's. Detect that without importing it.
-_found = find_spec("protocol")
-_folders = [] if _found is None else list(_found.submodule_search_locations or ())
+_spec = find_spec("protocol")
+_folders = [] if _spec is None else list(_spec.submodule_search_locations or ())
 if not any(Path(folder, "wire", "board_file.py").is_file() for folder in _folders):
-    if _found is None:
+    if _spec is None:
         _line = "decmesh's package protocol is missing; reinstall decmesh"
     else:
-        _place = _folders[0] if _folders else _found.origin
+        _place = _folders[0] if _folders else _spec.origin
         _line = f"{_place} hides decmesh's package protocol; rename it or change the directory"
     print(_line, file=sys.stderr)
     sys.exit(9)  # `ExitCode.UNFIT`, which cannot be imported without `protocol`.

@@ -15,18 +15,18 @@ import zenoh
 
 from plant_server.process.network import PlantNetwork
 from plant_server.process.runtime import PlantOptions, assemble
-from plant_server.process.zenoh_config import with_users_own
+from plant_server.process.zenoh_config import with_custom_config
 from plant_server.session.record import COMPLETE, Outcome, last_line
 from plant_server.session.step_check import check_steps
 from plant_server.session.termination import BoardLosses, exit_code
 from plant_server.spool.facts import facts
 from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
-from protocol.process.addresses import network_trouble
-from protocol.process.credentials import forget_credentials, with_credentials
+from protocol.process.addresses import listen_problem
+from protocol.process.credentials import delete_credentials, with_credentials
 from protocol.process.durations import duration_s, pace
 from protocol.process.exit_codes import ExitCode
-from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors, run_at_edge
+from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors, run_main
 from protocol.process.rig_folder import describe_rig, registered
 from protocol.process.scenario_loader import load
 from protocol.process.start_hints import deployed_board_command
@@ -57,11 +57,11 @@ def main() -> int:
         options = PlantOptions(
             spool=arguments.spool,
             progress=arguments.progress,
-            patience_s=arguments.patience,
+            timeout_s=arguments.patience,
             pace=arguments.pace,
             from_launcher=from_launcher,
             by_hand=arguments.by_hand,
-            how_to_start=partial(board_command, arguments.scenario, arguments.set),
+            start_command=partial(board_command, arguments.scenario, arguments.set),
             plug_within_s=arguments.plug_within,
             hold=arguments.hold,
             zenoh_config=arguments.zenoh_config,
@@ -94,7 +94,7 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
     `ScenarioError` for an invalid certificate or Zenoh configuration.
     """
     if options.spool is not None and (problem := create_spool_folder(options.spool)):
-        _tell(problem)
+        _log(problem)
         return ExitCode.NO_OUTPUT
     rig = rig_of(scenario)
     allow_descriptors(DESCRIPTORS_MIN + rig.boards + SPARE_SESSIONS_PLANT)
@@ -104,13 +104,13 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
     if rig.datagram:
         config = with_datagrams(config, keeps_stream=True)
     if options.zenoh_config is not None:
-        config = with_users_own(config, options.zenoh_config)
+        config = with_custom_config(config, options.zenoh_config)
     try:
         with restarted_when_stuck():
             session = zenoh.open(zenoh.Config.from_json5(json.dumps(config)))
     except zenoh.ZError as error:
         listens_on = rig.address(0).listens_on
-        print(f"plant: {network_trouble(listens_on, rig.base_port, str(error))}", file=sys.stderr)
+        print(f"plant: {listen_problem(listens_on, rig.base_port, str(error))}", file=sys.stderr)
         return ExitCode.NO_NETWORK
     with session, _registration(scenario, options):
         try:
@@ -120,7 +120,7 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
                     rig,
                     scenario.joints,
                     records=options.spool is not None,
-                    traces=scenario.realtime is not None or bool(scenario.foreign),
+                    traces=scenario.realtime is not None or bool(scenario.external),
                     emulated=scenario.emulated,
                 )
             with _recording(scenario, options) as writer:
@@ -131,7 +131,7 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
             return ExitCode.NO_OUTPUT
         finally:
             ignore_signals()
-            forget_credentials(rig)
+            delete_credentials(rig)
     return _report(outcome, runtime.lost, scenario, options)
 
 
@@ -148,10 +148,10 @@ def _recording(
 ) -> AbstractContextManager[SpoolWriter | None]:
     if options.spool is None:
         return nullcontext()
-    return SpoolWriter(options.spool, scenario, facts("processes", scenario), _tell)
+    return SpoolWriter(options.spool, scenario, facts("processes", scenario), _log)
 
 
-def _tell(line: str) -> None:
+def _log(line: str) -> None:
     print(f"plant: {line}", file=sys.stderr, flush=True)
 
 
@@ -161,13 +161,13 @@ def _report(
     """Print the outcome of the run, except the parts a launcher prints; return the exit code."""
     tick_s = scenario.run.tick_s
     if outcome.ending != COMPLETE:
-        _tell(last_line(outcome, tick_s))
+        _log(last_line(outcome, tick_s))
     elif not options.progress:
         rate = outcome.tick / outcome.wall_s
         print(f"plant: complete after {outcome.tick} ticks, {rate:.0f} ticks/s")
     if not options.progress:
         for line in lost.lines(tick_s):
-            _tell(line)
+            _log(line)
     return exit_code(outcome.ending, lost)
 
 
@@ -234,4 +234,4 @@ def _arguments() -> argparse.Namespace:
 
 
 if __name__ == "__main__":
-    run_at_edge(main)
+    run_main(main)

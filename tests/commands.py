@@ -19,7 +19,7 @@ from pathlib import Path
 from select import select
 from tempfile import TemporaryFile
 
-LOADED = (
+PRELOADED = (
     "zenoh", "typer", "decmesh.report.compose", "decmesh.metrics.results",
     "decmesh.recording.replay.verification",
     "decmesh.scenario.load", "decmesh.stability.stability", "decmesh.launch.processes",
@@ -65,18 +65,18 @@ def _server() -> socket.socket:
         command, cwd=root, pass_fds=[server_end.fileno()], stdin=subprocess.DEVNULL
     )
     server_end.close()
-    atexit.register(_end, client_end, server)
+    atexit.register(_stop_server, client_end, server)
     return client_end
 
 
-def _end(requests: socket.socket, server: subprocess.Popen[bytes]) -> None:
+def _stop_server(requests: socket.socket, server: subprocess.Popen[bytes]) -> None:
     requests.close()
     server.wait()
 
 
 def _serve(requests: socket.socket) -> None:
     """For each command, fork a process and a waiter that reports its exit code."""
-    for name in LOADED:
+    for name in PRELOADED:
         import_module(name)
     gc.freeze()  # Otherwise garbage collection would make each fork copy all preloaded objects.
     while True:

@@ -27,7 +27,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
-OF_A_WHOLE_FILE = re.compile(
+SLOW_FILE_MARKER = re.compile(
     rb"^pytestmark = .*pytest\.mark\.(slow|processes|sampling)", re.MULTILINE
 )
 
@@ -36,7 +36,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     """Skip importing the files that `make check` deselects entirely, to save collection time."""
     if "not slow" not in config.getoption("markexpr") or collection_path.suffix != ".py":
         return None
-    return bool(OF_A_WHOLE_FILE.search(collection_path.read_bytes())) or None
+    return bool(SLOW_FILE_MARKER.search(collection_path.read_bytes())) or None
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -21,7 +21,7 @@ FAULTS = "power", "cable", "loss", "freeze", "crash", "heal"
 PASSED = "passed"
 
 
-def play(seed: int, folder: Path) -> str:
+def run_round(seed: int, folder: Path) -> str:
     """Run one round and return its description. Raises `AssertionError`."""
     rng = random.Random(seed)
     mode = rng.choice(["lockstep", "patience", "realtime"])
@@ -40,7 +40,7 @@ def play(seed: int, folder: Path) -> str:
             for host in rng.sample(JOINTS, len(JOINTS)):
                 _apply(lan, "heal", host)
             healed_s = time.monotonic()
-            lan.wait_until_whole()
+            lan.wait_until_healthy()
             steps.append(f"whole after {time.monotonic() - healed_s:.1f}s")
             lan.stop_and_replay()
         except Exception as error:
@@ -77,7 +77,7 @@ def run_rounds(seeds: list[int]) -> None:
     for seed in seeds:
         with TemporaryDirectory() as folder:
             try:
-                print(f"{PASSED} seed {seed}: {play(seed, Path(folder))}")
+                print(f"{PASSED} seed {seed}: {run_round(seed, Path(folder))}")
             except Exception:  # noqa: BLE001 - report it and continue with the next round
                 print(f"FAILED seed {seed}: {traceback.format_exc()}")
 

@@ -52,7 +52,7 @@ def replay(spool):
     return verify(RecordSource(spool), RecordedParts(spool)).realtime
 
 
-def turns(spool):
+def loop_iterations(spool):
     """Return the loop iterations of each board, in one list per incarnation."""
     by_board = [{} for _ in spool.scenario.boards]
     for chunk in RecordSource(spool).chunks():

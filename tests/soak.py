@@ -40,22 +40,22 @@ EARLY_TICKS, LATE_TICKS = 2_016, 12_000
 
 Boards discard old samples every 32 ticks, and both counts are at the same phase of that cycle.
 """
-FOR_EVER = "run.duration_s=100000"
+ENDLESS = "run.duration_s=100000"
 
 
 # --- In-process: container sizes ---
 
 
-def growing(
+def growing_containers(
     scenario: str, early_ticks: int = EARLY_TICKS, late_ticks: int = LATE_TICKS
 ) -> dict[str, tuple[int, int]]:
     """Return the early and late size, by path, of containers that grow every epoch or faster."""
-    twin = Twin(load(scenario, [FOR_EVER]))
+    twin = Twin(load(scenario, [ENDLESS]))
     kept = []
     for ticks in (early_ticks, late_ticks - early_ticks):
         for _ in range(ticks):
             twin.tick()
-        kept.append(elements(twin))
+        kept.append(count_elements(twin))
     early, late = kept
     epochs = (late_ticks - early_ticks) // twin.scenario.election.period_ticks
     return {
@@ -66,7 +66,7 @@ def growing(
     }
 
 
-def elements(root: object) -> Counter[str]:
+def count_elements(root: object) -> Counter[str]:
     """Count the elements of all containers reachable from `root`, summed by attribute path."""
     counts: Counter[str] = Counter()
     seen: set[int] = set()
@@ -110,7 +110,7 @@ class Sample(NamedTuple):
     resident_kb: dict[str, int]
 
 
-class Line(NamedTuple):
+class MemoryTrend(NamedTuple):
     """The memory trend of a process after the warm-up."""
 
     first_kb: int
@@ -161,7 +161,7 @@ class Robot:
 @contextmanager
 def running(scenario: str) -> Iterator[Robot]:
     """Start a robot and yield it once it reports progress."""
-    with TemporaryDirectory() as name, claim(load(scenario, [FOR_EVER]), Path(name)) as placed:
+    with TemporaryDirectory() as name, claim(load(scenario, [ENDLESS]), Path(name)) as placed:
         file = Path(name) / "scenario.json"
         file.write_bytes(canonical(placed))
         robot = Robot(file, placed.joints)
@@ -185,7 +185,7 @@ def soak(scenario: str, seconds: float) -> list[Sample]:
     return samples
 
 
-def line(samples: list[Sample], name: str) -> Line:
+def memory_trend(samples: list[Sample], name: str) -> MemoryTrend:
     """Fit a least-squares line to a process's memory after the warm-up."""
     settled = samples[int(len(samples) * WARM_UP_SHARE) :]
     resident = [sample.resident_kb[name] for sample in settled]
@@ -194,7 +194,7 @@ def line(samples: list[Sample], name: str) -> Line:
         settled[-1].elapsed_s - settled[0].elapsed_s
     )
     per_tick = 1024.0 * kb_per_s / ticks_per_s
-    return Line(resident[0], resident[-1], 60.0 * kb_per_s, per_tick)
+    return MemoryTrend(resident[0], resident[-1], 60.0 * kb_per_s, per_tick)
 
 
 def resident_kb(pid: int) -> int:
@@ -209,7 +209,7 @@ def main() -> int:
     parser.add_argument("--scenario", default="paper", help="one without boards that are pulled")
     arguments = parser.parse_args()
     out = Console()
-    grown = growing(arguments.scenario)
+    grown = growing_containers(arguments.scenario)
     for path, (early, late) in grown.items():
         out.print(f"{path}: {early} elements early, {late} late", highlight=False, markup=False)
     samples = soak(arguments.scenario, 60.0 * arguments.minutes)
@@ -224,7 +224,7 @@ def main() -> int:
         "",
     )
     table = Table(*columns, title=title)
-    trends = {name: line(samples, name) for name in last.resident_kb}
+    trends = {name: memory_trend(samples, name) for name in last.resident_kb}
     for name, (first_kb, last_kb, kb_per_min, per_tick) in trends.items():
         verdict = "flat" if trends[name].flat else "grows"
         table.add_row(

@@ -19,7 +19,7 @@ SCRATCH = {"runs", "build", "__pycache__"}
 
 RUNTIME_FOLDERS = ("module_agent/process/", "plant_server/process/")
 """The only folders in which boards and plant use the operating system and the network."""
-TALKS_TO_A_RIG = {
+ZENOH_CLIENTS = {
     "deploy/boards/smallest_board.py",
     "deploy/decmesh/conformance/harness.py",
     "deploy/decmesh/launch/control_client.py",
@@ -126,8 +126,8 @@ def test_a_board_needs_no_more_than_the_protocol_and_zenoh() -> None:
 
 def test_only_runtimes_and_clients_import_zenoh() -> None:
     users = _importers("zenoh", *PRODUCT)
-    assert users >= TALKS_TO_A_RIG
-    assert {name for name in users - TALKS_TO_A_RIG if not _is_main(name)} == {
+    assert users >= ZENOH_CLIENTS
+    assert {name for name in users - ZENOH_CLIENTS if not _is_main(name)} == {
         name for name in users if name.startswith(RUNTIME_FOLDERS)
     }
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
-from decmesh.launch.twin import no_collector
+from decmesh.launch.twin import gc_disabled
 
 
 def lines_run(work: Callable[[], Any]) -> int:
@@ -19,7 +19,7 @@ def lines_run(work: Callable[[], Any]) -> int:
 
     before = sys.gettrace()
     # Collecting another test's garbage could run finalisers, which would count.
-    with no_collector():
+    with gc_disabled():
         sys.settrace(trace)
         try:
             work()

@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 
 from deploy.codegen.files import files
-from deploy.codegen.regions import ROOT, documents, renewed
+from deploy.codegen.regions import ROOT, documents, regenerate
 
 
 def main() -> int:
@@ -17,7 +17,7 @@ def main() -> int:
     write: bool = parser.parse_args().write
     stale = 0
     generators: dict[Path, Callable[[], str]] = {
-        path: partial(renewed, path.read_text(encoding="utf-8")) for path in documents()
+        path: partial(regenerate, path.read_text(encoding="utf-8")) for path in documents()
     }
     generators |= {ROOT / path: generate for path, generate in files().items()}
     for path, generate in generators.items():

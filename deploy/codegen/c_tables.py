@@ -30,12 +30,12 @@ from protocol.wire.frames import (
     TorqueFrame,
 )
 
-LEFT_OUT = ("session", "lease_ms")
+OMITTED_KEYS = ("session", "lease_ms")
 """Board file keys that only the network library needs. The C struct omits them."""
 C_TYPES = {int: ("int64_t", "INTEGER"), float: ("double", "REAL"), str: ("text_t", "TEXT")}
-BY_NAME = {"controls": "controls_t controls;", "features": "uint32_t features; /* bit set */"}
+ENUM_MEMBERS = {"controls": "controls_t controls;", "features": "uint32_t features; /* bit set */"}
 """Keys whose names are stored as enums."""
-MOST = {
+CAPACITIES = {
     "overrun_ticks": "OVERRUNS_MAX",
     "payload": "PAYLOAD_MAX",
     "dial": "NEIGHBOURS_MAX + 1",
@@ -44,7 +44,7 @@ MOST = {
 """Capacity of each array that does not have one entry per neighbour."""
 MESSAGES = (Observation, Readings, Neighbour, LinkFrame, TorqueFrame, LinkUse, StallReport, End)
 ONES = 0xFFFFFFFF
-HEAD = """\
+PREAMBLE = """\
 /* Made from the declarations in `protocol/wire` by `make docs`: do not edit. */
 #pragma once
 
@@ -68,7 +68,7 @@ def wire_tables() -> str:
     messages = ["\n".join(_message(message)) for message in MESSAGES]
     numbers = f"#define WIRE_VERSION {VERSION}\n#define NEIGHBOURS_MAX {NEIGHBOURS_MAX}\n"
     numbers += f"#define PAYLOAD_MAX {PAYLOAD_MAX}\n"
-    return "\n".join([HEAD, numbers, *_enums(), *_commands(), *messages, *_board_file()])
+    return "\n".join([PREAMBLE, numbers, *_enums(), *_commands(), *messages, *_board_file()])
 
 
 def crc_table() -> str:
@@ -121,15 +121,15 @@ def _c_name(declared: type) -> str:
 
 def _board_file() -> Iterator[str]:
     """Yield the board file's struct and the table that maps each key to its offset."""
-    keys = [field for field in fields(BoardFile) if field.name not in LEFT_OUT]
+    keys = [field for field in fields(BoardFile) if field.name not in OMITTED_KEYS]
     yield "typedef char text_t[80];\ntypedef struct {"
-    yield from (f"    {BY_NAME.get(field.name) or _member(field)}" for field in keys)
+    yield from (f"    {ENUM_MEMBERS.get(field.name) or _member(field)}" for field in keys)
     yield "} board_file_t;\n"
     yield "static const struct {\n    const char *key;\n    type_t type;"
     yield "    int most; /* 0: it does not repeat */\n    size_t place;"
     yield "    bool optional; /* 0 if absent */\n} BOARD_FILE[] = {"
-    for field in (field for field in keys if field.name not in BY_NAME):
-        capacity = MOST.get(field.name, "NEIGHBOURS_MAX") if field.repeats else "0"
+    for field in (field for field in keys if field.name not in ENUM_MEMBERS):
+        capacity = CAPACITIES.get(field.name, "NEIGHBOURS_MAX") if field.repeats else "0"
         offset = f"offsetof(board_file_t, {field.name})"
         optional = "true" if field.name in BoardFile._field_defaults else "false"
         yield f'    {{"{field.name}", {C_TYPES[field.type][1]}, {capacity}, {offset}, {optional}}},'
@@ -141,7 +141,7 @@ def _member(field: Field) -> str:
     if not field.repeats:
         return f"{kind} {field.name};"
     return (
-        f"struct {{ int64_t count; {kind} at[{MOST.get(field.name, 'NEIGHBOURS_MAX')}]; }}"
+        f"struct {{ int64_t count; {kind} at[{CAPACITIES.get(field.name, 'NEIGHBOURS_MAX')}]; }}"
         f" {field.name};"
     )
 
@@ -166,11 +166,11 @@ def _message(message: Any) -> Iterator[str]:
     yield from (f"    {_member(field)}" for field in optional if message is LinkFrame)
     yield f"}} {name.lower()}_t;"
     yield f"static const field_t {name.upper()}[{name.upper()}_NUMBERS] = {{"
-    yield from (f"    {{{_field(field)}}}," for field in numbers)
+    yield from (f"    {{{_field_descriptor(field)}}}," for field in numbers)
     yield "};\n"
 
 
-def _field(field: Field) -> str:
+def _field_descriptor(field: Field) -> str:
     kind = C_TYPES[field.type][1]
     if field.ge is None and field.le is None:
         return f"{kind}, false, 0.0, 0.0"

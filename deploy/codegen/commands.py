@@ -12,28 +12,28 @@ from deploy.codegen.markdown import table
 class _Command(NamedTuple):
     """A command's full name and its group in `decmesh --help`."""
 
-    typed: str
+    name: str
     group: str
-    about: Any
+    definition: Any
     """Typer's command object."""
 
     @property
-    def sentence(self) -> str:
+    def summary(self) -> str:
         """The first paragraph of the help text, on one line."""
-        first: str = self.about.help.partition("\n\n")[0]
+        first: str = self.definition.help.partition("\n\n")[0]
         return " ".join(first.split())
 
 
 def commands() -> str:
     """Return the table of commands and their summaries."""
-    rows = [(f"`{command.typed}`", command.sentence) for command in _commands()]
+    rows = [(f"`{command.name}`", command.summary) for command in _commands()]
     return table(("command", "description"), rows)
 
 
 def options(group: str) -> str:
     """Return a heading and a table of arguments and options for each command of a group."""
     return "\n\n".join(
-        f"### `{command.typed}`\n\n{command.sentence}\n\n{_parameters(command.about)}"
+        f"### `{command.name}`\n\n{command.summary}\n\n{_parameters(command.definition)}"
         for command in _commands()
         if command.group == group
     )
@@ -49,14 +49,14 @@ def _commands() -> Iterator[_Command]:
 
 def _parameters(command: Any) -> str:
     rows = [
-        (f"`{_typed(parameter)}`", parameter.help, _default(parameter))
+        (f"`{_usage(parameter)}`", parameter.help, _default(parameter))
         for parameter in command.params
         if parameter.name != "help"
     ]
     return table(("argument or option", "meaning", "default"), rows)
 
 
-def _typed(parameter: Any) -> str:
+def _usage(parameter: Any) -> str:
     """Format an argument or option as it appears on the command line."""
     if parameter.param_type_name == "argument":
         return str(parameter.metavar or parameter.name.upper())

@@ -2,7 +2,7 @@
 
 from deploy.codegen.markdown import attribute_docs, table
 from plant_server.session.termination import RUN_ENDS
-from protocol.process.exit_codes import ExitCode, refused
+from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 
 
@@ -11,7 +11,7 @@ def exit_codes() -> str:
     docs = attribute_docs(ExitCode)
     rows = [(int(code), docs[code.name]) for code in ExitCode]
     rejections = [
-        (refused(verdict), f"The plant rejected the board: {_in_words(verdict)}.")
+        (rejection_code(verdict), f"The plant rejected the board: {_verdict_text(verdict)}.")
         for verdict in EnrolmentVerdict
         if verdict is not EnrolmentVerdict.ACCEPTED
     ]
@@ -26,5 +26,5 @@ def run_ends() -> str:
     )
 
 
-def _in_words(verdict: EnrolmentVerdict) -> str:
+def _verdict_text(verdict: EnrolmentVerdict) -> str:
     return verdict.name.lower().replace("_", " ")

@@ -24,7 +24,7 @@ def attribute_docs(kind: type) -> dict[str, str]:
     parents = [names.get(ast.unparse(parent)) for parent in definition.bases]
     docs: dict[str, str] = {}
     for parent in parents:
-        if isinstance(parent, type) and parent.__module__.partition(".")[0] in OURS:
+        if isinstance(parent, type) and parent.__module__.partition(".")[0] in PROJECT_PACKAGES:
             docs.update(attribute_docs(parent))
     for attribute, text in zip(definition.body, definition.body[1:], strict=False):
         match attribute, text:
@@ -36,7 +36,7 @@ def attribute_docs(kind: type) -> dict[str, str]:
     return docs
 
 
-OURS = {"protocol", "module_agent", "plant_server", "decmesh"}
+PROJECT_PACKAGES = {"protocol", "module_agent", "plant_server", "decmesh"}
 """Only base classes from these packages contribute attribute docstrings."""
 
 

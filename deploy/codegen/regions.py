@@ -17,7 +17,7 @@ from pathlib import Path
 from deploy.codegen.channels import channels
 from deploy.codegen.commands import commands, options
 from deploy.codegen.exit_codes import exit_codes, run_ends
-from deploy.codegen.scenario_keys import command_places, scenario_keys
+from deploy.codegen.scenario_keys import command_placeholders, scenario_keys
 from deploy.codegen.scenarios import scenarios
 from deploy.codegen.study_measures import study_measures
 from deploy.codegen.summary_keys import summary_keys, verdict_kinds
@@ -27,7 +27,7 @@ ROOT = Path(__file__).parents[2]
 TABLES: dict[str, Callable[[], str]] = {
     "board-file": board_file,
     "channels": channels,
-    "command-places": command_places,
+    "command-places": command_placeholders,
     "commands": commands,
     "exit-codes": exit_codes,
     "run-ends": run_ends,
@@ -56,7 +56,7 @@ def documents() -> list[Path]:
     return [ROOT / "README.md", *sorted(pages)]
 
 
-def renewed(text: str, tables: Mapping[str, Callable[[], str]] = TABLES) -> str:
+def regenerate(text: str, tables: Mapping[str, Callable[[], str]] = TABLES) -> str:
     """Return a document with all regions regenerated. Raises `KeyError` for an unknown name."""
 
     def region(match: re.Match[str]) -> str:

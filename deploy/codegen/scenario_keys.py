@@ -6,9 +6,9 @@ from typing import Any, get_args, get_origin
 
 from pydantic import BaseModel
 
-from decmesh.scenario.addresses import HOST_OF_EACH_PATTERN, HOST_PATTERN
+from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
 from decmesh.scenario.link_fault_tables import LINK_PATTERN
-from decmesh.scenario.programs import PLACES
+from decmesh.scenario.programs import PLACEHOLDERS
 from decmesh.scenario.tables import NAME_PATTERN, ScenarioTable
 from deploy.codegen.markdown import attribute_docs, table
 
@@ -49,14 +49,14 @@ UNITS = {
 BOUNDS = {"exclusiveMinimum": ">", "minimum": "≥", "exclusiveMaximum": "<", "maximum": "≤"}
 BOUND_MAX = 1e9
 """Bounds from this value on are machine limits and are not documented."""
-NAMED = {
+PATTERN_TYPES = {
     NAME_PATTERN: "name",
     LINK_PATTERN: "link",
     HOST_PATTERN: "address",
-    HOST_OF_EACH_PATTERN: "addresses",
+    HOST_TEMPLATE_PATTERN: "addresses",
 }
 """Displayed type of the strings that match each pattern."""
-CHOICES = ("do", "kind")
+DISCRIMINATORS = ("do", "kind")
 """Keys that select the kind of an event or stimulus."""
 
 
@@ -65,10 +65,11 @@ def scenario_keys() -> str:
     return "\n\n".join(dict.fromkeys(_sections("", ScenarioTable)))  # Events share some subtables.
 
 
-def command_places() -> str:
+def command_placeholders() -> str:
     """Return the table of placeholders for a board's command."""
     return table(
-        ("placeholder", "value"), [(f"`{{{name}}}`", meaning) for name, meaning in PLACES.items()]
+        ("placeholder", "value"),
+        [(f"`{{{name}}}`", meaning) for name, meaning in PLACEHOLDERS.items()],
     )
 
 
@@ -88,11 +89,11 @@ def _sections(heading: str, kind: type[BaseModel]) -> Iterator[str]:
             name = f"{heading.strip('[]')}.{key}".lstrip(".")
             subheading = f"[[{name}]]" if get_origin(field.annotation) is list else f"[{name}]"
             subtables += [(subheading, model) for model in tables]
-        elif key not in CHOICES:
+        elif key not in DISCRIMINATORS:
             schema = properties[key]
             default = "required" if field.is_required() else _default(schema["default"])
             rows.append((f"`{key}`", _type(schema), unit(key), default, docs[key]))
-    choices = (key for key in CHOICES if key in properties)
+    choices = (key for key in DISCRIMINATORS if key in properties)
     kinds = "".join(f", `{key} = {_choices(properties[key])}`" for key in choices)
     description = " ".join((kind.__doc__ or "").split())
     section = f"### {f'`{heading}`' if heading else 'Top level'}{kinds}\n\n{description}"
@@ -124,7 +125,7 @@ def _type(schema: Schema) -> str:
         case {"enum": _} | {"const": _}:
             return _choices(schema)
         case {"type": "string", "pattern": pattern}:
-            return NAMED[pattern]
+            return PATTERN_TYPES[pattern]
         case {"type": kind}:
             return f"{kind} {_bounds(schema)}".strip()
         case _:

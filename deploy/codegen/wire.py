@@ -18,7 +18,7 @@ JSON = {int: "integer", float: "number", str: "string"}
 HEADER = ("type", "unit", "range", "meaning")
 POWERS_FROM = 16
 """Numbers below 2 to this power are written as plain digits."""
-_RAISED = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
+_SUPERSCRIPTS = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹")
 
 
 def board_file() -> str:
@@ -28,7 +28,7 @@ def board_file() -> str:
             f"`{field.name}`",
             f"array of {JSON[field.type]}s" if field.repeats else JSON[field.type],
             field.unit,
-            _sentence(field.meaning),
+            _with_backticks(field.meaning),
         )
         for field in fields(BoardFile)
     ]
@@ -53,7 +53,7 @@ def _tables(message: Any, heading: str = "#") -> str:
     parts = [field for field in declared if field.type not in PLAIN]
     rows = [
         (i, f"`{field.name}`" + (" Δ" if field.difference else ""), _type(field), field.unit,
-         _range(field), _sentence(field.meaning))
+         _range(field), _with_backticks(field.meaning))
         for i, field in enumerate(declared)
     ]  # fmt: skip
     return "\n\n".join(
@@ -90,7 +90,7 @@ def _number(value: float) -> str:
         for offset, suffix in ((0, ""), (1, " − 1")):  # noqa: RUF001 - typeset
             power = _power(int(value) + offset, base)
             if power and base**power >= 2**POWERS_FROM:
-                return f"{base}{str(power).translate(_RAISED)}{suffix}"
+                return f"{base}{str(power).translate(_SUPERSCRIPTS)}{suffix}"
     return f"{value:g}"
 
 
@@ -102,6 +102,6 @@ def _power(value: int, base: int) -> int:
     return power if value == 1 else 0
 
 
-def _sentence(meaning: str) -> str:
+def _with_backticks(meaning: str) -> str:
     """Put the constants in a description into backticks."""
     return re.sub(r"\bNO_(TICK|EPOCH)\b", r"`\g<0>`", meaning)

@@ -22,7 +22,7 @@ packages, that first use raises `ImportError`.
 
 from typing import TYPE_CHECKING, Any
 
-from decmesh.packages import BOARD_NAMES, NAMES, complaint, strangers
+from decmesh.packages import BOARD_NAMES, NAMES, shadowed_packages, shadowing_error
 
 if TYPE_CHECKING:
     from decmesh.api.names import (
@@ -88,8 +88,8 @@ def __getattr__(name: str) -> Any:
 
 
 def _require(packages: tuple[str, ...]) -> None:
-    for package, location in strangers(packages).items():
-        raise ImportError(complaint(package, location))
+    for package, location in shadowed_packages(packages).items():
+        raise ImportError(shadowing_error(package, location))
 
 
 def __dir__() -> list[str]:

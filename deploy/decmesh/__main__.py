@@ -5,7 +5,7 @@ import os
 import sys
 from typing import NoReturn
 
-from decmesh.packages import insist_on_ours
+from decmesh.packages import exit_if_shadowed
 
 YOUNG_OBJECTS_MAX = 50_000
 """Allocations between two garbage collections. Libraries and recordings are long-lived objects."""
@@ -13,13 +13,13 @@ YOUNG_OBJECTS_MAX = 50_000
 
 def main() -> NoReturn:
     """Run the command line. A shadowed package or missing library is reported in one line."""
-    insist_on_ours()
-    from protocol.process.os_errors import run_at_edge  # noqa: PLC0415 - only after the check
+    exit_if_shadowed()
+    from protocol.process.os_errors import run_main  # noqa: PLC0415 - only after the check
 
     # The matrices are small, and idle BLAS threads would take cores from the robot.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     gc.set_threshold(YOUNG_OBJECTS_MAX)
-    run_at_edge(_run, output_is_result=True)
+    run_main(_run, output_is_result=True)
 
 
 def _run() -> int:

@@ -21,7 +21,7 @@ import psutil
 
 from protocol.process.stop_signals import signals_deferred
 
-STOP_PATIENCE_S = 1.5
+STOP_TIMEOUT_S = 1.5
 """Time for children to exit after SIGTERM before they are killed."""
 POLL_S = 0.02
 PIPES = 3
@@ -29,21 +29,21 @@ PIPES = 3
 READ_BYTES = 1 << 16
 LINE_BYTES_MAX = 1 << 16
 """A longer line is delivered in parts."""
-REST_BYTES_MAX = 1 << 20
+DRAIN_BYTES_MAX = 1 << 20
 """Limit on the output read after a child has exited. It covers a full pipe."""
 
-UseLine = Callable[[str], None]
+LineCallback = Callable[[str], None]
 
 
 class ChildOutput:
     """A line reader for one output pipe of a child."""
 
-    def __init__(self, stream: IO[bytes], on_line: UseLine) -> None:
+    def __init__(self, stream: IO[bytes], on_line: LineCallback) -> None:
         self.stream = stream
         self.ended = False
         """Whether all writers have closed the pipe."""
-        self._use = on_line
-        self._part = b""
+        self._on_line = on_line
+        self._partial_line = b""
         os.set_blocking(stream.fileno(), False)
 
     def read(self) -> int:
@@ -56,21 +56,21 @@ class ChildOutput:
             self.ended = True
             self.flush()
             return 0
-        *lines, self._part = (self._part + content).split(b"\n")
+        *lines, self._partial_line = (self._partial_line + content).split(b"\n")
         for line in lines:
-            self._tell(line)
-        if len(self._part) > LINE_BYTES_MAX:
+            self._deliver(line)
+        if len(self._partial_line) > LINE_BYTES_MAX:
             self.flush()
         return len(content)
 
     def flush(self) -> None:
         """Pass an unterminated line, if there is one, to the callback."""
-        part, self._part = self._part, b""
+        part, self._partial_line = self._partial_line, b""
         if part:
-            self._tell(part)
+            self._deliver(part)
 
-    def _tell(self, line: bytes) -> None:
-        self._use(line.decode("utf-8", "replace").rstrip())
+    def _deliver(self, line: bytes) -> None:
+        self._on_line(line.decode("utf-8", "replace").rstrip())
 
 
 class Child(NamedTuple):
@@ -79,7 +79,7 @@ class Child(NamedTuple):
     process: subprocess.Popen[bytes]
     outputs: tuple[ChildOutput, ...]
 
-    def helpers(self) -> list[str]:
+    def orphans(self) -> list[str]:
         """Return "PID (name)" for each other process that is visible in the child's session."""
         descriptions = []
         with suppress(OSError, psutil.Error):
@@ -93,9 +93,9 @@ class Child(NamedTuple):
 class Children:
     """A context manager for named child processes. It stops all of them on exit."""
 
-    def __init__(self, log: UseLine) -> None:
-        self.tell = log
-        self.named: dict[str, Child] = {}
+    def __init__(self, log: LineCallback) -> None:
+        self.log = log
+        self.by_name: dict[str, Child] = {}
         self._selector = selectors.DefaultSelector()
 
     def __enter__(self) -> Self:
@@ -107,9 +107,9 @@ class Children:
         _error: BaseException | None,
         _trace: TracebackType | None,
     ) -> None:
-        end([child.process for child in self.named.values()])
-        for name in list(self.named):
-            self.forget(name)
+        stop_processes([child.process for child in self.by_name.values()])
+        for name in list(self.by_name):
+            self.remove(name)
         self._selector.close()
 
     def start(
@@ -118,8 +118,8 @@ class Children:
         command: Sequence[str],
         env: Mapping[str, str],
         *,
-        on_line: UseLine,
-        on_error: UseLine | None,
+        on_line: LineCallback,
+        on_error: LineCallback | None,
     ) -> int:
         """Start a process and return its PID. Without `on_error` it inherits standard error."""
         process = subprocess.Popen(
@@ -134,27 +134,27 @@ class Children:
         outputs = tuple(
             ChildOutput(stream, callback) for stream, callback in pipes if stream and callback
         )
-        self.named[name] = Child(process, outputs)
+        self.by_name[name] = Child(process, outputs)
         for output in outputs:
             self._selector.register(output.stream, selectors.EVENT_READ, output)
         return process.pid
 
-    def ended(self, name: str) -> int | None:
+    def exit_code(self, name: str) -> int | None:
         """Return a child's exit code after reading its last output, or None if it is running."""
-        child = self.named[name]
+        child = self.by_name[name]
         code = child.process.poll()
         if code is not None:
-            self._read_rest(child)
+            self._drain(child)
         return code
 
-    def say(self, name: str, line: str) -> None:
+    def send(self, name: str, line: str) -> None:
         """Write a line to a child's standard input. A closed pipe is ignored."""
-        stdin = self.named[name].process.stdin
+        stdin = self.by_name[name].process.stdin
         assert stdin is not None
         with suppress(OSError, ValueError):
             os.write(stdin.fileno(), f"{line}\n".encode())
 
-    def listen(self, timeout_s: float = POLL_S) -> None:
+    def read_output(self, timeout_s: float = POLL_S) -> None:
         """Wait up to the timeout for output from any child, and pass it to the callbacks."""
         for key, _ in self._selector.select(timeout_s):
             output: ChildOutput = key.data
@@ -171,17 +171,17 @@ class Children:
         Return its exit code, or None on timeout.
         """
         deadline_s = time.monotonic() + timeout_s
-        while (code := self.ended(name)) is None and time.monotonic() < deadline_s:
-            self.listen()
+        while (code := self.exit_code(name)) is None and time.monotonic() < deadline_s:
+            self.read_output()
         return code
 
-    def forget(self, name: str) -> None:
+    def remove(self, name: str) -> None:
         """Remove a child that has exited, and report any processes that it left running."""
-        child = self.named.pop(name)
-        self._read_rest(child)
+        child = self.by_name.pop(name)
+        self._drain(child)
         if not all(output.ended for output in child.outputs):
-            orphans = ", ".join(child.helpers()) or "a child process"
-            self.tell(
+            orphans = ", ".join(child.orphans()) or "a child process"
+            self.log(
                 f"{name} exited and left {orphans} running; stop it manually if it is not needed"
             )
         for output in child.outputs:
@@ -193,17 +193,17 @@ class Children:
         child.process.stdin.close()
 
     @staticmethod
-    def _read_rest(child: Child) -> None:
+    def _drain(child: Child) -> None:
         """Read the output that an exited child left in its pipes."""
         for output in child.outputs:
-            remaining = REST_BYTES_MAX
+            remaining = DRAIN_BYTES_MAX
             while not output.ended and remaining > 0 and (count := output.read()):
                 remaining -= count
 
 
-def end(processes: Sequence[subprocess.Popen[Any]]) -> None:
-    """Terminate processes, and kill those that have not exited after `STOP_PATIENCE_S`."""
-    deadline = time.monotonic() + STOP_PATIENCE_S
+def stop_processes(processes: Sequence[subprocess.Popen[Any]]) -> None:
+    """Terminate processes, and kill those that have not exited after `STOP_TIMEOUT_S`."""
+    deadline = time.monotonic() + STOP_TIMEOUT_S
     for process in processes:
         if process.poll() is None:
             process.terminate()

@@ -19,13 +19,17 @@ UNFIT = 9
 """A copy of `ExitCode.UNFIT`, whose package may be the one that is shadowed."""
 
 
-def strangers(names: tuple[str, ...] = NAMES) -> dict[str, str]:
+def shadowed_packages(names: tuple[str, ...] = NAMES) -> dict[str, str]:
     """Return the location of each shadowing module by package name; "" for a missing package."""
-    locations = {name: _place(name) for name in names}
-    return {name: location for name, location in locations.items() if not _is_ours(name, location)}
+    locations = {name: _locate(name) for name in names}
+    return {
+        name: location
+        for name, location in locations.items()
+        if not _is_decmesh_package(name, location)
+    }
 
 
-def complaint(name: str, location: str) -> str:
+def shadowing_error(name: str, location: str) -> str:
     """Describe a package that is missing, or is shadowed by the module at `location`."""
     if not location:
         return f"decmesh's package {name} is missing; reinstall decmesh"
@@ -39,14 +43,14 @@ def complaint(name: str, location: str) -> str:
     )
 
 
-def insist_on_ours() -> None:
+def exit_if_shadowed() -> None:
     """Print an error and exit if one of decmesh's packages is shadowed or missing."""
-    for name, location in strangers().items():
-        print(complaint(name, location), file=sys.stderr)
+    for name, location in shadowed_packages().items():
+        print(shadowing_error(name, location), file=sys.stderr)
         sys.exit(UNFIT)
 
 
-def _place(name: str) -> str:
+def _locate(name: str) -> str:
     """Return the file that an import would execute, else the package's folder, else ""."""
     spec = find_spec(name)
     if spec is None:
@@ -54,6 +58,6 @@ def _place(name: str) -> str:
     return spec.origin or next(iter(spec.submodule_search_locations or ()), "")
 
 
-def _is_ours(name: str, location: str) -> bool:
+def _is_decmesh_package(name: str, location: str) -> bool:
     path = Path(location)
     return path.name == "__init__.py" and (path.parent / LANDMARKS[name]).is_file()

@@ -195,7 +195,7 @@ class _AboveDisplay:
 
 
 @contextmanager
-def ticks_shown(label: str, scenario: Scenario) -> Iterator[Callable[[int], None]]:
+def tick_progress(label: str, scenario: Scenario) -> Iterator[Callable[[int], None]]:
     """Show a progress bar over a scenario's ticks. Yield a function that takes the latest tick."""
     with progress(label, scenario.run.ticks, "left") as advance:
         last_tick = 0

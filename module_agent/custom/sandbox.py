@@ -28,21 +28,21 @@ from protocol.robot.states import FaultCode
 
 IN_MEMORY = "__memory__"
 """Module name and path of a class that has no file, such as one defined in a notebook."""
-_OURS = (__file__, valid_vote.__code__.co_filename)
+_SANDBOX_FILES = (__file__, valid_vote.__code__.co_filename)
 FAILURES = (Exception, SystemExit)
 """Exceptions that put only the board into the fault state. All others end the process."""
 
 
 def fault(code: FaultCode, error: BaseException) -> FaultError:
     """Wrap an exception of custom code in a `FaultError` with a summary and a traceback."""
-    custom_frames = _theirs(error.__traceback__)
+    custom_frames = _custom_frames(error.__traceback__)
     trace = "".join(traceback.format_exception(type(error), error, custom_frames))
     return FaultError(code, summary="\n".join(summary(error)), trace=trace)
 
 
 def summary(error: BaseException) -> list[str]:
     """Return the exception's message, followed by one line per stack frame, innermost first."""
-    details = traceback.TracebackException(type(error), error, _theirs(error.__traceback__))
+    details = traceback.TracebackException(type(error), error, _custom_frames(error.__traceback__))
     *_, message = details.format_exception_only()
     lines = [message.strip()]
     if isinstance(error, SyntaxError):
@@ -64,22 +64,22 @@ class _Sandboxed:
         params: Mapping[str, Any],
         fault_code: FaultCode,
     ) -> None:
-        self._raised = fault_code
+        self._fault_code = fault_code
         self._fault: FaultError | None = None
-        self._theirs: Any = None
+        self._instance: Any = None
         try:
             cls = source if isinstance(source, type) else load(source)
-            self._theirs = cls(config, **params)
+            self._instance = cls(config, **params)
         except FAILURES as error:
             self._fault = fault(fault_code, error)
 
-    def _ask(self, method: str, argument: object) -> Any:
+    def _call(self, method: str, argument: object) -> Any:
         if self._fault is not None:
             raise self._fault
         try:
-            return getattr(self._theirs, method)(argument)
+            return getattr(self._instance, method)(argument)
         except FAILURES as error:
-            raise fault(self._raised, error) from error
+            raise fault(self._fault_code, error) from error
 
 
 class SandboxedController(_Sandboxed):
@@ -90,7 +90,7 @@ class SandboxedController(_Sandboxed):
 
     def torque_nm(self, seen: ServoInput) -> float:
         """Return the controller's validated torque. Raises `FaultError`."""
-        result = self._ask("torque_nm", seen)
+        result = self._call("torque_nm", seen)
         try:
             return valid_torque(result)
         except FAILURES as error:
@@ -111,7 +111,7 @@ class SandboxedRule(_Sandboxed):
 
     def vote(self, now: Round) -> Vote:
         """Return the rule's validated vote. Raises `FaultError`."""
-        result = self._ask("vote", now)
+        result = self._call("vote", now)
         try:
             return valid_vote(result, self._boards)
         except FAILURES as error:
@@ -177,11 +177,11 @@ class _Loader(SourceLoader):
         return read(self.source)
 
 
-def _theirs(trace: TracebackType | None) -> TracebackType | None:
+def _custom_frames(trace: TracebackType | None) -> TracebackType | None:
     """Skip the leading frames that belong to the sandbox or the import system."""
     while trace is not None:
         name = trace.tb_frame.f_code.co_filename
-        if name not in _OURS and not name.startswith("<frozen importlib"):
+        if name not in _SANDBOX_FILES and not name.startswith("<frozen importlib"):
             return trace
         trace = trace.tb_next
     return None

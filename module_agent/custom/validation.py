@@ -14,14 +14,14 @@ from protocol.wire.frames import MAGNITUDE_MAX
 
 PAYLOAD_MAX = 4
 _USE_PAYLOAD = "send other numbers with Vote(best, enabled, payload=(x, y))"
-_USE_SPEAKS = "to stay silent, return Vote(best, enabled, speaks=False)"
+_USE_SILENT_VOTE = "to stay silent, return Vote(best, enabled, speaks=False)"
 
 
 def valid_torque(result: Any) -> float:
     """Return a controller's result as a float. Raises ValueError."""
     if not _is_finite(result):
         raise ValueError(
-            f"invalid torque: torque_nm must return a finite number (got {_shown(result)})"
+            f"invalid torque: torque_nm must return a finite number (got {_describe(result)})"
         )
     return float(result)
 
@@ -29,7 +29,7 @@ def valid_torque(result: Any) -> float:
 def valid_vote(result: Any, boards: int) -> Vote:
     """Return a rule's result as a `Vote`. Raises ValueError."""
     if not (isinstance(result, tuple | list) and len(result) in range(2, len(Vote._fields) + 1)):
-        fix = _USE_SPEAKS if result is None else ""
+        fix = _USE_SILENT_VOTE if result is None else ""
         raise _invalid("vote must return Vote(best, enabled)", result, fix)
     vote = Vote(*result)
     best = _candidate(vote.best, boards)
@@ -57,7 +57,7 @@ def _candidate(best: Any, boards: int) -> Candidate:
             if not 0 <= int(board) < boards:
                 raise _invalid(f"board must be from 0 to {boards - 1}", int(board))
             return Candidate(float(urgency), int(board))
-    fix = _USE_SPEAKS if best is None else _USE_PAYLOAD
+    fix = _USE_SILENT_VOTE if best is None else _USE_PAYLOAD
     raise _invalid("best must be Candidate(urgency, board)", best, fix)
 
 
@@ -90,11 +90,11 @@ def _is_finite(value: Any) -> bool:
 
 
 def _invalid(requirement: str, value: object, fix: str = "") -> ValueError:
-    problem = f"invalid vote: {requirement} (got {_shown(value)})"
+    problem = f"invalid vote: {requirement} (got {_describe(value)})"
     return ValueError(f"{problem}; {fix}" if fix else problem)
 
 
-def _shown(value: Any) -> str:
+def _describe(value: Any) -> str:
     """Describe a value without details, such as addresses, that differ between processes."""
     if value is None or type(value) in (float, int, bool):
         return repr(value)[:120]

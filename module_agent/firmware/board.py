@@ -28,11 +28,11 @@ from module_agent.firmware.controller import Candidate, Controller, FaultError, 
 from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from module_agent.firmware.estimators import TiltEstimate
 from module_agent.firmware.firmware import Actuation, Firmware
-from module_agent.firmware.frame_writer import FrameWriter, Statement
+from module_agent.firmware.frame_writer import FrameWriter, TickOutput
 from module_agent.firmware.link_receiver import LinkEnd
 from module_agent.firmware.missed_deadline import MissedDeadline
 from module_agent.firmware.sensing import Sensing
-from protocol.robot.body_changes import SegmentOrder, heard_of
+from protocol.robot.body_changes import SegmentOrder, restore_com_forward
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import ANY, LinkOrder, ReferenceOrder, decode_board_command
 from protocol.robot.scenario import Controls
@@ -52,7 +52,7 @@ SYNCING, SAFE, FAULT = State.SYNCING, State.SAFE, State.FAULT
 class Parts(NamedTuple):
     """The components of a board."""
 
-    hearings: list[LinkEnd]
+    receivers: list[LinkEnd]
     """The receiving end of each neighbour's link, in the order of `BoardConfig.neighbours`."""
     sensing: Sensing
     view: BodyView
@@ -60,7 +60,7 @@ class Parts(NamedTuple):
     servo: Controller
     election: Election | None
     """None: the board stays enabled (the original DEC)."""
-    lateness: MissedDeadline | None
+    missed_deadline: MissedDeadline | None
     """None: the loop never misses a deadline."""
     support: TiltEstimate | None = None
     """The estimated tilt of the foot, used for dead reckoning. None: the foot is assumed level."""
@@ -69,19 +69,19 @@ class Parts(NamedTuple):
 class Board(Firmware):
     """A joint board assembled from built-in or custom parts."""
 
-    _observed: Observation
+    _observation: Observation
 
     def __init__(self, config: BoardConfig, parts: Parts, *, run_id: int, incarnation: int) -> None:
         super().__init__(config, run_id=run_id, incarnation=incarnation)
-        self.hearings = parts.hearings
+        self.receivers = parts.receivers
         self.sensing = parts.sensing
         self.view = parts.view
         self.writer = parts.writer
         self.servo = parts.servo
         self.election = parts.election
-        self.lateness = parts.lateness
+        self.missed_deadline = parts.missed_deadline
         self.support = parts.support
-        self._hear_body = [self._ear(neighbour) for neighbour in config.neighbours]
+        self._body_handlers = [self._body_handler(neighbour) for neighbour in config.neighbours]
         self._sockets = [
             (config.neighbours.index(socket), config.standing.index(socket))
             for socket in config.sockets
@@ -90,21 +90,21 @@ class Board(Firmware):
         self.view.empty_branches.update(branch for _, branch in self._sockets)
         self.reference_rad = config.reference_rad
         self.held_rad: float | None = None
-        self.refused: Counter[Reason] = Counter()
+        self.rejected: Counter[Reason] = Counter()
         self.state_ticks: list[int] = [0] * (max(State) + 1)
         self._synced_tick = 0
         self._fault_frames: tuple[bytes, ...] = ()
 
-    def _ear(self, neighbour: int) -> Callable[[LinkFrame], None]:
+    def _body_handler(self, neighbour: int) -> Callable[[LinkFrame], None]:
         """Return the function that passes a neighbour's body data to the view."""
         children = self.config.standing
         if neighbour in self.config.no_cable_to:
             return _ignore
         if neighbour not in children:
-            return self.view.hear_from_below
+            return self.view.receive_from_below
         if len(children) == 1:
-            return self.view.hear_from_above
-        return partial(self.view.hear_from_above, branch=children.index(neighbour))
+            return self.view.receive_from_above
+        return partial(self.view.receive_from_above, branch=children.index(neighbour))
 
     @property
     def enabled(self) -> bool:
@@ -116,50 +116,50 @@ class Board(Firmware):
     @property
     def counters(self) -> Counters:
         """The current values of all diagnostic counters."""
-        return Counters(*[count(self) for count in COUNTS])
+        return Counters(*[count(self) for count in COUNTER_GETTERS])
 
-    def hear(self, link: int, payload: bytes) -> int:
+    def receive(self, link: int, payload: bytes) -> int:
         """Buffer a link frame. Return the tick in which it was sent, or `NO_TICK` if invalid."""
-        return self.hearings[link].put(payload)
+        return self.receivers[link].put(payload)
 
-    def heard_frames(self, link: int) -> list[HeardFrame]:
+    def received_frames(self, link: int) -> list[HeardFrame]:
         """Remove and return a link's recent frames, wrapped for forwarding to the plant.
 
         The recording needs them if the sender has left the run or is an external program.
         """
-        recent, sender = self.hearings[link].kept, self.config.neighbours[link]
+        recent, sender = self.receivers[link].recent_frames, self.config.neighbours[link]
         forwarded = [HeardFrame(self.run_id, self.incarnation, sender, frame) for frame in recent]
         recent.clear()
         return forwarded
 
-    def refuse(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
+    def count_rejected(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
         """Count rejected frames of a link, or rejected observations if `link` is None."""
-        (self.refused if link is None else self.hearings[link].refused)[reason] += frames
+        (self.rejected if link is None else self.receivers[link].rejected)[reason] += frames
 
-    def refusals(self, link: int | None = None) -> Mapping[Reason, int]:
+    def rejection_counts(self, link: int | None = None) -> Mapping[Reason, int]:
         """Return the rejection counts of a link, or of observations if `link` is None."""
-        return self.refused if link is None else self.hearings[link].refused
+        return self.rejected if link is None else self.receivers[link].rejected
 
     def observe(self, payload: bytes) -> int:
         """Store the observation of the next tick and return its tick. Raises like `read`."""
-        self._observed = self.read(payload)
-        return self._observed.tick
+        self._observation = self.decode_next(payload)
+        return self._observation.tick
 
     def awaited_link(self) -> int | None:
         """Call `missing` with the stored observation."""
-        return self.missing(self._observed)
+        return self.missing_link(self._observation)
 
     def play(self) -> Actuation:
         """Call `tick` with the stored observation."""
-        return self.tick(self._observed)
+        return self.tick(self._observation)
 
-    def missing(self, observation: Observation) -> int | None:
+    def missing_link(self, observation: Observation) -> int | None:
         """Return the first link whose frame of the previous tick is still due, or None."""
         sent_tick = observation.tick - 1
         for link, neighbour in enumerate(observation.neighbours):
             waits = neighbour.incarnation != 0 and neighbour.waits
             due = waits and neighbour.completed_tick == sent_tick
-            if due and not self.hearings[link].has(sent_tick, neighbour):
+            if due and not self.receivers[link].has(sent_tick, neighbour):
                 return link
         return None
 
@@ -174,10 +174,10 @@ class Board(Firmware):
         argument `tick`.
         """
         if self.next_tick is None:
-            self._admitted(tick)
+            self._start_syncing(tick)
         self.next_tick = tick + 1
         if observation.command:
-            self.obey(observation.command)
+            self.apply_command(observation.command)
 
         self.view.advance(tick)
         if self._sockets:
@@ -186,10 +186,10 @@ class Board(Firmware):
         if self.support is not None:
             measured = measured._replace(support=AngleAndRate(*self.support.now))
         if self.sensing.safe:
-            self.view.sense(observation.tick, measured)
-        gossip = self._hear(tick, round_, observation)
+            self.view.add_measurement(observation.tick, measured)
+        gossip = self._consume_frames(tick, round_, observation)
 
-        body, state = self._body(tick)
+        body, state = self._delayed_sample(tick)
         if state is not self.state:
             self.state = entered(self.state, state)
         torque_nm, controlled_rad = 0.0, 0.0
@@ -197,13 +197,13 @@ class Board(Firmware):
             controlled = self._controlled(body)
             controlled_rad = controlled.rad
             urgency = fabs(controlled_rad - self.reference_rad)
-            self._elect(tick, round_, urgency, gossip, observation)
+            self._run_election(tick, round_, urgency, gossip, observation)
             if self.fault is None:
-                torque_nm = self._drive(tick, controlled, body, observation)
+                torque_nm = self._run_servo(tick, controlled, body, observation)
         elif state is not SYNCING:
-            self._elect(tick, round_, 0.0, gossip, observation)
+            self._run_election(tick, round_, 0.0, gossip, observation)
         self.state_ticks[self.state] += 1
-        return self._say(tick, torque_nm, controlled_rad)
+        return self._encode_output(tick, torque_nm, controlled_rad)
 
     def _note_empty_sockets(self, observation: Observation) -> None:
         """Stop waiting for sockets without a board, until a module sends its first sample."""
@@ -211,60 +211,62 @@ class Board(Firmware):
             if not observation.neighbours[link].incarnation:
                 self.view.empty_branches.add(branch)
 
-    def _body(self, tick: int) -> tuple[BodySample | None, State]:
+    def _delayed_sample(self, tick: int) -> tuple[BodySample | None, State]:
         """Return the servo's sample for this tick, or None, and the resulting board state."""
         sample_tick = tick - self.config.lumped_delay_ticks
         if self.fault is not None:
             return None, FAULT
         if tick < self._synced_tick:
             return None, SYNCING
-        if not self.sensing.safe or not self.view.sampled(sample_tick):
+        if not self.sensing.safe or not self.view.has_measurement(sample_tick):
             return None, SAFE
-        return self.view.at(sample_tick)
+        return self.view.sample_at(sample_tick)
 
-    def _admitted(self, tick: int) -> None:
+    def _start_syncing(self, tick: int) -> None:
         self.state = entered(self.state, State.SYNCING)
         self._synced_tick = max(0, tick + self.config.lumped_delay_ticks)
         if self._synced_tick > 0 and self.election is not None:
             self.election.enabled = False  # Until the board wins an election (S11).
 
-    def obey(self, payload: bytes) -> None:
+    def apply_command(self, payload: bytes) -> None:
         """Apply an encoded command from the plant. An invalid one is counted as malformed."""
         command = decode_board_command(payload)
         match command:
             case None:
-                self.refused[Reason.MALFORMED] += 1
+                self.rejected[Reason.MALFORMED] += 1
             case LinkOrder():
-                for sender, receiver in zip(self.config.neighbours, self.hearings, strict=True):
+                for sender, receiver in zip(self.config.neighbours, self.receivers, strict=True):
                     if command.sender in (sender, ANY):
                         receiver.link.change(command.parameters)
             case ReferenceOrder():
                 self.reference_rad = command.reference_rad
             case SegmentOrder():
-                self.view.link = heard_of(command.sheet, self.config.link)
+                self.view.link = restore_com_forward(command.spec, self.config.link)
             case BusOrder():
-                self._obey_bus(command)
+                self._apply_bus_order(command)
             case _:
                 assert_never(command)
 
-    def _obey_bus(self, order: BusOrder) -> None:
-        if len(order.delivered) != len(self.hearings):
-            self.refused[Reason.MALFORMED] += 1
+    def _apply_bus_order(self, order: BusOrder) -> None:
+        if len(order.delivered) != len(self.receivers):
+            self.rejected[Reason.MALFORMED] += 1
             return
-        for receiver, mask in zip(self.hearings, order.delivered, strict=True):
+        for receiver, mask in zip(self.receivers, order.delivered, strict=True):
             receiver.delivered_mask = mask
         if order.command and isinstance(decode_board_command(order.command), BusOrder):
-            self.refused[Reason.MALFORMED] += 1
+            self.rejected[Reason.MALFORMED] += 1
         elif order.command:
-            self.obey(order.command)
+            self.apply_command(order.command)
 
-    def _hear(self, tick: int, round_: int, observation: Observation) -> list[ReceivedGossip]:
+    def _consume_frames(
+        self, tick: int, round_: int, observation: Observation
+    ) -> list[ReceivedGossip]:
         """Consume the frames due in this tick: update the view and return their gossip."""
         received = []
         election_due = self.election is not None and self.election.due(round_)
         for link, neighbour in enumerate(observation.neighbours):
-            for frame in self.hearings[link].take(tick, neighbour):
-                self._hear_body[link](frame)
+            for frame in self.receivers[link].take(tick, neighbour):
+                self._body_handlers[link](frame)
                 if election_due:
                     best = Candidate(frame.urgency, frame.candidate)
                     vote = frame.epoch, frame.round, best, frame.payload, bool(frame.silent)
@@ -280,7 +282,7 @@ class Board(Firmware):
             case Controls.LINK_ORIENTATION:
                 return body.link
 
-    def _elect(
+    def _run_election(
         self,
         tick: int,
         round_: int,
@@ -304,7 +306,7 @@ class Board(Firmware):
         if self.state is SAFE or self.state is FAULT:
             election.enabled = False
 
-    def _drive(
+    def _run_servo(
         self, tick: int, controlled: AngleAndRate, body: BodySample, observation: Observation
     ) -> float:
         enabled = self.enabled
@@ -329,21 +331,21 @@ class Board(Firmware):
         """Enter the fault state. The board still forwards its neighbours' votes."""
         self.fault = fault
         self.state = entered(self.state, State.FAULT)
-        self._fault_frames = self.writer.of_fault(tick, fault.code, fault.summary)
+        self._fault_frames = self.writer.fault_frames(tick, fault.code, fault.summary)
         if self.election is not None:
             self.election.relay(self.config)
 
-    def _say(self, tick: int, torque_nm: float, controlled_rad: float) -> Actuation:
+    def _encode_output(self, tick: int, torque_nm: float, controlled_rad: float) -> Actuation:
         bodies, enabled = self.writer.bodies(self.state), self.enabled
         gossip, sent_gossip = self._gossip()
-        output = Statement(
+        output = TickOutput(
             gossip, sent_gossip, bodies, torque_nm, self.state, enabled, controlled_rad
         )
-        if self.lateness is not None:
-            output = self.lateness.statement(tick, output)
+        if self.missed_deadline is not None:
+            output = self.missed_deadline.output(tick, output)
         links = self.writer.to_neighbours(tick, output)
-        counter = tick % len(COUNTS)
-        count = COUNTS[counter](self)
+        counter = tick % len(COUNTER_GETTERS)
+        count = COUNTER_GETTERS[counter](self)
         torque = self.writer.to_plant(tick, output, counter=counter, counted=count, payloads=links)
         faults, self._fault_frames = self._fault_frames, ()
         return Actuation(torque, links, faults)
@@ -353,28 +355,28 @@ class Board(Firmware):
         if self.election is None:
             placeholder = Gossip(NO_EPOCH, 0, Candidate(0.0, self.config.index))
             return placeholder, placeholder
-        return self.election.gossip, self.election.said
+        return self.election.gossip, self.election.sent
 
 
 def _ignore(_frame: LinkFrame) -> None:
     """Discard the body data of a wireless-only neighbour."""
 
 
-def _refused(reason: Reason) -> Callable[[Board], int]:
+def _rejection_getter(reason: Reason) -> Callable[[Board], int]:
     return lambda board: (
-        board.refused[reason] + sum(receiver.refused[reason] for receiver in board.hearings)
+        board.rejected[reason] + sum(receiver.rejected[reason] for receiver in board.receivers)
     )
 
 
-COUNTS: tuple[Callable[[Board], int], ...] = (
+COUNTER_GETTERS: tuple[Callable[[Board], int], ...] = (
     lambda board: board.state_ticks[State.HOLDING],
     lambda board: board.state_ticks[State.EXTRAPOLATING],
     lambda board: board.state_ticks[State.RECKONING],
     lambda board: board.sensing.implausible_samples,
     lambda board: 0 if board.election is None else board.election.incomplete_epochs,
-    *map(_refused, Reason),
+    *map(_rejection_getter, Reason),
     lambda board: board.sensing.inconsistent_samples,
     lambda board: board.sensing.stuck_samples,
 )
 """The getter of each diagnostic counter, in the order of `COUNTERS`."""
-assert len(COUNTS) == len(COUNTERS)
+assert len(COUNTER_GETTERS) == len(COUNTERS)

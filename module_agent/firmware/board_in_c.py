@@ -15,9 +15,9 @@ try:
     from module_agent.firmware.board_core import Core
 except ImportError:
     Core = type("Core", (), {"hear": None})  # type: ignore[assignment,misc]
-    THERE = False
+    C_AVAILABLE = False
 else:
-    THERE = True
+    C_AVAILABLE = True
 """Whether the C extension was built."""
 
 OBSERVATIONS = -1
@@ -28,7 +28,7 @@ REASONS = {reason: number for number, reason in enumerate(Reason)}
 class BoardInC(Core, Firmware):
     """A board whose per-tick methods are implemented in C."""
 
-    receive = Core.hear
+    receive = Core.hear  # type: ignore[assignment]  # The C method takes no keywords.
 
     def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
         """Raise ValueError, naming the cause, if the C board rejects the configuration."""
@@ -37,14 +37,14 @@ class BoardInC(Core, Firmware):
 
     def _reject(self, payload: bytes) -> NoReturn:
         """Raise the exception for an observation that the C code rejected. Called from C."""
-        self.read(payload)
+        self.decode_next(payload)
         raise ProtocolError(Reason.MALFORMED, "not an observation")
 
-    def refuse(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
+    def count_rejected(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
         """Count rejected frames of a link, or rejected observations if `link` is None."""
         self._refuse(OBSERVATIONS if link is None else link, REASONS[reason], frames)
 
-    def refusals(self, link: int | None = None) -> Mapping[Reason, int]:
+    def rejection_counts(self, link: int | None = None) -> Mapping[Reason, int]:
         """Return the rejection counts of a link, or of observations if `link` is None."""
         counts = self._refused(OBSERVATIONS if link is None else link)
         return dict(zip(Reason, counts, strict=True))

@@ -9,8 +9,8 @@
    previous measurement then fills a gap between two received ones, and is held for up to
    `hold_ticks_max` ticks after the newest. Driving is unsafe after that.
 4. Realtime clocks agree only to within a period, and a slower board above does not supply a sample
-   in every local period. Its newest sample therefore counts as current while it is at most `pitch`
-   periods old.
+   in every local period. Its newest sample therefore counts as current while it is at most
+   `sample_spacing` periods old.
 
 The joint angle comes from the board's own sensors. The segment's orientation comes from its IMU, or
 from the board above (that board's orientation minus the joint angle between them). The supported
@@ -24,18 +24,18 @@ from module_agent.firmware.dynamics import (
     UNLOADED,
     JointDynamics,
     MeasuredAccelerations,
-    acting_together,
     add_forces,
-    felt_at_upper_end,
+    sum_dynamics,
+    upper_end_acceleration,
 )
 from module_agent.firmware.kinematics import (
-    NOTHING,
+    NO_MASS,
     CarriedMass,
     CarriedShape,
-    add_link,
+    add_segment,
     carried_rigidly,
+    lump_masses,
     shape_of,
-    together,
 )
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import Segment
@@ -45,7 +45,7 @@ from protocol.wire.frames import NO_TICK, LinkFrame
 HOLD_TICKS_MAX = 5
 EXTRAPOLATE_TICKS_MAX = 20
 GAP_TICKS_MAX = HOLD_TICKS_MAX + EXTRAPOLATE_TICKS_MAX
-FORGET_EVERY_TICKS = 32
+CLEANUP_INTERVAL_TICKS = 32
 LATENESS_TICKS_MAX = 64
 """A frame that is later than this is no longer useful."""
 
@@ -103,7 +103,7 @@ class BodyView:
         branches: int = 1,
         imu_height_m: float = 0.0,
         hold_ticks_max: int = 0,
-        pitch: int = 0,
+        sample_spacing: int = 0,
         arithmetic: Arithmetic = LIBM,
     ) -> None:
         self._arithmetic = arithmetic
@@ -121,7 +121,7 @@ class BodyView:
         self.lumped_delay_ticks = lumped_delay_ticks
         self.hold_ticks_max = hold_ticks_max
         """Ticks for which a local measurement replaces missing ones; 0 if none can be missing."""
-        self.pitch = pitch
+        self.sample_spacing = sample_spacing
         """Local periods between two samples of the slowest board above; 0 in lockstep."""
         self._kept_ticks = lumped_delay_ticks + GAP_TICKS_MAX + LATENESS_TICKS_MAX
         self._joint: dict[int, AngleAndRate] = {}
@@ -132,42 +132,42 @@ class BodyView:
         """Frames of the child boards by sample tick and branch, collected until all have arrived.
         """
         self._complete: dict[int, BodySample] = {}
-        self._newest = NO_TICK
+        self._newest_tick = NO_TICK
         """Tick of the newest local measurement."""
-        self._newest_own = MeasuredAngles(UNKNOWN, UNKNOWN)
-        self._forgotten = NO_TICK
-        """Samples up to this tick have expired. They are deleted in `_forget_tick`."""
-        self._forget_tick = NO_TICK
-        self._newest_complete = NO_TICK
-        self._newest_lower = NO_TICK
+        self._newest_measured = MeasuredAngles(UNKNOWN, UNKNOWN)
+        self._expired_tick = NO_TICK
+        """Samples up to this tick have expired. They are deleted in `_next_cleanup_tick`."""
+        self._next_cleanup_tick = NO_TICK
+        self._newest_complete_tick = NO_TICK
+        self._newest_lower_tick = NO_TICK
         self._last_lower = UNKNOWN
         self._shape: CarriedShape | None = None
 
     def advance(self, tick: int) -> None:
         """Start a tick, possibly after a gap: fill in missing measurements, drop expired ones."""
-        if self.hold_ticks_max and self._newest != NO_TICK:
+        if self.hold_ticks_max and self._newest_tick != NO_TICK:
             sample_needed = tick - self.lumped_delay_ticks
-            self._hold(min(sample_needed, self._newest + self.hold_ticks_max) + 1)
-        self._forgotten = tick - self._kept_ticks
-        if tick >= self._forget_tick:
-            latest = tick - tick % FORGET_EVERY_TICKS
-            self._forget_tick = latest + FORGET_EVERY_TICKS
+            self._hold(min(sample_needed, self._newest_tick + self.hold_ticks_max) + 1)
+        self._expired_tick = tick - self._kept_ticks
+        if tick >= self._next_cleanup_tick:
+            latest = tick - tick % CLEANUP_INTERVAL_TICKS
+            self._next_cleanup_tick = latest + CLEANUP_INTERVAL_TICKS
             expired = latest - self._kept_ticks
             local_stores: tuple[dict[int, Any], ...] = self._joint, self._imu, self._accelerations
             for store in (*local_stores, self._lower, self._above, self._complete):
                 for old in [sample_tick for sample_tick in store if sample_tick <= expired]:
                     del store[old]
 
-    def sense(self, tick: int, measured: MeasuredAngles) -> None:
+    def add_measurement(self, tick: int, measured: MeasuredAngles) -> None:
         """Store the local measurement of a tick, unless it is a repetition or too old.
 
         With an IMU and no child boards, the measurement is a complete sample.
         """
-        if tick <= max(self._newest, self._forgotten):
+        if tick <= max(self._newest_tick, self._expired_tick):
             return
-        if self.hold_ticks_max and self._newest != NO_TICK:
+        if self.hold_ticks_max and self._newest_tick != NO_TICK:
             self._hold(tick)
-        self._newest, self._newest_own = tick, measured
+        self._newest_tick, self._newest_measured = tick, measured
         self._joint[tick] = measured.joint
         if self.has_imu:
             self._imu[tick] = measured.imu
@@ -176,9 +176,9 @@ class BodyView:
         if self.bottom:
             self._store_lower(tick, measured.support)
         if self.has_imu and self.branches == len(self.empty_branches):
-            self._complete_sample(tick, measured.imu, NOTHING, UNLOADED)
+            self._complete_sample(tick, measured.imu, NO_MASS, UNLOADED)
 
-    def hear_from_above(self, frame: LinkFrame, branch: int = 0) -> None:
+    def receive_from_above(self, frame: LinkFrame, branch: int = 0) -> None:
         """Combine a child board's frame with the local measurement of the same tick.
 
         `branch` identifies the child. The sample is complete when every child has sent its frame.
@@ -197,52 +197,52 @@ class BodyView:
                 return
             frames = [by_branch[child] for child in needed]
         reported = AngleAndRate(frames[0].lower_link_rad, frames[0].lower_link_rad_s)
-        above = together([CarriedMass(*part[12:17]) for part in frames])
-        forces = acting_together(
+        above = lump_masses([CarriedMass(*part[12:17]) for part in frames])
+        forces = sum_dynamics(
             [JointDynamics(*part[17:23]) if part.felt else None for part in frames]
         )
         self._complete_sample(tick, self._imu.get(tick, reported), above, forces)
 
-    def hear_from_below(self, frame: LinkFrame) -> None:
+    def receive_from_below(self, frame: LinkFrame) -> None:
         """Store the orientation of the segment below, summed over the encoders from the foot."""
         if frame.sample_tick in self._joint:
             self._store_lower(
                 frame.sample_tick, AngleAndRate(frame.lower_link_rad, frame.lower_link_rad_s)
             )
 
-    def sampled(self, tick: int) -> bool:
+    def has_measurement(self, tick: int) -> bool:
         """Return whether there is a local measurement for `tick`."""
         return tick in self._joint
 
-    def at(self, tick: int) -> tuple[BodySample, State]:
+    def sample_at(self, tick: int) -> tuple[BodySample, State]:
         """Return the sample of `tick` or its best substitute, and the matching board state."""
         joint = self._joint.get(tick)
         sample = self._complete.get(tick)
         if sample is not None and joint is sample.joint:
             return sample, State.RUNNING
-        for age in range(max(self.pitch, GAP_TICKS_MAX) + 1):
+        for age in range(max(self.sample_spacing, GAP_TICKS_MAX) + 1):
             older = self._complete.get(tick - age)
             if older is None:
                 continue
             held = older if joint is None or joint is older.joint else older._replace(joint=joint)
-            if age <= self.pitch:
+            if age <= self.sample_spacing:
                 return held, State.RUNNING
             if age <= HOLD_TICKS_MAX:
                 return held, State.HOLDING
             return self._extrapolated(held, age * self.tick_s), State.EXTRAPOLATING
-        return self._reckoned(tick), State.RECKONING
+        return self._dead_reckoned(tick), State.RECKONING
 
     def for_below(self, state: State) -> tuple[int, BodySample | None]:
         """Return the tick and the newest sample for the board below, dead-reckoned if needed."""
         if state is not State.RECKONING:
-            return self._newest_complete, self._complete.get(self._newest_complete)
-        if self._newest_lower not in self._joint:
+            return self._newest_complete_tick, self._complete.get(self._newest_complete_tick)
+        if self._newest_lower_tick not in self._joint:
             return NO_TICK, None
-        return self._newest_lower, self._reckoned(self._newest_lower)
+        return self._newest_lower_tick, self._dead_reckoned(self._newest_lower_tick)
 
     def for_above(self) -> tuple[int, AngleAndRate]:
         """Return the tick and the segment's newest orientation according to the encoders."""
-        tick = self._newest_lower
+        tick = self._newest_lower_tick
         if tick not in self._joint:
             return NO_TICK, UNKNOWN
         lower, joint = self._last_lower, self._joint[tick]
@@ -251,11 +251,11 @@ class BodyView:
     def _complete_sample(
         self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
-        supported = add_link(self.link, link.rad, link.rad_s, above, self._arithmetic)
+        supported = add_segment(self.link, link.rad, link.rad_s, above, self._arithmetic)
         dynamics = None if forces is None else self._dynamics(tick, link, forces)
         self._complete[tick] = BodySample(self._joint[tick], link, supported, dynamics)
-        if tick >= self._newest_complete:
-            self._newest_complete = tick
+        if tick >= self._newest_complete_tick:
+            self._newest_complete_tick = tick
             self._shape = shape_of(above, link.rad, self._arithmetic)
 
     def _dynamics(
@@ -267,7 +267,7 @@ class BodyView:
             return None
         if self.has_imu:
             above_imu_m = self.link.length_m - self.imu_height_m
-            x_m_s2, y_m_s2 = felt_at_upper_end(
+            x_m_s2, y_m_s2 = upper_end_acceleration(
                 measured, above_imu_m, link.rad, link.rad_s, self._arithmetic
             )
             above = JointDynamics(measured.link_rad_s2, x_m_s2, y_m_s2, *above[3:])
@@ -277,8 +277,8 @@ class BodyView:
 
     def _store_lower(self, tick: int, lower: AngleAndRate) -> None:
         self._lower[tick] = lower
-        if tick >= self._newest_lower:
-            self._newest_lower, self._last_lower = tick, lower
+        if tick >= self._newest_lower_tick:
+            self._newest_lower_tick, self._last_lower = tick, lower
 
     def _extrapolated(self, sample: BodySample, ahead_s: float) -> BodySample:
         def advanced(angle: AngleAndRate) -> AngleAndRate:
@@ -288,21 +288,21 @@ class BodyView:
         moved = sample.supported._replace(x_m=x_m + x_m_s * ahead_s, y_m=y_m + y_m_s * ahead_s)
         return sample._replace(link=advanced(sample.link), supported=moved, dynamics=None)
 
-    def _reckoned(self, tick: int) -> BodySample:
+    def _dead_reckoned(self, tick: int) -> BodySample:
         joint = self._joint[tick]
         lower = self._lower.get(tick, self._last_lower)
         link = self._imu.get(tick) or AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
-        above = NOTHING
+        above = NO_MASS
         if self._shape is not None:
             above = carried_rigidly(self._shape, link.rad, link.rad_s, self._arithmetic)
         return BodySample(
-            joint, link, add_link(self.link, link.rad, link.rad_s, above, self._arithmetic)
+            joint, link, add_segment(self.link, link.rad, link.rad_s, above, self._arithmetic)
         )
 
     def _hold(self, end: int) -> None:
         """Repeat the newest local measurement for all missing ticks before `end`."""
-        held = self._newest_own
-        for missing in range(max(self._newest, self._forgotten) + 1, end):
+        held = self._newest_measured
+        for missing in range(max(self._newest_tick, self._expired_tick) + 1, end):
             if missing not in self._joint:
                 self._joint[missing] = held.joint
                 if self.has_imu:

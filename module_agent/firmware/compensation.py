@@ -14,7 +14,7 @@ from math import fabs
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import Controller, ServoInput
 from module_agent.firmware.estimators import (
-    NONE,
+    ZERO_ESTIMATE,
     DelayLine,
     Estimate,
     GravityEstimate,
@@ -34,7 +34,7 @@ class Compensation:
 
     def __init__(self, servo: Controller, config: BoardConfig, spec: EstimatorSpec) -> None:
         self._servo = servo
-        self._sheet = spec
+        self._spec = spec
         self._arithmetic = arithmetic = config.math
         tick_s = config.tick_s
         smoothness = spec.smoothness
@@ -75,18 +75,18 @@ class Compensation:
 
     def torque_nm(self, seen: ServoInput) -> float:
         """Return the wrapped servo's torque for the sum of the error and the estimates."""
-        compensated = self._delay.update(self._estimated(seen))
-        servo_gain = self._sheet.servo_gain
+        compensated = self._delay.update(self._total_estimate(seen))
+        servo_gain = self._spec.servo_gain
         rad = servo_gain * seen.error_rad + compensated.rad
         rad_s = servo_gain * seen.rate_rad_s + compensated.rad_s
         if self._lags is not None:
             rad, rad_s = self._lags.update(rad)
         return self._servo.torque_nm(seen._replace(error_rad=rad, rate_rad_s=rad_s))
 
-    def _estimated(self, servo_input: ServoInput) -> Estimate:
+    def _total_estimate(self, servo_input: ServoInput) -> Estimate:
         """Return the weighted sum of all estimates for the servo's sample."""
-        spec, body = self._sheet, servo_input.body
-        rad, rad_s = NONE
+        spec, body = self._spec, servo_input.body
+        rad, rad_s = ZERO_ESTIMATE
         if spec.gravity_gain > 0.0:
             gravity = self._gravity.update(*body.sway)
             rad += spec.gravity_gain * gravity.rad
@@ -101,7 +101,7 @@ class Compensation:
         sensed_nm = servo_input.observation.readings.joint_torque_nm
         torque_nm = self._torques.update(Estimate(sensed_nm, 0.0)).rad
         if spec.translation_gain > 0.0 or spec.contact_gain > 0.0:
-            force_estimate = self._pushed(servo_input, torque_nm)
+            force_estimate = self._force_estimate(servo_input, torque_nm)
             rad += force_estimate.rad
             rad_s += force_estimate.rad_s
         if spec.feedback_rad_nm > 0.0:
@@ -110,12 +110,12 @@ class Compensation:
             rad_s -= feedback.rad_s
         return Estimate(rad, rad_s)
 
-    def _pushed(self, servo_input: ServoInput, torque_nm: float) -> Estimate:
+    def _force_estimate(self, servo_input: ServoInput, torque_nm: float) -> Estimate:
         """Return the translation and contact estimates. `torque_nm` is as old as the sample."""
         if servo_input.tick != self._next_tick:
             self._since_tick = servo_input.tick
         self._next_tick = servo_input.tick + 1
-        spec, body = self._sheet, servo_input.body
+        spec, body = self._spec, servo_input.body
         dynamics = body.dynamics if servo_input.state is State.RUNNING else None
         if dynamics is None:
             self.translation.hold()
@@ -141,7 +141,7 @@ class Compensation:
         return -stretch_nm - element.damping_nm_s_rad * joint_rad_s
 
 
-def compensating(servo: Controller, config: BoardConfig) -> Controller:
+def with_compensation(servo: Controller, config: BoardConfig) -> Controller:
     """Wrap a servo in the board's estimators, or return it unchanged if there are none."""
     spec = config.estimators
     return servo if spec is None else Compensation(servo, config, spec)

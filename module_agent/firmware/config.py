@@ -162,8 +162,8 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
     board, run, rule = scenario.boards[index], scenario.run, scenario.election
     if module is not None:
         board = with_module(board, module)
-    adjacent, air = scenario.near[index], rule.air
-    cables = scenario.structure.near[index]
+    adjacent, air = scenario.adjacency[index], rule.air
+    cables = scenario.structure.adjacency[index]
     config = BoardConfig(
         joint=joint,
         index=index,
@@ -171,11 +171,13 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         scenario_digest=scenario.digest,
         seed=run.seed,
         arithmetic=run.arithmetic if board.mcu is None else "portable",
-        standing_links=tuple(scenario.standing_link(sender, index) for sender in adjacent),
+        standing_links=tuple(
+            scenario.initial_link_parameters(sender, index) for sender in adjacent
+        ),
         neighbours=adjacent,
         neighbour_joints=tuple(scenario.joints[i] for i in adjacent),
         foreign_links=tuple(
-            link for link, other in enumerate(adjacent) if other in scenario.foreign
+            link for link, other in enumerate(adjacent) if other in scenario.external
         ),
         above=tuple(scenario.structure.carried(index)[1:]),
         tick_s=run.tick_s,

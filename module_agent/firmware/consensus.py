@@ -27,11 +27,11 @@ class MaxConsensus:
 
     def __init__(self, config: HasIndex) -> None:
         self.board = config.index
-        self.best = self._own = Candidate(0.0, self.board)
+        self.best = self._own_candidate = Candidate(0.0, self.board)
 
     def vote(self, now: Round) -> Vote:
         """Start from this board's urgency (w_i0) in round 0, then keep the maximum received."""
         if now.number == 0:
-            self.best = self._own = Candidate(now.urgency, self.board)
+            self.best = self._own_candidate = Candidate(now.urgency, self.board)
         self.best = max([self.best, *now.heard])
-        return Vote(self.best, self.best == self._own)
+        return Vote(self.best, self.best == self._own_candidate)

@@ -45,7 +45,7 @@ class JointDynamics(NamedTuple):
 UNLOADED = JointDynamics(0.0, 0.0, 0.0, 0.0, 0.0, 0.0)
 
 
-def acting_together(above: Sequence[JointDynamics | None]) -> JointDynamics | None:
+def sum_dynamics(above: Sequence[JointDynamics | None]) -> JointDynamics | None:
     """Sum the forces of the joints on one segment's upper end, or return None if any is unknown.
 
     The joints share one acceleration, which is taken from the first.
@@ -65,7 +65,7 @@ def acting_together(above: Sequence[JointDynamics | None]) -> JointDynamics | No
     return total
 
 
-def felt_at_upper_end(
+def upper_end_acceleration(
     measured: MeasuredAccelerations,
     above_imu_m: float,
     angle_rad: float,

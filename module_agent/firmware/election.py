@@ -25,11 +25,11 @@ from typing import NamedTuple
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.consensus import HasIndex, MaxConsensus
 from module_agent.firmware.controller import Candidate, ElectionRule, Message, Round, Vote
-from module_agent.firmware.superposition import Antenna, level_said
+from module_agent.firmware.superposition import Antenna, decode_level
 from protocol.wire.frames import NO_EPOCH
 from protocol.wire.trace import Mark
 
-NOTHING_MARKED = Mark(0)
+NO_MARKS = Mark(0)
 
 
 class Gossip(NamedTuple):
@@ -71,7 +71,7 @@ class Election:
         *,
         board: int,
         neighbours: Sequence[int] = (),
-        listens_always: bool = False,
+        always_buffers: bool = False,
         antenna: Antenna | None = None,
     ) -> None:
         assert 0 < config.rounds < config.period_rounds
@@ -81,22 +81,22 @@ class Election:
         self.incomplete_epochs = 0
         self.gossip = Gossip(NO_EPOCH, config.rounds, Candidate(0.0, board))
         """The latest vote, as reported to the plant."""
-        self.said = self.gossip
+        self.sent = self.gossip
         """The part of that vote that is sent to the neighbours."""
         self.antenna = antenna
-        self.marks = NOTHING_MARKED
+        self.marks = NO_MARKS
         """The epoch events of the last tick, for the realtime trace."""
         self._neighbours = neighbours
         self._complete = True
-        self._playing = False
-        self._played: int | None = None
-        self._heard: list[ReceivedGossip] = []
-        self._listens_always = listens_always
+        self._epoch_open = False
+        self._last_round: int | None = None
+        self._received: list[ReceivedGossip] = []
+        self._always_buffers = always_buffers
         self._period_rounds = config.period_rounds
 
     def due(self, round_: int) -> bool:
         """Return whether `tick` must be called in this round. Otherwise it would have no effect."""
-        return self._playing or self._listens_always or round_ % self._period_rounds == 0
+        return self._epoch_open or self._always_buffers or round_ % self._period_rounds == 0
 
     def tick(
         self,
@@ -109,17 +109,17 @@ class Election:
 
         `present_links` are the links whose neighbour is on the plant's roster.
         """
-        self.marks = NOTHING_MARKED
-        self._heard += received
-        previous, epoch_start = self._played, round_ - round_ % self._period_rounds
+        self.marks = NO_MARKS
+        self._received += received
+        previous, epoch_start = self._last_round, round_ - round_ % self._period_rounds
         if round_ == previous:
             return
         if previous is None and round_ != epoch_start:
-            self._played = round_  # Admitted in mid-epoch: start with the next epoch (S11).
+            self._last_round = round_  # Admitted in mid-epoch: start with the next epoch (S11).
             return
         self.marks = self._catch_up(previous, round_, epoch_start, urgency, present_links)
-        self._played = round_
-        self._heard = []
+        self._last_round = round_
+        self._received = []
 
     def relay(self, config: HasIndex) -> None:
         """Stop competing, but keep forwarding votes so that the network stays connected."""
@@ -139,7 +139,7 @@ class Election:
         present_links: Sequence[int],
     ) -> Mark:
         """Run all rounds since the last one, and return the resulting epoch events."""
-        start, marks = round_, NOTHING_MARKED
+        start, marks = round_, NO_MARKS
         if previous is not None and previous >= epoch_start:
             start = previous + 1
         elif round_ != epoch_start:
@@ -148,16 +148,16 @@ class Election:
             start, urgency, marks = epoch_start, 0.0, Mark.MISSED_EPOCH
         else:
             marks = Mark.BEGAN
-        was_open = self._playing or start == epoch_start
+        was_open = self._epoch_open or start == epoch_start
         for missed in range(start, round_):
-            self._play(missed, urgency, (), present_links)
-            self._played = missed  # A custom rule can fail in a later round and be replaced.
-        self._play(round_, urgency, self._heard, present_links)
-        if was_open and round_ != epoch_start and not self._playing:
+            self._run_round(missed, urgency, (), present_links)
+            self._last_round = missed  # A custom rule can fail in a later round and be replaced.
+        self._run_round(round_, urgency, self._received, present_links)
+        if was_open and round_ != epoch_start and not self._epoch_open:
             marks |= Mark.LATCHED
         return marks
 
-    def _play(
+    def _run_round(
         self,
         round_: int,
         urgency: float,
@@ -170,7 +170,7 @@ class Election:
         if round_ % self._period_rounds == 0:
             epoch, number = round_ // self._period_rounds, 0
             self._complete = True
-        elif self._playing:
+        elif self._epoch_open:
             number += 1
             current = [item for item in received if item.gossip.epoch == epoch]
             self._complete = self._complete and {item.link for item in current}.issuperset(
@@ -183,10 +183,10 @@ class Election:
         fields = round_, epoch, number, last, urgency, [item.gossip.best for item in not_silent]
         rule_input = Round(*fields, self._complete, self.enabled, None, self._messages(not_silent))
         if self.antenna is not None:
-            rule_input = _by_sums(self.antenna, rule_input, received)
+            rule_input = _superposed(self.antenna, rule_input, received)
         vote = self.rule.vote(rule_input)
         self._publish(epoch, number, vote)
-        self._playing = not last
+        self._epoch_open = not last
         if last:
             self._latch(enabled=vote.enabled)
 
@@ -202,7 +202,7 @@ class Election:
         # On the wireless channel, silence is a level of zero and needs no flag.
         silent = not vote.speaks and self.antenna is None
         best, payload = (vote.best, vote.payload) if vote.speaks else (SILENCE, ())
-        self.said = Gossip(epoch, number, best, payload, silent)
+        self.sent = Gossip(epoch, number, best, payload, silent)
         self.gossip = Gossip(
             epoch, number, vote.best, payload, silent, vote.estimate, vote.tolerance
         )
@@ -215,12 +215,12 @@ class Election:
         self.enabled = enabled
 
 
-def _by_sums(antenna: Antenna, rule_input: Round, received: Sequence[ReceivedGossip]) -> Round:
+def _superposed(antenna: Antenna, rule_input: Round, received: Sequence[ReceivedGossip]) -> Round:
     """Replace everything that identifies or counts the senders with the two sums."""
     if rule_input.number == 0:
         return rule_input
     levels = [
-        (link, level_said(gossip.best.urgency))
+        (link, decode_level(gossip.best.urgency))
         for link, gossip in received
         if gossip.epoch == rule_input.epoch
     ]

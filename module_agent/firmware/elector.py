@@ -19,7 +19,7 @@ from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election import Election, Gossip, ReceivedGossip
-from module_agent.firmware.frame_writer import NOTHING_SEEN
+from module_agent.firmware.frame_writer import EMPTY_BODY_FIELDS
 from module_agent.firmware.link_model import LinkModel
 from module_agent.firmware.link_receiver import LinkReceiver
 from protocol.robot.events import PERFECT
@@ -93,13 +93,13 @@ class Elector:
         self.next_tick = 0
         self.urgency = 0.0
         self.learned_round = 0
-        self.hearings = [
+        self.receivers = [
             LinkReceiver(
                 LinkModel(
                     seed=config.seed,
                     sender=sender,
                     receiver=config.index,
-                    standing=PERFECT._replace(loss=config.loss),
+                    initial_faults=PERFECT._replace(loss=config.loss),
                 ),
                 run_id=run_id,
                 boards=config.boards,
@@ -119,17 +119,17 @@ class Elector:
         """Number of rounds completed in this epoch."""
         return self.election.gossip.round
 
-    def hear(self, link: int, payload: bytes) -> None:
+    def receive(self, link: int, payload: bytes) -> None:
         """Buffer a frame that arrived on the link with index `link`."""
-        self.hearings[link].put(payload)
+        self.receivers[link].put(payload)
 
-    def missing(self) -> int | None:
+    def missing_link(self) -> int | None:
         """Return the first link whose frame of the previous tick is still due, or None."""
         sent_tick = self.next_tick - 1
         if sent_tick < 0:
             return None
-        neighbour = _there(sent_tick)
-        for link, receiver in enumerate(self.hearings):
+        neighbour = _roster_entry(sent_tick)
+        for link, receiver in enumerate(self.receivers):
             if not receiver.has(sent_tick, neighbour):
                 return link
         return None
@@ -142,13 +142,13 @@ class Elector:
         if round_ == 0:
             self.urgency = urgency(config.seed, config.index, epoch)
         previous_best = self.election.gossip.best
-        self.election.tick(tick, self.urgency, self._heard(tick), self._links)
+        self.election.tick(tick, self.urgency, self._consume_frames(tick), self._links)
         gossip = self.election.gossip
         if round_ == 0 or gossip.best != previous_best:
             self.learned_round = round_
         if round_ == config.rounds:
             self._elected = gossip.best == Candidate(self.urgency, config.index)
-        return self._say(tick, gossip)
+        return self._encode_frames(tick, gossip)
 
     def ballot(self) -> Ballot | None:
         """Return the epoch's result after its last watched round, and None in other ticks."""
@@ -157,29 +157,29 @@ class Elector:
         epoch, _, best = self.election.gossip[:3]
         return Ballot(epoch, self.urgency, best, self.learned_round, self._elected)
 
-    def _heard(self, tick: int) -> list[ReceivedGossip]:
+    def _consume_frames(self, tick: int) -> list[ReceivedGossip]:
         if tick == 0:
             return []
-        neighbour = _there(tick - 1)
-        self._switch()
+        neighbour = _roster_entry(tick - 1)
+        self._apply_schedule()
         return [
             ReceivedGossip(
                 link, Gossip(frame.epoch, frame.round, Candidate(frame.urgency, frame.candidate))
             )
-            for link, receiver in enumerate(self.hearings)
+            for link, receiver in enumerate(self.receivers)
             for frame in receiver.take(tick, neighbour)
         ]
 
-    def _switch(self) -> None:
+    def _apply_schedule(self) -> None:
         """Cut the links that are absent from the graph in the next round."""
         config = self.config
         schedule_round = self.round % config.schedule_rounds + 1
-        for receiver, cut_rounds in zip(self.hearings, config.deaf_rounds, strict=False):
+        for receiver, cut_rounds in zip(self.receivers, config.deaf_rounds, strict=False):
             receiver.link.change(
                 receiver.link.parameters._replace(cut=schedule_round in cut_rounds)
             )
 
-    def _say(self, tick: int, gossip: Gossip) -> tuple[bytes, ...]:
+    def _encode_frames(self, tick: int, gossip: Gossip) -> tuple[bytes, ...]:
         epoch, round_, (best_urgency, candidate) = gossip[:3]
         return tuple(
             encode(
@@ -194,13 +194,13 @@ class Elector:
                     candidate,
                     NO_TICK,
                     0,
-                    *NOTHING_SEEN,
+                    *EMPTY_BODY_FIELDS,
                 )
             )
-            for receiver in self.hearings
+            for receiver in self.receivers
         )
 
 
-def _there(sent_tick: int) -> Neighbour:
+def _roster_entry(sent_tick: int) -> Neighbour:
     """Return a neighbour's roster entry. Without a plant, every neighbour is always present."""
     return Neighbour(INCARNATION, sent_tick, 1)

@@ -11,7 +11,7 @@ This module reads no clock. The caller supplies the time.
 """
 
 from module_agent.firmware.config import BoardConfig
-from protocol.process.exit_codes import refused
+from protocol.process.exit_codes import rejection_code
 from protocol.wire.enrolment import (
     EnrolmentReply,
     EnrolmentRequest,
@@ -21,8 +21,8 @@ from protocol.wire.enrolment import (
 )
 from protocol.wire.frames import VERSION
 
-UNANSWERED_S = 2.0
-UNANSWERED_S_MAX = 60.0
+REPLY_TIMEOUT_S = 2.0
+REPLY_TIMEOUT_S_MAX = 60.0
 """The reply timeout doubles up to this limit, because the plant may not have been started."""
 HANDSHAKE_ROUND_TRIPS = 8
 """Added to the timeout: TCP, TLS, Zenoh's handshake and the first reply take six."""
@@ -38,11 +38,11 @@ class FinishedError(Exception):
         self.code = code
 
 
-class UnansweredError(Exception):
+class EnrolmentTimeoutError(Exception):
     """The plant has not replied in time. The caller must reopen the session."""
 
 
-class Enrolling:
+class EnrolmentClient:
     """The enrolment requests of one board, and their timeout."""
 
     def __init__(self, config: BoardConfig, *, rig: str, handshake_s: float = 0.0) -> None:
@@ -56,20 +56,20 @@ class Enrolling:
         self.round_trip_s = 0.0
         """Round-trip time to the plant; 0 if unknown."""
         self._unanswered_since_s: float | None = None
-        self._asked_s = 0.0
+        self._last_request_s = 0.0
         self._handshake_s = handshake_s
-        self._patience_s = UNANSWERED_S
+        self._timeout_s = REPLY_TIMEOUT_S
 
     def request(self, incarnation: int, *, boot: int, links_up: list[bool], now_s: float) -> bytes:
-        """Return an encoded request. Raises `UnansweredError` if the reply timeout has expired."""
-        paused, self._asked_s = now_s - self._asked_s > PAUSE_S, now_s
-        timeout_s = self._patience_s + self._handshake_s + HANDSHAKE_ROUND_TRIPS * self.round_trip_s
+        """Return an encoded request. Raises `EnrolmentTimeoutError` after the reply timeout."""
+        paused, self._last_request_s = now_s - self._last_request_s > PAUSE_S, now_s
+        timeout_s = self._timeout_s + self._handshake_s + HANDSHAKE_ROUND_TRIPS * self.round_trip_s
         if self._unanswered_since_s is None or paused or self.sees_plant:
             self._unanswered_since_s = now_s
         elif now_s - self._unanswered_since_s > timeout_s:
             self._unanswered_since_s = None
-            self._patience_s = min(2.0 * self._patience_s, UNANSWERED_S_MAX)
-            raise UnansweredError
+            self._timeout_s = min(2.0 * self._timeout_s, REPLY_TIMEOUT_S_MAX)
+            raise EnrolmentTimeoutError
         link = self.config.link
         request = EnrolmentRequest(
             version=VERSION,
@@ -88,10 +88,10 @@ class Enrolling:
         )
         return encode_enrolment(request)
 
-    def answer(self, payload: bytes) -> EnrolmentReply:
+    def handle_reply(self, payload: bytes) -> EnrolmentReply:
         """Decode a reply. Raises `ProtocolError`, or `FinishedError` if it is a rejection."""
         reply = decode_reply(payload)
         if reply.verdict != EnrolmentVerdict.ACCEPTED:
-            raise FinishedError(refused(reply.verdict), f"refused: {reply.reason}")
-        self._unanswered_since_s, self._patience_s = None, UNANSWERED_S
+            raise FinishedError(rejection_code(reply.verdict), f"refused: {reply.reason}")
+        self._unanswered_since_s, self._timeout_s = None, REPLY_TIMEOUT_S
         return reply

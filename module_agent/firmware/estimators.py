@@ -23,7 +23,7 @@ class Estimate(NamedTuple):
     rad_s: float
 
 
-NONE = Estimate(0.0, 0.0)
+ZERO_ESTIMATE = Estimate(0.0, 0.0)
 
 
 class DeadBand:
@@ -35,12 +35,12 @@ class DeadBand:
 
     def __init__(self, threshold: float, smoothness: float) -> None:
         self._threshold = threshold
-        self._soft = smoothness * threshold * threshold
+        self._smoothing = smoothness * threshold * threshold
 
-    def passed(self, value: float) -> float:
+    def apply(self, value: float) -> float:
         """Return the output for an input value."""
         below, above = value - self._threshold, value + self._threshold
-        half = sqrt(below * below + self._soft) - sqrt(above * above + self._soft)
+        half = sqrt(below * below + self._smoothing) - sqrt(above * above + self._smoothing)
         return value + 0.5 * half
 
     def slope(self, value: float) -> float:
@@ -48,10 +48,10 @@ class DeadBand:
         if self._threshold == 0.0:
             return 1.0
         below, above = value - self._threshold, value + self._threshold
-        return 1.0 + 0.5 * (self._turn(below) - self._turn(above))
+        return 1.0 + 0.5 * (self._soft_sign(below) - self._soft_sign(above))
 
-    def _turn(self, distance: float) -> float:
-        length = sqrt(distance * distance + self._soft)
+    def _soft_sign(self, distance: float) -> float:
+        length = sqrt(distance * distance + self._smoothing)
         return distance / length if length > 0.0 else 0.0
 
 
@@ -64,11 +64,11 @@ class TiltEstimate:
     def __init__(self, *, threshold_rad_s: float, smoothness: float, tick_s: float) -> None:
         self._band = DeadBand(threshold_rad_s, smoothness)
         self._tick_s = tick_s
-        self.now = NONE
+        self.now = ZERO_ESTIMATE
 
     def update(self, link_rad_s: float, joint_rad_s: float) -> Estimate:
         """Integrate one tick's rates and return the new estimate."""
-        tilt_rad_s = self._band.passed(link_rad_s - joint_rad_s)
+        tilt_rad_s = self._band.apply(link_rad_s - joint_rad_s)
         self.now = Estimate(self.now.rad + tilt_rad_s * self._tick_s, tilt_rad_s)
         return self.now
 
@@ -90,7 +90,7 @@ class GravityEstimate:
     def update(self, sway_rad: float, sway_rad_s: float) -> Estimate:
         """Return the estimate for one tick's sway."""
         rate_rad_s = self._band.slope(sway_rad) * sway_rad_s
-        return Estimate(self._band.passed(sway_rad), rate_rad_s)
+        return Estimate(self._band.apply(sway_rad), rate_rad_s)
 
 
 class TorqueFeedback:
@@ -111,7 +111,7 @@ class TorqueFeedback:
     ) -> None:
         self._gain_rad_nm = gain_rad_nm
         self._limit_nm = limit_nm
-        self._share = 1.0 - arithmetic.exp(-tick_s / time_constant_s)
+        self._filter_gain = 1.0 - arithmetic.exp(-tick_s / time_constant_s)
         self._tick_s = tick_s
         self._torque_nm = self._rad = 0.0
 
@@ -119,7 +119,7 @@ class TorqueFeedback:
         """Filter one tick's torque and return the estimate, which has the torque's sign."""
         if isfinite(torque_nm) and fabs(torque_nm) <= self._limit_nm:
             self._torque_nm = torque_nm
-        change_rad = self._share * (self._gain_rad_nm * self._torque_nm - self._rad)
+        change_rad = self._filter_gain * (self._gain_rad_nm * self._torque_nm - self._rad)
         self._rad += change_rad
         return Estimate(self._rad, change_rad / self._tick_s)
 
@@ -135,27 +135,27 @@ class TwoLags:
         self, *, time_constant_s: float, tick_s: float, arithmetic: Arithmetic = LIBM
     ) -> None:
         self._time_constant_s = time_constant_s
-        self._ticks = tick_s / time_constant_s
-        self._keeps = arithmetic.exp(-self._ticks)
-        self._once_rad: float | None = None
-        self._twice_rad = 0.0
+        self._relative_step = tick_s / time_constant_s
+        self._decay = arithmetic.exp(-self._relative_step)
+        self._first_rad: float | None = None
+        self._second_rad = 0.0
 
     def update(self, rad: float) -> Estimate:
         """Apply an angle for one tick and return the output with its rate."""
-        if self._once_rad is None:
-            self._once_rad = self._twice_rad = rad
-        first_rad, second_rad = self._once_rad - rad, self._twice_rad - rad
-        second_rad = (second_rad + self._ticks * first_rad) * self._keeps
-        first_rad *= self._keeps
-        self._once_rad, self._twice_rad = rad + first_rad, rad + second_rad
-        return Estimate(self._twice_rad, (first_rad - second_rad) / self._time_constant_s)
+        if self._first_rad is None:
+            self._first_rad = self._second_rad = rad
+        first_rad, second_rad = self._first_rad - rad, self._second_rad - rad
+        second_rad = (second_rad + self._relative_step * first_rad) * self._decay
+        first_rad *= self._decay
+        self._first_rad, self._second_rad = rad + first_rad, rad + second_rad
+        return Estimate(self._second_rad, (first_rad - second_rad) / self._time_constant_s)
 
 
 class DelayLine:
     """A delay by a fixed number of ticks, whose output is zero until it has filled."""
 
     def __init__(self, ticks: int) -> None:
-        self._line = deque([NONE] * ticks)
+        self._line = deque([ZERO_ESTIMATE] * ticks)
 
     def update(self, estimate: Estimate) -> Estimate:
         """Append an estimate, and remove and return the oldest one."""

@@ -19,16 +19,16 @@ class EventTriggered:
         if threshold_rad < 0.0:
             raise ValueError(f"threshold_rad must be at least 0 (got {threshold_rad})")
         self.board, self.repeats, self.threshold_rad = config.index, repeats, threshold_rad
-        self.best = self.own = self.sent = Candidate(0.0, self.board)
+        self.best = self.own_candidate = self.sent = Candidate(0.0, self.board)
         self.sends_left = 0
 
     def vote(self, now: Round) -> Vote:
         """Keep the largest candidate, and send it if it is new."""
         if now.number == 0:
-            self.best = self.own = self.sent = Candidate(now.urgency, self.board)
+            self.best = self.own_candidate = self.sent = Candidate(now.urgency, self.board)
             self.sends_left = self.repeats
         self.best = max([self.best, *now.heard])
         if self.best > self.sent and self.best.urgency - self.sent.urgency >= self.threshold_rad:
             self.sent, self.sends_left = self.best, self.repeats
         self.sends_left -= 1
-        return Vote(self.best, enabled=self.best == self.own, speaks=self.sends_left >= 0)
+        return Vote(self.best, enabled=self.best == self.own_candidate, speaks=self.sends_left >= 0)

@@ -32,7 +32,7 @@ class Actuation(Struct, frozen=True, gc=False):
     """Fault frames of this tick. They must be sent before the torque."""
 
 
-class AnsweredError(Exception):
+class RepeatedObservationError(Exception):
     """The last observation arrived again, so the plant has not received the torque frame."""
 
 
@@ -58,7 +58,7 @@ class Firmware(ABC):
         self.incarnation = incarnation
 
     @abstractmethod
-    def hear(self, link: int, payload: bytes) -> int:
+    def receive(self, link: int, payload: bytes) -> int:
         """Buffer a link frame. Return the tick in which it was sent, or `NO_TICK` if invalid."""
 
     @abstractmethod
@@ -74,14 +74,14 @@ class Firmware(ABC):
         """Run the tick of the stored observation. Ticks must be consecutive."""
 
     @abstractmethod
-    def refuse(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
+    def count_rejected(self, reason: Reason, *, link: int | None = None, frames: int = 1) -> None:
         """Count rejected frames of a link, or rejected observations if `link` is None."""
 
     @abstractmethod
-    def refusals(self, link: int | None = None) -> Mapping[Reason, int]:
+    def rejection_counts(self, link: int | None = None) -> Mapping[Reason, int]:
         """Return the rejection counts of a link, or of observations if `link` is None."""
 
-    def heard_frames(self, _link: int) -> list[HeardFrame]:
+    def received_frames(self, _link: int) -> list[HeardFrame]:
         """Remove and return a link's recent frames, wrapped for forwarding to the plant.
 
         The recording needs them if the sender has left the run or is an external program.
@@ -92,23 +92,23 @@ class Firmware(ABC):
         """Return an `Mcu` frame if one is due. Call it after each tick, and `final` at the end."""
         return None
 
-    def read(self, payload: bytes) -> Observation:
+    def decode_next(self, payload: bytes) -> Observation:
         """Decode and validate the observation of the next tick.
 
         Raises `ProtocolError` if it is invalid, `ReplacedError` if it is for another incarnation,
-        or `AnsweredError` if it repeats the last tick.
+        or `RepeatedObservationError` if it repeats the last tick.
         """
-        observation = self.read_any(payload)
+        observation = self.decode_any(payload)
         tick = observation.tick
         if self.next_tick is not None and tick != self.next_tick:
             if tick == self.next_tick - 1:
-                raise AnsweredError
+                raise RepeatedObservationError
             raise ProtocolError(Reason.TICK, f"tick {tick}, expected {self.next_tick}")
         if len(observation.neighbours) != len(self.config.neighbours):
             self.check_roster(observation)
         return observation
 
-    def read_any(self, payload: bytes) -> Observation:
+    def decode_any(self, payload: bytes) -> Observation:
         """Decode an observation of any tick. Raises `ProtocolError` or `ReplacedError`."""
         observation = decode(Observation, payload)
         if observation.run_id != self.run_id:
@@ -124,15 +124,15 @@ class Firmware(ABC):
                 Reason.RANGE, f"unexpected roster length {len(observation.neighbours)}"
             )
 
-    def could_observe(self, payload: bytes) -> bool:
+    def is_current_observation(self, payload: bytes) -> bool:
         """Return whether an observation is valid, of this run, and of the last tick or later."""
-        return self._is_news(Observation, payload)
+        return self._is_current(Observation, payload)
 
-    def could_hear(self, payload: bytes) -> bool:
+    def is_current_frame(self, payload: bytes) -> bool:
         """Return whether a link frame is valid, of this run, and of the last tick or later."""
-        return self._is_news(LinkFrame, payload)
+        return self._is_current(LinkFrame, payload)
 
-    def _is_news(self, kind: type[Observation] | type[LinkFrame], payload: bytes) -> bool:
+    def _is_current(self, kind: type[Observation] | type[LinkFrame], payload: bytes) -> bool:
         if not is_sealed(payload):  # A cheap check that rejects most of a flood.
             return False
         try:

@@ -13,7 +13,7 @@ from module_agent.firmware.body_view import BodyView
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.dynamics import UNLOADED
 from module_agent.firmware.election import Gossip
-from module_agent.firmware.kinematics import NOTHING
+from module_agent.firmware.kinematics import NO_MASS
 from module_agent.firmware.link_receiver import LinkEnd
 from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.robot.states import State
@@ -31,24 +31,24 @@ from protocol.wire.frames import (
     encode_link,
 )
 
-NOTHING_SEEN = (0.0, 0.0, *NOTHING, *UNLOADED)
+EMPTY_BODY_FIELDS = (0.0, 0.0, *NO_MASS, *UNLOADED)
 
 
-KnownBody = tuple[int, int, tuple[float, ...]]
+BodyData = tuple[int, int, tuple[float, ...]]
 """Body data from one side of a board, for the neighbour on the other side.
 
 It holds the sample's tick (`NO_TICK` if there is none) and the `LinkFrame` fields that follow it.
 """
 
 
-class Statement(NamedTuple):
+class TickOutput(NamedTuple):
     """A board's output of one tick, before encoding."""
 
     gossip: Gossip
     """The latest vote, as reported to the plant."""
-    said: Gossip
+    sent_gossip: Gossip
     """The latest vote, as sent to the neighbours."""
-    bodies: list[KnownBody]
+    bodies: list[BodyData]
     """For each neighbour, the body data from the other side of the board."""
     torque_nm: float
     state: State
@@ -68,22 +68,22 @@ class FrameWriter:
         *,
         run_id: int,
         incarnation: int,
-        own_time: SlotTranslator | None = None,
+        translator: SlotTranslator | None = None,
     ) -> None:
         self.run_id = run_id
         self.incarnation = incarnation
         self.view = view
-        self._own_time = own_time
+        self._translator = translator
         self._links = list(links)
         self._on_bus = config.on_bus
         self._compact = config.compact_frames
         self._decided_round = None
         """The round whose vote is omitted, because in lockstep no later round consumes it."""
-        if config.compact_frames and own_time is None and config.election is not None:
+        if config.compact_frames and translator is None and config.election is not None:
             self._decided_round = config.election.rounds
         self._reports_votes = config.python_election
-        self._known = [
-            _for_nobody
+        self._body_getters = [
+            _no_body_data
             if neighbour in config.no_cable_to
             else self._for_above
             if neighbour in config.standing
@@ -91,13 +91,13 @@ class FrameWriter:
             for neighbour in config.neighbours
         ]
 
-    def bodies(self, state: State) -> list[KnownBody]:
+    def bodies(self, state: State) -> list[BodyData]:
         """Return the body state to send to each neighbour."""
-        return [get_body(state) for get_body in self._known]
+        return [get_body(state) for get_body in self._body_getters]
 
-    def to_neighbours(self, tick: int, output: Statement) -> tuple[bytes, ...]:
+    def to_neighbours(self, tick: int, output: TickOutput) -> tuple[bytes, ...]:
         """Encode one frame for each neighbour."""
-        gossip = output.said
+        gossip = output.sent_gossip
         epoch = NO_EPOCH if gossip.round == self._decided_round else gossip.epoch
         vote = epoch, gossip.round, *gossip.best
         optional = gossip.payload, int(gossip.silent)
@@ -107,13 +107,19 @@ class FrameWriter:
         ):
             head = self.run_id, self.incarnation, tick, link.newest_tick
             frame = LinkFrame._make((*head, *vote, sample_tick, has_dynamics, *values, *optional))
-            if self._own_time is not None:
-                frame = self._own_time.said(frame)
+            if self._translator is not None:
+                frame = self._translator.outgoing(frame)
             payloads.append(encode_link(frame, compact=self._compact))
         return tuple(payloads)
 
     def to_plant(
-        self, tick: int, output: Statement, *, counter: int, counted: int, payloads: Sequence[bytes]
+        self,
+        tick: int,
+        output: TickOutput,
+        *,
+        counter: int,
+        counted: int,
+        payloads: Sequence[bytes],
     ) -> bytes:
         """Encode the torque frame, with the board's state and the receipts for `payloads`."""
         epoch, round_, (urgency, candidate) = output.gossip[:3]
@@ -129,7 +135,7 @@ class FrameWriter:
         frame = TorqueFrame(
             self.run_id,
             self.incarnation,
-            tick if self._own_time is None else self._own_time.plant_tick(tick),
+            tick if self._translator is None else self._translator.plant_tick(tick),
             output.torque_nm,
             int(output.state),
             int(output.enabled),
@@ -145,7 +151,7 @@ class FrameWriter:
         )
         return encode(frame)
 
-    def of_fault(self, tick: int, code: int, trace: str) -> tuple[bytes, ...]:
+    def fault_frames(self, tick: int, code: int, trace: str) -> tuple[bytes, ...]:
         """Encode a fault's text in as many frames as it needs, up to `FAULT_PARTS_MAX`."""
         truncated = trace[: FAULT_PARTS_MAX * FAULT_TEXT_BYTES_MAX]
         text = "".join(
@@ -156,26 +162,26 @@ class FrameWriter:
             text[start : start + FAULT_TEXT_BYTES_MAX]
             for start in range(0, len(text), FAULT_TEXT_BYTES_MAX)
         ][:FAULT_PARTS_MAX]
-        if self._own_time is not None:
-            tick = self._own_time.plant_tick(tick)
+        if self._translator is not None:
+            tick = self._translator.plant_tick(tick)
         header = self.run_id, self.incarnation, tick, code
         return tuple(
             encode(Fault(*header, part, len(texts), chunk)) for part, chunk in enumerate(texts)
         )
 
-    def _for_below(self, state: State) -> KnownBody:
+    def _for_below(self, state: State) -> BodyData:
         tick, sample = self.view.for_below(state)
         if sample is None:
-            return NO_TICK, 0, NOTHING_SEEN
+            return NO_TICK, 0, EMPTY_BODY_FIELDS
         joint, link, supported, dynamics = sample
         lower = link.rad - joint.rad, link.rad_s - joint.rad_s
         if dynamics is None:
             return tick, 0, (*lower, *supported, *UNLOADED)
         return tick, 1, (*lower, *supported, *dynamics)
 
-    def _for_above(self, _state: State) -> KnownBody:
+    def _for_above(self, _state: State) -> BodyData:
         tick, link = self.view.for_above()
-        return tick, 0, (*link, *NOTHING, *UNLOADED)
+        return tick, 0, (*link, *NO_MASS, *UNLOADED)
 
 
 def _vote_details(vote: Gossip) -> tuple[Any, ...]:
@@ -184,5 +190,5 @@ def _vote_details(vote: Gossip) -> tuple[Any, ...]:
     return vote.payload, int(vote.silent), *estimate
 
 
-def _for_nobody(_state: State) -> KnownBody:
-    return NO_TICK, 0, NOTHING_SEEN
+def _no_body_data(_state: State) -> BodyData:
+    return NO_TICK, 0, EMPTY_BODY_FIELDS

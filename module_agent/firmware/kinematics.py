@@ -50,10 +50,10 @@ class PortableMass(CarriedMass):
         return PORTABLE.atan2(self.x_m, self.y_m)
 
 
-NOTHING = CarriedMass(0.0, 0.0, 0.0, 0.0, 0.0)
+NO_MASS = CarriedMass(0.0, 0.0, 0.0, 0.0, 0.0)
 
 
-def add_link(
+def add_segment(
     link: Segment,
     angle_rad: float,
     rate_rad_s: float,
@@ -79,7 +79,7 @@ def add_link(
     return kind(mass, x_m / mass, y_m / mass, x_m_s / mass, y_m_s / mass)
 
 
-def together(above: Sequence[CarriedMass]) -> CarriedMass:
+def lump_masses(above: Sequence[CarriedMass]) -> CarriedMass:
     """Lump the masses on one segment's upper end. All positions are relative to that end."""
     if len(above) == 1:
         return above[0]
@@ -91,7 +91,7 @@ def together(above: Sequence[CarriedMass]) -> CarriedMass:
         x_kg_m_s += part.mass_kg * part.x_m_s
         y_kg_m_s += part.mass_kg * part.y_m_s
     if mass == 0.0:
-        return NOTHING
+        return NO_MASS
     return CarriedMass(mass, x_kg_m / mass, y_kg_m / mass, x_kg_m_s / mass, y_kg_m_s / mass)
 
 

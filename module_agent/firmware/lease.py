@@ -30,11 +30,11 @@ class LeasedElection(Election):
         rule: Quorum,
         *,
         neighbours: Sequence[int],
-        listens_always: bool,
+        always_buffers: bool,
     ) -> None:
         assert not config.keeps_last
         super().__init__(
-            config, rule, board=rule.board, neighbours=neighbours, listens_always=listens_always
+            config, rule, board=rule.board, neighbours=neighbours, always_buffers=always_buffers
         )
         self.enabled = False
         self.lease_end = 0

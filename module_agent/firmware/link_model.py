@@ -31,52 +31,54 @@ LOST = FrameDelivery(())
 class LinkModel:
     """The faults of one directed link, simulated at its receiver."""
 
-    def __init__(self, *, seed: int, sender: int, receiver: int, standing: LinkParameters) -> None:
+    def __init__(
+        self, *, seed: int, sender: int, receiver: int, initial_faults: LinkParameters
+    ) -> None:
         self.seed = seed
         self.sender = sender
         self.receiver = receiver
-        self.parameters = standing
-        self._bad = False
+        self.parameters = initial_faults
+        self._in_burst = False
 
     def change(self, parameters: LinkParameters) -> None:
         """Replace the fault parameters and end any current loss burst."""
         self.parameters = parameters
-        self._bad = False
+        self._in_burst = False
 
     def restart(self) -> None:
         """End any current loss burst, because the sender has a new incarnation."""
-        self._bad = False
+        self._in_burst = False
 
-    def fate(self, sent_tick: int) -> FrameDelivery:
+    def delivery(self, sent_tick: int) -> FrameDelivery:
         """Draw the delivery of the frame sent in `sent_tick`. Ticks must be ascending."""
         faults = self.parameters
         if faults == PERFECT:
             return ON_TIME
         if self._lost(sent_tick):
             return LOST
-        if self._happens(faults.corrupt, sent_tick, CORRUPT):
+        if self._occurs(faults.corrupt, sent_tick, CORRUPT):
             return FrameDelivery((), self._draw(sent_tick, BIT))
         late = self._late_ticks(sent_tick, JITTER)
-        late += self._happens(faults.reorder, sent_tick, REORDER)
-        if self._happens(faults.duplicate, sent_tick, DUPLICATE):
+        late += self._occurs(faults.reorder, sent_tick, REORDER)
+        if self._occurs(faults.duplicate, sent_tick, DUPLICATE):
             return FrameDelivery((late, self._late_ticks(sent_tick, DUPLICATE_JITTER)))
         return FrameDelivery((late,))
 
     def _lost(self, tick: int) -> bool:
         faults = self.parameters
         if faults.burst_start > 0.0:
-            switch_probability = faults.burst_end if self._bad else faults.burst_start
-            self._bad ^= self._happens(switch_probability, tick, BURST)
-        if faults.cut or self._happens(faults.loss, tick, LOSS):
+            switch_probability = faults.burst_end if self._in_burst else faults.burst_start
+            self._in_burst ^= self._occurs(switch_probability, tick, BURST)
+        if faults.cut or self._occurs(faults.loss, tick, LOSS):
             return True
-        return self._bad and self._happens(faults.burst_loss, tick, BURST_LOSS)
+        return self._in_burst and self._occurs(faults.burst_loss, tick, BURST_LOSS)
 
     def _late_ticks(self, tick: int, purpose: int) -> int:
         jitter = int(self.parameters.jitter_ticks)
         extra = self._draw(tick, purpose) % (jitter + 1) if jitter else 0
         return int(self.parameters.delay_ticks) + extra
 
-    def _happens(self, probability: float, tick: int, purpose: int) -> bool:
+    def _occurs(self, probability: float, tick: int, purpose: int) -> bool:
         if probability <= 0.0:
             return False
         return (self._draw(tick, purpose) >> 11) * 2.0**-53 < probability

@@ -18,8 +18,8 @@ from operator import attrgetter
 from module_agent.firmware.link_model import FrameDelivery, LinkModel
 from protocol.robot.bus import AGE_TICKS_MAX
 from protocol.wire.frames import (
+    ECHO_AGE_TICKS_MAX,
     NO_TICK,
-    UNHEARD_TICKS_MAX,
     LinkFrame,
     Neighbour,
     ProtocolError,
@@ -28,7 +28,7 @@ from protocol.wire.frames import (
     receive,
 )
 
-KEPT_MAX = 32
+RECENT_FRAMES_MAX = 32
 """Number of recent frames kept for forwarding to the plant.
 
 It exceeds the number of periods that can be missing from the trace of a sender that has crashed.
@@ -52,7 +52,7 @@ class LinkEnd(ABC):
         self.link = link
         self.run_id = run_id
         self.boards = boards
-        self.refused: Counter[Reason] = Counter()
+        self.rejected: Counter[Reason] = Counter()
         self.newest_tick = NO_TICK
         """The plant tick in which the newest consumed frame was sent."""
         self.unheard_ticks = 0
@@ -64,7 +64,7 @@ class LinkEnd(ABC):
         """Input of the next `take`: the frames that the bus has delivered, with the same bits."""
         self.incarnation = 0
         """The neighbour's current incarnation."""
-        self.kept: deque[bytes] = deque(maxlen=KEPT_MAX)
+        self.recent_frames: deque[bytes] = deque(maxlen=RECENT_FRAMES_MAX)
         """The most recently accepted frames, as received."""
 
     @abstractmethod
@@ -92,9 +92,9 @@ class LinkEnd(ABC):
             frame, out_of_range = receive(LinkFrame, payload)
             self.check_sender(frame)
             self.check_tick(frame.tick)
-            self.check_numbers(frame, out_of_range)
+            self.check_ranges(frame, out_of_range)
         except ProtocolError as error:
-            self.refused[error.reason] += 1
+            self.rejected[error.reason] += 1
             return None
         return frame
 
@@ -107,21 +107,21 @@ class LinkEnd(ABC):
         if frame.incarnation < self.incarnation:
             raise ProtocolError(Reason.INCARNATION, f"stale incarnation {frame.incarnation}")
 
-    def check_numbers(self, frame: LinkFrame, out_of_range: ProtocolError | None) -> None:
+    def check_ranges(self, frame: LinkFrame, out_of_range: ProtocolError | None) -> None:
         """Raise `ProtocolError` if a value in the frame is out of range for this body."""
         if out_of_range is not None:
             raise out_of_range
         if frame.candidate >= self.boards:
             raise ProtocolError(Reason.RANGE, f"candidate {frame.candidate}")
 
-    def damage(self, payload: bytes, bit: int) -> None:
+    def corrupt(self, payload: bytes, bit: int) -> None:
         """Simulate corruption: flip one bit, decode the result and count its rejection."""
         damaged = bytearray(payload)
         damaged[bit // 8 % len(payload)] ^= 1 << bit % 8
         try:
             decode(LinkFrame, bytes(damaged))
         except ProtocolError as error:
-            self.refused[error.reason] += 1
+            self.rejected[error.reason] += 1
 
 
 class LinkReceiver(LinkEnd):
@@ -132,22 +132,22 @@ class LinkReceiver(LinkEnd):
         self._waiting: dict[tuple[int, int], tuple[LinkFrame, bytes]] = {}
         self._late: dict[int, list[LinkFrame]] = {}
         self._on_bus: dict[int, tuple[LinkFrame, bytes, FrameDelivery]] = {}
-        self._used_tick = NO_TICK
+        self._consumed_tick = NO_TICK
 
     def put(self, payload: bytes) -> int:
         """Buffer a received frame; see `LinkEnd.put`."""
         frame = self.read(payload)
         if frame is None:
             return NO_TICK
-        if frame.tick == self._used_tick:
+        if frame.tick == self._consumed_tick:
             return frame.tick  # A retransmission, e.g. after a reconnection, is not an error.
         self._waiting[frame.tick, frame.incarnation] = frame, payload
         if len(self._waiting) > EARLY_FRAMES_MAX:
             # Before admission, the neighbour runs ahead of this board, so keep the newest frames.
             # Afterwards no valid frame can be far ahead, so keep the oldest.
-            before_admission = self._used_tick == NO_TICK
+            before_admission = self._consumed_tick == NO_TICK
             del self._waiting[min(self._waiting) if before_admission else max(self._waiting)]
-            self.refused[Reason.TICK] += 1
+            self.rejected[Reason.TICK] += 1
         return frame.tick
 
     def has(self, tick: int, neighbour: Neighbour) -> bool:
@@ -166,20 +166,20 @@ class LinkReceiver(LinkEnd):
         if self._on_bus:
             arrived += self._from_bus(sent_tick)
             arrived.sort(key=attrgetter("tick"))
-        frame = self._usable(sent_tick, neighbour)
+        frame = self._take_on_time(sent_tick, neighbour)
         if frame is not None:
             arrived.insert(0, frame)
-        self._used_tick = sent_tick
+        self._consumed_tick = sent_tick
         self.heard_mask, self.delivered_mask = 0, 1
         for frame in arrived:
             self.heard_mask |= 1 << (sent_tick - frame.tick)
             if frame.tick > self.newest_tick:
                 self.newest_tick = frame.tick
                 ack_age = frame.tick - 1 - frame.heard_tick
-                self.unheard_ticks = min(max(ack_age, 0), UNHEARD_TICKS_MAX)
+                self.unheard_ticks = min(max(ack_age, 0), ECHO_AGE_TICKS_MAX)
         return arrived
 
-    def _usable(self, sent_tick: int, neighbour: Neighbour) -> LinkFrame | None:
+    def _take_on_time(self, sent_tick: int, neighbour: Neighbour) -> LinkFrame | None:
         """Return the frame sent in `sent_tick`, unless it is missing, void, lost or delayed."""
         entry = self._waiting.pop((sent_tick, neighbour.incarnation), None)
         if self._waiting:
@@ -187,10 +187,10 @@ class LinkReceiver(LinkEnd):
         if entry is None or sent_tick > neighbour.completed_tick:
             return None
         frame, payload = entry
-        self.kept.append(payload)
+        self.recent_frames.append(payload)
         if sent_tick < 0:
             return frame  # There are no link faults during warm-up.
-        delivery = self.link.fate(sent_tick)
+        delivery = self.link.delivery(sent_tick)
         if not self.delivered_mask & 1:
             self._on_bus[sent_tick] = frame, payload, delivery
             return None
@@ -210,7 +210,7 @@ class LinkReceiver(LinkEnd):
     ) -> LinkFrame | None:
         """Apply the faults of a frame that is delivered in `tick`; return it if it is due now."""
         if delivery.flipped_bit is not None:
-            self.damage(payload, delivery.flipped_bit)
+            self.corrupt(payload, delivery.flipped_bit)
             return None
         on_time = None
         for late_ticks in delivery.late_ticks:
@@ -223,11 +223,11 @@ class LinkReceiver(LinkEnd):
     def _drop_stale(self, sent_tick: int) -> None:
         for key in [key for key in self._waiting if key[0] <= sent_tick]:
             del self._waiting[key]
-            self.refused[Reason.INCARNATION if key[0] == sent_tick else Reason.TICK] += 1
+            self.rejected[Reason.INCARNATION if key[0] == sent_tick else Reason.TICK] += 1
 
     def check_tick(self, tick: int) -> None:
         """Raise `ProtocolError` if the tick is in the past or too far ahead."""
-        if tick < self._used_tick:
+        if tick < self._consumed_tick:
             raise ProtocolError(Reason.TICK, f"tick {tick} is past")
-        if tick > self._used_tick + EARLY_TICKS_MAX and self._used_tick != NO_TICK:
+        if tick > self._consumed_tick + EARLY_TICKS_MAX and self._consumed_tick != NO_TICK:
             raise ProtocolError(Reason.TICK, f"tick {tick} is far ahead")

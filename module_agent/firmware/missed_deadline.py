@@ -11,7 +11,7 @@ missing command, so the last torque stays in force. The link receipts are always
 """
 
 from module_agent.firmware.config import ElectionConfig
-from module_agent.firmware.frame_writer import Statement
+from module_agent.firmware.frame_writer import TickOutput
 from module_agent.firmware.lease import revokes_repeated_y
 from protocol.robot.clocks import Clock
 
@@ -22,9 +22,9 @@ class MissedDeadline:
     def __init__(self, clock: Clock, election: ElectionConfig | None = None) -> None:
         self._clock = clock
         self._election = election
-        self._last: Statement | None = None
+        self._last: TickOutput | None = None
 
-    def statement(self, tick: int, computed: Statement) -> Statement:
+    def output(self, tick: int, computed: TickOutput) -> TickOutput:
         """Return the output to send in `tick`. Ticks must be consecutive."""
         if self._last is None or not self._clock.late(tick):
             self._last = computed

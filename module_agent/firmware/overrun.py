@@ -53,7 +53,7 @@ class OverrunRule:
         """Return the late output if it explains a recorded torque frame, else the computed one."""
         if recorded_torque and computed.torque != recorded_torque:
             late = self.late(computed)
-            if _sent(late.torque) == _sent(recorded_torque):
+            if _without_counter(late.torque) == _without_counter(recorded_torque):
                 return late
         return self.on_time(computed)
 
@@ -66,6 +66,6 @@ def _repeated_link(current: bytes, last: bytes) -> bytes:
     return encode_link(LinkFrame._make((*head, *payload)), compact=is_compact(current))
 
 
-def _sent(torque: bytes) -> bytes:
+def _without_counter(torque: bytes) -> bytes:
     """Drop the counter, whose count of rejected frames depends on the real network."""
     return encode(decode(TorqueFrame, torque)._replace(counted=0))

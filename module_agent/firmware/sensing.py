@@ -16,7 +16,7 @@ from module_agent.firmware.plausibility import (
     FINE,
     JUMP_RAD_S_MAX,
     STUCK_RAD,
-    Angle,
+    AngleChecker,
     AngleSpec,
     ReadingVerdict,
 )
@@ -24,10 +24,10 @@ from protocol.robot.sensors import EXACT, Readings, SensorSpec
 from protocol.wire.frames import NO_TICK, Observation
 
 HOLD_TICKS_MAX = 10
-BACK_TICKS = 50
+RECOVERY_TICKS = 50
 STUCK_TORQUE_NM = 1.0
 """No load follows a torque change this large so closely that an exact angle stays identical."""
-LEAP_TORQUE_NM_S = 1e4
+JUMP_TORQUE_NM_S = 1e4
 """Garbage changes faster than this; the torque of a balancing body rarely does."""
 
 
@@ -48,11 +48,11 @@ class Sensing:
         self.inconsistent_samples = 0
         """Number of readings whose angle and rate contradicted each other."""
         self.stuck_samples = 0
-        self._joint = Angle(joint_sheet(spec, uneven=uneven), tick_s=tick_s)
-        self._imu = Angle(imu_sheet(spec, uneven=uneven), tick_s=tick_s) if has_imu else None
+        self._joint = AngleChecker(encoder_spec(spec, uneven=uneven), tick_s=tick_s)
+        self._imu = AngleChecker(imu_spec(spec, uneven=uneven), tick_s=tick_s) if has_imu else None
         self._last = MeasuredAngles(UNKNOWN, UNKNOWN)
         """The last good readings."""
-        self._judged_tick = NO_TICK
+        self._checked_tick = NO_TICK
         """The sampling tick of the last checked reading."""
         self._held_ticks = 0
         """Ticks for which the last good reading has been held. Stops counting on failure."""
@@ -67,7 +67,7 @@ class Sensing:
     def read(self, observation: Observation) -> MeasuredAngles:
         """Check an observation's readings. Return them, or the last good ones if they fail."""
         tick, readings = observation.tick, observation.readings
-        previous_tick, self._judged_tick = self._judged_tick, tick
+        previous_tick, self._checked_tick = self._checked_tick, tick
         if tick != previous_tick + 1:
             if tick == previous_tick:
                 return self._last
@@ -76,16 +76,16 @@ class Sensing:
                 self._imu.skip()
         joint = AngleAndRate(readings.joint_rad, readings.joint_rad_s)
         imu = AngleAndRate(readings.imu_rad, readings.imu_rad_s)
-        verdict = self._joint.judge(tick, joint[0], joint[1], readings.joint_torque_nm)
+        verdict = self._joint.check(tick, joint[0], joint[1], readings.joint_torque_nm)
         if self._imu is not None:
-            verdict = max(verdict, self._imu.judge(tick, imu[0], imu[1], joint[0]))
+            verdict = max(verdict, self._imu.check(tick, imu[0], imu[1], joint[0]))
         if verdict is FINE and self._held_ticks == 0:
             accelerations = None
             if tick == previous_tick + 1:
                 accelerations = self._accelerations(readings)
             self._last = MeasuredAngles(joint, imu, LEVEL, accelerations)
         else:
-            self._doubt(verdict, MeasuredAngles(joint, imu))
+            self._handle_suspect(verdict, MeasuredAngles(joint, imu))
         return self._last
 
     def _accelerations(self, readings: Readings) -> MeasuredAccelerations:
@@ -98,12 +98,12 @@ class Sensing:
             readings.imu_along_m_s2,
         )
 
-    def _doubt(self, verdict: ReadingVerdict, measured: MeasuredAngles) -> None:
+    def _handle_suspect(self, verdict: ReadingVerdict, measured: MeasuredAngles) -> None:
         """Count a bad reading, and hold the last good one, fail the sensors or recover them."""
         failed = not self.safe
         if verdict is FINE:
             self._good_ticks += 1
-            if not failed or self._good_ticks >= BACK_TICKS:
+            if not failed or self._good_ticks >= RECOVERY_TICKS:
                 self._last, self._held_ticks = measured, 0
             return
         self._good_ticks = 0
@@ -115,7 +115,7 @@ class Sensing:
         else:
             self._held_ticks += 1
         match verdict:
-            case ReadingVerdict.NONSENSE:
+            case ReadingVerdict.INVALID:
                 self.implausible_samples += 1
             case ReadingVerdict.INCONSISTENT:
                 self.inconsistent_samples += 1
@@ -123,25 +123,25 @@ class Sensing:
                 self.stuck_samples += 1
 
 
-def joint_sheet(spec: SensorSpec, *, uneven: bool) -> AngleSpec:
+def encoder_spec(spec: SensorSpec, *, uneven: bool) -> AngleSpec:
     """Return the encoder's specification, with the joint torque as the cross-check signal."""
     return AngleSpec(
         step_rad=spec.encoder_step_rad,
         rate_noise_rad_s_per_sqrt_hz=spec.joint_rate_noise_rad_s_per_sqrt_hz,
-        own_rate=not spec.differentiates,
+        has_rate_sensor=not spec.differentiates,
         uneven=uneven,
-        witness_change=STUCK_TORQUE_NM,
-        witness_leap_per_s=LEAP_TORQUE_NM_S,
+        cross_check_change=STUCK_TORQUE_NM,
+        cross_check_jump_per_s=JUMP_TORQUE_NM_S,
     )
 
 
-def imu_sheet(spec: SensorSpec, *, uneven: bool) -> AngleSpec:
+def imu_spec(spec: SensorSpec, *, uneven: bool) -> AngleSpec:
     """Return the IMU's specification, with the joint angle as the cross-check signal."""
     return AngleSpec(
         noise_rad_per_sqrt_hz=spec.imu_noise_rad_per_sqrt_hz,
         rate_noise_rad_s_per_sqrt_hz=spec.imu_rate_noise_rad_s_per_sqrt_hz,
         rate_bias_rad_s=spec.imu_rate_bias_rad_s,
         uneven=uneven,
-        witness_change=STUCK_RAD + 2.0 * spec.encoder_step_rad,
-        witness_leap_per_s=JUMP_RAD_S_MAX,
+        cross_check_change=STUCK_RAD + 2.0 * spec.encoder_step_rad,
+        cross_check_jump_per_s=JUMP_RAD_S_MAX,
     )

@@ -12,7 +12,7 @@ enabled, and relative to the held value while it is disabled.
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import Controller, ServoInput
 from module_agent.firmware.kinematics import CarriedMass
-from module_agent.firmware.servo_variants import as_read
+from module_agent.firmware.servo_variants import with_variants
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2
 
@@ -31,8 +31,8 @@ class Servo:
         self.tick_s = config.tick_s
         self.integral_rad_s = 0.0
         gains, load_nm_rad = config.gains, config.gains.load_stiffness_nm_rad
-        self._hears = gains.heard != "nothing"
-        self._gains_heard = gains.heard == "gains"
+        self._uses_measured_load = gains.heard != "nothing"
+        self._scales_gains = gains.heard == "gains"
         configured_nm_rad = gains.kp_nm_rad if load_nm_rad is None else load_nm_rad
         self._gravity_nm_rad = gains.gravity_weight * configured_nm_rad
         """G_g for a configured load stiffness."""
@@ -52,10 +52,10 @@ class Servo:
             + gains.ki_nm_rad_s * integral
         )
         carried, gravity_nm_rad = seen.body.supported, self._gravity_nm_rad
-        if self._hears:
+        if self._uses_measured_load:
             load_nm_rad = load_stiffness_nm_rad(carried, self._arithmetic)
             gravity_nm_rad = gains.gravity_weight * load_nm_rad
-            if self._gains_heard:
+            if self._scales_gains:
                 servo *= load_nm_rad
         torque = -(gravity_nm_rad * carried.sway_rad() + gains.g_servo * servo)
         limit = gains.torque_limit_nm
@@ -81,12 +81,12 @@ class SlewingServo(Servo):
         super().__init__(config)
         assert config.torque_rate_nm_s is not None, "requires a torque rate limit"
         self._change_nm_max = config.torque_rate_nm_s * config.tick_s
-        self._asked_nm = 0.0
+        self._commanded_nm = 0.0
 
     def torque_nm(self, seen: ServoInput) -> float:
         """Return the torque of `Servo`, limited to one tick's change from the previous one."""
         previous_integral = self.integral_rad_s
-        change = super().torque_nm(seen) - self._asked_nm
+        change = super().torque_nm(seen) - self._commanded_nm
         change_max = self._change_nm_max
         if change > change_max:
             change, winds_up = change_max, seen.error_rad < 0.0
@@ -96,11 +96,11 @@ class SlewingServo(Servo):
             winds_up = False
         if winds_up:
             self.integral_rad_s = previous_integral
-        self._asked_nm += change
-        return self._asked_nm
+        self._commanded_nm += change
+        return self._commanded_nm
 
 
-def servo(config: BoardConfig) -> Controller:
+def build_servo(config: BoardConfig) -> Controller:
     """Build the built-in servo for a board's motor and its configured variants."""
     plain = Servo(config) if config.torque_rate_nm_s is None else SlewingServo(config)
-    return as_read(plain, config)
+    return with_variants(plain, config)

@@ -45,7 +45,7 @@ class EmptyDelayLine:
         return self._inner.torque_nm(seen)
 
 
-def as_read(plain: Controller, config: BoardConfig) -> Controller:
+def with_variants(plain: Controller, config: BoardConfig) -> Controller:
     """Wrap a servo in the configured variants. By default it is returned unchanged."""
     servo = plain
     if config.gains.derives_error:

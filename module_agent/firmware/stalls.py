@@ -10,7 +10,7 @@ from protocol.wire.frames import NO_TICK
 
 STALL_AFTER_S = 0.1
 """A frame that is missing for longer is reported, and the plant must decide."""
-TELL_AGAIN_S = 1.0
+REPORT_INTERVAL_S = 1.0
 
 
 class Stalls:
@@ -29,10 +29,12 @@ class Stalls:
             self.since_s = now_s
             self._reported_s.clear()
 
-    def is_news(self, link: int, now_s: float) -> bool:
+    def should_report(self, link: int, now_s: float) -> bool:
         """Return whether to report this link's missing frame now, and if so record the time."""
         reported_s = self._reported_s.get(link)
-        due_s = self.since_s + STALL_AFTER_S if reported_s is None else reported_s + TELL_AGAIN_S
+        due_s = (
+            self.since_s + STALL_AFTER_S if reported_s is None else reported_s + REPORT_INTERVAL_S
+        )
         if now_s < due_s:
             return False
         self._reported_s[link] = now_s

@@ -90,6 +90,6 @@ def level(urgency: float, board: int) -> int:
     return int(min(urgency, URGENCY_MAX) * LEVELS_PER_RAD) * (BOARDS_MAX + 1) + board + 1
 
 
-def level_said(urgency: float) -> int:
+def decode_level(urgency: float) -> int:
     """Return the exact level that a frame carries in its urgency field."""
     return int(min(urgency, URGENCY_MAX + 1.0) * NOISE_LEVEL)

@@ -10,7 +10,7 @@
    time, or a single tick.
 """
 
-from protocol.process.machine import Effort
+from protocol.process.machine import ResourceUsage
 from protocol.wire.frames import FRAME_BYTES_MAX, encode_fields
 from protocol.wire.timing import Timing
 
@@ -62,7 +62,7 @@ class BoardTiming:
         self._next_tick = tick + 1
         return len(self.ticks) >= self.ticks_max
 
-    def frame(self, effort: Effort) -> bytes:
+    def frame(self, effort: ResourceUsage) -> bytes:
         """Remove the oldest ticks, as many as fit, and encode them as a frame."""
         first_tick = self._next_tick - len(self.ticks)
         batch = self.ticks

@@ -24,23 +24,23 @@ class AirConsensus:
 
     def __init__(self, air: Air, own_level: int) -> None:
         self.air = air
-        self.own = own_level
-        self.known = own_level
+        self.own_level = own_level
+        self.estimate = own_level
         self.authorised = True
         """Whether the board transmits in the next pair of slots."""
 
     @property
     def enabled(self) -> bool:
         """Whether the board has received nothing larger than its own level."""
-        return self.known == self.own
+        return self.estimate == self.own_level
 
-    def hear(self, sums: Superposition) -> None:
+    def receive(self, sums: Superposition) -> None:
         """Update the estimate and the authorisation from one pair of slots."""
-        received = self._surely_said(sums)
-        self.authorised = received <= self.known
-        self.known = max(self.known, received)
+        received = self._lower_bound(sums)
+        self.authorised = received <= self.estimate
+        self.estimate = max(self.estimate, received)
 
-    def _surely_said(self, sums: Superposition) -> int:
+    def _lower_bound(self, sums: Superposition) -> int:
         """Return the smallest ratio consistent with the sums and the noise bound; 0 is silence."""
         noise = self.air.noise
         if sums.ones <= noise:
@@ -62,8 +62,8 @@ class AirElection:
         if now.sums is None:
             self._consensus = AirConsensus(self.air, level(now.urgency, self.board))
         else:
-            self._consensus.hear(now.sums)
-        estimate = self._consensus.known
+            self._consensus.receive(now.sums)
+        estimate = self._consensus.estimate
         # An average is not the level of any board, so its low bits are arbitrary.
         board = (estimate % (BOARDS_MAX + 1) - 1) % self.boards
         best = Candidate(estimate / NOISE_LEVEL, board)

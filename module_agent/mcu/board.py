@@ -67,7 +67,7 @@ class EmulatedBoard(Board):
             return super().tick(observation)
         tick = observation.tick
         if self.next_tick is None:
-            self._admitted(tick)
+            self._start_syncing(tick)
         self.next_tick = tick + 1
         try:
             reply = self._chip.exchange(self._request(observation))
@@ -91,13 +91,13 @@ class EmulatedBoard(Board):
 
     def _request(self, observation: Observation) -> list[MailboxRecord]:
         if observation.command:
-            self.obey(observation.command)  # It may change a link model.
+            self.apply_command(observation.command)  # It may change a link model.
         records = [MailboxRecord(RecordKind.OBSERVATION, 0, encode(observation))]
         for link, neighbour in enumerate(observation.neighbours):
-            frames = self.hearings[link].take(observation.tick, neighbour)
+            frames = self.receivers[link].take(observation.tick, neighbour)
             sent = (encode_link(frame, compact=self.config.compact_frames) for frame in frames)
             records += [MailboxRecord(RecordKind.LINK_FRAME, link, payload) for payload in sent]
-        counts = [self.refused, *(receiver.refused for receiver in self.hearings)]
+        counts = [self.rejected, *(receiver.rejected for receiver in self.receivers)]
         totals = [sum(count.get(reason, 0) for count in counts) for reason in Reason]
         return [*records, MailboxRecord(RecordKind.REJECTED, 0, REJECTED.pack(*totals))]
 
@@ -105,7 +105,7 @@ class EmulatedBoard(Board):
         """Check the reply, because the plant and the neighbours wait for valid frames."""
         payloads = {(kind, link): payload for kind, link, payload in reply}
         torque = payloads.get((RecordKind.TORQUE, 0), b"")
-        links = [payloads.get((RecordKind.LINK_FRAME, i), b"") for i in range(len(self.hearings))]
+        links = [payloads.get((RecordKind.LINK_FRAME, i), b"") for i in range(len(self.receivers))]
         try:
             torque_frame = decode(TorqueFrame, torque)
             frames = [decode(LinkFrame, payload) for payload in links]
@@ -125,4 +125,4 @@ class EmulatedBoard(Board):
         self.state = State.SAFE  # A chip can fail in any state, unlike a controller.
         self._fail(tick, FaultError(FaultCode.CONTROLLER_RAISED, summary=summary, trace=summary))
         self.state_ticks[self.state] += 1
-        return self._say(tick, 0.0, 0.0)
+        return self._encode_output(tick, 0.0, 0.0)

@@ -89,7 +89,7 @@ def load_image(path: Path | str, core: CoreName | None = None) -> FirmwareImage:
     """
     require_extra()
     try:
-        image = image_of(_read(Path(path)))
+        image = parse_image(_read(Path(path)))
     except McuError as error:
         raise McuError(f"{path}: {error}") from None
     if core is not None and core != image.core:
@@ -101,7 +101,7 @@ def load_image(path: Path | str, core: CoreName | None = None) -> FirmwareImage:
 
 
 @lru_cache(maxsize=4)
-def image_of(elf: bytes) -> FirmwareImage:
+def parse_image(elf: bytes) -> FirmwareImage:
     """Validate the content of an ELF file. Raises `McuError`."""
     if not elf.startswith(ELF_MAGIC):
         raise McuError("not an ELF file; give the linker's output, not a .bin or .hex file")

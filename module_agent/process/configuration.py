@@ -30,9 +30,11 @@ def encode(board: BoardConfig, rig: Rig) -> bytes:
     """Encode a board's configuration, with only the addresses that the board uses."""
     processes = {0, 1 + board.index, *(1 + other for other in board.neighbours)}
     addresses = {
-        process: address for process, address in rig.own_addresses.items() if process in processes
+        process: address
+        for process, address in rig.address_overrides.items()
+        if process in processes
     }
-    configuration = Configuration(VERSION, board, rig._replace(own_addresses=addresses))
+    configuration = Configuration(VERSION, board, rig._replace(address_overrides=addresses))
     return msgspec.json.format(msgspec.json.encode(configuration), indent=1) + b"\n"
 
 
@@ -52,12 +54,12 @@ def load(path: Path) -> Configuration:
     return loaded._replace(
         board=replace(
             board,
-            controller=_beside(path, board.controller),
-            rule=_beside(path, board.rule),
+            controller=_resolve_source(path, board.controller),
+            rule=_resolve_source(path, board.rule),
         ),
         rig=loaded.rig._replace(keys=keys and str(path.absolute().parent / keys)),
     )
 
 
-def _beside(path: Path, source: Source | None) -> Source | None:
+def _resolve_source(path: Path, source: Source | None) -> Source | None:
     return source and source._replace(path=str(path.absolute().parent / source.path))

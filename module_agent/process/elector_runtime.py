@@ -19,9 +19,9 @@ import zenoh
 
 from module_agent.firmware.elector import RIG, Elector, ElectorConfig, joint
 from module_agent.process.network import is_up, publisher
-from protocol.process.addresses import network_trouble
+from protocol.process.addresses import listen_problem
 from protocol.process.exit_codes import ExitCode
-from protocol.process.os_errors import run_at_edge
+from protocol.process.os_errors import run_main
 from protocol.process.stop_signals import (
     StoppedError,
     ignore_signals,
@@ -33,7 +33,7 @@ from protocol.robot.scenario import run_id
 from protocol.wire import keys
 from protocol.wire.wiring import Rig, elector_session, set_runtime_threads
 
-SAY_AGAIN_AFTER_S = 0.5
+RETRANSMIT_AFTER_S = 0.5
 """A frame missing for longer may have been lost with its connection, so boards retransmit."""
 LINGER_S = 1.0
 """Time for which a finished board waits for its unfinished neighbours."""
@@ -56,7 +56,7 @@ def main() -> int:
             finally:
                 ignore_signals()
     except zenoh.ZError as error:
-        line = network_trouble(rig.host, rig.base_port + 1 + config.index, str(error))
+        line = listen_problem(rig.host, rig.base_port + 1 + config.index, str(error))
         print(f"{joint(config.index)}: {line}", file=sys.stderr)
         return ExitCode.NO_NETWORK
     except StoppedError:
@@ -73,7 +73,7 @@ class ElectorRuntime:
         self.elector = Elector(config, run_id=_run_id(config, epochs))
         self.ticks = epochs * config.period_ticks
         name, neighbours = joint(config.index), [joint(board) for board in config.neighbours]
-        self.heard: list[SimpleQueue[zenoh.Sample]] = [SimpleQueue() for _ in neighbours]
+        self.received: list[SimpleQueue[zenoh.Sample]] = [SimpleQueue() for _ in neighbours]
         """Received frames per neighbour. A tick needs all, so the queues are awaited in turn."""
         self._matching: SimpleQueue[Any] = SimpleQueue()
         self._links = [
@@ -85,7 +85,7 @@ class ElectorRuntime:
                     keys.link(RIG, neighbour, name),
                     zenoh.handlers.Callback(frames.put, indirect=False),
                 )
-                for neighbour, frames in zip(neighbours, self.heard, strict=True)
+                for neighbour, frames in zip(neighbours, self.received, strict=True)
             ),
             *(
                 link.declare_matching_listener(
@@ -94,43 +94,45 @@ class ElectorRuntime:
                 for link in self._links
             ),
         ]
-        self._said: tuple[bytes, ...] = ()
+        self._frames: tuple[bytes, ...] = ()
         self._begun_ns = self._learned_ns = 0
 
     def run(self) -> None:
         """Run all epochs."""
-        self._meet()
+        self._wait_for_links()
         while self.elector.next_tick < self.ticks:
-            self._gather(forever=True)
+            self._wait_for_frames(forever=True)
             self._tick()
-        self._gather(forever=False)  # A neighbour's last frame shows that it needs no more.
+        self._wait_for_frames(
+            forever=False
+        )  # A neighbour's last frame shows that it needs no more.
 
-    def _meet(self) -> None:
+    def _wait_for_links(self) -> None:
         """Wait until every link has a subscriber at its other end."""
         while not all(map(is_up, self._links)):
             with suppress(Empty):
-                self._matching.get(timeout=SAY_AGAIN_AFTER_S)
+                self._matching.get(timeout=RETRANSMIT_AFTER_S)
 
-    def _gather(self, *, forever: bool) -> None:
+    def _wait_for_frames(self, *, forever: bool) -> None:
         """Wait for the neighbours' frames of the previous tick, which are the barrier."""
         elector, begun_s = self.elector, time.monotonic()
         sent_s = begun_s
-        while (link := elector.missing()) is not None:
+        while (link := elector.missing_link()) is not None:
             with suppress(Empty):
-                elector.hear(
-                    link, self.heard[link].get(timeout=SAY_AGAIN_AFTER_S).payload.to_bytes()
+                elector.receive(
+                    link, self.received[link].get(timeout=RETRANSMIT_AFTER_S).payload.to_bytes()
                 )
             now_s = time.monotonic()
-            if now_s - sent_s >= SAY_AGAIN_AFTER_S:  # Even if other frames have arrived.
+            if now_s - sent_s >= RETRANSMIT_AFTER_S:  # Even if other frames have arrived.
                 sent_s = now_s
-                self._say()
+                self._send()
             if not forever and now_s - begun_s > LINGER_S:
                 return
 
     def _tick(self) -> None:
         elector = self.elector
-        self._said = elector.tick()
-        self._say()
+        self._frames = elector.tick()
+        self._send()
         now_ns = time.monotonic_ns()
         if elector.round == 0:
             self._begun_ns = now_ns
@@ -140,8 +142,8 @@ class ElectorRuntime:
         if ballot is not None:
             print(json.dumps((*ballot, self._begun_ns, self._learned_ns)), flush=True)
 
-    def _say(self) -> None:
-        for link, payload in zip(self._links, self._said, strict=False):
+    def _send(self) -> None:
+        for link, payload in zip(self._links, self._frames, strict=False):
             link.put(payload)
 
 
@@ -236,4 +238,4 @@ def deaf_rounds(text: str) -> dict[int, tuple[int, ...]]:
 
 
 if __name__ == "__main__":
-    run_at_edge(main)
+    run_main(main)

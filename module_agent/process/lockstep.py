@@ -14,24 +14,24 @@ import zenoh
 from module_agent.assembly import build_board
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import FinishedError
-from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
+from module_agent.firmware.firmware import Firmware, RepeatedObservationError, ReplacedError
 from module_agent.firmware.stalls import Stalls
 from module_agent.firmware.timing import BoardTiming
-from module_agent.process.membership import ASK_EVERY_S, TELL_AFTER_S, Membership
+from module_agent.process.membership import LOG_AFTER_S, REQUEST_INTERVAL_S, Membership
 from module_agent.process.network import BoardNetwork, LockstepInbox
 from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
-from protocol.process.machine import EffortMeter, clock_id
+from protocol.process.machine import UsageMeter, clock_id
 from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.frames import ProtocolError, Reason, encode
 from protocol.wire.mcu import Mcu
 from protocol.wire.timing import Timing
 from protocol.wire.wiring import Rig
 
-LOOK_EVERY_S = 0.1
+CHECK_INTERVAL_S = 0.1
 """Interval of the check for missing frames, regardless of other traffic."""
-LOOK_AGAIN_S = 20e-6
-LOOK_AGAIN_S_MAX = 5e-3
+POLL_S_MIN = 20e-6
+POLL_S_MAX = 5e-3
 """Bounds of the polling interval while a neighbour's frame for the pending tick is missing."""
 
 
@@ -45,57 +45,60 @@ class BoardLockstepLoop:
         config: BoardConfig,
         rig: Rig,
         *,
-        trouble: str | None = None,
+        problem: str | None = None,
     ) -> None:
         self.config = config
-        self._foreign_links = config.foreign_links
+        self._external_links = config.foreign_links
         self._emulated = config.mcu is not None
-        self._take_up(inbox)
-        self.member = Membership(self, network, config, rig, trouble=trouble)
+        self._attach_inbox(inbox)
+        self.member = Membership(self, network, config, rig, problem=problem)
         self.pending_tick: int | None = None
         """The tick whose observation has arrived, but which has not run yet."""
         self.timing = BoardTiming(clock=clock_id(), links=len(config.neighbours))
-        self.effort = EffortMeter()
+        self.effort = UsageMeter()
         self.stalls = Stalls()
-        self._taken_up_ns = 0
-        self._look_s = time.monotonic() + LOOK_EVERY_S
-        self._early: bytes | None = None
-        self._rounds = 0
+        self._started_ns = 0
+        self._next_check_s = time.monotonic() + CHECK_INTERVAL_S
+        self._early_observation: bytes | None = None
+        self._iterations = 0
 
-    def move(self, network: BoardNetwork, inbox: LockstepInbox, problem: str | None) -> None:
+    def reconnect(self, network: BoardNetwork, inbox: LockstepInbox, problem: str | None) -> None:
         """Continue in a new Zenoh session."""
-        self._take_up(inbox)
-        self.member.move(network, problem)
+        self._attach_inbox(inbox)
+        self.member.reconnect(network, problem)
 
-    def _take_up(self, inbox: LockstepInbox) -> None:
+    def _attach_inbox(self, inbox: LockstepInbox) -> None:
         self.inbox = inbox
-        inbox.events.could_use, inbox.could_hear = self._could_observe, self._could_hear
-        inbox.on_dropped = self._dropped
+        inbox.events.sample_key, inbox.is_current_frame = (
+            self._classify_observation,
+            self._is_current_frame,
+        )
+        inbox.on_dropped = self._count_dropped
 
     def run(self) -> NoReturn:
-        """Enrol, then tick until the run ends. Raises `FinishedError` or `UnansweredError`."""
+        """Enrol and tick until the end. Raises `FinishedError` or `EnrolmentTimeoutError`."""
         self.member.enrol()
-        with Watchdog(lambda: self._rounds, self._report_stuck, on_quiet=self._relieve):
+        with Watchdog(lambda: self._iterations, self._report_stuck, on_quiet=self._trim_backlog):
             self._loop()
 
-    def _relieve(self) -> bool:
+    def _trim_backlog(self) -> bool:
         """Bound the backlog while the main thread hangs. Runs on the watchdog's thread."""
-        return self.inbox.relieve()
+        return self.inbox.trim_backlog()
 
-    def _could_observe(self, sample: zenoh.Sample) -> int | None:
+    def _classify_observation(self, sample: zenoh.Sample) -> int | None:
         board = self.member.board
-        return None if board and not board.could_observe(sample.payload.to_bytes()) else 0
+        return None if board and not board.is_current_observation(sample.payload.to_bytes()) else 0
 
-    def _dropped(self, link: int, count: int) -> None:
+    def _count_dropped(self, link: int, count: int) -> None:
         """Count dropped backlog as corrupt, because nearly all of it is not from any board."""
         if self.member.board is not None:
-            self.member.board.refuse(Reason.CORRUPT, link=link, frames=count)
+            self.member.board.count_rejected(Reason.CORRUPT, link=link, frames=count)
 
-    def _could_hear(self, payload: bytes) -> bool:
+    def _is_current_frame(self, payload: bytes) -> bool:
         board = self.member.board
-        return board is not None and board.could_hear(payload)
+        return board is not None and board.is_current_frame(payload)
 
-    def begins_anew(self, board: Firmware, reply: EnrolmentReply) -> bool:
+    def needs_restart(self, board: Firmware, reply: EnrolmentReply) -> bool:
         """Return whether the reply is for another run, and this board has not ticked yet."""
         return self.member.last is None and board.run_id != reply.run_id
 
@@ -106,12 +109,12 @@ class BoardLockstepLoop:
 
     def begin(self, _board: Firmware) -> None:
         """Process an observation that arrived before the enrolment reply."""
-        if self._early is not None:
-            self._observe(self._early)
+        if self._early_observation is not None:
+            self._observe(self._early_observation)
 
     def leave(self) -> None:
         """Discard the pending tick."""
-        self.pending_tick = self._early = None
+        self.pending_tick = self._early_observation = None
         self.stalls = Stalls()
 
     def end(self) -> None:
@@ -122,12 +125,12 @@ class BoardLockstepLoop:
 
     def _loop(self) -> NoReturn:
         while True:
-            self._rounds += 1
-            self.take_next()
+            self._iterations += 1
+            self.process_next()
 
-    def take_next(self) -> None:
+    def process_next(self) -> None:
         """Handle the next event, if any, and run the pending tick once its frames are complete."""
-        timeout_s = ASK_EVERY_S if self.pending_tick is None else self._look_again_s()
+        timeout_s = REQUEST_INTERVAL_S if self.pending_tick is None else self._poll_interval_s()
         try:
             event = self.inbox.events.get(timeout_s)
         except Empty:
@@ -139,21 +142,21 @@ class BoardLockstepLoop:
                 self._observe(event.payload.to_bytes())
         board = self.member.board
         if board is not None:
-            self.inbox.hand_over(board, self.timing)
+            self.inbox.deliver(board, self.timing)
             if self.pending_tick is not None:
                 if board.awaited_link() is None:
                     self._tick(board, self.pending_tick)
                 else:
                     self.stalls.begin(self.pending_tick, time.monotonic())
         now_s = time.monotonic()
-        if now_s > self._look_s:
-            self._look_s = now_s + LOOK_EVERY_S
-            self._look(board, now_s)
+        if now_s > self._next_check_s:
+            self._next_check_s = now_s + CHECK_INTERVAL_S
+            self._periodic_check(board, now_s)
 
-    def _look_again_s(self) -> float:
+    def _poll_interval_s(self) -> float:
         """Return the polling interval. Link frames do not wake the loop, so poll with backoff."""
         waited_s = time.monotonic() - self.stalls.since_s
-        return min(max(LOOK_AGAIN_S, waited_s / 4.0), LOOK_AGAIN_S_MAX)
+        return min(max(POLL_S_MIN, waited_s / 4.0), POLL_S_MAX)
 
     def _tick(self, board: Firmware, tick: int) -> None:
         actuation = board.play()
@@ -161,17 +164,17 @@ class BoardLockstepLoop:
         if self._emulated:
             # Before the torque, after which the plant may unplug this board.
             self._report_load(final=False)
-        self.member.say(actuation)
+        self.member.send(actuation)
         sent_ns = time.monotonic_ns()
-        if self.timing.ticked(tick, self._taken_up_ns, decided_ns, sent_ns):
+        if self.timing.ticked(tick, self._started_ns, decided_ns, sent_ns):
             self._report_timing()
-        for link in self._foreign_links:
+        for link in self._external_links:
             # After the torque, because no process waits for these.
-            for frame in board.heard_frames(link):
+            for frame in board.received_frames(link):
                 self.member.network.report_trace(encode(frame))
         if actuation.faults and board.fault is not None:
             fault = board.fault
-            self.member.tell(f"fault {fault.code} in tick {tick}\n{fault.trace}")
+            self.member.log(f"fault {fault.code} in tick {tick}\n{fault.trace}")
         self.pending_tick = None
         self.member.waiting_since_s = sent_ns * 1e-9
 
@@ -191,14 +194,14 @@ class BoardLockstepLoop:
     def _observe(self, payload: bytes) -> None:
         board = self.member.board
         if board is None:
-            self._early = payload  # An observation can overtake the enrolment reply.
+            self._early_observation = payload  # An observation can overtake the enrolment reply.
             return
         try:
             self.pending_tick = board.observe(payload)
         except ProtocolError as error:
-            board.refuse(error.reason)
-        except AnsweredError:
-            self.member.say_again()
+            board.count_rejected(error.reason)
+        except RepeatedObservationError:
+            self.member.retransmit()
         except ReplacedError as replaced:
             if 0 < replaced.incarnation < board.incarnation:
                 return  # For the predecessor; it arrived while the plant was probing that one.
@@ -207,27 +210,27 @@ class BoardLockstepLoop:
                 raise FinishedError(ExitCode.REPLACED, line) from None
             self.member.enrol_again("evicted by the plant; enrolling again")
         else:
-            self._taken_up_ns = time.monotonic_ns()
+            self._started_ns = time.monotonic_ns()
 
-    def _look(self, board: Firmware | None, now_s: float) -> None:
+    def _periodic_check(self, board: Firmware | None, now_s: float) -> None:
         """Periodically report missing frames to the user and the plant, and check for floods."""
         member, pending = self.member, self.pending_tick
         if board is None or pending is None:
-            member.waited()
+            member.on_idle()
         elif not member.ticking:
-            member.ask()
+            member.request_enrolment()
         if board is None:
             return
-        if now_s > member.storms.due_s:
-            member.look_for_storms(board, now_s)
+        if now_s > member.floods.due_s:
+            member.check_for_floods(board, now_s)
         link = None if pending is None else board.awaited_link()
         if link is None or pending is None:
             return
-        if self.stalls.is_news(link, now_s):
+        if self.stalls.should_report(link, now_s):
             member.report_stall(board, pending, self.config.neighbours[link])
-        if now_s - self.stalls.since_s > TELL_AFTER_S:
+        if now_s - self.stalls.since_s > LOG_AFTER_S:
             sender = self.config.neighbour_joints[link]
-            member.tell(f"waiting for {sender}'s frame of tick {pending - 1}")
+            member.log(f"waiting for {sender}'s frame of tick {pending - 1}")
 
     def _report_stuck(self, where: str) -> None:
         self.member.report_stuck(where, self.pending_tick)

@@ -12,7 +12,7 @@ from typing import Protocol
 import zenoh
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.enrolment import Enrolling, FinishedError
+from module_agent.firmware.enrolment import EnrolmentClient, FinishedError
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.process.network import END, MATCHING, REPLY, BoardNetwork, Event
 from protocol.process.addresses import Reach, reach
@@ -21,25 +21,25 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.states import State, entered
 from protocol.wire.datagrams import HANDSHAKE_MS
 from protocol.wire.enrolment import EnrolmentReply
-from protocol.wire.floods import FloodDetector, Refused
+from protocol.wire.floods import FloodDetector, RejectionCounts
 from protocol.wire.frames import End, ProtocolError, StallReport, decode, encode
 from protocol.wire.wiring import Rig
 
-ASK_EVERY_S = 0.1
+REQUEST_INTERVAL_S = 0.1
 """Interval between the enrolment requests of a board that has not started ticking."""
 REPLY_WITHIN_S = 5.0
 """Zenoh discards a later reply, so this must exceed the round-trip time."""
 PLANT_BACK_WITHIN_S = 5.0
 VERDICT_WITHIN_S = 15.0
 """The plant probes a joint's holder before it rejects another board."""
-TELL_AFTER_S = 2.0
+LOG_AFTER_S = 2.0
 """Shorter waits are not logged."""
 
 
 class MemberLoop(Protocol):
     """The loop that drives an enrolled board."""
 
-    def begins_anew(self, board: Firmware, reply: EnrolmentReply) -> bool:
+    def needs_restart(self, board: Firmware, reply: EnrolmentReply) -> bool:
         """Return whether an enrolment reply requires the current firmware to be replaced."""
         ...
 
@@ -74,26 +74,26 @@ class Membership:
         config: BoardConfig,
         rig: Rig,
         *,
-        trouble: str | None = None,
+        problem: str | None = None,
     ) -> None:
         self.loop = loop
         self.network = network
         self.config = config
         self.rig = rig
-        self.trouble = trouble
+        self.problem = problem
         handshake_s = 1e-3 * HANDSHAKE_MS if rig.datagram else 0.0
-        self.enrolling = Enrolling(config, rig=rig.name, handshake_s=handshake_s)
+        self.enrolment = EnrolmentClient(config, rig=rig.name, handshake_s=handshake_s)
         self.board: Firmware | None = None
         self.last: Actuation | None = None
         """The output of the last tick."""
-        self._before: Actuation | None = None
+        self._previous: Actuation | None = None
         """The output of the tick before the last."""
         self.waiting_since_s = time.monotonic()
-        self._give_up_s = math.inf
+        self._plant_deadline_s = math.inf
         self._reach: Reach | None = None
         """The state of the plant's port when the last wait for its return expired."""
         self._last_line = ""
-        self.storms = FloodDetector()
+        self.floods = FloodDetector()
         self._waiting_state = State.BOOT
 
     @property
@@ -106,41 +106,41 @@ class Membership:
         """Whether the board has run its first tick."""
         return self.board is not None and self.board.next_tick is not None
 
-    def move(self, network: BoardNetwork, problem: str | None) -> None:
+    def reconnect(self, network: BoardNetwork, problem: str | None) -> None:
         """Continue in a new Zenoh session."""
-        self.network, self.trouble = network, problem
-        self.enrolling.sees_plant = False
+        self.network, self.problem = network, problem
+        self.enrolment.sees_plant = False
         self.waiting_since_s = time.monotonic()
 
     def enrol(self) -> None:
         """Send the first enrolment request of a session."""
         if self.state is State.BOOT:
             self._waiting_state = entered(self.state, State.ENROLLING)
-        self.ask()
+        self.request_enrolment()
 
-    def ask(self) -> None:
+    def request_enrolment(self) -> None:
         """Send an enrolment request, which also reports the links that are up.
 
-        Raises `UnansweredError` if the reply timeout has expired.
+        Raises `EnrolmentTimeoutError` if the reply timeout has expired.
         """
-        self.enrolling.round_trip_s = self.network.round_trip_s
-        request = self.enrolling.request(
+        self.enrolment.round_trip_s = self.network.round_trip_s
+        request = self.enrolment.request(
             0 if self.board is None else self.board.incarnation,
             boot=self.network.boot,
             links_up=self.network.links_up(),
             now_s=time.monotonic(),
         )
-        self.network.ask(request, REPLY_WITHIN_S)
+        self.network.request_enrolment(request, REPLY_WITHIN_S)
 
-    def say(self, actuation: Actuation) -> None:
+    def send(self, actuation: Actuation) -> None:
         """Send a tick's output and keep it for retransmission."""
-        self._before, self.last = self.last, actuation
-        self.network.say(actuation)
+        self._previous, self.last = self.last, actuation
+        self.network.send(actuation)
 
-    def say_again(self) -> None:
+    def retransmit(self) -> None:
         """Retransmit the last output for peers that have reconnected. Duplicates are harmless."""
         if self.last is not None:
-            self.network.say(self.last)
+            self.network.send(self.last)
 
     def handle(self, event: Event) -> None:
         """Handle a network event other than an observation or a link frame."""
@@ -148,54 +148,54 @@ class Membership:
         if kind == END:
             self._end(content.payload.to_bytes())
         elif kind == REPLY:
-            self._take_reply(content)
+            self._handle_reply(content)
         elif kind == MATCHING:
-            self.ask()
-            if self._before is not None and self.config.cadence is None:
+            self.request_enrolment()
+            if self._previous is not None and self.config.cadence is None:
                 # A neighbour that waits for a frame lost on this link is one tick behind.
-                self.network.say_to_neighbours(self._before.links)
-            self.say_again()
+                self.network.send_to_neighbours(self._previous.links)
+            self.retransmit()
         elif content.kind == zenoh.SampleKind.PUT:
-            self.enrolling.sees_plant = True
+            self.enrolment.sees_plant = True
         else:
-            self.enrolling.sees_plant = False
+            self.enrolment.sees_plant = False
             self.enrol_again(f"the plant is gone; waiting {PLANT_BACK_WITHIN_S:g} s for another")
-            self._give_up_s, self._reach = time.monotonic() + PLANT_BACK_WITHIN_S, None
+            self._plant_deadline_s, self._reach = time.monotonic() + PLANT_BACK_WITHIN_S, None
 
     def enrol_again(self, reason: str) -> None:
         """Log the reason, discard the firmware and all pending input, and enrol again."""
-        self.tell(reason)
+        self.log(reason)
         if self.last is not None and self.board is not None:
-            self.enrolling.former_run = self.board.run_id
+            self.enrolment.former_run = self.board.run_id
         if self.state is not State.ENROLLING:
             self._waiting_state = entered(self.state, State.ENROLLING)
         self.loop.leave()
-        self.board = self.last = self._before = None
-        self.network.forget()
-        self.ask()
+        self.board = self.last = self._previous = None
+        self.network.clear_inbox()
+        self.request_enrolment()
 
-    def waited(self) -> None:
+    def on_idle(self) -> None:
         """Repeat the enrolment request if necessary, and log the reason for a long wait."""
         if not self.ticking:
-            self.ask()
+            self.request_enrolment()
         now_s = time.monotonic()
-        if self.board is None and now_s > self._give_up_s:
+        if self.board is None and now_s > self._plant_deadline_s:
             self._wait_longer_or_exit()
-        probing = self.trouble is not None and self.enrolling.sees_plant
-        if now_s - self.waiting_since_s < (VERDICT_WITHIN_S if probing else TELL_AFTER_S):
+        probing = self.problem is not None and self.enrolment.sees_plant
+        if now_s - self.waiting_since_s < (VERDICT_WITHIN_S if probing else LOG_AFTER_S):
             return
-        if self.trouble is not None:
-            raise FinishedError(ExitCode.NO_NETWORK, self.trouble)
-        if self.board is None and self._give_up_s == math.inf:
+        if self.problem is not None:
+            raise FinishedError(ExitCode.NO_NETWORK, self.problem)
+        if self.board is None and self._plant_deadline_s == math.inf:
             line = f"waiting for the plant of rig {self.rig.name!r} at {self.rig.endpoint(0)}"
             line += " (over UDP on that port)" if self.rig.datagram else ""
             cause = likely_cause(self.rig.security)
-            if cause is not None and not self.enrolling.sees_plant:
+            if cause is not None and not self.enrolment.sees_plant:
                 line += f"; if it is running and reachable, {cause}"
-            self.tell(line)
+            self.log(line)
         elif self.board is not None and not self.ticking:
             others = ", ".join(self.network.links_down()) or "the other boards"
-            self.tell(f"enrolled; waiting for {others}")
+            self.log(f"enrolled; waiting for {others}")
 
     def _wait_longer_or_exit(self) -> None:
         """Keep waiting during a network outage. Raises `FinishedError` if the plant is gone."""
@@ -205,8 +205,8 @@ class Membership:
         if self._reach is Reach.CLOSED or self._reach is before is Reach.OPEN:
             raise FinishedError(ExitCode.PEER_LOST, "the plant did not come back")
         if self._reach is Reach.UNREACHABLE:
-            self.tell(f"the plant's host {plant.host} is unreachable; waiting for the network")
-        self._give_up_s = time.monotonic() + PLANT_BACK_WITHIN_S
+            self.log(f"the plant's host {plant.host} is unreachable; waiting for the network")
+        self._plant_deadline_s = time.monotonic() + PLANT_BACK_WITHIN_S
 
     def report_stall(self, board: Firmware, tick: int, sender: int) -> None:
         """Report the sender of a missing frame to the plant, which decides the outcome (S6)."""
@@ -218,41 +218,41 @@ class Membership:
         """Log and report that the main thread is stuck. Called on the watchdog's thread."""
         board = self.board
         tick = "" if pending_tick is None else f" in tick {pending_tick}"
-        self.tell(f"stuck{tick}, in {where}")
+        self.log(f"stuck{tick}, in {where}")
         if board is not None and pending_tick is not None:
             self.report_stall(board, pending_tick, self.config.index)
 
-    def look_for_storms(self, board: Firmware, now_s: float) -> None:
+    def check_for_floods(self, board: Firmware, now_s: float) -> None:
         """Log each source of a flood of rejected frames, with a rate limit."""
-        rejected: Refused = {
-            "observations": board.refusals(),
+        rejected: RejectionCounts = {
+            "observations": board.rejection_counts(),
             **{
-                f"frames of {joint}": board.refusals(link)
+                f"frames of {joint}": board.rejection_counts(link)
                 for link, joint in enumerate(self.config.neighbour_joints)
             },
         }
-        for flood in self.storms.look(now_s, board.next_tick or 0, rejected):
-            self.tell(str(flood))
+        for flood in self.floods.check(now_s, board.next_tick or 0, rejected):
+            self.log(str(flood))
 
-    def tell(self, line: str) -> None:
+    def log(self, line: str) -> None:
         """Print a message for the user, unless it repeats the previous one."""
         if line != self._last_line:
             self._last_line = line
             print(f"{self.config.joint}: {line}", file=sys.stderr, flush=True)
 
-    def _take_reply(self, reply: zenoh.Reply) -> None:
+    def _handle_reply(self, reply: zenoh.Reply) -> None:
         """Handle the plant's enrolment reply. A query that reached no plant has no payload."""
         if reply.ok is None:
             return
         try:
-            enrolment = self.enrolling.answer(reply.ok.payload.to_bytes())
+            enrolment = self.enrolment.handle_reply(reply.ok.payload.to_bytes())
         except ProtocolError as error:
-            self.tell(f"invalid reply from the plant: {error}")
+            self.log(f"invalid reply from the plant: {error}")
             return
-        if self.trouble is not None:
-            raise FinishedError(ExitCode.NO_NETWORK, self.trouble)
-        self._give_up_s = math.inf
-        if self.board is None or self.loop.begins_anew(self.board, enrolment):
+        if self.problem is not None:
+            raise FinishedError(ExitCode.NO_NETWORK, self.problem)
+        self._plant_deadline_s = math.inf
+        if self.board is None or self.loop.needs_restart(self.board, enrolment):
             self.board = self.loop.make_board(enrolment.run_id, enrolment.incarnation)
             self.loop.begin(self.board)
 

@@ -42,7 +42,7 @@ class Inbox(Protocol):
         """Return the callback that buffers one neighbour's frames."""
         ...
 
-    def forget(self) -> None:
+    def clear(self) -> None:
         """Discard all unprocessed input."""
         ...
 
@@ -57,7 +57,7 @@ class LockstepInbox:
     def __init__(self, links: int) -> None:
         self.events = ReceiveQueue(lambda _sample: 0, backlog_max=BACKLOG_MAX)
         """Observations as bare samples, and all other events as `Event` tuples."""
-        self.could_hear: Callable[[bytes], bool] = lambda _payload: False
+        self.is_current_frame: Callable[[bytes], bool] = lambda _payload: False
         """Predicate for the link frames that the board may still need."""
         self.on_dropped: Callable[[int, int], None] = lambda _link, _count: None
         """Called with a link and the number of its frames that were dropped."""
@@ -75,22 +75,22 @@ class LockstepInbox:
         _, frames = self._frames[link]
         return zenoh.handlers.Callback(frames.__getitem__, indirect=False)
 
-    def hand_over(self, board: Firmware, timing: BoardTiming) -> None:
+    def deliver(self, board: Firmware, timing: BoardTiming) -> None:
         """Pass the buffered link frames to the board, and their arrival times to `timing`."""
         for link, frames in self._frames:
             for sample in [*frames]:  # Copy atomically, because more can arrive at any time.
                 arrived_ns = frames.pop(sample, None)
                 if arrived_ns is not None:  # None if the watchdog has dropped it meanwhile.
-                    timing.arrived(link, board.hear(link, sample.payload.to_bytes()), arrived_ns)
+                    timing.arrived(link, board.receive(link, sample.payload.to_bytes()), arrived_ns)
 
-    def relieve(self) -> bool:
+    def trim_backlog(self) -> bool:
         """Drop useless backlog while the main thread hangs. Return whether there was much."""
-        overloaded = self.events.relieve()
+        overloaded = self.events.filter_if_overfull()
         for link, frames in self._frames:
             if len(frames) > BACKLOG_MAX:
                 waiting = list(frames)
                 useful = [
-                    sample for sample in waiting if self.could_hear(sample.payload.to_bytes())
+                    sample for sample in waiting if self.is_current_frame(sample.payload.to_bytes())
                 ]
                 newest = set(useful[-SAMPLES_MAX:])
                 for sample in waiting:
@@ -100,7 +100,7 @@ class LockstepInbox:
                 overloaded = True
         return overloaded
 
-    def forget(self) -> None:
+    def clear(self) -> None:
         """Discard all unprocessed input."""
         while not self.events.empty():
             self.events.get()
@@ -148,19 +148,24 @@ class BoardNetwork:
         self._puts = [(link, link_publisher.put) for link, link_publisher in enumerate(self._links)]
         self._declared = [
             session.declare_subscriber(keys.observation(rig, joint), inbox.observation_handler()),
-            session.declare_subscriber(keys.end(rig), self._left(END)),
+            session.declare_subscriber(keys.end(rig), self._event_handler(END)),
             *[
                 session.declare_subscriber(
                     keys.link(rig, neighbour, joint), inbox.frame_handler(link)
                 )
                 for link, neighbour in enumerate(config.neighbour_joints)
             ],
-            *[link.declare_matching_listener(self._left(MATCHING)) for link in self._links],
-            alive.declare_subscriber(keys.plant_alive(rig), self._left(PLANT), history=True),
+            *[
+                link.declare_matching_listener(self._event_handler(MATCHING))
+                for link in self._links
+            ],
+            alive.declare_subscriber(
+                keys.plant_alive(rig), self._event_handler(PLANT), history=True
+            ),
             alive.declare_token(keys.alive(rig, joint, self.boot)),
         ]
 
-    def say(self, actuation: Actuation) -> None:
+    def send(self, actuation: Actuation) -> None:
         """Send a tick's output."""
         # Send to the neighbours first, because the plant may unplug this board as soon as it has
         # the torque (S10, S16).
@@ -170,7 +175,7 @@ class BoardNetwork:
             self._fault.put(payload)  # Before the torque, so that the tick is still open.
         self._torque.put(actuation.torque)
 
-    def say_to_neighbours(self, payloads: Sequence[bytes]) -> None:
+    def send_to_neighbours(self, payloads: Sequence[bytes]) -> None:
         """Send each neighbour its link frame."""
         for link, put in self._puts:
             put(payloads[link])
@@ -194,7 +199,7 @@ class BoardNetwork:
         """Report a missing link frame to the plant."""
         self._stalled.put(payload)
 
-    def ask(self, request: bytes, timeout_s: float) -> None:
+    def request_enrolment(self, request: bytes, timeout_s: float) -> None:
         """Send an enrolment request; the reply arrives as an event.
 
         The attachment identifies the connection that the plant probes if another board claims the
@@ -202,7 +207,7 @@ class BoardNetwork:
         """
         self.session.get(
             self._enrol_selector,
-            self._left(REPLY),
+            self._event_handler(REPLY),
             payload=request,
             attachment=self._attachment,
             timeout=timeout_s,
@@ -222,12 +227,12 @@ class BoardNetwork:
         """Return for each link whether the neighbour subscribes to it."""
         return [is_up(link) for link in self._links]
 
-    def forget(self) -> None:
+    def clear_inbox(self) -> None:
         """Discard all unprocessed input."""
-        self.inbox.forget()
+        self.inbox.clear()
 
-    def _left(self, kind: int) -> "zenoh.handlers.Callback[Any]":
-        enqueue = self.inbox.events.leave
+    def _event_handler(self, kind: int) -> "zenoh.handlers.Callback[Any]":
+        enqueue = self.inbox.events.put_event
         return zenoh.handlers.Callback(
             lambda content: enqueue(kind, (kind, content)), indirect=False
         )

@@ -20,13 +20,13 @@ from typing import NoReturn
 
 import zenoh
 
-from module_agent.assembly import assemble_on_own_time
+from module_agent.assembly import assemble_realtime
 from module_agent.firmware.board import Board
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import FinishedError
-from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
+from module_agent.firmware.firmware import Firmware, RepeatedObservationError, ReplacedError
 from module_agent.firmware.realtime.cycle import Cycle
-from module_agent.process.membership import ASK_EVERY_S, Membership
+from module_agent.process.membership import REQUEST_INTERVAL_S, Membership
 from module_agent.process.network import REPLY, BoardNetwork, Event
 from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
@@ -76,13 +76,13 @@ class RealtimeInbox:
         """Return the callback that stores one neighbour's frames, without arrival times."""
         return zenoh.handlers.Callback(self._frames[link].append, indirect=False)
 
-    def heard(self) -> Iterator[tuple[int, bytes]]:
+    def take_frames(self) -> Iterator[tuple[int, bytes]]:
         """Remove and yield the buffered link frames as (link, payload)."""
         for link, frames in enumerate(self._frames):
             while frames:
                 yield link, frames.popleft().payload.to_bytes()
 
-    def forget(self) -> None:
+    def clear(self) -> None:
         """Discard all unprocessed input."""
         while not self.events.empty():
             self.events.get()
@@ -101,40 +101,40 @@ class BoardRealtimeLoop:
         config: BoardConfig,
         rig: Rig,
         *,
-        trouble: str | None = None,
+        problem: str | None = None,
     ) -> None:
         self.config = config
         self.inbox = inbox
-        self.member = Membership(self, network, config, rig, trouble=trouble)
+        self.member = Membership(self, network, config, rig, problem=problem)
         self.cycle: Cycle | None = None
-        self._asked_ns = self._observed_ns = inbox.now_ns()
-        self._rounds = 0
+        self._requested_ns = self._observed_ns = inbox.now_ns()
+        self._iterations = 0
 
-    def move(self, network: BoardNetwork, inbox: RealtimeInbox, problem: str | None) -> None:
+    def reconnect(self, network: BoardNetwork, inbox: RealtimeInbox, problem: str | None) -> None:
         """Continue in a new Zenoh session."""
         self.inbox = inbox
-        self.member.move(network, problem)
+        self.member.reconnect(network, problem)
 
     def run(self) -> NoReturn:
         """Enrol, then loop until the run ends. Raises like `BoardLockstepLoop.run`."""
         self.member.enrol()
         gc.freeze()  # Existing objects are long-lived, so exclude them from collections.
-        with Watchdog(lambda: self._rounds, self._report_stuck):
+        with Watchdog(lambda: self._iterations, self._report_stuck):
             try:
                 self._loop()
             finally:
-                self._report_rest()
+                self._flush_trace()
 
-    def begins_anew(self, board: Firmware, reply: EnrolmentReply) -> bool:
+    def needs_restart(self, board: Firmware, reply: EnrolmentReply) -> bool:
         """Return whether the reply assigns another run or, after an eviction, incarnation."""
         return (board.run_id, board.incarnation) != (reply.run_id, reply.incarnation)
 
     def make_board(self, run_id: int, incarnation: int) -> Board:
         """Build the firmware and the cycle for a newly admitted incarnation."""
         if self.cycle is not None:
-            self._report_rest()
-            self.member.tell("evicted by the plant; restarting")
-        board = assemble_on_own_time(self.config, run_id=run_id, incarnation=incarnation)
+            self._flush_trace()
+            self.member.log("evicted by the plant; restarting")
+        board = assemble_realtime(self.config, run_id=run_id, incarnation=incarnation)
         self.cycle = Cycle(board, self.config)
         return self.cycle.board.board
 
@@ -144,7 +144,7 @@ class BoardRealtimeLoop:
 
     def leave(self) -> None:
         """Send the remaining trace and discard the cycle."""
-        self._report_rest()
+        self._flush_trace()
         self.cycle = None
 
     def end(self) -> None:
@@ -155,9 +155,9 @@ class BoardRealtimeLoop:
         """
         if not self.member.rig.datagram:
             return
-        self._report_rest()
-        self.inbox.forget()
-        self.member.ask()
+        self._flush_trace()
+        self.inbox.clear()
+        self.member.request_enrolment()
         deadline_s = time.monotonic() + DELIVERY_S
         while (wait_s := deadline_s - time.monotonic()) > 0.0:
             with suppress(Empty):
@@ -167,15 +167,15 @@ class BoardRealtimeLoop:
 
     def _loop(self) -> NoReturn:
         while True:
-            self._rounds += 1
+            self._iterations += 1
             self._wait()
-            self._take_in()
+            self._process_input()
             if self.cycle is not None:
-                self._turn(self.cycle)
+                self._run_iteration(self.cycle)
 
-    def _report_rest(self) -> None:
+    def _flush_trace(self) -> None:
         if self.cycle is not None:
-            self.member.network.report_trace(self.cycle.rest())
+            self.member.network.report_trace(self.cycle.flush_trace())
 
     def _wait(self) -> None:
         """Sleep until the next iteration. Before the loop has started, wait for an event."""
@@ -183,63 +183,63 @@ class BoardRealtimeLoop:
         if next_ns is None:
             with suppress(Empty):
                 self._handle(self.inbox.events.get(timeout=IDLE_S))
-            self._ask_again(self.member.waited)
+            self._request_if_due(self.member.on_idle)
             return
         if (wait_ns := next_ns - self.inbox.now_ns()) > 0:
             time.sleep(wait_ns * 1e-9 / self.inbox.rate)
         if self.inbox.now_ns() - self._observed_ns > SILENT_NS:
-            self._ask_again(self.member.ask)
+            self._request_if_due(self.member.request_enrolment)
 
-    def _ask_again(self, request: Callable[[], None]) -> None:
+    def _request_if_due(self, request: Callable[[], None]) -> None:
         now_ns = self.inbox.now_ns()
-        if now_ns - self._asked_ns > ASK_EVERY_S * 1e9:
-            self._asked_ns = now_ns
+        if now_ns - self._requested_ns > REQUEST_INTERVAL_S * 1e9:
+            self._requested_ns = now_ns
             request()
 
     def _handle(self, event: "zenoh.Sample | Event") -> None:
         assert isinstance(event, tuple), "observations use a separate queue"
         self.member.handle(event)
 
-    def _take_in(self) -> None:
+    def _process_input(self) -> None:
         """Process all input that has arrived since the last iteration."""
         while not self.inbox.events.empty():
             self._handle(self.inbox.events.get())
         cycle = self.cycle
         if cycle is None:
             return
-        for link, payload in self.inbox.heard():
-            cycle.board.hear(link, payload)
+        for link, payload in self.inbox.take_frames():
+            cycle.board.receive(link, payload)
         while self.inbox.arrived:
             arrived_ns, sample = self.inbox.arrived.popleft()
             try:
-                with suppress(AnsweredError):
-                    cycle.observed(sample.payload.to_bytes(), arrived_ns)
+                with suppress(RepeatedObservationError):
+                    cycle.observe(sample.payload.to_bytes(), arrived_ns)
                 self._observed_ns = arrived_ns
             except ProtocolError as error:  # An invalid frame is no sign of life from the plant.
-                cycle.board.board.refused[error.reason] += 1
+                cycle.board.board.rejected[error.reason] += 1
             except ReplacedError:
                 line = "the plant has given this joint to another process"
                 raise FinishedError(ExitCode.REPLACED, line) from None
 
-    def _turn(self, cycle: Cycle) -> None:
+    def _run_iteration(self, cycle: Cycle) -> None:
         started_ns = time.thread_time_ns()
         iteration = cycle.wake(self.inbox.now_ns())
         if iteration is None:
             return
         member = self.member
         for slot in iteration.slots:
-            member.say(cycle.board.play(slot))
-            member.network.report_trace(cycle.said(slot, self.inbox.now_ns()))
-        for frame in cycle.heard_frames():
+            member.send(cycle.board.step(slot))
+            member.network.report_trace(cycle.record_slot(slot, self.inbox.now_ns()))
+        for frame in cycle.received_frames():
             member.network.report_trace(frame)
         for report in cycle.link_reports():
-            member.tell(report)
-        warning = cycle.turned(self.inbox.now_ns(), time.thread_time_ns() - started_ns)
+            member.log(report)
+        warning = cycle.end_iteration(self.inbox.now_ns(), time.thread_time_ns() - started_ns)
         if warning is not None:
-            member.tell(warning)
+            member.log(warning)
         now_s = time.monotonic()
-        if now_s > member.storms.due_s:
-            member.look_for_storms(cycle.board.board, now_s)
+        if now_s > member.floods.due_s:
+            member.check_for_floods(cycle.board.board, now_s)
 
     def _report_stuck(self, where: str) -> None:
         self.member.report_stuck(where, None)

@@ -11,13 +11,13 @@ import zenoh
 from module_agent.assembly import build_board
 from module_agent.custom import sandbox
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.enrolment import FinishedError, UnansweredError
+from module_agent.firmware.enrolment import EnrolmentTimeoutError, FinishedError
 from module_agent.process.lockstep import BoardLockstepLoop
 from module_agent.process.network import BoardNetwork, LockstepInbox
 from module_agent.process.realtime import BoardRealtimeLoop, RealtimeInbox
-from protocol.process.addresses import network_trouble, udp_port_in_use
+from protocol.process.addresses import listen_problem, udp_port_in_use
 from protocol.process.connections import Connections
-from protocol.process.credentials import refusal, with_credentials
+from protocol.process.credentials import handshake_problem, with_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import ignore_signals, restarted_when_stuck
 from protocol.process.streams import one_line
@@ -49,14 +49,14 @@ def serve(config: BoardConfig, rig: Rig) -> int:
     )
     try:
         with connections.supervised():
-            _live(config, rig, connections)
+            _run_sessions(config, rig, connections)
     except FinishedError as finished:
         if finished.code != ExitCode.OK:
             print(f"{config.joint}: {one_line(str(finished))}", file=sys.stderr)
         return finished.code
 
 
-def _live(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
+def _run_sessions(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
     """Run the board's loop, and reopen the session whenever enrolment times out."""
     boot = int.from_bytes(os.urandom(8), "little") >> 1
     loop: BoardLockstepLoop | BoardRealtimeLoop | None = None
@@ -67,11 +67,11 @@ def _live(config: BoardConfig, rig: Rig, connections: Connections) -> NoReturn:
             session, problem = _join(config, rig)
         with session:
             try:
-                loop = _placed(loop, session, config, rig, boot=boot, problem=problem)
+                loop = _attach_loop(loop, session, config, rig, boot=boot, problem=problem)
                 loop.member.network.connections = connections
                 loop.run()
-            except UnansweredError:
-                problem = refusal(rig, config.joint)
+            except EnrolmentTimeoutError:
+                problem = handshake_problem(rig, config.joint)
                 if problem is not None:
                     raise FinishedError(ExitCode.NO_NETWORK, problem) from None
             except BaseException:
@@ -86,7 +86,7 @@ def _wait_for_own_port(address: ProcessAddress) -> None:
         time.sleep(DRAIN_POLL_S)
 
 
-def _placed(
+def _attach_loop(
     loop: BoardLockstepLoop | BoardRealtimeLoop | None,
     session: zenoh.Session,
     config: BoardConfig,
@@ -101,18 +101,18 @@ def _placed(
         with restarted_when_stuck():
             network = BoardNetwork(session, inbox, config, rig=rig.name, boot=boot)
         if isinstance(loop, BoardLockstepLoop):
-            loop.move(network, inbox, problem)
+            loop.reconnect(network, inbox, problem)
             return loop
-        return BoardLockstepLoop(network, inbox, config, rig, trouble=problem)
+        return BoardLockstepLoop(network, inbox, config, rig, problem=problem)
     realtime_inbox = RealtimeInbox(config)
     with restarted_when_stuck():
         network = BoardNetwork(
             session, realtime_inbox, config, rig=rig.name, boot=boot, datagram=rig.datagram
         )
     if isinstance(loop, BoardRealtimeLoop):
-        loop.move(network, realtime_inbox, problem)
+        loop.reconnect(network, realtime_inbox, problem)
         return loop
-    return BoardRealtimeLoop(network, realtime_inbox, config, rig, trouble=problem)
+    return BoardRealtimeLoop(network, realtime_inbox, config, rig, problem=problem)
 
 
 def _join(config: BoardConfig, rig: Rig) -> tuple[zenoh.Session, str | None]:
@@ -122,7 +122,7 @@ def _join(config: BoardConfig, rig: Rig) -> tuple[zenoh.Session, str | None]:
     except zenoh.ZError as error:
         # Another process may already drive this joint, so ask the plant.
         address = rig.address(1 + config.index)
-        problem = network_trouble(address.listens_on, address.port, str(error))
+        problem = listen_problem(address.listens_on, address.port, str(error))
         session = board_session(rig, config.index, config.neighbours, listens=False)
         return _open(session, config, rig), problem
 

@@ -15,10 +15,10 @@ from pathlib import PurePath
 from types import TracebackType
 from typing import Self
 
-PATIENCE_S = 1.0
-LOOKS = 10
+TIMEOUT_S = 1.0
+CHECKS = 10
 """Number of checks per timeout. If none of them sees an iteration, the loop is stuck."""
-TURNS = 10
+QUIET_CALLS_MAX = 10
 """Maximum number of `on_quiet` calls between two checks."""
 FRAMES_SHOWN = 3
 PACKAGES = "-packages"
@@ -38,15 +38,15 @@ class Watchdog:
         iterations: Callable[[], int],
         on_stuck: Callable[[str], None],
         *,
-        patience_s: float = PATIENCE_S,
+        timeout_s: float = TIMEOUT_S,
         on_quiet: Callable[[], bool] = lambda: False,
     ) -> None:
-        self.rounds = iterations
+        self.iterations = iterations
         self.on_stuck = on_stuck
         self.on_quiet = on_quiet
-        self.patience_s = patience_s
+        self.timeout_s = timeout_s
         self._watched = threading.get_ident()
-        self._over = threading.Event()
+        self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._watch, name="watchdog", daemon=True)
 
     def __enter__(self) -> Self:
@@ -60,32 +60,34 @@ class Watchdog:
         _error: BaseException | None,
         _trace: TracebackType | None,
     ) -> None:
-        self._over.set()
+        self._stopped.set()
         self._thread.join()
 
     def _watch(self) -> None:
         last_count, idle_checks, quiet_calls = -1, 0, 0
-        while not self._over.wait((self.patience_s / LOOKS) * (1 - quiet_calls / TURNS)):
-            count = self.rounds()
+        while not self._stopped.wait(
+            (self.timeout_s / CHECKS) * (1 - quiet_calls / QUIET_CALLS_MAX)
+        ):
+            count = self.iterations()
             idle_checks = idle_checks + 1 if count == last_count else 0
             last_count = count
-            if idle_checks == LOOKS:
-                self.on_stuck(self._where())
+            if idle_checks == CHECKS:
+                self.on_stuck(self._location())
             quiet_calls = 0
-            while idle_checks and quiet_calls < TURNS and self.on_quiet():
+            while idle_checks and quiet_calls < QUIET_CALLS_MAX and self.on_quiet():
                 quiet_calls += 1
-                self._over.wait(self.patience_s / LOOKS / TURNS)
+                self._stopped.wait(self.timeout_s / CHECKS / QUIET_CALLS_MAX)
 
-    def _where(self) -> str:
+    def _location(self) -> str:
         """Return the watched thread's innermost calls, without those of the standard library."""
         frame = sys._current_frames().get(self._watched)  # noqa: SLF001 - its documented name
         stack = traceback.extract_stack(frame) if frame is not None else []
-        calls = [call for call in reversed(stack) if not _is_of_python(call.filename)]
+        calls = [call for call in reversed(stack) if not _is_standard_library(call.filename)]
         return " < ".join(
             f"{PurePath(call.filename).name}:{call.lineno} in {call.name}"
             for call in calls[:FRAMES_SHOWN]
         )
 
 
-def _is_of_python(file: str) -> bool:
+def _is_standard_library(file: str) -> bool:
     return file.startswith(str(PurePath(traceback.__file__).parent)) and PACKAGES not in file

@@ -35,7 +35,7 @@ from functools import cached_property
 from operator import add
 from struct import pack
 
-from plant_server.body.chain import LINKS_MAX, Chain
+from plant_server.body.chain import SEGMENTS_MAX, Chain
 from plant_server.body.linkage import Linkage
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2, Segment
@@ -48,20 +48,20 @@ try:
 except ImportError:  # Installed without a C compiler.
     ShortChain = Chain
 
-Piece = tuple[float, float, float, float, float, float, float, float]
+SegmentTerms = tuple[float, float, float, float, float, float, float, float]
 """m, s_x, s_y, e_x, e_y, J_0, w^2, t in kg, kg m, m, kg m^2, rad^2/s^2, N m.
 
 A plain tuple for speed: it is built and unpacked in every evaluation.
 """
-Carried = tuple[float, float, float, float, float, float, float, float, float]
+SubtreeLoad = tuple[float, float, float, float, float, float, float, float, float]
 """P_xx, P_xy, P_yy, p_x, p_y, k_x, k_y, K, n: the load of the subtree at a segment's end."""
-NOTHING: Carried = (0.0,) * 9
+NO_LOAD: SubtreeLoad = (0.0,) * 9
 
 
 class Tree(Linkage):
     """Solver for any tree of segments. It agrees with `Chain` up to rounding.
 
-    `Chain` is faster for an unbranched body of up to `LINKS_MAX` segments, and easier to read.
+    `Chain` is faster for an unbranched body of up to `SEGMENTS_MAX` segments, and easier to read.
     """
 
     def __init__(
@@ -83,7 +83,7 @@ class Tree(Linkage):
                 + ahead * segment.com_forward_m,
                 ahead,
             )
-            for segment, ahead in zip(self.links, self.ahead_kg_m, strict=True)
+            for segment, ahead in zip(self.segments, self.ahead_kg_m, strict=True)
         ]
 
     def mass_matrix(self, angles_rad: Sequence[float]) -> list[list[float]]:
@@ -114,17 +114,17 @@ class Tree(Linkage):
         braked: Sequence[bool],
     ) -> list[float]:
         """Solve for the joint accelerations; those of braked joints are exactly 0."""
-        terms = self._pieces(angles_rad, rates_rad_s, self._on_links(torques_nm))
-        return self._turned(terms, braked, self.gravity_m_s2)
+        terms = self._segment_terms(angles_rad, rates_rad_s, self._segment_torques_nm(torques_nm))
+        return self._solve(terms, braked, self.gravity_m_s2)
 
     def braked_rates_rad_s(
         self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], braked: Sequence[bool]
     ) -> list[float]:
         """Solve for the joint rates after the impact of the brakes."""
         zeros = [0.0] * self.size
-        terms = self._pieces(angles_rad, zeros, zeros)
+        terms = self._segment_terms(angles_rad, zeros, zeros)
         momenta = self._moments(terms, self.structure.in_space(rates_rad_s), 0.0)
-        return self._turned(self._pieces(angles_rad, zeros, momenta), braked, 0.0)
+        return self._solve(self._segment_terms(angles_rad, zeros, momenta), braked, 0.0)
 
     def inverse_nm(
         self,
@@ -133,20 +133,20 @@ class Tree(Linkage):
         accelerations_rad_s2: Sequence[float],
     ) -> list[float]:
         """Return M(q) q'' + b(q, q')."""
-        terms = self._pieces(angles_rad, rates_rad_s, [0.0] * self.size)
+        terms = self._segment_terms(angles_rad, rates_rad_s, [0.0] * self.size)
         alphas = self.structure.in_space(accelerations_rad_s2)
-        return self.structure.gathered(self._moments(terms, alphas, self.gravity_m_s2))
+        return self.structure.subtree_sums(self._moments(terms, alphas, self.gravity_m_s2))
 
     def impulses_nms(
         self, angles_rad: Sequence[float], rate_changes_rad_s: Sequence[float]
     ) -> list[float]:
         """Return M(q) dq'."""
         zeros = [0.0] * self.size
-        terms = self._pieces(angles_rad, zeros, zeros)
+        terms = self._segment_terms(angles_rad, zeros, zeros)
         changes = self.structure.in_space(rate_changes_rad_s)
-        return self.structure.gathered(self._moments(terms, changes, 0.0))
+        return self.structure.subtree_sums(self._moments(terms, changes, 0.0))
 
-    def _on_links(self, torques_nm: Sequence[float]) -> list[float]:
+    def _segment_torques_nm(self, torques_nm: Sequence[float]) -> list[float]:
         """Return the net torque on each segment. A joint's reaction acts on the parent."""
         net_nm = list(torques_nm)
         for parent, torque_nm in zip(self.structure.parents, torques_nm, strict=True):
@@ -154,12 +154,12 @@ class Tree(Linkage):
                 net_nm[parent] -= torque_nm
         return net_nm
 
-    def _pieces(
+    def _segment_terms(
         self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], loads_nm: Sequence[float]
-    ) -> list[Piece]:
+    ) -> list[SegmentTerms]:
         """Return each segment's terms in this state; `loads_nm` are the net segment torques."""
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
-        terms: list[Piece] = []
+        terms: list[SegmentTerms] = []
         thetas, omegas = self.in_space(angles_rad), self.in_space(rates_rad_s)
         for (mass, moment, length, inertia, ahead), theta, omega, load in zip(
             self._constants, thetas, omegas, loads_nm, strict=True
@@ -172,19 +172,19 @@ class Tree(Linkage):
             terms.append((mass, sx, sy, length * x, length * y, inertia, omega * omega, load))
         return terms
 
-    def _turned(
-        self, terms: Sequence[Piece], braked: Sequence[bool], rise_m_s2: float
+    def _solve(
+        self, terms: Sequence[SegmentTerms], braked: Sequence[bool], rise_m_s2: float
     ) -> list[float]:
         """Return the joint accelerations for an upward ground acceleration; 0 if braked."""
         parents = self.structure.parents
-        carried = [NOTHING] * (self.size + 1)
+        carried = [NO_LOAD] * (self.size + 1)
         """The load at each segment's end. The last entry (index `GROUND`) is never read."""
         responses = []
         for joint in range(self.size - 1, -1, -1):
-            response, load = _taken_up(terms[joint], carried[joint], held=braked[joint])
+            response, load = _articulate(terms[joint], carried[joint], held=braked[joint])
             responses.append(response)
             siblings = carried[parents[joint]]
-            if siblings is not NOTHING:
+            if siblings is not NO_LOAD:
                 load = tuple(map(add, siblings, load))
             carried[parents[joint]] = load
         ends = [(0.0, rise_m_s2, 0.0)] * (self.size + 1)
@@ -201,7 +201,7 @@ class Tree(Linkage):
         return accelerations
 
     def _moments(
-        self, terms: Sequence[Piece], accelerations_rad_s2: Sequence[float], rise_m_s2: float
+        self, terms: Sequence[SegmentTerms], accelerations_rad_s2: Sequence[float], rise_m_s2: float
     ) -> list[float]:
         """Return the net segment torques that cause these angular accelerations in space.
 
@@ -262,15 +262,15 @@ def chain_of(
     arithmetic: Arithmetic = LIBM,
 ) -> Linkage:
     """Return the fastest solver for this body."""
-    short = len(segments) <= LINKS_MAX and (structure is None or structure.is_line)
+    short = len(segments) <= SEGMENTS_MAX and (structure is None or structure.is_line)
     tree = Tree if ShortChain is Chain else TreeInC
     solver = ShortChain if short else tree
     return solver(segments, gravity_m_s2, structure, arithmetic)
 
 
-def _taken_up(
-    terms: Piece, carried: Carried, *, held: bool
-) -> tuple[tuple[float, float, float, float], Carried]:
+def _articulate(
+    terms: SegmentTerms, carried: SubtreeLoad, *, held: bool
+) -> tuple[tuple[float, float, float, float], SubtreeLoad]:
     """Return a segment's response (h, J, t - f) and the load that it puts on its parent."""
     mass, sx, sy, ex, ey, inertia, square, load = terms
     xx, xy, yy, px, py, kx, ky, carried_inertia, moment = carried

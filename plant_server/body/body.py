@@ -24,7 +24,7 @@ try:
 except ImportError:  # Installed without a C compiler.
     from plant_server.body.runge_kutta import moved, weighted
 
-CHECKED_EVERY_TICKS = 16
+CHECK_INTERVAL_TICKS = 16
 """Interval between calls of `check_motion`, which also runs when the body falls."""
 TURN_MAX_RAD = 1.0
 """The largest joint rotation allowed in one integration step."""
@@ -50,7 +50,7 @@ class Body:
     """
     support: Support
     """The support's state at the start of a tick. To move it, set it before each step."""
-    blows: Sequence[tuple[int, float]] = ()
+    impacts: Sequence[tuple[int, float]] = ()
     """Joints that hit a stop in the last tick, and the energy lost in J."""
     foot_force_n: float
     """Mean force normal to the sole over the last tick, including the impact of a brake."""
@@ -82,9 +82,11 @@ class Body:
         self.foot_force_n = chain.mass_kg * chain.gravity_m_s2
         self._braked = [False] * chain.size
         self._springs: dict[int, Spring] = {}
-        self._own = {joint: spring for joint, spring in enumerate(passive) if spring is not None}
+        self._joint_springs = {
+            joint: spring for joint, spring in enumerate(passive) if spring is not None
+        }
         """The joints' built-in springs and dampers, which act in every mode."""
-        self._plain = True
+        self._motors_only = True
         self._ankle_nm = 0.0
         self._ankle_impulse_nms = 0.0
         self._support_j = 0.0
@@ -101,7 +103,7 @@ class Body:
         self._ticks = 0
         self.fallen = self.diverged = False
         """The reason why the motion has ended, if any (S21). At most one of them is true."""
-        self._judge()
+        self._update_termination()
 
     @property
     def ended(self) -> bool:
@@ -158,10 +160,10 @@ class Body:
             return 0.0
         before = self.rates_rad_s
         try:
-            after, impulses = self._after_blow()
+            after, impulses = self._solve_impact()
             changes = [v - u for v, u in zip(after, before, strict=True)]
         except (ValueError, ArithmeticError):
-            self._fly_apart()
+            self._set_diverged()
             return 0.0
         self.rates_rad_s = after
         if self._braked[0]:
@@ -173,7 +175,7 @@ class Body:
             lost_j += 0.5 * impulse * change
         return max(0.0, lost_j) if isfinite(lost_j) else 0.0
 
-    def _after_blow(self) -> tuple[list[float], list[float]]:
+    def _solve_impact(self) -> tuple[list[float], list[float]]:
         """Return the joint rates after the held joints have stopped, and the impulses."""
         chain, angles, before = self.chain, self._angles_in_space_rad(), self.rates_rad_s
         after = chain.braked_rates_rad_s(angles, before, self._braked)
@@ -186,34 +188,34 @@ class Body:
         if self.locked:
             self.foot_force_n = chain.mass_kg * chain.gravity_m_s2
             return
-        self._plain = self._is_plain()
+        self._motors_only = self._only_motors_act()
         step_s = self.tick_s / self.substeps
         before_rad, support_before = self.angles_rad, self.support
         if support_before is not LEVEL:
             self._begin_on_moving_support()
         try:
-            self.torques_nm = list(torques_nm) if self._plain else self._sensed_nm(torques_nm)
-            self._ankle_nm = self.torques_nm[0] if self._plain else self._through_ankle_nm()
+            self.torques_nm = list(torques_nm) if self._motors_only else self._sensed_nm(torques_nm)
+            self._ankle_nm = self.torques_nm[0] if self._motors_only else self._through_ankle_nm()
             for _ in range(self.substeps):
                 self._runge_kutta(step_s)
             self._energy.add(self._work_j(before_rad, support_before))
         except (ValueError, ArithmeticError):  # The state overflowed within the step.
-            self._fly_apart()
+            self._set_diverged()
         self._ticks += 1
-        self._judge()
+        self._update_termination()
         if self.fallen or self.diverged:
             return
         rise_m_s = self._com_rise_m_s()
         gained_m_s, self._rise_m_s = rise_m_s - self._rise_m_s, rise_m_s
         self.foot_force_n = chain.mass_kg * (chain.gravity_m_s2 + gained_m_s / self.tick_s)
-        if not self._plain:
-            self._leave_out_of_foot()
+        if not self._motors_only:
+            self._correct_foot_force()
 
-    def _is_plain(self) -> bool:
+    def _only_motors_act(self) -> bool:
         """Return whether only the motors and gravity act, on a support at rest."""
         impact = self._ankle_impulse_nms != 0.0
         moves = self.support is not LEVEL
-        has_extras = self._springs or self._own or True in self._braked or impact or moves
+        has_extras = self._springs or self._joint_springs or True in self._braked or impact or moves
         return not (has_extras or self.loads.acting)
 
     def _begin_on_moving_support(self) -> None:
@@ -223,15 +225,15 @@ class Body:
 
     def accelerations_rad_s2(self, torques_nm: Sequence[float]) -> list[float]:
         """Return the current joint accelerations for these motor torques, shape (n,)."""
-        self._plain = self._is_plain()
+        self._motors_only = self._only_motors_act()
         return self._accelerations_rad_s2(
             self.angles_rad, self.rates_rad_s, torques_nm, self.support
         )
 
     def passive_nm(self, joint: int) -> float:
         """Return the torque of the joint's own spring, damper and sliding friction."""
-        spring = self._own.get(joint)
-        return 0.0 if spring is None else self._stretched_nm(joint, spring)
+        spring = self._joint_springs.get(joint)
+        return 0.0 if spring is None else self._spring_nm(joint, spring)
 
     @property
     def foot_cop_m(self) -> float:
@@ -286,7 +288,7 @@ class Body:
     def energy_j(self) -> float:
         """Return the total energy of the segments and springs."""
         energy_j = self.chain.energy_j(*self._state_in_space())
-        for springs in (self._springs, self._own):
+        for springs in (self._springs, self._joint_springs):
             for joint, spring in springs.items():
                 energy_j += spring.energy_j(self.angles_rad[joint])
         return energy_j
@@ -299,17 +301,17 @@ class Body:
         """
         step_s = self.tick_s / self.substeps
         too_fast = max(map(fabs, self.rates_rad_s)) * step_s > TURN_MAX_RAD
-        if too_fast or self._energy.is_broken(self.energy_j()):
+        if too_fast or self._energy.is_violated(self.energy_j()):
             self.fallen, self.diverged = False, True
 
-    def _judge(self) -> None:
+    def _update_termination(self) -> None:
         """Update `fallen` and `diverged`."""
         # The sum is non-finite if any term is.
         if not isfinite(ordered_sum(self.angles_rad) + ordered_sum(self.rates_rad_s)):
             self.diverged = True
             return
         self.fallen = self.chain.com_m(self._angles_in_space_rad())[1] < self._fallen_below_m
-        if self.fallen or self._ticks % CHECKED_EVERY_TICKS == 0:
+        if self.fallen or self._ticks % CHECK_INTERVAL_TICKS == 0:
             self.check_motion()
 
     @property
@@ -323,7 +325,7 @@ class Body:
         Springs count as stored energy and brakes do no work.
         """
         turned_rad = map(sub, self.angles_rad, before_rad)
-        if self._plain:
+        if self._motors_only:
             return ordered_sum(map(mul, self.torques_nm, turned_rad))
         motors_nm = list(self.torques_nm)
         for joint in self._springs:
@@ -336,7 +338,7 @@ class Body:
             work_j += self.loads.work_j(self.chain, space_rad, self._angles_in_space_rad())
         return work_j + self._support_j
 
-    def _fly_apart(self) -> None:
+    def _set_diverged(self) -> None:
         self.angles_rad = self.rates_rad_s = [nan] * self.chain.size
         self.diverged = True
 
@@ -347,13 +349,13 @@ class Body:
             for braked, torque in zip(self._braked, torques_nm, strict=True)
         ]
         for joint, spring in self._springs.items():
-            sensed[joint] = self._stretched_nm(joint, spring)
+            sensed[joint] = self._spring_nm(joint, spring)
         return sensed
 
-    def _stretched_nm(self, joint: int, spring: Spring) -> float:
+    def _spring_nm(self, joint: int, spring: Spring) -> float:
         return spring.torque_nm(self.angles_rad[joint], self.rates_rad_s[joint])
 
-    def _leave_out_of_foot(self) -> None:
+    def _correct_foot_force(self) -> None:
         """Convert the mean vertical force of the last tick to the force normal to the sole.
 
         External upward forces are subtracted. On a moving support the forward ground reaction also
@@ -388,9 +390,9 @@ class Body:
         """Return the current total torque through each joint, including constraint torques."""
         q, v, support = self.angles_rad, self.rates_rad_s, self.support
         accelerations = self._accelerations_rad_s2(q, v, self.torques_nm, support)
-        return self._borne_nm(*self._state_in_space(), accelerations, support)
+        return self._transmitted_nm(*self._state_in_space(), accelerations, support)
 
-    def _borne_nm(
+    def _transmitted_nm(
         self,
         angles_rad: Sequence[float],
         rates_rad_s: Sequence[float],
@@ -408,7 +410,7 @@ class Body:
             return transmitted_nm
         return list(map(sub, transmitted_nm, support.torques_nm(chain, angles_rad)))
 
-    def _support_w(
+    def _support_power_w(
         self,
         angles_rad: Sequence[float],
         rates_rad_s: Sequence[float],
@@ -418,10 +420,10 @@ class Body:
         """Return the power that the support delivers to the body at a Runge-Kutta stage."""
         q, v = support.angles_rad(angles_rad), support.rates_rad_s(rates_rad_s)
         if self._braked[0]:
-            ankle_nm = self._borne_nm(q, v, accelerations_rad_s2, support)[0]
+            ankle_nm = self._transmitted_nm(q, v, accelerations_rad_s2, support)[0]
         else:
             ankle_nm = self.torques_nm[0]
-            for springs in (self._springs, self._own):
+            for springs in (self._springs, self._joint_springs):
                 if 0 in springs:
                     spring_nm = springs[0].torque_nm(angles_rad[0], rates_rad_s[0])
                     ankle_nm = spring_nm if springs is self._springs else ankle_nm + spring_nm
@@ -436,7 +438,7 @@ class Body:
     ) -> list[float]:
         """Return the joint accelerations under all loads at a Runge-Kutta stage."""
         chain = self.chain
-        if self._plain:
+        if self._motors_only:
             return chain.accelerations_rad_s2(angles_rad, rates_rad_s, torques_nm)
         q, v = angles_rad, rates_rad_s
         if support is not LEVEL:
@@ -448,7 +450,7 @@ class Body:
         for joint, spring in self._springs.items():
             torque_nm = spring.torque_nm(angles_rad[joint], rates_rad_s[joint])
             torques[joint] = torque_nm + external_nm[joint]
-        for joint, spring in self._own.items():
+        for joint, spring in self._joint_springs.items():
             torques[joint] += spring.torque_nm(angles_rad[joint], rates_rad_s[joint])
         if any(self._braked):
             return chain.braked_accelerations_rad_s2(q, v, torques, self._braked)
@@ -457,7 +459,7 @@ class Body:
     def _runge_kutta(self, step_s: float) -> None:
         q, v = self.angles_rad, self.rates_rad_s
         tau, half = self.torques_nm, 0.5 * step_s
-        if self._plain:
+        if self._motors_only:
             self.angles_rad, self.rates_rad_s = self.chain.free_step(q, v, tau, step_s)
             return
         start = midway = end = self.support
@@ -473,7 +475,7 @@ class Body:
         a4 = acceleration(q4, v4, tau, end)
         sixth = step_s / 6.0
         if start is not LEVEL:
-            power = self._support_w
+            power = self._support_power_w
             middle_w = power(q2, v2, a2, midway) + power(q3, v3, a3, midway)
             ends_w = power(q, v, a1, start) + power(q4, v4, a4, end)
             self._support_j += sixth * (ends_w + 2.0 * middle_w)

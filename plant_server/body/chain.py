@@ -33,9 +33,9 @@ from plant_server.body.clusters import clusters, differences, product, solve, so
 from plant_server.body.linkage import Linkage
 from protocol.arithmetic.functions import ordered_sum
 
-LINKS_MAX = 8
+SEGMENTS_MAX = 8
 """The longest chain for which this solver is used; `articulated` is faster beyond it."""
-Across = tuple[Sequence[float], float]
+OffAxisTerms = tuple[Sequence[float], float]
 """D_ij for all j < i, and C_i g, of a segment whose centre of mass is off its axis."""
 
 
@@ -55,7 +55,7 @@ class Chain(Linkage):
             [self._inertias[max(i, j)][min(i, j)] * cos(thetas[i] - thetas[j]) for j in range(n)]
             for i in range(n)
         ]
-        for i, (inertias, _) in self._across.items():
+        for i, (inertias, _) in self._off_axis.items():
             for j, inertia in enumerate(inertias):
                 full[i][j] -= inertia * sin(thetas[i] - thetas[j])
                 full[j][i] = full[i][j]
@@ -130,23 +130,23 @@ class Chain(Linkage):
         """Lower triangle of A_ij. Its size is quadratic in the number of segments."""
         square = self.arithmetic.square
         rows = [
-            [self.links[j].length_m * self.moments_kg_m[i] for j in range(i)]
+            [self.segments[j].length_m * self.moments_kg_m[i] for j in range(i)]
             + [
                 segment.inertia_kg_m2
                 + segment.mass_kg * square(segment.com_m)
                 + square(segment.length_m) * above_kg
             ]
-            for i, (segment, above_kg) in enumerate(zip(self.links, self._above_kg, strict=True))
+            for i, (segment, above_kg) in enumerate(zip(self.segments, self._above_kg, strict=True))
         ]
-        for row, segment, ahead in zip(rows, self.links, self.ahead_kg_m, strict=True):
+        for row, segment, ahead in zip(rows, self.segments, self.ahead_kg_m, strict=True):
             row[-1] += ahead * segment.com_forward_m
         return rows
 
     @cached_property
-    def _across(self) -> dict[int, Across]:
+    def _off_axis(self) -> dict[int, OffAxisTerms]:
         """D_ij for all j < i, and C_i g, for each segment with a non-zero C_i."""
         return {
-            i: ([below.length_m * ahead for below in self.links[:i]], self.gravity_m_s2 * ahead)
+            i: ([below.length_m * ahead for below in self.segments[:i]], self.gravity_m_s2 * ahead)
             for i, ahead in enumerate(self.ahead_kg_m)
             if ahead != 0.0
         }
@@ -167,7 +167,7 @@ class Chain(Linkage):
         theta = omega = 0.0
         above = [*torques_nm[1:], 0.0]
         for i, row in enumerate(self._inertias):
-            off_axis = self._across.get(i)
+            off_axis = self._off_axis.get(i)
             theta += angles_rad[i]
             omega += rates_rad_s[i]
             sine, cosine, square = sin(theta), cos(theta), omega * omega

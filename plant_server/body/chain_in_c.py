@@ -13,7 +13,7 @@ from protocol.robot.structure import Structure
 
 
 class ChainInC(Equations, Chain):
-    """A chain of up to `LINKS_MAX` segments. Rarely used methods are inherited from `Chain`."""
+    """A chain of up to `SEGMENTS_MAX` segments. Rarely used methods are inherited from `Chain`."""
 
     def __init__(
         self,
@@ -36,4 +36,4 @@ class ChainInC(Equations, Chain):
         )
 
     def __reduce__(self) -> tuple[type, tuple[object, ...]]:
-        return ChainInC, (self.links, self.gravity_m_s2, self.structure, self.arithmetic)
+        return ChainInC, (self.segments, self.gravity_m_s2, self.structure, self.arithmetic)

@@ -17,7 +17,7 @@ from protocol.robot.events import Disturbance, Push, Wrench
 class Contact(NamedTuple):
     """A force and a moment at a point of a segment, constant during a tick."""
 
-    link: int
+    segment: int
     at_m: float
     """Distance from the segment's joint."""
     forward_n: float
@@ -30,9 +30,9 @@ class Contact(NamedTuple):
         sin, cos = chain.arithmetic.sin, chain.arithmetic.cos
         torque_nm, torques_nm = self.moment_nm, [0.0] * chain.size
         thetas = list(chain.in_space(angles_rad))
-        for i in chain.structure.way_down(self.link):
+        for i in chain.structure.path_to_ground(self.segment):
             theta = thetas[i]
-            lever_m = self.at_m if i == self.link else chain.links[i].length_m
+            lever_m = self.at_m if i == self.segment else chain.segments[i].length_m
             torque_nm += lever_m * (self.forward_n * cos(theta) - self.up_n * sin(theta))
             torques_nm[i] = torque_nm
         return torques_nm
@@ -43,10 +43,10 @@ class Contact(NamedTuple):
         """Return the work done between two postures."""
         sin, cos = chain.arithmetic.sin, chain.arithmetic.cos
         work_j = theta = theta_after = 0.0
-        for i in reversed(chain.structure.way_down(self.link)):
+        for i in reversed(chain.structure.path_to_ground(self.segment)):
             theta += before_rad[i]
             theta_after += after_rad[i]
-            lever_m = self.at_m if i == self.link else chain.links[i].length_m
+            lever_m = self.at_m if i == self.segment else chain.segments[i].length_m
             swing, rise = sin(theta_after) - sin(theta), cos(theta_after) - cos(theta)
             work_j += lever_m * (self.forward_n * swing + self.up_n * rise)
         return work_j + self.moment_nm * (theta_after - theta)
@@ -101,7 +101,7 @@ class Disturbances:
 
     def __init__(self, segments: int, tick_s: float, arithmetic: Arithmetic = LIBM) -> None:
         self._arithmetic = arithmetic
-        self._none = ExternalLoads([0.0] * segments)
+        self._no_loads = ExternalLoads([0.0] * segments)
         self._tick_s = tick_s
         self._pushes: list[tuple[int, float, int]] = []
         """Segment, force in N and remaining ticks."""
@@ -121,8 +121,8 @@ class Disturbances:
     def next_loads(self) -> ExternalLoads:
         """Return the loads for one tick and advance by that tick."""
         if not (self._pushes or self._wrenches):
-            return self._none
-        forces_n = [0.0] * len(self._none.forces_n)
+            return self._no_loads
+        forces_n = [0.0] * len(self._no_loads.forces_n)
         for segment, force_n, _ticks in self._pushes:
             forces_n[segment] += force_n
         self._pushes = [

@@ -21,7 +21,7 @@ class EnergyBalance:
     """The energy balance of one body since the start of its motion."""
 
     def __init__(self, energy_j: float, *, upright_j: float) -> None:
-        self._least_j = energy_j
+        self._minimum_j = energy_j
         """The minimum of E - W so far."""
         self.work_j = 0.0
         """Total work done on the body."""
@@ -32,10 +32,10 @@ class EnergyBalance:
         self.work_j += work_j
         self._turnover_j += fabs(work_j)
 
-    def is_broken(self, energy_j: float) -> bool:
+    def is_violated(self, energy_j: float) -> bool:
         """Return whether this energy exceeds the balance or is NaN; track the minimum of E - W."""
         balance_j = energy_j - self.work_j
-        if not balance_j <= self._least_j + SHARE_MAX * self._turnover_j:
+        if not balance_j <= self._minimum_j + SHARE_MAX * self._turnover_j:
             return True
-        self._least_j = min(self._least_j, balance_j)
+        self._minimum_j = min(self._minimum_j, balance_j)
         return False

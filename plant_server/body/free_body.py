@@ -62,7 +62,7 @@ class FreeBody:
         self.torques_nm = [0.0] * size
         self.foot_force_n, self.foot_cop_m = weight_n, 0.0
         self.foot: FootState | None = FootState(force_n=weight_n)
-        self.blows: Sequence[tuple[int, float]] = ()
+        self.impacts: Sequence[tuple[int, float]] = ()
         """Always empty: a soft stop has no instant of impact."""
         self.locked = self.fallen = self.diverged = self.tipping = False
         self.loads, self.support = ExternalLoads([0.0] * size), LEVEL
@@ -71,7 +71,7 @@ class FreeBody:
         self._tick_s = tick_s
         self._stops = list(stops) or [None] * size
         self._friction_nm = list(friction_nm) or [0.0] * size
-        self._own = [spring or NO_SPRING for spring in passive] or [NO_SPRING] * size
+        self._joint_springs = [spring or NO_SPRING for spring in passive] or [NO_SPRING] * size
         self._springs: dict[int, Spring] = {}
         """Springs that replace a motor."""
         self._braked: dict[int, float] = {}
@@ -98,7 +98,7 @@ class FreeBody:
 
     def _configure(self, joint: int) -> None:
         """Pass a joint's brake and springs on to the model. Parallel springs act as one."""
-        built_in, passive = self._own[joint], self._springs.get(joint, NO_SPRING)
+        built_in, passive = self._joint_springs[joint], self._springs.get(joint, NO_SPRING)
         stiffness = built_in.stiffness_nm_rad + passive.stiffness_nm_rad
         preload_nm = built_in.torque_nm(0.0, 0.0) + passive.torque_nm(0.0, 0.0)
         rest_rad = preload_nm / stiffness if stiffness else 0.0
@@ -161,7 +161,7 @@ class FreeBody:
         """Return the torque of the joint's own spring, damper and sliding friction."""
         rate_rad_s = self.rates_rad_s[joint]
         direction = (rate_rad_s > STUCK_RAD_S) - (rate_rad_s < -STUCK_RAD_S)
-        spring_nm = self._own[joint].torque_nm(self.angles_rad[joint], rate_rad_s)
+        spring_nm = self._joint_springs[joint].torque_nm(self.angles_rad[joint], rate_rad_s)
         return spring_nm - direction * self._friction_nm[joint]
 
     def orientations_rad(self) -> list[float]:
@@ -215,7 +215,7 @@ class FreeBody:
         for segment, at_m, forward_n, up_n, moment_nm in self.loads.contacts:
             theta, omega = self.orientation(segment)
             theta += 0.5 * self._tick_s * omega
-            spec = self.chain.links[segment]
+            spec = self.chain.segments[segment]
             along_m, across_m = at_m - spec.com_m, -spec.com_forward_m
             x_m = along_m * sin(theta) + across_m * cos(theta)
             z_m = along_m * cos(theta) - across_m * sin(theta)

@@ -21,7 +21,7 @@ from plant_server.body.stops import StoppedBody
 
 REST_RAD_S = 1e-9
 """A slower joint has come to rest."""
-TRIES_PER_JOINT = 16
+ITERATIONS_PER_JOINT = 16
 """Bounds the parts of a step and the pivots of `_settle`. Both usually need one or two in all."""
 
 
@@ -33,7 +33,7 @@ class FrictionBody(StoppedBody):
         super().__init__(chain, **kwargs)
         self._friction_nm = {joint: limit for joint, limit in enumerate(friction_nm) if limit}
         self._stuck: set[int] = set()
-        self._tries = TRIES_PER_JOINT * chain.size
+        self._iterations_max = ITERATIONS_PER_JOINT * chain.size
         self._oppose_rates()
 
     def release(self, joint: int) -> None:
@@ -66,7 +66,7 @@ class FrictionBody(StoppedBody):
     def _runge_kutta(self, step_s: float) -> None:
         """Take a step in parts, each of which ends when a joint comes to rest or to a stop."""
         arrived: set[int] = set()  # These stay at their stops, so that time advances.
-        for _ in range(self._tries):
+        for _ in range(self._iterations_max):
             part_s = min(step_s, self._time_to_rest_s(self._settle(arrived)))
             joint, taken_s = self._until_arrival(part_s)
             self._stick(but=joint)
@@ -91,7 +91,8 @@ class FrictionBody(StoppedBody):
             for joint, limit_nm in self._friction_nm.items()
             if not self._braked[joint]
             and joint != but
-            and self._own[joint].sliding_nm * self.rates_rad_s[joint] <= limit_nm * REST_RAD_S
+            and self._joint_springs[joint].sliding_nm * self.rates_rad_s[joint]
+            <= limit_nm * REST_RAD_S
         ]
         if not resting:
             return
@@ -109,8 +110,10 @@ class FrictionBody(StoppedBody):
 
     def _slide(self, joint: int, direction: int) -> None:
         if joint in self._friction_nm:
-            spring = self._own.get(joint, NO_SPRING)
-            self._own[joint] = spring._replace(sliding_nm=direction * self._friction_nm[joint])
+            spring = self._joint_springs.get(joint, NO_SPRING)
+            self._joint_springs[joint] = spring._replace(
+                sliding_nm=direction * self._friction_nm[joint]
+            )
 
     def _settle(self, kept: Collection[int]) -> list[float]:
         """Decide which resting joints start to move, except `kept`; return the accelerations.
@@ -124,7 +127,7 @@ class FrictionBody(StoppedBody):
                 self._braked[joint] = True
                 self._slide(joint, 0)
         directions = dict.fromkeys(sorted(self._stuck.union(self._pressed).difference(kept)), 0)
-        for _ in range(self._tries):
+        for _ in range(self._iterations_max):
             accelerations = self.accelerations_rad_s2(self.torques_nm)
             if (pivot := self._pivot(directions, accelerations)) is None:
                 break
@@ -143,14 +146,16 @@ class FrictionBody(StoppedBody):
         """Return the first joint whose assumed direction (0: held) is wrong, and another one."""
         if not directions:
             return None
-        through_nm = self._borne_nm(*self._state_in_space(), accelerations_rad_s2, self.support)
+        through_nm = self._transmitted_nm(
+            *self._state_in_space(), accelerations_rad_s2, self.support
+        )
         for joint, direction in directions.items():
             if direction:
                 if direction * accelerations_rad_s2[joint] < 0.0:
                     return joint, 0
                 continue
             spring = self._springs.get(joint)
-            drive_nm = self._stretched_nm(joint, spring) if spring else self.torques_nm[joint]
+            drive_nm = self._spring_nm(joint, spring) if spring else self.torques_nm[joint]
             excess_nm = drive_nm + self.passive_nm(joint) - through_nm[joint]
             is_pressed = excess_nm * self._pressed.get(joint, 0.0) > 0.0
             if fabs(excess_nm) > self._friction_nm.get(joint, 0.0) and not is_pressed:

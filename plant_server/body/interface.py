@@ -26,7 +26,7 @@ class SimulatedBody(Protocol):
     """Reading of the force plate."""
     foot: FootState | None
     """None if the foot is fixed to the support."""
-    blows: Sequence[tuple[int, float]]
+    impacts: Sequence[tuple[int, float]]
     """Joints that hit a stop in the last tick, and the energy lost in J."""
     fallen: bool
     diverged: bool

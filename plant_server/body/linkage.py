@@ -25,20 +25,20 @@ class Linkage(ABC):
         arithmetic: Arithmetic = LIBM,
     ) -> None:
         self.arithmetic = arithmetic
-        self.links = tuple(segments)
-        self.size = len(self.links)
+        self.segments = tuple(segments)
+        self.size = len(self.segments)
         self.structure = structure or in_line(self.size)
         self.gravity_m_s2 = gravity_m_s2
-        masses = [segment.mass_kg for segment in self.links]
-        self.mass_kg = self.structure.gathered(masses)[0]
-        above = self.structure.above(masses)
+        masses = [segment.mass_kg for segment in self.segments]
+        self.mass_kg = self.structure.subtree_sums(masses)[0]
+        above = self.structure.sums_above(masses)
         moments = [
             segment.mass_kg * segment.com_m + segment.length_m * mass
-            for segment, mass in zip(self.links, above, strict=True)
+            for segment, mass in zip(self.segments, above, strict=True)
         ]
         self.moments_kg_m = moments
         """B_i: the first moment about its joint of each segment and the mass at its end."""
-        self.ahead_kg_m = [segment.mass_kg * segment.com_forward_m for segment in self.links]
+        self.ahead_kg_m = [segment.mass_kg * segment.com_forward_m for segment in self.segments]
         """C_i: the first moment of each segment perpendicular to its axis."""
         self._above_kg = above
 
@@ -130,18 +130,18 @@ class Linkage(ABC):
         it.
         """
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
-        above_n = self.structure.above(forces_n)
+        above_n = self.structure.sums_above(forces_n)
         thetas = list(self.in_space(angles_rad))
         loads_nm = [
             (segment.com_m * force_n + segment.length_m * carried_n) * cos(theta)
             for segment, force_n, carried_n, theta in zip(
-                self.links, forces_n, above_n, thetas, strict=True
+                self.segments, forces_n, above_n, thetas, strict=True
             )
         ]
-        for i, segment in enumerate(self.links):
+        for i, segment in enumerate(self.segments):
             if segment.com_forward_m != 0.0:
                 loads_nm[i] -= segment.com_forward_m * forces_n[i] * sin(thetas[i])
-        return self.structure.gathered(loads_nm)
+        return self.structure.subtree_sums(loads_nm)
 
     def push_work_j(
         self, before_rad: Sequence[float], after_rad: Sequence[float], forces_n: Sequence[float]
@@ -153,7 +153,7 @@ class Linkage(ABC):
         """Forward displacement of each segment's end; the last entry is for `GROUND`."""
         for i, (segment, parent, theta, theta_after, force_n) in enumerate(
             zip(
-                self.links,
+                self.segments,
                 self.structure.parents,
                 self.in_space(before_rad),
                 self.in_space(after_rad),
@@ -175,7 +175,7 @@ class Linkage(ABC):
         ends = [(0.0, 0.0, 0.0)] * (self.size + 1)  # The last entry is for `GROUND`.
         for i, (segment, parent, theta, omega) in enumerate(
             zip(
-                self.links,
+                self.segments,
                 self.structure.parents,
                 self.in_space(angles_rad),
                 self.in_space(rates_rad_s),
@@ -260,8 +260,8 @@ class Linkage(ABC):
         alphas = list(self.in_space(accelerations_rad_s2))
         x_m_s2, y_m_s2 = ground_m_s2, self.gravity_m_s2
         sine = cosine = 0.0
-        for i in reversed(self.structure.way_down(segment)):
-            lever_m = at_m if i == segment else self.links[i].length_m
+        for i in reversed(self.structure.path_to_ground(segment)):
+            lever_m = at_m if i == segment else self.segments[i].length_m
             sine, cosine = sin(thetas[i]), cos(thetas[i])
             alpha, omega_squared = alphas[i], omegas[i] * omegas[i]
             x_m_s2 += lever_m * (alpha * cosine - omega_squared * sine)

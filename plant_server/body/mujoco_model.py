@@ -182,10 +182,10 @@ def _add_segments(
     foot: Any, chain: Linkage, stops: Sequence[Stops | None], response: tuple[float, float]
 ) -> list[Any]:
     segments: list[Any] = []
-    for segment, parent, stop in zip(chain.links, chain.structure.parents, stops, strict=True):
+    for segment, parent, stop in zip(chain.segments, chain.structure.parents, stops, strict=True):
         below, height_m = foot, 0.0
         if parent != GROUND:
-            below, height_m = segments[parent], chain.links[parent].length_m
+            below, height_m = segments[parent], chain.segments[parent].length_m
         com_m = segment.com_forward_m, segment.com_m
         segments.append(_add_body(below, height_m, segment.mass_kg, com_m, segment.inertia_kg_m2))
         joint = segments[-1].add_joint(type=HINGE, axis=SIDEWAYS)

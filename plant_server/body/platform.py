@@ -33,7 +33,7 @@ class Axis:
         self._arithmetic = arithmetic
         self._tick_s = tick_s
         self._drives: list[Drive] = []
-        self._left = 0.0
+        self._offset = 0.0
         """The sum of the final values of the finished stimuli."""
 
     def begin(self, drive: Drive) -> None:
@@ -43,12 +43,12 @@ class Axis:
             if (drive.first_tick - earlier.first_tick) * self._tick_s < earlier.stimulus.duration_s:
                 active.append(earlier)
             else:
-                self._left += earlier.at(earlier.stimulus.duration_s, self._arithmetic)[0]
+                self._offset += earlier.at(earlier.stimulus.duration_s, self._arithmetic)[0]
         self._drives = [*active, drive]
 
     def at(self, tick: int) -> tuple[float, float]:
         """Return position and rate at the start of a tick, at or after the latest `begin`."""
-        position, rate = self._left, 0.0
+        position, rate = self._offset, 0.0
         for drive in self._drives:
             drive_position, drive_rate = drive.at(
                 (tick - drive.first_tick) * self._tick_s, self._arithmetic

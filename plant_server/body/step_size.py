@@ -44,7 +44,7 @@ FALL_RAD = 10.0
 """The phase |lambda| t that a gravity mode reaches before the body falls or is caught."""
 ITERATIONS_MAX = 60
 """Iteration limit of the power method, whose quotients rise towards the largest."""
-CLOSE = 5e-3
+TOLERANCE = 5e-3
 """Relative growth at which the power method stops. Step counts need little precision."""
 
 Cause = Literal["stiffness", "damping", "gravity"]
@@ -64,7 +64,7 @@ class Element(NamedTuple):
     damping_nm_s_rad: float
 
 
-class Fastest(NamedTuple):
+class FastestMode(NamedTuple):
     """The largest quotient v*Kv / v*Mv of any shape v, and the joint that contributes most."""
 
     quotient: float
@@ -116,14 +116,18 @@ def _demands(
     for joint, stiffness_nm_rad, damping_nm_s_rad in elements:
         stiffness[joint] += stiffness_nm_rad
         damping[joint] += damping_nm_s_rad
-    gravity_mode = _fastest(chain, angles_rad, _weight(chain))
-    spring_mode = _fastest(chain, angles_rad, lambda shape: list(map(mul, stiffness, shape)))
-    damped_mode = _fastest(chain, angles_rad, lambda shape: list(map(mul, damping, shape)))
+    gravity_mode = _fastest_mode(chain, angles_rad, _gravity_stiffness(chain))
+    spring_mode = _fastest_mode(chain, angles_rad, lambda shape: list(map(mul, stiffness, shape)))
+    damped_mode = _fastest_mode(chain, angles_rad, lambda shape: list(map(mul, damping, shape)))
     rate = sqrt(gravity_mode.quotient)
     yield _demand(chain, "gravity", gravity_mode.joint, rate, FALL_RAD)
     rate = sqrt(spring_mode.quotient)
     yield _demand(
-        chain, "stiffness", spring_mode.joint, rate, min(rate * duration_s, _turns(elements, rate))
+        chain,
+        "stiffness",
+        spring_mode.joint,
+        rate,
+        min(rate * duration_s, _damped_phase_rad(elements, rate)),
     )
     half = 0.5 * damped_mode.quotient
     rate = half + sqrt(half * half + spring_mode.quotient) if half else 0.0
@@ -138,7 +142,7 @@ def _demand(
     return StepDemand(steps_per_s, cause, joint, rate_rad_s)
 
 
-def _turns(elements: Sequence[Element], rate_rad_s: float) -> float:
+def _damped_phase_rad(elements: Sequence[Element], rate_rad_s: float) -> float:
     """Return the maximum over time of a spring mode's phase times its remaining amplitude.
 
     If every joint has k <= r d, then v*Dv >= v*Kv / r, and so Re lambda <= -|lambda|^2 / 2r.
@@ -153,7 +157,9 @@ def _turns(elements: Sequence[Element], rate_rad_s: float) -> float:
     return 2.0 * max(ratios, default=0.0) / (e * rate_rad_s) if rate_rad_s else 0.0
 
 
-def _fastest(chain: Linkage, angles_rad: Sequence[float], resistance: Resistance) -> Fastest:
+def _fastest_mode(
+    chain: Linkage, angles_rad: Sequence[float], resistance: Resistance
+) -> FastestMode:
     """Find the fastest mode by the power method on M^-1 K."""
     zeros = [0.0] * chain.size
     shape = [(1.0 + i / chain.size) * (-1.0 if i % 2 else 1.0) for i in range(chain.size)]
@@ -167,13 +173,13 @@ def _fastest(chain: Linkage, angles_rad: Sequence[float], resistance: Resistance
         previous, quotient = quotient, ordered_sum(map(mul, response, torques)) / scale
         largest = max(map(abs, response))
         shape = [part / largest for part in response]
-        if quotient - previous <= CLOSE * quotient:
+        if quotient - previous <= TOLERANCE * quotient:
             break
     contributions = list(map(mul, shape, resistance(shape)))
-    return Fastest(quotient, contributions.index(max(contributions)))
+    return FastestMode(quotient, contributions.index(max(contributions)))
 
 
-def _weight(chain: Linkage) -> Resistance:
+def _gravity_stiffness(chain: Linkage) -> Resistance:
     """Return gravity's stiffness near upright, its maximum, with the sign of a spring."""
     weights = [
         GRAVITY_M_S2 * (chain.arithmetic.hypot(moment, ahead) if ahead else moment)
@@ -181,6 +187,6 @@ def _weight(chain: Linkage) -> Resistance:
     ]
 
     def torques_nm(shape: Sequence[float]) -> list[float]:
-        return chain.structure.gathered(list(map(mul, weights, chain.in_space(shape))))
+        return chain.structure.subtree_sums(list(map(mul, weights, chain.in_space(shape))))
 
     return torques_nm

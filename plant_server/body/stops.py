@@ -15,9 +15,9 @@ from plant_server.body.body import Body, Spring
 from plant_server.body.linkage import Linkage
 from plant_server.body.support import LEVEL, Support
 
-CLOSE_RAD = 1e-9
+CONTACT_RAD = 1e-9
 """A joint within this distance of its stop is in contact."""
-TRIES_MAX = 60
+ITERATIONS_MAX = 60
 """Iteration limit of the search for the instant of impact."""
 
 
@@ -81,8 +81,8 @@ class StoppedBody(Body):
         super().release(joint)
 
     def step(self, torques_nm: Sequence[float]) -> None:
-        """Integrate one tick and collect the impacts on stops in `blows`."""
-        self.blows = []
+        """Integrate one tick and collect the impacts on stops in `impacts`."""
+        self.impacts = []
         super().step(torques_nm)
 
     def _sensed_nm(self, torques_nm: Sequence[float]) -> list[float]:
@@ -95,7 +95,7 @@ class StoppedBody(Body):
 
     def _runge_kutta(self, step_s: float) -> None:
         """Take a step, split at each impact on a stop."""
-        self._let_go()
+        self._release_pulled()
         # An impact can drive another joint off its stop, which may then hit it again.
         for _ in range(2 * len(self._stops)):
             joint, taken_s = self._until_arrival(step_s)
@@ -105,7 +105,7 @@ class StoppedBody(Body):
             step_s -= taken_s
         super()._runge_kutta(step_s)
 
-    def _let_go(self) -> None:
+    def _release_pulled(self) -> None:
         """Release the joints whose stops would have to pull."""
         if not self._pressed:
             return
@@ -120,14 +120,14 @@ class StoppedBody(Body):
         self._braked[joint] = False
 
     def _arrive(self, joint: int) -> None:
-        self._plain = False
-        self.blows = [*self.blows, (joint, self._hold(joint))]
+        self._motors_only = False
+        self.impacts = [*self.impacts, (joint, self._hold(joint))]
         self._pressed[joint] = self._stops[joint].side(self.angles_rad[joint])
 
-    def _after_blow(self) -> tuple[list[float], list[float]]:
+    def _solve_impact(self) -> tuple[list[float], list[float]]:
         """Solve the impact, releasing each joint whose stop would have to pull."""
         while True:
-            after, impulses = super()._after_blow()
+            after, impulses = super()._solve_impact()
             pulled = [
                 joint for joint, side in self._pressed.items() if side * impulses[joint] > 0.0
             ]
@@ -146,35 +146,39 @@ class StoppedBody(Body):
         }
         """The tolerated penetration: rounding can leave a joint slightly beyond its stop."""
         super()._runge_kutta(step_s)
-        arriving = [joint for joint in allowed_rad if self._beyond(allowed_rad, [joint])[0] > 0.0]
+        arriving = [
+            joint for joint in allowed_rad if self._penetration(allowed_rad, [joint])[0] > 0.0
+        ]
         if not arriving:
             return None, step_s
-        before_s, after_s, after_rad = 0.0, step_s, self._beyond(allowed_rad, arriving)[0]
-        self._go_on(start, before_s)
-        before_rad, joint = self._beyond(allowed_rad, arriving)
-        for iteration in range(TRIES_MAX):
-            if before_rad >= -CLOSE_RAD:
+        before_s, after_s, after_rad = 0.0, step_s, self._penetration(allowed_rad, arriving)[0]
+        self._integrate_from(start, before_s)
+        before_rad, joint = self._penetration(allowed_rad, arriving)
+        for iteration in range(ITERATIONS_MAX):
+            if before_rad >= -CONTACT_RAD:
                 break
             # Regula falsi, aimed just short of the stop, with a bisection every third iteration.
-            fraction = (before_rad + 0.5 * CLOSE_RAD) / (before_rad - after_rad)
+            fraction = (before_rad + 0.5 * CONTACT_RAD) / (before_rad - after_rad)
             middle_s = before_s + (fraction if iteration % 3 else 0.5) * (after_s - before_s)
-            self._go_on(start, middle_s)
-            middle_rad, nearest = self._beyond(allowed_rad, arriving)
+            self._integrate_from(start, middle_s)
+            middle_rad, nearest = self._penetration(allowed_rad, arriving)
             if middle_rad > 0.0:
                 after_s, after_rad = middle_s, middle_rad
             else:
                 before_s, before_rad, joint = middle_s, middle_rad, nearest
-        self._go_on(start, before_s)
+        self._integrate_from(start, before_s)
         return joint, before_s
 
-    def _beyond(self, allowed_rad: Mapping[int, float], joints: Sequence[int]) -> tuple[float, int]:
+    def _penetration(
+        self, allowed_rad: Mapping[int, float], joints: Sequence[int]
+    ) -> tuple[float, int]:
         """Return the largest penetration beyond the tolerated one, and its joint."""
         return max(
             (self._stops[joint].beyond_rad(self.angles_rad[joint]) - allowed_rad[joint], joint)
             for joint in joints
         )
 
-    def _go_on(self, start: StepStart, time_s: float) -> None:
+    def _integrate_from(self, start: StepStart, time_s: float) -> None:
         """Restore the state `start` and integrate from it for `time_s`."""
         self.angles_rad, self.rates_rad_s, self.support, self._support_j = start
         if time_s > 0.0:

@@ -47,17 +47,17 @@ class Support(NamedTuple):
     def ahead(self, time_s: float) -> "Support":
         """Return the state after `time_s`."""
         tilt, translation = self[:4], self[4:]
-        return Support(*_carried_on(*tilt, time_s), *_carried_on(*translation, time_s))
+        return Support(*_advance_cubic(*tilt, time_s), *_advance_cubic(*translation, time_s))
 
-    def on_the_way_to(self, other: "Support", time_s: float) -> "Support":
+    def towards(self, other: "Support", time_s: float) -> "Support":
         """Return this state with the cubics that reach the position and rate of `other`."""
         return Support(
             self.tilt_rad,
             self.tilt_rad_s,
-            *_bent(self.tilt_rad, self.tilt_rad_s, other.tilt_rad, other.tilt_rad_s, time_s),
+            *_fit_cubic(self.tilt_rad, self.tilt_rad_s, other.tilt_rad, other.tilt_rad_s, time_s),
             self.translation_m,
             self.translation_m_s,
-            *_bent(
+            *_fit_cubic(
                 self.translation_m,
                 self.translation_m_s,
                 other.translation_m,
@@ -66,7 +66,7 @@ class Support(NamedTuple):
             ),
         )
 
-    def placed_as(self, other: "Support") -> "Support":
+    def with_state_of(self, other: "Support") -> "Support":
         """Return the position and rate of `other` with this state's higher derivatives."""
         return Support(*other[:2], *self[2:4], *other[4:6], *self[6:])
 
@@ -83,7 +83,7 @@ class Support(NamedTuple):
 
         The ankle's angle must be measured from the vertical.
         """
-        forces_n = [-segment.mass_kg * self.translation_m_s2 for segment in chain.links]
+        forces_n = [-segment.mass_kg * self.translation_m_s2 for segment in chain.segments]
         translation_nm = chain.push_torques_nm(angles_rad, forces_n)
         tilt_nm = chain.impulses_nms(angles_rad, [self.tilt_rad_s2] + [0.0] * (chain.size - 1))
         return list(map(sub, translation_nm, tilt_nm))
@@ -104,7 +104,7 @@ LEVEL = Support()
 """A support that stays level and at rest."""
 
 
-def _carried_on(
+def _advance_cubic(
     position: float, rate: float, acceleration: float, jerk: float, time_s: float
 ) -> tuple[float, float, float, float]:
     """Return a cubic's value and derivatives after `time_s`."""
@@ -116,7 +116,7 @@ def _carried_on(
     )
 
 
-def _bent(
+def _fit_cubic(
     position: float, rate: float, to_position: float, to_rate: float, time_s: float
 ) -> tuple[float, float]:
     """Return the acceleration and jerk of the cubic that reaches a position and rate."""

@@ -6,7 +6,7 @@ from plant_server.bus.scheduler import Link
 from protocol.robot.bus import BusSettings
 from protocol.robot.quorum import WORD_BITS
 from protocol.robot.scenario import Scenario
-from protocol.robot.structure import Near, all_pairs
+from protocol.robot.structure import Adjacency, all_pairs
 from protocol.wire.compact import link_frame_bytes
 from protocol.wire.frames import PAYLOAD_MAX, encode_link
 from protocol.wire.link_frame import BODY_VALUES, NO_EPOCH, NO_TICK, LinkFrame
@@ -21,7 +21,7 @@ class BusLayout(NamedTuple):
 
     settings: BusSettings
     tick_s: float
-    near: Near
+    adjacency: Adjacency
     sizes: dict[Link, int]
     """The frame size that each link's time slot holds, in order of priority."""
 
@@ -32,7 +32,7 @@ def bus_layout(scenario: Scenario) -> BusLayout | None:
         return None
     spare = 0 if scenario.run.link_frame == "compact" else LONG_INTEGERS_BYTES
     sizes = {link: size + spare for link, size in election_frame_sizes(scenario).items()}
-    return BusLayout(scenario.bus, scenario.run.tick_s, scenario.near, sizes)
+    return BusLayout(scenario.bus, scenario.run.tick_s, scenario.adjacency, sizes)
 
 
 def election_frame_sizes(scenario: Scenario) -> dict[Link, int]:
@@ -40,7 +40,7 @@ def election_frame_sizes(scenario: Scenario) -> dict[Link, int]:
 
     Frames towards the ground come first, starting at the top, because the servos depend on them.
     """
-    pairs = all_pairs(scenario.near)
+    pairs = all_pairs(scenario.adjacency)
     down = sorted((link for link in pairs if link[0] > link[1]), reverse=True)
     return {
         link: link_frame_bytes(

@@ -80,7 +80,9 @@ class RobotBus:
         self._scheduler = BusScheduler(
             layout.settings, layout.sizes, tick_ns=self.tick_ns, start_ns=first_tick * self.tick_ns
         )
-        self._places = {link: layout.near[link[0]].index(link[1]) for link in layout.sizes}
+        self._link_indices = {
+            link: layout.adjacency[link[0]].index(link[1]) for link in layout.sizes
+        }
         self._ends = dict.fromkeys(layout.sizes, (0, 0))
         """The incarnations between which each link's queued frames travel."""
         self._masks = dict.fromkeys(layout.sizes, 1)
@@ -94,12 +96,12 @@ class RobotBus:
 
     def delivered_to(self, board: int) -> tuple[int, ...]:
         """Return, per neighbour, a mask of the frames that the board consumes in the next tick."""
-        return tuple([self._masks[sender, board] for sender in self.layout.near[board]])
+        return tuple([self._masks[sender, board] for sender in self.layout.adjacency[board]])
 
     def step(self, tick: int, answers: Sequence[TorqueFrame | None]) -> BusTick:
         """Queue the frames of a tick, given its torque frames, and advance to its end."""
         settled: dict[tuple[Link, int], BusStatus] = {}
-        for link in self._places:
+        for link in self._link_indices:
             self._offer(link, tick, answers, settled)
         end_ns = (tick + 1) * self.tick_ns
         deliveries, transmissions = self._scheduler.run_until(end_ns)
@@ -137,7 +139,7 @@ class RobotBus:
         if tick % self.layout.settings.every_ticks:
             settled[link, tick] = BusStatus.SKIPPED
             return
-        size_bytes = sender.links[self._places[link]].sent_bytes or self.layout.sizes[link]
+        size_bytes = sender.links[self._link_indices[link]].sent_bytes or self.layout.sizes[link]
         self._scheduler.submit(BusFrame(*link, size_bytes, tick * self.tick_ns + self._ready_ns))
         self.tallies[link].sent += 1
 

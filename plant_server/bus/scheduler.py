@@ -77,7 +77,7 @@ class BusScheduler:
     def __init__(
         self, bus: BusSettings, links: Mapping[Link, int], *, tick_ns: int, start_ns: int = 0
     ) -> None:
-        background = _from(start_ns, background_frames(bus))
+        background = _starting_at(start_ns, background_frames(bus))
         if not bus.shared:
             lines = [_Arbiter(bus, i, [link], background) for i, link in enumerate(links)]
         elif bus.arbitration == "priority":
@@ -85,7 +85,7 @@ class BusScheduler:
         else:
             slots, background = time_slots(bus, links, tick_ns)
             lines = [_Arbiter(bus, 0, [link], slot=slot) for link, slot in slots.items()]
-            lines.append(_Arbiter(bus, 0, [], _from(start_ns, background)))
+            lines.append(_Arbiter(bus, 0, [], _starting_at(start_ns, background)))
         self._lines = lines
         self._line_of = {link: line for line in lines for link in line.queues}
 
@@ -143,7 +143,7 @@ def time_slots(
     return slots, PeriodicInterval(start_ns, cycle_ns, rest_ns) if rest_ns else None
 
 
-def _from(time_ns: int, interval: PeriodicInterval | None) -> PeriodicInterval | None:
+def _starting_at(time_ns: int, interval: PeriodicInterval | None) -> PeriodicInterval | None:
     """Omit the repetitions that start before a time."""
     if interval is None or interval.first_ns >= time_ns:
         return interval

@@ -84,7 +84,7 @@ class Actuators:
         self.invalid_torques = 0
         self._limits_nm = list(limits_nm)
         self._tick_s, self._arithmetic = tick_s, arithmetic
-        self._asked_nm = [0.0] * len(limits_nm)
+        self._commands_nm = [0.0] * len(limits_nm)
         self._invalid_ticks = [0] * len(limits_nm)
         specs = motor_specs or (IDEAL,) * len(limits_nm)
         self._hold_ticks = [spec.hold_ticks for spec in specs]
@@ -104,7 +104,7 @@ class Actuators:
         if not spec.ideal:
             self._motors[joint] = Motor(spec, tick_s=self._tick_s, arithmetic=self._arithmetic)
 
-    def ask(self, joint: int, torque_nm: float) -> None:
+    def set_command(self, joint: int, torque_nm: float) -> None:
         """Set a joint's torque command, saturated. If it is non-finite, apply rule 1."""
         if isfinite(torque_nm):
             self._invalid_ticks[joint] = 0
@@ -112,21 +112,21 @@ class Actuators:
             if fabs(torque_nm) > limit:
                 self.saturated += 1
                 torque_nm = copysign(limit, torque_nm)
-            self._asked_nm[joint] = torque_nm
+            self._commands_nm[joint] = torque_nm
             return
         self.invalid_torques += 1
         self._invalid_ticks[joint] += 1
         if self._invalid_ticks[joint] > self._hold_ticks[joint]:
-            self._asked_nm[joint] = SAFE_TORQUE_NM
+            self._commands_nm[joint] = SAFE_TORQUE_NM
 
-    def forget(self, joint: int) -> None:
+    def clear_command(self, joint: int) -> None:
         """Clear the command of a board that has left."""
-        self._asked_nm[joint] = 0.0
+        self._commands_nm[joint] = 0.0
         self._invalid_ticks[joint] = 0
 
     def torques_nm(self, body: SimulatedBody, undriven: Collection[int]) -> list[float]:
         """Advance by one tick and return the applied torques; 0 for `undriven` joints."""
-        torques = self._asked_nm.copy()
+        torques = self._commands_nm.copy()
         for joint in undriven:
             torques[joint] = 0.0
         for joint, motor in self._motors.items():
@@ -136,6 +136,6 @@ class Actuators:
                 motor.stop()
         if self._foot is not None:
             driven = 0 not in undriven
-            torques[0] = self._foot.pass_on(torques[0], body) if driven else self._foot.lift()
+            torques[0] = self._foot.limit_torque(torques[0], body) if driven else self._foot.idle()
             self.tipping = self._foot.tipping
         return torques

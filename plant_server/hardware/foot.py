@@ -19,21 +19,21 @@ class Foot:
     """A sole that stays flat on the ground."""
 
     def __init__(self, spec: FootSpec) -> None:
-        self._sheet = spec
+        self._spec = spec
         self.tipping = False
 
-    def pass_on(self, motor_nm: float, body: SimulatedBody) -> float:
+    def limit_torque(self, motor_nm: float, body: SimulatedBody) -> float:
         """Clip the motor's torque so that its sum with the passive torque is within limits."""
         passive_nm = body.passive_nm(0)
         weight_n = max(body.foot_force_n, 0.0)  # An unloaded foot transmits no torque.
         total_nm = motor_nm + passive_nm
-        low_nm, high_nm = -weight_n * self._sheet.ahead_m, weight_n * self._sheet.behind_m
+        low_nm, high_nm = -weight_n * self._spec.ahead_m, weight_n * self._spec.behind_m
         self.tipping = not low_nm <= total_nm <= high_nm
         if not self.tipping:
             return motor_nm
         return min(max(total_nm, low_nm), high_nm) - passive_nm
 
-    def lift(self) -> float:
+    def idle(self) -> float:
         """Clear `tipping` and return the motor torque of an undriven ankle, 0."""
         self.tipping = False
         return 0.0

@@ -17,13 +17,13 @@ from protocol.robot.random_hash import GARBAGE, INTERMITTENT, RandomStream
 from protocol.robot.sensors import (
     ALL,
     FULL_SCALES,
-    PLACES,
+    READING_INDICES,
     FaultKind,
     Readings,
     SensorName,
 )
 
-NO_NUMBER = float("nan")
+NAN = float("nan")
 
 Values = tuple[float, ...]
 
@@ -46,11 +46,11 @@ class SensorFaults:
         self, has: Sequence[SensorName], random: RandomStream, *, every_ticks: int = 1
     ) -> None:
         self._has = has
-        self._chance = random
+        self._random = random
         self._every_ticks = every_ticks
         self._faults: dict[SensorName, ActiveFault] = {}
 
-    def obey(self, tick: int, command: SensorFault) -> None:
+    def apply_command(self, tick: int, command: SensorFault) -> None:
         """Start or clear a fault in a tick. A duration of 0 ticks makes it permanent."""
         kind, amount, sensor = command.fault, command.amount, command.sensor
         for name in self._has if sensor == ALL else (sensor,):
@@ -72,10 +72,10 @@ class SensorFaults:
         self._expire(tick)
         faulty = list(readings)
         for name, fault in self._faults.items():
-            indices = PLACES[name]
+            indices = READING_INDICES[name]
             values = tuple(readings[index] for index in indices)
             for index, value in zip(
-                indices, self._shown(tick, fault, indices, values), strict=True
+                indices, self._faulty_values(tick, fault, indices, values), strict=True
             ):
                 faulty[index] = value
         return Readings(*faulty)
@@ -93,19 +93,19 @@ class SensorFaults:
         for name in expired:
             del self._faults[name]
 
-    def _shown(
+    def _faulty_values(
         self, tick: int, fault: ActiveFault, indices: tuple[int, ...], values: Values
     ) -> Values:
         match fault.kind:
             case "ok":
                 return values
             case "off":
-                return (NO_NUMBER,) * len(values)
+                return (NAN,) * len(values)
             case "garbage":
                 return tuple(self._garbage(tick, index) for index in indices)
             case "intermittent":
-                dropped = self._chance.uniform(tick, INTERMITTENT) < fault.amount
-                return (NO_NUMBER,) * len(values) if dropped else values
+                dropped = self._random.uniform(tick, INTERMITTENT) < fault.amount
+                return (NAN,) * len(values) if dropped else values
             case "slow":
                 readings = (tick - fault.since_tick) // self._every_ticks
                 fresh = readings % self._readings_in(fault.amount) == 0
@@ -120,4 +120,4 @@ class SensorFaults:
         return fault.memory[0]
 
     def _garbage(self, tick: int, index: int) -> float:
-        return (2.0 * self._chance.uniform(tick, GARBAGE + index) - 1.0) * FULL_SCALES[index]
+        return (2.0 * self._random.uniform(tick, GARBAGE + index) - 1.0) * FULL_SCALES[index]

@@ -111,10 +111,10 @@ class Instruments:
         arithmetic: Arithmetic = LIBM,
     ) -> None:
         self._arithmetic = arithmetic
-        self.sheet = spec
+        self.spec = spec
         self._has = has
         self._clock = clock
-        self._chance = random
+        self._random = random
         self._tick_s = tick_s
         # This factor converts a noise density to the standard deviation of one reading.
         per_reading = 1.0 / sqrt(tick_s * every_ticks)
@@ -132,7 +132,7 @@ class Instruments:
 
     def measure(self, tick: int, truth: Readings) -> Readings:
         """Apply clock error, quantisation, bias and noise to the true readings."""
-        spec = self.sheet
+        spec = self.spec
         age_s = self._clock.age_ticks(tick) * self._tick_s
         joint_rad = truth.joint_rad - age_s * truth.joint_rad_s + spec.encoder_offset_rad
         step = spec.encoder_step_rad
@@ -149,7 +149,7 @@ class Instruments:
             return readings
         noisy = {
             field: getattr(readings, field)
-            + deviation * self._chance.normal(tick, purpose, self._arithmetic)
+            + deviation * self._random.normal(tick, purpose, self._arithmetic)
             for field, deviation, purpose in self._noises
         }
         return readings._replace(**noisy)
@@ -180,7 +180,7 @@ class Sensors:
         self._instruments: dict[int, Instruments] = {}
         self._faults: dict[int, SensorFaults] = {}
         self._tick_s, self._arithmetic = tick_s, arithmetic
-        self._special: set[int] = set()
+        self._inexact: set[int] = set()
         """Boards whose readings may differ from the true values."""
         for board, (spec, clock_spec) in enumerate(zip(specs, clock_specs, strict=True)):
             self.install(board, spec, clock_spec)
@@ -190,10 +190,10 @@ class Sensors:
         self._imu_heights_m[board] = spec.imu_height_m
         self._faults.pop(board, None)
         self._instruments.pop(board, None)
-        self._special.discard(board)
+        self._inexact.discard(board)
         if spec == EXACT and clock_spec == STEADY:
             return
-        self._special.add(board)
+        self._inexact.add(board)
         self._instruments[board] = Instruments(
             spec,
             Clock(clock_spec, seed=self._seed, board=board, tick_s=self._tick_s),
@@ -207,7 +207,7 @@ class Sensors:
     def read(self, body: SimulatedBody, board: int, tick: int) -> tuple[float, ...]:
         """Return a board's readings in a tick, as the fields of `Readings`."""
         exact = truth(body, board, self._has[board], self._imu_heights_m[board])
-        if board not in self._special:
+        if board not in self._inexact:
             return exact
         readings = Readings._make(exact)
         instruments = self._instruments.get(board)
@@ -226,7 +226,7 @@ class Sensors:
         if instruments is not None and instruments.differentiator is not None:
             instruments.differentiator.restart()
 
-    def obey(self, tick: int, command: SensorFault) -> None:
+    def apply_command(self, tick: int, command: SensorFault) -> None:
         """Start or clear a sensor fault. It belongs to the joint and outlasts its board."""
         board = command.board
         if board not in self._faults:
@@ -236,8 +236,8 @@ class Sensors:
                 random,
                 every_ticks=self._ticks_per_period[board],
             )
-            self._special.add(board)
-        self._faults[board].obey(tick, command)
+            self._inexact.add(board)
+        self._faults[board].apply_command(tick, command)
 
     def faults(self, board: int, tick: int) -> dict[SensorName, FaultKind]:
         """Return the kind of fault of each of a board's faulty sensors."""

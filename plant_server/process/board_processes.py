@@ -17,8 +17,8 @@ from plant_server.session.control import Control
 from plant_server.session.enrolment import Enrolment
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.module_offers import ModuleOffers
-from plant_server.session.plugs import Plugs, What
-from plant_server.session.realtime import FreeRunning
+from plant_server.session.plugs import PlugAction, Plugs
+from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
@@ -38,14 +38,14 @@ from protocol.wire.frames import (
     decode,
     encode,
     is_sealed,
-    shortened,
+    truncate_text,
 )
 
-TELL_AFTER_S = 0.5
+LOG_AFTER_S = 0.5
 """Shorter waits are not logged."""
 HINT_AFTER_S = 10.0
 """Zenoh does not report rejected peers, so a long wait names credentials as a likely cause."""
-LOOK_EVERY_S = 0.02
+POLL_INTERVAL_S = 0.02
 
 
 class BoardProcesses:
@@ -55,7 +55,7 @@ class BoardProcesses:
         self,
         network: PlantNetwork,
         enrolment: Enrolment,
-        driver: Lockstep | FreeRunning,
+        driver: Lockstep | RealtimeDriver,
         console: Console,
         recorder: Recorder | None,
         plugs: Plugs,
@@ -77,8 +77,8 @@ class BoardProcesses:
         """The number of times that a process was requested for each joint."""
         self._offers = ModuleOffers(driver.plant)
         self.holders = Holders(network.peers)
-        self._newcomers: set[int] = set()
-        network.events.could_use = self._could_use
+        self._awaiting_admission: set[int] = set()
+        network.events.sample_key = self._could_use
 
     def connected(self, board: int) -> bool:
         """Return whether a board is enrolled and linked to the plant and its neighbours."""
@@ -90,29 +90,29 @@ class BoardProcesses:
         while not self.connected(board):
             self._handle_next()
             waited_s = time.monotonic() - started_s
-            if waited_s > TELL_AFTER_S:
+            if waited_s > LOG_AFTER_S:
                 needed = self.joints[: len(self.joints) - len(self.driver.plant.sockets.boards)]
                 absent = ", ".join(joint for joint in self.enrolment.absent if joint in needed)
                 line = f"waiting for {absent or f'the links of {self.joints[board]}'}"
                 cause = likely_cause(self.network.security)
                 if absent and cause is not None and waited_s > HINT_AFTER_S:
                     line += f"; if a board is running but does not enrol, {cause}"
-                self.console.tell(line)
+                self.console.log(line)
 
     def admit(self, board: int) -> None:
         """Assign a joint to the board that is enrolled for it."""
-        self._newcomers.discard(board)
+        self._awaiting_admission.discard(board)
         self.plugs.end(board)
         self.driver.plant.admit(board, self.enrolment.seats[board].incarnation)
 
-    def admit_newcomers(self) -> None:
+    def admit_connected(self) -> None:
         """Admit connected boards that enrolled between ticks and await no scheduled plug."""
-        for board in sorted(self._newcomers) if self._newcomers else ():
-            due = self.connected(board) and not self.driver.plant.agenda.expects_plug(board)
+        for board in sorted(self._awaiting_admission) if self._awaiting_admission else ():
+            due = self.connected(board) and not self.driver.plant.command_queue.expects_plug(board)
             if due and self._offers.prepare(board):
                 self.plugs.started_by_hand.add(board)
                 self.admit(board)
-                self._tell_back(board)
+                self._log_admission(board)
 
     def start(self, board: int) -> None:
         """Ask the launcher or the user to start a board's process."""
@@ -123,11 +123,11 @@ class BoardProcesses:
         if module := self.driver.plant.sockets.modules.get(board):
             self.plugs.modules[board] = module.name
             request += f" {encode_module(module)}"
-        self.console.ask(request)
+        self.console.request(request)
         if not self.connected(board):
-            self._tell_people(board, "plug")
+            self._log_instruction(board, "plug")
 
-    def comes(self, board: int) -> bool:
+    def wait_until_connected(self, board: int) -> bool:
         """Handle events until a started board is connected; return whether it is.
 
         Returns False if the launcher reports that the process has ended, or after the timeout.
@@ -135,60 +135,60 @@ class BoardProcesses:
         started_s = time.monotonic()
         while not self.connected(board):
             self._handle_next()
-            self.look_at_plugs()
+            self.check_plugs()
             if not self.plugs.starting(board):
                 return False
-            if self.plugs.launched and time.monotonic() - started_s > TELL_AFTER_S:
-                self.console.tell(f"waiting for {self.joints[board]} to be plugged in")
+            if self.plugs.launched and time.monotonic() - started_s > LOG_AFTER_S:
+                self.console.log(f"waiting for {self.joints[board]} to be plugged in")
         if not self.plugs.launched:
-            self._tell_back(board)
+            self._log_admission(board)
         return True
 
-    def look_at_plugs(self) -> None:
+    def check_plugs(self) -> None:
         """Abandon plugs and unplugs that have timed out or that the launcher reports as failed."""
         while not self.from_launcher.empty():
             verb, joint, number, reason = self.from_launcher.get().split(maxsplit=3)
             board = self.joints.index(joint)
             current = int(number) == self._starts[board]
             if verb == "ended" and current and self.plugs.starting(board):
-                self.console.tell(self.plugs.fail(board, reason))
+                self.console.log(self.plugs.fail(board, reason))
         for board in self.plugs.overdue(time.monotonic()):
             if self.plugs.starting(board):
-                self.console.ask(f"kill {self.joints[board]}")
+                self.console.request(f"kill {self.joints[board]}")
             enrolled = self.enrolment.seats[board].boot is not None
-            self.console.tell(self.plugs.fail(board, self.plugs.reason(board, enrolled=enrolled)))
+            self.console.log(self.plugs.fail(board, self.plugs.reason(board, enrolled=enrolled)))
 
-    def _tell_back(self, board: int) -> None:
+    def _log_admission(self, board: int) -> None:
         plant = self.driver.plant
         module = plant.sockets.modules.get(board)
         change = "is back" if module is None else f"has module {module.name}"
-        self.console.tell(f"{self.joints[board]} {change} at tick {plant.tick}")
+        self.console.log(f"{self.joints[board]} {change} at tick {plant.tick}")
 
     def kill(self, board: int) -> None:
         """Ask the launcher or the user to end a board's process."""
         self.plugs.begin(board, "unplug", time.monotonic())
-        self.console.ask(f"kill {self.joints[board]}")
-        self._tell_people(board, "unplug")
+        self.console.request(f"kill {self.joints[board]}")
+        self._log_instruction(board, "unplug")
 
     def wait_until_gone(self, board: int) -> None:
         """Wait until an unplugged board has left the roster, or until the timeout."""
         started_s = time.monotonic()
         while self.driver.plant.roster.present(board) and self.plugs.ending(board):
             self._handle_next()
-            self.look_at_plugs()
-            if self.plugs.launched and time.monotonic() - started_s > TELL_AFTER_S:
+            self.check_plugs()
+            if self.plugs.launched and time.monotonic() - started_s > LOG_AFTER_S:
                 joint = self.joints[board]
-                self.console.tell(f"waiting for {joint} to be unplugged: end its process")
+                self.console.log(f"waiting for {joint} to be unplugged: end its process")
 
-    def _tell_people(self, board: int, action: What) -> None:
-        instruction = self.plugs.to_do(board, action)
+    def _log_instruction(self, board: int, action: PlugAction) -> None:
+        instruction = self.plugs.instruction(board, action)
         if instruction is not None:
-            self.console.tell(f"tick {self.driver.plant.tick}: {instruction}")
+            self.console.log(f"tick {self.driver.plant.tick}: {instruction}")
 
-    def say_goodbye(self, reason: str, timeout_s: float) -> None:
+    def announce_end(self, reason: str, timeout_s: float) -> None:
         """Announce the end of the run and wait up to a timeout for the boards to leave."""
         self.control.ended = True
-        self.network.end(encode(End(self.enrolment.run_id, shortened(reason))))
+        self.network.end(encode(End(self.enrolment.run_id, truncate_text(reason))))
         deadline_s = time.monotonic() + timeout_s
         while any(seat.boot is not None for seat in self.enrolment.seats):
             if time.monotonic() > deadline_s:
@@ -204,15 +204,15 @@ class BoardProcesses:
         if kind == ENROL:
             self._enrol(content)
         elif kind == CONTROL:
-            self._obey(content)
+            self._reply_to_client(content)
         elif kind == STALLED:
-            self.stalled(content)
+            self.decode_stall(content)
         elif kind == FAULT:
-            self._fail(content)
+            self._handle_fault(content)
         elif kind == ALIVE:
-            self._gone(str(content.key_expr))
+            self._handle_exit(str(content.key_expr))
         else:
-            self._keep_trace(content)
+            self._record_trace(content)
 
     def take_torque(self, sample: zenoh.Sample) -> None:
         """Pass a torque frame to the driver and note the time if it is accepted."""
@@ -228,7 +228,7 @@ class BoardProcesses:
         board = self.network.torque_keys[str(sample.key_expr)]
         return board if self.driver.could_use(board, payload) else None
 
-    def stalled(self, sample: zenoh.Sample) -> StallReport | None:
+    def decode_stall(self, sample: zenoh.Sample) -> StallReport | None:
         """Decode a board's stall report. Count it and return None if it is invalid."""
         try:
             return decode(StallReport, sample.payload.to_bytes())
@@ -236,11 +236,11 @@ class BoardProcesses:
             self.watch.count(f"reports of {keys.joint_of(str(sample.key_expr))}", error.reason)
             return None
 
-    def look_for_storms(self) -> None:
+    def check_floods(self) -> None:
         """Log floods of invalid frames, if a check is due."""
         now_s = time.monotonic()
-        if now_s > self.watch.storms.due_s:
-            self.watch.tell_storms(now_s, self.driver.plant, self.console.tell)
+        if now_s > self.watch.floods.due_s:
+            self.watch.log_floods(now_s, self.driver.plant, self.console.log)
 
     def board_of(self, sample: zenoh.Sample) -> int:
         """Return the index of the board that sent a sample."""
@@ -248,16 +248,16 @@ class BoardProcesses:
 
     def _handle_next(self) -> None:
         with suppress(Empty):
-            self.handle(self.network.events.get(timeout=LOOK_EVERY_S))
+            self.handle(self.network.events.get(timeout=POLL_INTERVAL_S))
 
     def _enrol(self, query: zenoh.Query) -> None:
         key = str(query.key_expr)
         with query:
             try:
-                request = _request_of(query)
+                request = _decode_enrolment_query(query)
             except ProtocolError as error:
                 line = f"invalid enrolment request: {error}"
-                self.console.tell_seldom(ENROLMENT_REQUESTS, line)
+                self.console.log_throttled(ENROLMENT_REQUESTS, line)
                 self.watch.count(ENROLMENT_REQUESTS, error.reason)
                 return
             attachment = b"" if query.attachment is None else query.attachment.to_bytes()
@@ -269,17 +269,17 @@ class BoardProcesses:
             if reply.verdict != EnrolmentVerdict.ACCEPTED:
                 joint = request.joint if request.joint in self.joints else None
                 line = f"rejected a board for {request.joint}: {reply.reason}"
-                self.console.tell_seldom((joint, reply.verdict), line)
+                self.console.log_throttled((joint, reply.verdict), line)
             else:
                 board = self.joints.index(request.joint)
                 self.holders.enrolled(request.joint, session.decode(errors="replace") or None)
                 if self.recorder is not None:
-                    self.recorder.keep_fingerprint(board, str(query.parameters))
+                    self.recorder.add_fingerprint(board, str(query.parameters))
                 if not self.driver.plant.roster.present(board):
-                    self._newcomers.add(board)
+                    self._awaiting_admission.add(board)
             query.reply(key, encode_enrolment(reply))
 
-    def _obey(self, query: zenoh.Query) -> None:
+    def _reply_to_client(self, query: zenoh.Query) -> None:
         """Reply to a control client's request or to a plain status query."""
         with query:
             self._update_watch()
@@ -300,42 +300,42 @@ class BoardProcesses:
         waiting = () if watch.begun else sorted(watch.enrolled)
         watch.unlinked = [board for board in waiting if not self.connected(board)]
 
-    def _fail(self, sample: zenoh.Sample) -> None:
+    def _handle_fault(self, sample: zenoh.Sample) -> None:
         """Collect one part of a board's fault report, and log the report once it is complete."""
         board = self.board_of(sample)
         failure = self.driver.report(board, sample.payload.to_bytes())
         if failure is not None:
             tick = self.driver.plant.tick
-            self.console.tell(f"{self.joints[board]} has failed in tick {tick}: {failure}")
+            self.console.log(f"{self.joints[board]} has failed in tick {tick}: {failure}")
 
-    def _keep_trace(self, sample: zenoh.Sample) -> None:
+    def _record_trace(self, sample: zenoh.Sample) -> None:
         """Record a board's trace or forwarded frame, which a replay cannot recompute."""
         board, payload = self.board_of(sample), sample.payload.to_bytes()
         if self.driver.take_trace(board, payload) and self.recorder is not None:
-            self.recorder.keep_realtime(board, payload)
+            self.recorder.add_realtime(board, payload)
 
-    def _gone(self, alive_key: str) -> None:
+    def _handle_exit(self, alive_key: str) -> None:
         joint, boot = keys.board_of(alive_key)
         if joint not in self.joints:
             return
         board = self.joints.index(joint)
-        if not self.enrolment.gone(board, boot):
+        if not self.enrolment.release(board, boot):
             return
         self.holders.released(joint)
-        self._newcomers.discard(board)
+        self._awaiting_admission.discard(board)
         if self.plugs.starting(board):
-            self.plugs.left.add(board)
+            self.plugs.exited.add(board)
         if self.driver.plant.roster.present(board):
             # In a paused run, the user may end the process before the tick of its unplug.
-            expected = self.plugs.ending(board) or board in self.plugs.pulled
+            expected = self.plugs.ending(board) or board in self.plugs.unplug_queued
             self.plugs.end(board)
             self.driver.remove(board, "unplugged" if expected else "died")
             if not expected and not self.control.ended:
                 tick = self.driver.plant.tick
-                self.console.tell(f"{joint} died at tick {tick}; continuing without it")
+                self.console.log(f"{joint} died at tick {tick}; continuing without it")
 
 
-def _request_of(query: zenoh.Query) -> EnrolmentRequest:
+def _decode_enrolment_query(query: zenoh.Query) -> EnrolmentRequest:
     """Decode an enrolment request. Raises `ProtocolError`, also for another joint's key."""
     request = decode_request(b"" if query.payload is None else query.payload.to_bytes())
     key = str(query.key_expr)

@@ -8,7 +8,7 @@ from typing import TextIO
 from protocol.process.streams import one_line
 
 SHOW_EVERY_S = 0.1
-TELL_EVERY_S, TELL_EVERY_S_MAX = 1.0, 60.0
+LOG_EVERY_S, LOG_EVERY_S_MAX = 1.0, 60.0
 
 
 class Console:
@@ -24,35 +24,35 @@ class Console:
         """Whether the launcher starts and ends boards."""
         self._shown_s = 0.0
         self._last_line = ""
-        self._seldom: dict[Hashable, tuple[float, float, int]] = {}
+        self._throttles: dict[Hashable, tuple[float, float, int]] = {}
         """For each kind of line: the next allowed time, the interval and the suppressed count."""
 
-    def tell(self, line: str) -> None:
+    def log(self, line: str) -> None:
         """Print a line for the user, unless it repeats the previous one."""
         if line != self._last_line:
             self._last_line = line
             print(f"plant: {one_line(line)}", file=sys.stderr, flush=True)
 
-    def tell_seldom(self, kind: Hashable, line: str) -> None:
+    def log_throttled(self, kind: Hashable, line: str) -> None:
         """Log a line with exponential backoff per kind, and count the suppressed lines."""
         now_s = time.monotonic()
-        due_s, every_s, suppressed = self._seldom.get(kind, (now_s, TELL_EVERY_S, 0))
+        due_s, every_s, suppressed = self._throttles.get(kind, (now_s, LOG_EVERY_S, 0))
         if now_s < due_s:
-            self._seldom[kind] = due_s, every_s, suppressed + 1
+            self._throttles[kind] = due_s, every_s, suppressed + 1
             return
-        every_s = min(2.0 * every_s, TELL_EVERY_S_MAX) if suppressed else TELL_EVERY_S
-        self._seldom[kind] = now_s + every_s, every_s, 0
-        self.tell(f"{line}; {suppressed} similar lines suppressed" if suppressed else line)
+        every_s = min(2.0 * every_s, LOG_EVERY_S_MAX) if suppressed else LOG_EVERY_S
+        self._throttles[kind] = now_s + every_s, every_s, 0
+        self.log(f"{line}; {suppressed} similar lines suppressed" if suppressed else line)
 
-    def say(self, line: str) -> None:
+    def send(self, line: str) -> None:
         """Send a line to the launcher, if there is one."""
         if self.launcher is not None:
             print(line, file=self.launcher, flush=True)
 
-    def ask(self, request: str) -> None:
+    def request(self, request: str) -> None:
         """Ask the launcher to start or end a process, if it manages the boards."""
         if self.launches:
-            self.say(request)
+            self.send(request)
 
     def show(self, tick: int, released_s: float | None) -> None:
         """Send the run's progress to the launcher, at most once per `SHOW_EVERY_S`."""
@@ -61,4 +61,4 @@ class Console:
         now_s = time.monotonic()
         if now_s - self._shown_s >= SHOW_EVERY_S:
             self._shown_s = now_s
-            self.say(f"{tick} {now_s - released_s:.6f}")
+            self.send(f"{tick} {now_s - released_s:.6f}")

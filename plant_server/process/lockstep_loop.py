@@ -15,16 +15,16 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
 from plant_server.session.silence import Silence
 from protocol.process.stop_signals import signals_deferred
-from protocol.robot.events import Plug, Unplug, Why
+from protocol.robot.events import DepartureCause, Plug, Unplug
 
 STALL_AFTER_S = 1.0
-CHORES_EVERY_S = 0.005
+HOUSEKEEPING_EVERY_S = 0.005
 """The interval of recording and flood checks.
 
 Code that runs once between two waits has cold caches, so recording ten ticks at once takes little
 longer than recording one.
 """
-LOOK_AGAIN_S = 1.0
+WAIT_S_MAX = 1.0
 """The longest single wait on the event queue while the run is paced or paused."""
 
 
@@ -36,7 +36,7 @@ class PlantLockstepLoop:
         lockstep: Lockstep,
         boards: BoardProcesses,
         *,
-        patience_s: float | None,
+        timeout_s: float | None,
         pace: Pace,
     ) -> None:
         self.lockstep = lockstep
@@ -45,54 +45,54 @@ class PlantLockstepLoop:
         """The time at which tick 0 released the body."""
         self._network = boards.network
         self._recorder = boards.recorder
-        self._patience_s = patience_s
+        self._timeout_s = timeout_s
         self._pace = pace
-        self._look_every_s = min(patience_s or STALL_AFTER_S, STALL_AFTER_S)
-        adjacency = lockstep.plant.roster.near
+        self._check_every_s = min(timeout_s or STALL_AFTER_S, STALL_AFTER_S)
+        adjacency = lockstep.plant.roster.adjacency
         self._order = sorted(range(len(adjacency)), key=lambda board: -len(adjacency[board]))
         """Boards with more neighbours take longer to reply, so they are served first."""
-        self._chores_s = 0.0
+        self._housekeeping_due_s = 0.0
         self._silence = Silence()
-        self._starved: dict[int, int] = {}
+        self._stalled: dict[int, int] = {}
         """For each stalled board, the neighbour whose frame it is waiting for."""
 
-    def play(self) -> None:
+    def step(self) -> None:
         """Wait until the next tick is due, apply its command and run it."""
         self._wait_until_due()
-        self._boundary()
+        self._between_ticks()
         self._tick()
 
     def finish(self) -> None:
         """Log how far the run fell behind its pace, because of a slow host or board."""
         pace = self._pace
         if pace.kept_throughout and pace.slipped_s > 0.0:
-            self.boards.console.tell(
+            self.boards.console.log(
                 f"the run fell {pace.slipped_s:.2f} s behind the requested pace"
             )
 
     def _wait_until_due(self) -> None:
         pace, tick = self._pace, self.lockstep.plant.tick
         while (wait_s := pace.wait_s(tick, time.monotonic())) > 0.0:
-            self._do_chores()
+            self._do_housekeeping()
             with suppress(Empty):
-                self.boards.handle(self._network.events.get(timeout=min(wait_s, LOOK_AGAIN_S)))
+                self.boards.handle(self._network.events.get(timeout=min(wait_s, WAIT_S_MAX)))
 
-    def _boundary(self) -> None:
+    def _between_ticks(self) -> None:
         """Apply the command that is due, and admit or remove boards, between two ticks."""
         plant, boards = self.lockstep.plant, self.boards
         match plant.begin():
             case None:
                 pass
             case Unplug(board) if plant.roster.present(board):
-                self._do_chores()
+                self._do_housekeeping()
                 boards.kill(board)
                 boards.wait_until_gone(board)
             case Plug(board) if not plant.roster.present(board):
-                self._do_chores()
+                self._do_housekeeping()
                 boards.start(board)
-                if boards.comes(board):
+                if boards.wait_until_connected(board):
                     boards.admit(board)
-        boards.admit_newcomers()
+        boards.admit_connected()
 
     def _tick(self) -> None:
         lockstep, boards = self.lockstep, self.boards
@@ -107,21 +107,21 @@ class PlantLockstepLoop:
         with signals_deferred:  # A run must not stop with a half-integrated tick.
             record = lockstep.close()
             if self._recorder is not None:
-                self._recorder.keep(record, wall_times)
+                self._recorder.add_tick(record, wall_times)
         boards.console.show(record.tick, self.released_s)
 
     def _wait_for_answers(self) -> None:
         """Do housekeeping while the boards compute, then handle events until all have replied."""
         lockstep, boards, events = self.lockstep, self.boards, self._network.events
         now_s = time.monotonic()
-        if now_s >= self._chores_s:
-            self._do_chores()
+        if now_s >= self._housekeeping_due_s:
+            self._do_housekeeping()
         self._silence.begin(now_s)
-        check_s = now_s + self._look_every_s
+        check_s = now_s + self._check_every_s
         events.open_tick()
         while lockstep.waiting:
             try:
-                event = events.get(self._look_every_s)
+                event = events.get(self._check_every_s)
             except Empty:
                 pass
             else:
@@ -131,31 +131,31 @@ class PlantLockstepLoop:
                     boards.take_torque(event)
             now_s = time.monotonic()
             if now_s >= check_s:
-                check_s = now_s + self._look_every_s
-                self._do_chores()
-                self._lose_patience(now_s)
+                check_s = now_s + self._check_every_s
+                self._do_housekeeping()
+                self._handle_late_boards(now_s)
         events.close_tick()
-        self._starved.clear()
+        self._stalled.clear()
         boards.watch.late = []
 
-    def _do_chores(self) -> None:
+    def _do_housekeeping(self) -> None:
         """Record the completed ticks and check for floods."""
-        self._chores_s = time.monotonic() + CHORES_EVERY_S
+        self._housekeeping_due_s = time.monotonic() + HOUSEKEEPING_EVERY_S
         if self._recorder is not None:
             self._recorder.write(self._network.reports())
-        self.boards.look_for_storms()
+        self.boards.check_floods()
 
     def _handle(self, event: Event) -> None:
         """Handle an event other than a torque frame while a tick is open."""
         if event[0] == STALLED:
-            self._starve(event[1])
+            self._handle_stall(event[1])
         else:
             self.boards.handle(event)
-            self._excuse_orphans()  # A board may have left.
+            self._waive_orphaned_frames()  # A board may have left.
 
-    def _starve(self, sample: zenoh.Sample) -> None:
+    def _handle_stall(self, sample: zenoh.Sample) -> None:
         """Handle a stall report: the board is stuck, or waits for a neighbour's frame."""
-        frame = self.boards.stalled(sample)
+        frame = self.boards.decode_stall(sample)
         if frame is None:
             return
         board, plant = self.boards.board_of(sample), self.lockstep.plant
@@ -165,75 +165,75 @@ class PlantLockstepLoop:
         if frame.sender == board:
             self.boards.watch.stuck[board] += 1
             joint = self.boards.joints[board]
-            self.boards.console.tell(
+            self.boards.console.log(
                 f"{joint} is stuck in tick {frame.tick}; see its log for the location"
             )
-        elif frame.sender in plant.roster.near[board]:
-            if board not in self._starved:
-                self._silence.heard(board, time.monotonic())
-            self._starved[board] = frame.sender
-            self._excuse_orphans()
+        elif frame.sender in plant.roster.adjacency[board]:
+            if board not in self._stalled:
+                self._silence.reset(board, time.monotonic())
+            self._stalled[board] = frame.sender
+            self._waive_orphaned_frames()
 
-    def _lose_patience(self, now_s: float) -> None:
+    def _handle_late_boards(self, now_s: float) -> None:
         """Log the late boards, then retransmit their observations or apply the timeout."""
         lockstep, joints, silence = self.lockstep, self.boards.joints, self._silence
         slow = lockstep.waiting_for
-        if slow and now_s - silence.opened_s >= self._look_every_s:
+        if slow and now_s - silence.opened_s >= self._check_every_s:
             waits = f"tick {lockstep.plant.tick} waits for"
-            self.boards.console.tell(f"{waits} {', '.join(joints[board] for board in slow)}")
-            self.boards.watch.late = [board for board in slow if board not in self._starved] or slow
-            for board in self.boards.plugs.pulled.intersection(slow):
-                self._pull(board)
-        if self._patience_s is None:
+            self.boards.console.log(f"{waits} {', '.join(joints[board] for board in slow)}")
+            self.boards.watch.late = [board for board in slow if board not in self._stalled] or slow
+            for board in self.boards.plugs.unplug_queued.intersection(slow):
+                self._unplug_late(board)
+        if self._timeout_s is None:
             for board in slow:
                 # A claimant would take its predecessor's observation for its own replacement.
                 contested = self.boards.holders.contested(joints[board], now_s)
-                if board not in self._starved and not contested:
+                if board not in self._stalled and not contested:
                     self._network.observe(board, lockstep.observation(board))
             return
-        for board in silence.longer_than(self._patience_s, slow, now_s):
-            if board in self._starved:
-                self._excuse(board)
+        for board in silence.longer_than(self._timeout_s, slow, now_s):
+            if board in self._stalled:
+                self._waive_frame(board)
             elif board in lockstep.waiting_for:
-                self._dismiss(board)
+                self._evict(board)
 
-    def _excuse(self, board: int) -> None:
+    def _waive_frame(self, board: int) -> None:
         """Let a board continue without the frame that it is waiting for."""
-        sender = self._starved.pop(board)
-        self._silence.heard(board, time.monotonic())
-        self._network.observe(board, self.lockstep.excuse(sender, board))
+        sender = self._stalled.pop(board)
+        self._silence.reset(board, time.monotonic())
+        self._network.observe(board, self.lockstep.waive_frame(sender, board))
 
-    def _excuse_orphans(self) -> None:
+    def _waive_orphaned_frames(self) -> None:
         """Waive the missing frames whose senders have left."""
-        for board, sender in list(self._starved.items()):
+        for board, sender in list(self._stalled.items()):
             if not self.lockstep.plant.roster.present(sender):
-                self._excuse(board)
+                self._waive_frame(board)
 
-    def _dismiss(self, board: int) -> None:
+    def _evict(self, board: int) -> None:
         """Evict a silent board. If it resumes, it learns of this and may enrol again."""
-        self._go_on_without(board, "silent")
+        self._remove_late(board, "silent")
         joint = self.boards.joints[board]
-        self.boards.console.tell(f"{joint} was silent for too long; continuing without it")
+        self.boards.console.log(f"{joint} was silent for too long; continuing without it")
 
-    def _pull(self, board: int) -> None:
+    def _unplug_late(self, board: int) -> None:
         """Remove a late board at once if a client has queued its unplug, which it would block."""
         boards = self.boards
-        boards.console.ask(f"kill {boards.joints[board]}")
+        boards.console.request(f"kill {boards.joints[board]}")
         tick = self.lockstep.plant.tick
-        self._go_on_without(board, "unplugged")
+        self._remove_late(board, "unplugged")
         line = (
             f"{boards.joints[board]} was unplugged in tick {tick} while the plant was waiting for "
             "it"
         )
         if not boards.plugs.launched:
             line += "; end its process, or it will enrol again when it resumes"
-        boards.console.tell(line)
+        boards.console.log(line)
 
-    def _go_on_without(self, board: int, why: Why) -> None:
-        self.boards.enrolment.dismiss(board)
+    def _remove_late(self, board: int, why: DepartureCause) -> None:
+        self.boards.enrolment.evict(board)
         self.boards.plugs.end(board)
         self.lockstep.remove(board, why)
-        self._excuse_orphans()
+        self._waive_orphaned_frames()
         # A board that the launcher is about to end must not enrol again and then count as dead.
         if why != "unplugged" or not self.boards.plugs.launched:
             self._network.observe(board, self.lockstep.observation(board))

@@ -27,9 +27,9 @@ A board that exceeds the limit loses only its own oldest reports.
 """
 SMALL_REPORTS_MAX, ALL_REPORTS_MAX = 64, 65_536
 """With many boards, the limit shrinks to a share of the total, but not below the first value."""
-REQUESTS_MAX, BOOTS_APART = 4, 16
+REQUESTS_MAX, BOOT_BUCKETS = 4, 16
 """Queued enrolment requests per joint and bucket of boot numbers, and the number of buckets."""
-STRANGER = "a stranger"
+UNKNOWN_JOINT = "a stranger"
 Event = tuple[int, Any]
 """The kind of an event, and its Zenoh sample or query."""
 
@@ -56,7 +56,7 @@ class PlantNetwork:
         self.security = rig.security
         self.connections = Connections(rig.address(0).port)
         self._links: dict[tuple[str, int], tuple[str, str | None]] = {}
-        self._listener = session.info.declare_link_events_listener(_callback(self._link_changed))
+        self._listener = session.info.declare_link_events_listener(_callback(self._on_link_event))
         backlog_max = max(BACKLOG_MAX, 4 * len(joints))
         self.events = ReceiveQueue(self._board_of, backlog_max=backlog_max)
         """Torque frames as bare samples, and all other messages as `Event` tuples."""
@@ -78,7 +78,7 @@ class PlantNetwork:
         self._declared = [
             *[session.declare_subscriber(key, put) for key in self.torque_keys],
             *[
-                session.declare_subscriber(keys.stalled(name, joint), self._left(STALLED))
+                session.declare_subscriber(keys.stalled(name, joint), self._enqueuer(STALLED))
                 for joint in joints
             ],
             *[
@@ -89,11 +89,11 @@ class PlantNetwork:
                 if records
             ],
             *[
-                session.declare_subscriber(keys.fault(name, joint), self._left(FAULT))
+                session.declare_subscriber(keys.fault(name, joint), self._enqueuer(FAULT))
                 for joint in joints
             ],
             *[
-                session.declare_subscriber(keys.trace(name, joint), self._left(TRACE))
+                session.declare_subscriber(keys.trace(name, joint), self._enqueuer(TRACE))
                 for joint in joints
                 if traces
             ],
@@ -104,10 +104,12 @@ class PlantNetwork:
         """Declare queryables and liveliness. The plant's token comes last: it signals readiness."""
         session, alive, name = self._session, self._session.liveliness(), self.rig
         return [
-            session.declare_queryable(keys.ANY_ENROL, _callback(self._asked_to_enrol)),
-            session.declare_queryable(keys.control(name), _callback(self._commanded)),
-            session.declare_queryable(keys.status(name), _callback(self._commanded)),
-            alive.declare_subscriber(keys.any_alive(name), _callback(self._alive), history=True),
+            session.declare_queryable(keys.ANY_ENROL, _callback(self._on_enrolment_query)),
+            session.declare_queryable(keys.control(name), _callback(self._on_client_query)),
+            session.declare_queryable(keys.status(name), _callback(self._on_client_query)),
+            alive.declare_subscriber(
+                keys.any_alive(name), _callback(self._on_liveliness), history=True
+            ),
             alive.declare_token(keys.plant_alive(name)),
         ]
 
@@ -150,16 +152,16 @@ class PlantNetwork:
     def _board_of(self, sample: zenoh.Sample) -> int | None:
         return self.torque_keys[str(sample.key_expr)]
 
-    def _left(self, kind: int) -> "zenoh.handlers.Callback[Any]":
+    def _enqueuer(self, kind: int) -> "zenoh.handlers.Callback[Any]":
         """Return a callback that enqueues samples as events, with a quota for each key."""
-        return _callback(lambda sample: self.events.leave(str(sample.key_expr), (kind, sample)))
+        return _callback(lambda sample: self.events.put_event(str(sample.key_expr), (kind, sample)))
 
-    def _alive(self, sample: zenoh.Sample) -> None:
+    def _on_liveliness(self, sample: zenoh.Sample) -> None:
         if sample.kind == zenoh.SampleKind.DELETE:  # A new board announces itself by enrolling.
             joint, _boot = keys.board_of(str(sample.key_expr))
-            self.events.leave((ALIVE, self._known(joint)), (ALIVE, sample))
+            self.events.put_event((ALIVE, self._origin_of(joint)), (ALIVE, sample))
 
-    def _link_changed(self, event: zenoh.LinkEvent) -> None:
+    def _on_link_event(self, event: zenoh.LinkEvent) -> None:
         """Track session and certificate name by peer address.
 
         Links older than the listener are missed: `info.links()` panics with `lowlatency`.
@@ -175,20 +177,20 @@ class PlantNetwork:
         else:
             self._links.pop(peer, None)
 
-    def _commanded(self, query: zenoh.Query) -> None:
-        self.events.leave(CONTROL, (CONTROL, query), query=True)
+    def _on_client_query(self, query: zenoh.Query) -> None:
+        self.events.put_event(CONTROL, (CONTROL, query), query=True)
 
-    def _asked_to_enrol(self, query: zenoh.Query) -> None:
+    def _on_enrolment_query(self, query: zenoh.Query) -> None:
         joint, boot = "", 0
         if query.payload is not None:
             with suppress(ProtocolError):
                 request = decode_request(query.payload.to_bytes())
                 joint, boot = request.joint, request.boot
-        origin = ENROL, self._known(joint), boot % BOOTS_APART
-        self.events.leave(origin, (ENROL, query), query=True, most=REQUESTS_MAX)
+        origin = ENROL, self._origin_of(joint), boot % BOOT_BUCKETS
+        self.events.put_event(origin, (ENROL, query), query=True, limit=REQUESTS_MAX)
 
-    def _known(self, joint: str) -> str:
-        return joint if joint in self._joints else STRANGER
+    def _origin_of(self, joint: str) -> str:
+        return joint if joint in self._joints else UNKNOWN_JOINT
 
     def _publisher(self, key: str) -> zenoh.Publisher:
         return self._session.declare_publisher(

@@ -13,35 +13,35 @@ from queue import Empty
 from plant_server.process.board_processes import BoardProcesses
 from plant_server.session.command_delivery import CommandDelivery
 from plant_server.session.pace import Pace
-from plant_server.session.realtime import FreeRunning
+from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import TickWallTimes
 from plant_server.spool.spool import PLANT
 from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import Plug, StaleTorque, Unplug
 
-COMPLAIN_EVERY_S = 1.0
+WARN_EVERY_S = 1.0
 
 
 class PlantRealtimeLoop:
     """Runs a plant that follows the wall clock."""
 
-    def __init__(self, driver: FreeRunning, boards: BoardProcesses, *, pace: Pace) -> None:
-        self.running = driver
+    def __init__(self, driver: RealtimeDriver, boards: BoardProcesses, *, pace: Pace) -> None:
+        self.driver = driver
         self.boards = boards
         self.released_s: float | None = None
         """The time at which tick 0 released the body."""
         self._network = boards.network
         self._recorder = boards.recorder
         self._pace = pace
-        self._complained_s = 0.0
+        self._warned_s = 0.0
         self._commands = CommandDelivery() if self._network.datagram else None
         self._replugged: set[int] = set()
         """Boards that were plugged in again before their previous process had ended."""
 
-    def play(self) -> None:
+    def step(self) -> None:
         """Wait until the next tick is due, apply its command and run it."""
         self._wait_until_due()
-        self._boundary()
+        self._between_ticks()
         self._tick()
 
     def finish(self) -> None:
@@ -49,15 +49,15 @@ class PlantRealtimeLoop:
         pace = self._pace
         if self._recorder is not None:
             lag = {"behind_ms_max": pace.behind_s_max * 1e3, "slipped_s": pace.slipped_s}
-            self._recorder.keep_realtime(PLANT, lag)
+            self._recorder.add_realtime(PLANT, lag)
         if pace.slipped_s > 0.0:
-            self.boards.console.tell(
+            self.boards.console.log(
                 f"the host is too slow for realtime: the run fell {pace.slipped_s:.2f} s behind "
                 "the wall clock"
             )
 
     def _wait_until_due(self) -> None:
-        tick, events = self.running.plant.tick, self._network.events
+        tick, events = self.driver.plant.tick, self._network.events
         while (wait_s := self._pace.wait_s(tick, time.monotonic())) > 0.0:
             time.sleep(wait_s)
         events.open_tick()
@@ -65,9 +65,9 @@ class PlantRealtimeLoop:
             for _ in range(len(events)):  # Events may arrive as fast as they are handled.
                 self.boards.handle(events.get(timeout=0.0))
 
-    def _boundary(self) -> None:
+    def _between_ticks(self) -> None:
         """Apply the command that is due and admit boards, without waiting for any process."""
-        plant, boards = self.running.plant, self.boards
+        plant, boards = self.driver.plant, self.boards
         match plant.begin():
             case Unplug(board) if plant.roster.present(board):
                 self._replugged.discard(board)
@@ -78,21 +78,21 @@ class PlantRealtimeLoop:
                 boards.start(board)
         if boards.plugs.waited_for:
             self._remove_killed()
-            boards.look_at_plugs()
+            boards.check_plugs()
         if self._replugged:
             self._start_replugged()
-        boards.admit_newcomers()
+        boards.admit_connected()
 
     def _start_replugged(self) -> None:
         """Start each board that had to wait for its previous process to end."""
         for board in sorted(self._replugged):
             if not self.boards.plugs.ending(board):
                 self._replugged.remove(board)
-                if not self.running.plant.roster.present(board):
+                if not self.driver.plant.roster.present(board):
                     self.boards.start(board)
 
     def _tick(self) -> None:
-        driver, boards = self.running, self.boards
+        driver, boards = self.driver, self.boards
         if driver.plant.tick == 0:
             self.released_s = time.monotonic()
         opened_ns = time.monotonic_ns()
@@ -103,16 +103,16 @@ class PlantRealtimeLoop:
         with signals_deferred:  # A run must not stop with a half-integrated tick.
             record = driver.close()
             if self._recorder is not None:
-                self._recorder.keep(record, wall_times)
+                self._recorder.add_tick(record, wall_times)
                 self._recorder.write(())
         for event in record.events:
             if isinstance(event, StaleTorque):
-                self._complain(event.board)
-        boards.look_for_storms()
+                self._warn_stale(event.board)
+        boards.check_floods()
         boards.console.show(record.tick, self.released_s)
 
     def _observe(self, board: int, payload: bytes) -> None:
-        seen_tick = self.running.tallies[board].seen_tick
+        seen_tick = self.driver.tallies[board].seen_tick
         if self._commands is None or self._commands.needs_stream(board, payload, seen_tick):
             self._network.observe(board, payload)
         else:
@@ -120,21 +120,21 @@ class PlantRealtimeLoop:
 
     def _remove_killed(self) -> None:
         """Remove an unplugged board once its torque expires, as UDP has no connection reset."""
-        boards, driver = self.boards, self.running
+        boards, driver = self.boards, self.driver
         if self._network.datagram and boards.plugs.launched:
             for board in range(driver.plant.size):
                 if boards.plugs.ending(board) and driver.stale[board]:
-                    boards.enrolment.dismiss(board)
+                    boards.enrolment.evict(board)
                     boards.plugs.end(board)
                     driver.remove(board, "unplugged")
 
-    def _complain(self, board: int) -> None:
+    def _warn_stale(self, board: int) -> None:
         now_s = time.monotonic()
-        if now_s - self._complained_s >= COMPLAIN_EVERY_S:
-            self._complained_s = now_s
-            plant, boards = self.running.plant, self.boards
-            age_ms = self.running.cadence.age_ticks_max * plant.config.run.tick_s * 1e3
-            boards.console.tell(
+        if now_s - self._warned_s >= WARN_EVERY_S:
+            self._warned_s = now_s
+            plant, boards = self.driver.plant, self.boards
+            age_ms = self.driver.cadence.age_ticks_max * plant.config.run.tick_s * 1e3
+            boards.console.log(
                 f"{boards.joints[board]}'s torque was older than {age_ms:g} ms at tick "
                 f"{plant.tick - 1}; applying 0 N m until a new one arrives"
             )

@@ -20,7 +20,7 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
 from plant_server.session.plant import Plant
 from plant_server.session.plugs import Plugs
-from plant_server.session.realtime import FreeRunning
+from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import STOPPED, Outcome
 from plant_server.session.termination import BoardLosses
 from plant_server.spool.recorder import Recorder
@@ -29,9 +29,9 @@ from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import Scenario
 from protocol.wire.wire_features import required_features
 
-FAREWELL_S = 5.0
+SHUTDOWN_TIMEOUT_S = 5.0
 """The time that the boards get to leave after the end of the run."""
-HURRIED_S = 0.5
+STOP_TIMEOUT_S = 0.5
 """The same after a stop request, when a board may be frozen and the user is waiting."""
 
 
@@ -42,7 +42,7 @@ class PlantOptions(NamedTuple):
     """The file to record to; None disables recording."""
     progress: bool
     """Whether a launcher reads standard output."""
-    patience_s: float | None
+    timeout_s: float | None
     """The timeout for a silent board in lockstep; None waits indefinitely."""
     pace: float | None = None
     """Simulated seconds per wall-clock second; None uses the scenario's value."""
@@ -50,7 +50,7 @@ class PlantOptions(NamedTuple):
     """Lines received from the launcher."""
     by_hand: bool = False
     """Whether the user starts and ends the boards even if a launcher started the plant."""
-    how_to_start: Callable[[str], str] = "python -m module_agent {}".format
+    start_command: Callable[[str], str] = "python -m module_agent {}".format
     """Maps a joint to the command with which the user starts its board."""
     plug_within_s: float | None = None
     """The timeout for plugging or unplugging a board; None uses the default of `Plugs`."""
@@ -74,13 +74,13 @@ class StoppableBoards(BoardProcesses):
         super().handle(event)
         if self.control.stop_requested and not self._stopping:
             self._stopping = True
-            self.console.tell("a control client has stopped the run")
+            self.console.log("a control client has stopped the run")
             raise StoppedError
 
-    def say_goodbye(self, reason: str, timeout_s: float) -> None:
+    def announce_end(self, reason: str, timeout_s: float) -> None:
         """Announce the end of the run; a stop order has no effect from here on."""
         self._stopping = True
-        super().say_goodbye(reason, timeout_s)
+        super().announce_end(reason, timeout_s)
 
 
 class PlantRuntime:
@@ -101,25 +101,25 @@ class PlantRuntime:
 
     def _run(self) -> Outcome:
         try:
-            self._assemble()
+            self._admit_all()
         except StoppedError:
-            self.boards.say_goodbye(STOPPED, HURRIED_S)
+            self.boards.announce_end(STOPPED, STOP_TIMEOUT_S)
             raise
         cut_short, timed_faults = None, self.boards.control.timed_faults
         try:
             while not self.plant.over:
                 timed_faults.before_tick()
-                self.loop.play()
+                self.loop.step()
         except StoppedError:
             cut_short = STOPPED
         released_s = self.loop.released_s
         wall_s = 0.0 if released_s is None else time.monotonic() - released_s
         outcome = self.plant.outcome(wall_s, cut_short)
         self.lost = self.plant.lost
-        self._conclude(outcome)
+        self._shut_down(outcome)
         return outcome
 
-    def _assemble(self) -> None:
+    def _admit_all(self) -> None:
         """Wait until all boards are connected at once, then fix the run ID and admit them."""
         boards, enrolment = self.boards, self.boards.enrolment
         all_boards = range(self.plant.size - len(self.plant.sockets.boards))
@@ -131,16 +131,16 @@ class PlantRuntime:
         for board in all_boards:
             boards.admit(board)
         if not boards.console.launches:
-            boards.console.tell(f"the run begins: {', '.join(boards.joints[: len(all_boards)])}")
+            boards.console.log(f"the run begins: {', '.join(boards.joints[: len(all_boards)])}")
 
-    def _conclude(self, outcome: Outcome) -> None:
+    def _shut_down(self, outcome: Outcome) -> None:
         """Announce the end, collect the boards' last reports and close the recording."""
         boards = self.boards
         self.loop.finish()
-        boards.console.say(f"{outcome.tick} {outcome.wall_s:.6f}")
+        boards.console.send(f"{outcome.tick} {outcome.wall_s:.6f}")
         try:
             stopped = outcome.ending == STOPPED
-            boards.say_goodbye(outcome.ending, HURRIED_S if stopped else FAREWELL_S)
+            boards.announce_end(outcome.ending, STOP_TIMEOUT_S if stopped else SHUTDOWN_TIMEOUT_S)
         finally:
             if boards.recorder is not None:
                 boards.recorder.close(outcome, boards.network.reports())
@@ -154,14 +154,14 @@ def assemble(
     enrolment = Enrolment(
         rig=network.rig,
         joints=scenario.joints,
-        near=scenario.near,
+        adjacency=scenario.adjacency,
         digest=scenario.digest,
         features=required_features(scenario),
     )
     plant = Plant(config, run_id=enrolment.run_id)
     recorder = None if writer is None else Recorder(writer, enrolment)
     console = Console(sys.stdout if options.progress else None, by_hand=options.by_hand)
-    start_command = None if console.launches else options.how_to_start
+    start_command = None if console.launches else options.start_command
     plugs = Plugs(scenario.joints, start_command, options.plug_within_s)
     inbox = options.from_launcher
     pace = options.pace or scenario.run.pace
@@ -171,10 +171,10 @@ def assemble(
         held_at_tick = 0 if options.hold else None
         paced = Pace(tick_s=config.run.tick_s, pace=pace, held_at_tick=held_at_tick)
         boards.watch.pace = paced
-        timeout_s = options.patience_s
-        loop = PlantLockstepLoop(lockstep, boards, patience_s=timeout_s, pace=paced)
+        timeout_s = options.timeout_s
+        loop = PlantLockstepLoop(lockstep, boards, timeout_s=timeout_s, pace=paced)
         return PlantRuntime(boards, loop)
-    driver = FreeRunning(plant)
+    driver = RealtimeDriver(plant)
     boards = StoppableBoards(network, enrolment, driver, console, recorder, plugs, inbox)
     realtime = Pace(tick_s=config.run.tick_s, pace=pace or 1.0)
     return PlantRuntime(boards, PlantRealtimeLoop(driver, boards, pace=realtime))

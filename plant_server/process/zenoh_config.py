@@ -1,7 +1,7 @@
 """Custom Zenoh settings, which let programs other than the boards reach the plant.
 
 Lockstep and locality depend on how boards and plant are connected. Only the settings in
-`LEFT_TO_USERS` can therefore be changed; any other is rejected by name.
+`ALLOWED_SETTINGS` can therefore be changed; any other is rejected by name.
 """
 
 import json
@@ -15,10 +15,10 @@ from protocol.process.streams import one_line
 from protocol.process.text_file import TextFileError, read_text
 from protocol.robot.scenario import ScenarioError
 
-DIALS, LISTENS = ("connect", "endpoints"), ("listen", "endpoints")
-LEFT_TO_USERS = (
-    DIALS,
-    LISTENS,
+CONNECT_ENDPOINTS, LISTEN_ENDPOINTS = ("connect", "endpoints"), ("listen", "endpoints")
+ALLOWED_SETTINGS = (
+    CONNECT_ENDPOINTS,
+    LISTEN_ENDPOINTS,
     ("scouting", "delay"),
     ("scouting", "multicast"),
     ("metadata",),
@@ -36,7 +36,7 @@ def _read(file: Path) -> zenoh.Config:
     return zenoh.Config.from_file(file)
 
 
-def with_users_own(session: dict[str, Any], file: Path) -> dict[str, Any]:
+def with_custom_config(session: dict[str, Any], file: Path) -> dict[str, Any]:
     """Merge a configuration file into the plant's configuration; endpoints are appended.
 
     Raises `ScenarioError` if Zenoh cannot read the file or if it changes a reserved setting.
@@ -55,15 +55,17 @@ def with_users_own(session: dict[str, Any], file: Path) -> dict[str, Any]:
     for path, value in _settings(custom):
         if path in defaults and defaults[path] == value:
             continue
-        if not any(path[: len(prefix)] == prefix for prefix in LEFT_TO_USERS):
-            allowed = ", ".join("/".join(prefix) for prefix in LEFT_TO_USERS)
+        if not any(path[: len(prefix)] == prefix for prefix in ALLOWED_SETTINGS):
+            allowed = ", ".join("/".join(prefix) for prefix in ALLOWED_SETTINGS)
             line = f"{'/'.join(path)} cannot be overridden; allowed settings: {allowed}"
             raise ScenarioError(f"{file}: {line}")
         *parents, last = path
         table = merged
         for name in parents:
             table = table.setdefault(name, {})
-        table[last] = [*table[last], *value] if path in (DIALS, LISTENS) else value
+        table[last] = (
+            [*table[last], *value] if path in (CONNECT_ENDPOINTS, LISTEN_ENDPOINTS) else value
+        )
     added = len(merged["connect"]["endpoints"]) - len(session["connect"]["endpoints"])
     merged["transport"]["unicast"]["max_sessions"] += added
     return merged
@@ -72,7 +74,11 @@ def with_users_own(session: dict[str, Any], file: Path) -> dict[str, Any]:
 def _settings(table: dict[str, Any], prefix: tuple[str, ...] = ()) -> Iterator[Setting]:
     """Yield the path and value of each leaf of nested tables."""
     for name, value in table.items():
-        if isinstance(value, dict) and value and (*prefix, name) not in (DIALS, LISTENS):
+        if (
+            isinstance(value, dict)
+            and value
+            and (*prefix, name) not in (CONNECT_ENDPOINTS, LISTEN_ENDPOINTS)
+        ):
             yield from _settings(value, (*prefix, name))
         else:
             yield (*prefix, name), value

@@ -57,7 +57,7 @@ class CommandQueue:
             self._entries = entries
             raise
 
-    def turn(self, tick: int, next_tick: int | None = None) -> int:
+    def execution_tick(self, tick: int, next_tick: int | None = None) -> int:
         """Return the tick in which a command that is added for `tick` would be executed.
 
         `next_tick` is the first tick that can still execute a command. Default: `tick`.
@@ -82,7 +82,11 @@ class CommandQueue:
 
     def expects_plug(self, board: int) -> bool:
         """Return whether a scheduled command will plug a board in, so that it must wait."""
-        return self.holds(Plug(board)) or self.holds(Ready(board)) or bool(self.next_module(board))
+        return (
+            self.contains(Plug(board))
+            or self.contains(Ready(board))
+            or bool(self.next_module(board))
+        )
 
     def next_module(self, socket: int) -> str | None:
         """Return the line of the next module that is scheduled for a socket."""
@@ -98,7 +102,7 @@ class CommandQueue:
         """Return the commands that precede one that is added for `tick`."""
         return [entry.command for entry in self._entries if entry.tick <= tick]
 
-    def holds(self, command: Scheduled) -> bool:
+    def contains(self, command: Scheduled) -> bool:
         """Return whether a command is pending."""
         return any(entry.command == command for entry in self._entries)
 
@@ -117,26 +121,26 @@ class StartUp:
     """Delays the admission of plugged boards by their start-up time."""
 
     def __init__(self, config: PlantConfig, queue: CommandQueue) -> None:
-        self._agenda = queue
+        self._queue = queue
         self._clocks = [
             Clock(spec, seed=config.run.seed, board=board, tick_s=config.run.tick_s)
-            for board, spec in enumerate(config.clock_sheets)
+            for board, spec in enumerate(config.clock_specs)
         ]
 
     def plug(self, board: int, tick: int, *, present: bool) -> Plug | None:
         """Plug a board in; return a `Plug` to execute now, or None while it starts up."""
-        if self.under_way(board):
+        if self.is_starting(board):
             return None
         ticks = self._clocks[board].start_up_ticks(tick) if self._clocks else 0
         if ticks == 0 or present:
             return Plug(board)
-        self._agenda.add(tick + ticks, Ready(board))
+        self._queue.add(tick + ticks, Ready(board))
         return None
 
     def unplug(self, board: int) -> None:
         """Cancel a board's start-up."""
-        self._agenda.cancel(Ready(board))
+        self._queue.cancel(Ready(board))
 
-    def under_way(self, board: int) -> bool:
+    def is_starting(self, board: int) -> bool:
         """Return whether a board is starting up."""
-        return self._agenda.holds(Ready(board))
+        return self._queue.contains(Ready(board))

@@ -22,7 +22,7 @@ from protocol.robot.hardware import (
 from protocol.robot.quorum import PHASES
 from protocol.robot.scenario import RunSettings, Scenario
 from protocol.robot.sensors import SensorName, SensorSpec
-from protocol.robot.structure import Near, Structure
+from protocol.robot.structure import Adjacency, Structure
 
 
 class ElectionHops(NamedTuple):
@@ -44,13 +44,13 @@ class PlantConfig(NamedTuple):
     """The parameters of the body and the run. Tuples have one entry per board."""
 
     joints: tuple[str, ...]
-    segments: tuple[str, ...]
-    links: tuple[Segment, ...]
+    segment_names: tuple[str, ...]
+    segment_specs: tuple[Segment, ...]
     initial_angles_rad: tuple[float, ...]
     torque_limits_nm: tuple[float, ...]
     references_rad: tuple[float, ...]
     unattended: tuple[UnattendedJoint, ...]
-    standing_links: dict[tuple[int, int], LinkParameters]
+    initial_link_faults: dict[tuple[int, int], LinkParameters]
     """Initial parameters of the imperfect links, by (sender, receiver)."""
     events: tuple[tuple[int, Command], ...]
     """The scenario's commands and their ticks."""
@@ -58,15 +58,15 @@ class PlantConfig(NamedTuple):
     warm_up_ticks: int
     structure: Structure
     """The parent segment of each joint."""
-    near: Near
+    adjacency: Adjacency
     """Neighbour indices of each board."""
     cadence: Cadence | None = None
     """None in lockstep."""
     sensors: tuple[tuple[SensorName, ...], ...] = ()
     """The names of each board's sensors."""
-    sensor_sheets: tuple[SensorSpec, ...] = ()
-    clock_sheets: tuple[ClockSpec, ...] = ()
-    motor_sheets: tuple[MotorSpec, ...] = ()
+    sensor_specs: tuple[SensorSpec, ...] = ()
+    clock_specs: tuple[ClockSpec, ...] = ()
+    motor_specs: tuple[MotorSpec, ...] = ()
     """Empty tuples of specs mean ideal hardware."""
     passive: tuple[Spring | None, ...] = ()
     """The joints' built-in springs and dampers."""
@@ -86,30 +86,30 @@ class PlantConfig(NamedTuple):
 def plant_config(scenario: Scenario) -> PlantConfig:
     """Extract the plant's configuration from a scenario."""
     run, boards, cadence = scenario.run, scenario.boards, cadence_of(scenario)
-    initial_angles_rad = scenario.structure.between([board.initial_rad for board in boards])
+    initial_angles_rad = scenario.structure.joint_angles([board.initial_rad for board in boards])
     warm_up_ticks = max(board.lumped_delay_ticks for board in boards)
     election = scenario.election
     reach = election.air.reach if election.air else 1
     hops = ElectionHops(election.rounds, reach, PHASES if election.has_quorum else 1)
     return PlantConfig(
         joints=tuple(scenario.joints),
-        segments=scenario.link_names,
-        links=tuple(board.link for board in boards),
+        segment_names=scenario.link_names,
+        segment_specs=tuple(board.link for board in boards),
         initial_angles_rad=tuple(initial_angles_rad),
         torque_limits_nm=tuple(board.servo.torque_limit_nm for board in boards),
         references_rad=tuple(board.reference_rad for board in boards),
         unattended=tuple(board.unattended for board in boards),
-        standing_links=scenario.standing_links,
+        initial_link_faults=scenario.initial_link_faults,
         events=tuple((event.tick, event.command) for event in scenario.events),
         run=run,
         warm_up_ticks=warm_up_ticks + (cadence.settle_ticks if cadence else 0),
         structure=scenario.structure,
-        near=scenario.near,
+        adjacency=scenario.adjacency,
         cadence=cadence,
         sensors=tuple(board.sensor_names for board in boards),
-        sensor_sheets=tuple(board.sensors for board in boards),
-        clock_sheets=tuple(_clock(board.clock, cadence) for board in boards),
-        motor_sheets=tuple(board.actuator for board in boards),
+        sensor_specs=tuple(board.sensors for board in boards),
+        clock_specs=tuple(_clock(board.clock, cadence) for board in boards),
+        motor_specs=tuple(board.actuator for board in boards),
         passive=tuple(_spring(board.passive) for board in boards),
         stops=tuple(_stops(board.stops) for board in boards),
         foot=boards[0].foot,

@@ -18,12 +18,12 @@ import msgspec
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.queued import QueuedState
-from plant_server.session.realtime import FreeRunning
+from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.status import newest_events, status
 from plant_server.session.step_check import check_body
 from plant_server.session.timed_faults import TimedFaults
 from plant_server.session.watch import PlantWatch
-from protocol.robot.body_changes import BodyCommand, LoadError, refitted
+from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
 from protocol.robot.events import (
     Command,
     Disturbance,
@@ -45,24 +45,24 @@ from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import ALL
 from protocol.wire.control_requests import (
     EVENTS,
-    GO_ON,
+    RESUME,
     STATUS,
     PaceOrder,
     StopOrder,
     TimedOrder,
-    decode_terminal_request,
+    decode_control_request,
 )
 from protocol.wire.frames import ProtocolError
 
 PACE, STOP, TIMED = (order.__struct_config__.tag for order in (PaceOrder, StopOrder, TimedOrder))
-ANSWERS_MAX = 256
+CACHED_REPLIES_MAX = 256
 """The number of cached replies, well above the number of requests that clients have in flight."""
 
 
 class Control:
     """The request handler of one plant."""
 
-    def __init__(self, driver: Lockstep | FreeRunning, watch: PlantWatch) -> None:
+    def __init__(self, driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> None:
         self.driver = driver
         self.watch = watch
         self.timed_faults = TimedFaults(driver.plant)
@@ -71,7 +71,7 @@ class Control:
         """A client has asked to end the run; the runtime does so after sending the reply."""
         self.ended = False
         """The run has had its last tick; the plant only waits for its boards to leave."""
-        self._answers: OrderedDict[bytes, bytes] = OrderedDict()
+        self._replies: OrderedDict[bytes, bytes] = OrderedDict()
         """Replies to the latest commands, by request. Each request has a unique number."""
 
     def plain_status(self) -> str:
@@ -80,25 +80,25 @@ class Control:
 
     def answer(self, payload: bytes, *, may_command: bool = True) -> bytes:
         """Return the reply to a request (`wire.control_requests`) as a compressed JSON object."""
-        cached = self._answers.get(payload)
+        cached = self._replies.get(payload)
         if cached is not None:
             return cached
         try:
-            request = decode_terminal_request(payload).request
+            request = decode_control_request(payload).request
         except ProtocolError as error:
-            return _written({"refused": str(error)})
+            return _encode_reply({"refused": str(error)})
         if request == STATUS:
-            return _written(status(self.driver, self.watch))
+            return _encode_reply(status(self.driver, self.watch))
         if request == EVENTS:
-            return _written(newest_events(self.driver.plant))
+            return _encode_reply(newest_events(self.driver.plant))
         if not may_command:
-            return _written({"refused": "this client is read-only and cannot send commands"})
-        reply = self._answers[payload] = _written(self._obey(request))
-        while len(self._answers) > ANSWERS_MAX:
-            self._answers.popitem(last=False)
+            return _encode_reply({"refused": "this client is read-only and cannot send commands"})
+        reply = self._replies[payload] = _encode_reply(self._execute(request))
+        while len(self._replies) > CACHED_REPLIES_MAX:
+            self._replies.popitem(last=False)
         return reply
 
-    def _obey(self, request: str) -> dict[str, Any]:
+    def _execute(self, request: str) -> dict[str, Any]:
         """Execute an order or schedule a command; the reply gives the reason for a rejection."""
         if self.ended:
             return {"refused": f"the run has ended at tick {max(self.driver.plant.tick, 0)}"}
@@ -106,7 +106,7 @@ class Control:
             values = json.loads(request)
             tag = values[0] if isinstance(values, list) and values else None
             if tag == PACE:
-                return self._keep_pace(msgspec.convert(values, PaceOrder))
+                return self._set_pace(msgspec.convert(values, PaceOrder))
             if tag == STOP:
                 msgspec.convert(values, StopOrder)
                 self.stop_requested = True
@@ -129,7 +129,7 @@ class Control:
     def _schedule(self, command: Command, ticks: int | None = None) -> dict[str, Any]:
         """Queue a command for the next tick. Raises `EventError`."""
         watch, plant = self.watch, self.driver.plant
-        check_event(command, watch.joints, plant.roster.near)
+        check_event(command, watch.joints, plant.roster.adjacency)
         deferred = self.timed_faults.deferred_start(ticks)
         tick = plant.tick + 1 if deferred is None else deferred
         reply: dict[str, Any] = {"tick": schedule(plant, watch, command, tick)}
@@ -142,14 +142,14 @@ class Control:
             watch.plugs.modules[command.board] = decode_module(command.module).name
         if isinstance(command, Plugging | Attach):
             is_unplug = isinstance(command, Unplug)
-            instruction = watch.plugs.ask(command.board, "unplug" if is_unplug else "plug")
+            instruction = watch.plugs.request(command.board, "unplug" if is_unplug else "plug")
             late = [board for board in late if not (is_unplug and board == command.board)]
         if late:
             names = [watch.joints[board] for board in late]
             reply |= {"open_tick": plant.tick, "waits_for": names}
         return reply if instruction is None else {**reply, "to_do": instruction}
 
-    def _keep_pace(self, order: PaceOrder) -> dict[str, Any]:
+    def _set_pace(self, order: PaceOrder) -> dict[str, Any]:
         """Change the pace, or pause, step or resume; reply with the tick of the pause, if any."""
         pace, driver = self.watch.pace, self.driver
         if pace is None:
@@ -159,11 +159,11 @@ class Control:
         tick_open = isinstance(driver, Lockstep) and driver.waiting
         tick, after = max(driver.plant.tick + tick_open, 0), order.hold_after_ticks
         if after is not None:
-            pace.held_at_tick = None if after == GO_ON else tick + after
+            pace.held_at_tick = None if after == RESUME else tick + after
         return {"tick": tick, "held_at_tick": pace.held_at_tick}
 
 
-def _written(reply: dict[str, Any]) -> bytes:
+def _encode_reply(reply: dict[str, Any]) -> bytes:
     return compress(json.dumps(reply).encode())
 
 
@@ -172,11 +172,11 @@ def schedule(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> in
 
     Raises `EventError` if it could not take effect.
     """
-    execution_tick = plant.agenda.turn(tick, plant.next_command_tick)
+    execution_tick = plant.command_queue.execution_tick(tick, plant.next_command_tick)
     if execution_tick >= plant.config.run.ticks:
         raise EventError(f"the run is over at tick {plant.config.run.ticks}")
     _check_effect(plant, watch, command, tick)
-    plant.agenda.add(tick, command)
+    plant.command_queue.add(tick, command)
     return execution_tick
 
 
@@ -186,7 +186,7 @@ def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) 
     if isinstance(command, LinkCommand | Disturbance | SupportCommand | Attach):
         return
     if isinstance(command, BodyCommand):
-        _check_bodies(plant, plant.agenda.order_with(tick, command))
+        _check_bodies(plant, plant.command_queue.order_with(tick, command))
         return
     board, joints = command.board, watch.joints
     match command:
@@ -213,11 +213,11 @@ def _check_sockets(plant: Plant, command: Command, queued: QueuedState) -> None:
 
 def _check_bodies(plant: Plant, pending: Sequence[Scheduled]) -> None:
     """Check that every pending body change is valid and needs no more substeps than are set."""
-    segments = plant.body.chain.links
+    segments = plant.body.chain.segments
     for command in pending:
         if isinstance(command, BodyCommand) and command.link not in plant.sockets.boards:
             try:
-                segments = refitted(segments, command)
+                segments = apply_body_command(segments, command)
                 check_body(plant.config, segments)
             except (LoadError, ScenarioError) as error:
-                raise EventError(f"{plant.config.segments[command.link]}: {error}") from error
+                raise EventError(f"{plant.config.segment_names[command.link]}: {error}") from error

@@ -19,7 +19,7 @@ def simulated_body(config: PlantConfig) -> SimulatedBody:
     """Return the body in its initial posture. Raises `ScenarioError` if MuJoCo is missing."""
     run = config.run
     return _engine(config)(
-        chain_of(config.links, structure=config.structure, arithmetic=run.math),
+        chain_of(config.segment_specs, structure=config.structure, arithmetic=run.math),
         initial_angles_rad=config.initial_angles_rad,
         tick_s=run.tick_s,
         substeps=run.substeps,

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from protocol.robot.scenario import next_run_id, run_id
-from protocol.robot.structure import Near
+from protocol.robot.structure import Adjacency
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentRequest, EnrolmentVerdict
 from protocol.wire.frames import VERSION
 from protocol.wire.wire_features import missing_features
@@ -33,11 +33,11 @@ class Enrolment:
     """Accepts or rejects enrolment requests. No I/O."""
 
     def __init__(
-        self, *, rig: str, joints: list[str], near: Near, digest: bytes, features: int = 0
+        self, *, rig: str, joints: list[str], adjacency: Adjacency, digest: bytes, features: int = 0
     ) -> None:
         self.rig = rig
         self.joints = joints
-        self.near = near
+        self.adjacency = adjacency
         self.digest = digest
         self.features = features
         """Mask of the features that boards must declare."""
@@ -84,7 +84,7 @@ class Enrolment:
             incarnation = seat.incarnation
         return EnrolmentReply(VERSION, verdict, reason, self.run_id, incarnation)
 
-    def gone(self, board: int, boot: int) -> bool:
+    def release(self, board: int, boot: int) -> bool:
         """Note that a process has ended; return whether it held the joint."""
         seat = self.seats[board]
         if seat.boot != boot:
@@ -93,7 +93,7 @@ class Enrolment:
         seat.links_up = 0
         return True
 
-    def dismiss(self, board: int) -> None:
+    def evict(self, board: int) -> None:
         """Evict a silent board. It may enrol again."""
         self.seats[board].boot = None
         self.seats[board].links_up = 0
@@ -104,12 +104,12 @@ class Enrolment:
             return False
         return all(
             self._reaches(board, other) and self._reaches(other, board)
-            for other in self.near[board]
+            for other in self.adjacency[board]
             if self.seats[other].boot is not None
         )
 
     def _reaches(self, sender: int, receiver: int) -> bool:
-        link = self.near[sender].index(receiver)
+        link = self.adjacency[sender].index(receiver)
         return bool(self.seats[sender].links_up >> link & 1)
 
     def _wire_mismatch(self, request: EnrolmentRequest) -> str | None:

@@ -19,7 +19,7 @@ from typing import cast
 from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
-from protocol.robot.events import FrameWaived, Why
+from protocol.robot.events import DepartureCause, FrameWaived
 from protocol.wire.frames import Observation, ProtocolError, decode, encode
 from protocol.wire.trace import HeardFrame
 
@@ -31,9 +31,9 @@ class Lockstep:
         self.plant = plant
         self._boards = tuple(range(plant.size))
         self._answers: list[bytes | None] = [None] * plant.size
-        self._given: dict[int, bytes] = {}
+        self._observations: dict[int, bytes] = {}
         """The observation of each board in the open tick; empty between two ticks."""
-        self._leaving: dict[int, Why] = {}
+        self._leaving: dict[int, DepartureCause] = {}
         """Boards that left after replying in the open tick, with the reasons."""
 
     @property
@@ -46,39 +46,43 @@ class Lockstep:
         """The boards that have not yet replied in the open tick."""
         return [i for i, answer in enumerate(self._answers) if answer is None]
 
-    def remove(self, board: int, why: Why) -> None:
+    def remove(self, board: int, why: DepartureCause) -> None:
         """Remove a board from the roster: at once, or after the tick if it has replied (S5)."""
         if not self.plant.roster.present(board):
             return
-        if self._given and self._answers[board]:
+        if self._observations and self._answers[board]:
             self._leaving.setdefault(board, why)
             return
         self._answers[board] = b""
-        self.plant.remove(board, why, midway=bool(self._given))
+        self.plant.remove(board, why, midway=bool(self._observations))
 
-    def excuse(self, sender: int, receiver: int) -> bytes:
+    def waive_frame(self, sender: int, receiver: int) -> bytes:
         """Waive a link frame in the open tick; return the receiver's updated observation.
 
         The frame is not used even if it arrives later, so the decision has a single outcome (S6).
         """
         plant = self.plant
         observation, adjacent = (
-            decode(Observation, self._given[receiver]),
-            plant.roster.near[receiver],
+            decode(Observation, self._observations[receiver]),
+            plant.roster.adjacency[receiver],
         )
         if sender in adjacent and observation.neighbours[adjacent.index(sender)].waits:
             neighbours = list(observation.neighbours)
             link = adjacent.index(sender)
             completed_tick = min(neighbours[link].completed_tick, plant.tick - 2)
             neighbours[link] = neighbours[link]._replace(completed_tick=completed_tick, waits=0)
-            self._given[receiver] = encode(observation._replace(neighbours=tuple(neighbours)))
+            self._observations[receiver] = encode(
+                observation._replace(neighbours=tuple(neighbours))
+            )
             plant.events.append(FrameWaived(sender, receiver))
         return self.observation(receiver)
 
     def observation(self, board: int) -> bytes:
         """Return a board's observation in the open tick again; incarnation 0 if it was removed."""
         incarnation = self.plant.roster.incarnations[board]
-        return encode(decode(Observation, self._given[board])._replace(incarnation=incarnation))
+        return encode(
+            decode(Observation, self._observations[board])._replace(incarnation=incarnation)
+        )
 
     def open(self, order: Sequence[int] = ()) -> Iterator[tuple[int, bytes]]:
         """Open the tick and yield each present board with its observation.
@@ -92,10 +96,10 @@ class Lockstep:
         self._answers = (
             [None] * plant.size if all(present) else [None if n else b"" for n in present]
         )
-        self._given = {}
+        self._observations = {}
         for board in order or self._boards:
             if self._answers[board] is None:
-                observation = self._given[board] = plant.observation(board)
+                observation = self._observations[board] = plant.observation(board)
                 yield board, observation
 
     def answer(self, board: int, payload: bytes) -> bool:
@@ -104,14 +108,14 @@ class Lockstep:
         try:
             frame = plant.read_answer(board, payload, plant.tick)
         except ProtocolError as error:
-            plant.refuse(board, error.reason)
+            plant.reject(board, error.reason)
             return False
         if self._answers[board] is not None:
             return False
         self._answers[board] = payload
-        plant.actuators.ask(board, frame.torque_nm)
+        plant.actuators.set_command(board, frame.torque_nm)
         plant.latest[board] = frame
-        plant.telemetry.take(board, frame)
+        plant.telemetry.add(board, frame)
         return True
 
     def could_use(self, board: int, payload: bytes) -> bool:
@@ -119,7 +123,7 @@ class Lockstep:
         try:
             self.plant.read_answer(board, payload, tick=self.plant.tick)
         except ProtocolError as error:
-            self.plant.refuse(board, error.reason)
+            self.plant.reject(board, error.reason)
             return False
         return self._answers[board] is None
 
@@ -135,7 +139,7 @@ class Lockstep:
         """Close the tick: integrate to the next one and return this tick's record."""
         assert None not in self._answers, "a tick is closed when every board has answered"
         record = self.plant.advance(cast("list[bytes]", self._answers))
-        self._given = {}
+        self._observations = {}
         while self._leaving:
             board = min(self._leaving)
             self.remove(board, self._leaving.pop(board))

@@ -26,7 +26,7 @@ class ModuleOffers:
             module = decode_module(line)
             offer = Attach(board, encode_module(module))
             expected = plant.sockets.modules.get(board)
-            if expected is None and (scheduled := plant.agenda.next_module(board)):
+            if expected is None and (scheduled := plant.command_queue.next_module(board)):
                 expected = decode_module(scheduled)
             if expected is None:
                 plant.sockets.check(offer)
@@ -48,5 +48,5 @@ class ModuleOffers:
         if offer is None or self.objection(board, offer.module.encode()) is not None:
             return False  # The board asks again, and then gets the reason.
         if plant.sockets.is_empty(board):
-            plant.obey(offer)
+            plant.apply_command(offer)
         return True

@@ -35,12 +35,19 @@ from plant_server.session.sockets import Sockets
 from plant_server.session.telemetry import Failure, Telemetry
 from plant_server.session.termination import BoardLosses, is_loss, losses
 from plant_server.session.undriven_joints import UndrivenJoints
-from protocol.robot.body_changes import BodyCommand, LoadError, Refit, refitted, said_of
+from protocol.robot.body_changes import (
+    BodyCommand,
+    LoadError,
+    Refit,
+    apply_body_command,
+    segment_values,
+)
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import (
     Admission,
     BoardFault,
     Departure,
+    DepartureCause,
     Disturbance,
     EnergyLoss,
     Event,
@@ -56,7 +63,6 @@ from protocol.robot.events import (
     SupportCommand,
     Tipping,
     Unplug,
-    Why,
     encode_board_command,
 )
 from protocol.robot.modules import Attach
@@ -69,10 +75,10 @@ from protocol.wire.frames import (
     encode_fields,
 )
 from protocol.wire.trace import HeardFrame, Trace
-from protocol.wire.trace_differences import decode_account
+from protocol.wire.trace_differences import decode_trace_message
 
 EVENTS_KEPT = 32
-TOLD_J = 1e-6
+RECORDED_IMPACT_J_MIN = 1e-6
 """Smaller impacts are not recorded: a joint pressed against its stop may cause one every tick."""
 
 
@@ -87,8 +93,8 @@ class Plant:
         cadence = config.cadence
         self.sensors = Sensors(
             config.sensors,
-            config.sensor_sheets,
-            config.clock_sheets,
+            config.sensor_specs,
+            config.clock_specs,
             ticks_per_period=cadence.ticks_per_period if cadence else (1,) * self.size,
             seed=config.run.seed,
             arithmetic=config.run.math,
@@ -96,7 +102,7 @@ class Plant:
         )
         self.actuators = Actuators(
             config.torque_limits_nm,
-            config.motor_sheets,
+            config.motor_specs,
             None if config.run.free_foot else config.foot,  # A free foot tips instead.
             tick_s=config.run.tick_s,
             arithmetic=config.run.math,
@@ -106,12 +112,15 @@ class Plant:
         """The first tick that can still execute a command: `tick`, until `begin` is called."""
         self._ticks = config.run.ticks
         self.roster = Roster(
-            config.near, config.standing_links, config.references_rad, config.links
+            config.adjacency,
+            config.initial_link_faults,
+            config.references_rad,
+            config.segment_specs,
         )
         self.bus = None if config.bus is None else RobotBus(config.bus)
-        self.agenda = CommandQueue(list(config.events))
-        self.start_up = StartUp(config, self.agenda)
-        self.refused: Counter[Reason] = Counter()
+        self.command_queue = CommandQueue(list(config.events))
+        self.start_up = StartUp(config, self.command_queue)
+        self.rejected: Counter[Reason] = Counter()
         self.telemetry = Telemetry(self.size)
         self.latest: list[TorqueFrame | None] = [None] * self.size
         """Each board's latest torque frame."""
@@ -121,9 +130,9 @@ class Plant:
         """The most recently recorded events with their ticks, for control clients."""
         self.events_recorded = 0
         self._lost: list[tuple[int, Event]] = []
-        self._attendance = UndrivenJoints(config, self.body)
-        self.sockets = Sockets(self, self._attendance)
-        self._left: dict[int, Why] = {}
+        self._undriven_joints = UndrivenJoints(config, self.body)
+        self.sockets = Sockets(self, self._undriven_joints)
+        self._departed: dict[int, DepartureCause] = {}
         """Boards that left during the open tick without replying."""
         self._disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
         self._platform = Platform(config.run.tick_s, config.run.math)
@@ -137,12 +146,12 @@ class Plant:
         return self.tick >= self._ticks or self.body.ended
 
     def begin(self) -> Plugging | None:
-        """Apply the command that is due before the tick, if any; see `obey` for the result."""
+        """Apply the command that is due before the tick, if any; return as `apply_command`."""
         self.next_command_tick = self.tick + 1
-        command = self.agenda.due(self.tick)
-        return None if command is None else self.obey(command)
+        command = self.command_queue.due(self.tick)
+        return None if command is None else self.apply_command(command)
 
-    def obey(self, command: Scheduled) -> Plugging | None:
+    def apply_command(self, command: Scheduled) -> Plugging | None:
         """Apply a command between two ticks.
 
         Returns a `Plug` or `Unplug` that the driver must complete with `admit` or `remove`, or
@@ -158,9 +167,9 @@ class Plant:
         elif isinstance(command, BodyCommand):
             self._refit(command)
         elif isinstance(command, ReferenceChange):
-            self.roster.refer(command)
+            self.roster.set_reference(command)
         elif isinstance(command, SensorFault):
-            self.sensors.obey(self.tick, command)
+            self.sensors.apply_command(self.tick, command)
         else:
             return self._plug(command)
         return None
@@ -171,13 +180,13 @@ class Plant:
         if self.sockets.is_empty(segment):  # Its module was detached since this was scheduled.
             return
         try:
-            segments = refitted(self.body.chain.links, command)
+            segments = apply_body_command(self.body.chain.segments, command)
         except LoadError:  # The load was still attached when this was scheduled.
             return
         chain = chain_of(segments, structure=self.config.structure, arithmetic=self.config.run.math)
         energy_j = self.body.refit(chain)
         self.roster.refit(segment, segments[segment])
-        self.events.append(Refit(segment, *said_of(segments[segment]), energy_j))
+        self.events.append(Refit(segment, *segment_values(segments[segment]), energy_j))
 
     def _plug(self, command: Plugging | Ready | Attach) -> Plugging | None:
         match command:
@@ -203,21 +212,21 @@ class Plant:
         self.roster.admit(board, incarnation)
         self.sensors.restart(board)
         if self.tick == -self.config.warm_up_ticks and board not in self.sockets.boards:
-            self._attendance.drive(board)
+            self._undriven_joints.drive(board)
         self.events.append(Admission(board, incarnation))
 
-    def remove(self, board: int, why: Why, *, midway: bool) -> None:
+    def remove(self, board: int, why: DepartureCause, *, midway: bool) -> None:
         """Remove a board from the roster; `midway` means that a tick is open."""
         self.roster.remove(board)
         self.latest[board] = None
-        self.telemetry.forget(board)
-        self.actuators.forget(board)
+        self.telemetry.reset(board)
+        self.actuators.clear_command(board)
         # A board that has received its observation may have acted on it before leaving.
         self.events.append(MidwayDeparture(board, why) if midway else Departure(board, why))
         if midway:
-            self._left[board] = why
+            self._departed[board] = why
         else:
-            self._leave_alone(board, why)
+            self._abandon_joint(board, why)
 
     def start_tick(self) -> None:
         """Lock the body during warm-up, and record any change of the network's partitions."""
@@ -250,7 +259,7 @@ class Plant:
             TorqueFrame, payload, self.run_id, self.roster.incarnations[board], tick
         )
         receipts = len(frame.links)
-        if frame.candidate >= self.size or receipts != len(self.roster.near[board]):
+        if frame.candidate >= self.size or receipts != len(self.roster.adjacency[board]):
             raise ProtocolError(Reason.RANGE, f"candidate {frame.candidate}, {receipts} receipts")
         return frame
 
@@ -263,7 +272,7 @@ class Plant:
         try:
             failure = self.telemetry.report(board, payload, **sender, tick=tick)
         except ProtocolError as error:
-            self.refuse(board, error.reason)
+            self.reject(board, error.reason)
             return None
         if failure is not None:
             self.events.append(BoardFault(board, failure.code, failure.text))
@@ -272,19 +281,19 @@ class Plant:
     def read_trace(self, board: int, payload: bytes) -> Trace | HeardFrame | None:
         """Decode a trace or forwarded frame. Count it and return None if it is invalid."""
         try:
-            frame = decode_account(payload)
+            frame = decode_trace_message(payload)
         except ProtocolError as error:
-            self.refuse(board, error.reason)
+            self.reject(board, error.reason)
             return None
         if frame.run_id != self.run_id:
-            self.refuse(board, Reason.RUN)
+            self.reject(board, Reason.RUN)
             return None
         return frame
 
-    def refuse(self, board: int, reason: Reason) -> None:
+    def reject(self, board: int, reason: Reason) -> None:
         """Count a rejected frame from a board."""
-        self.refused[reason] += 1
-        self.telemetry.refused[board][reason] += 1
+        self.rejected[reason] += 1
+        self.telemetry.rejected[board][reason] += 1
 
     def advance(self, answers: Sequence[bytes]) -> TickRecord:
         """Close the tick: integrate to the next one and return this tick's record.
@@ -293,9 +302,9 @@ class Plant:
         """
         body, actuators, tick = self.body, self.actuators, self.tick
         angles, rates, foot = tuple(body.angles_rad), tuple(body.rates_rad_s), body.foot
-        undriven = self._attendance.undriven_since
-        if undriven or self._left:
-            self._hand_over()
+        undriven = self._undriven_joints.undriven_since
+        if undriven or self._departed:
+            self._update_joint_modes()
         if tick < 0:
             applied = [0.0] * self.size
         else:
@@ -312,8 +321,8 @@ class Plant:
             self._step_on_moving_support(applied)
         else:
             body.step(applied)
-        for joint, lost_j in body.blows:  # These go into the next tick's record.
-            if lost_j > TOLD_J:
+        for joint, lost_j in body.impacts:  # These go into the next tick's record.
+            if lost_j > RECORDED_IMPACT_J_MIN:
                 self.events.append(EnergyLoss(joint, lost_j))
         self.tick = tick + 1
         if self.tick == self._ticks:
@@ -327,7 +336,7 @@ class Plant:
         Later events, such as a brake after a board's death, belong to the next tick. If the run
         stops before that tick is recorded, a replay cannot reproduce their effect.
         """
-        joints = self._attendance
+        joints = self._undriven_joints
         self._final_foot = self.body.foot
         self._final_state = tuple(self.body.angles_rad), tuple(self.body.rates_rad_s)
         self._final_undriven = joints.undriven(self.roster) if joints.undriven_since else ()
@@ -355,22 +364,22 @@ class Plant:
 
     def _step_on_moving_support(self, torques_nm: Sequence[float]) -> None:
         body, goal = self.body, self._platform.at(self.tick + 1)
-        body.support = body.support.on_the_way_to(goal, self.config.run.tick_s)
+        body.support = body.support.towards(goal, self.config.run.tick_s)
         body.step(torques_nm)
-        body.support = body.support.placed_as(goal)  # Removes rounding errors.
+        body.support = body.support.with_state_of(goal)  # Removes rounding errors.
 
-    def _hand_over(self) -> None:
+    def _update_joint_modes(self) -> None:
         """Release the joints of boards that left in this tick, and engage newly ready boards."""
-        for board, why in sorted(self._left.items()):
-            self._leave_alone(board, why)
-        self._left.clear()
-        for board in sorted(self._attendance.undriven_since):
-            self._attendance.begin(board, self.latest[board])
+        for board, why in sorted(self._departed.items()):
+            self._abandon_joint(board, why)
+        self._departed.clear()
+        for board in sorted(self._undriven_joints.undriven_since):
+            self._undriven_joints.drive_if_ready(board, self.latest[board])
 
-    def _leave_alone(self, board: int, why: Why) -> None:
+    def _abandon_joint(self, board: int, why: DepartureCause) -> None:
         if why == "unplugged" and board in self.sockets.boards:
             self.sockets.detach(board)
             return
-        event = self._attendance.leave(board, self.tick)
+        event = self._undriven_joints.leave(board, self.tick)
         if event is not None:
             self.events.append(event)

@@ -10,23 +10,23 @@ from collections.abc import Callable, Iterable
 from typing import Literal, NamedTuple
 
 LAUNCHER_WITHIN_S = 30.0
-PEOPLE_WITHIN_S = 60.0
+MANUAL_WITHIN_S = 60.0
 
-What = Literal["plug", "unplug"]
-DONE: dict[What, str] = {"plug": "plugged in", "unplug": "unplugged"}
+PlugAction = Literal["plug", "unplug"]
+DONE: dict[PlugAction, str] = {"plug": "plugged in", "unplug": "unplugged"}
 
 
 class Wait(NamedTuple):
     """A pending plug or unplug, and its start time."""
 
-    what: What
+    action: PlugAction
     since_s: float
 
 
 class FailedPlug(NamedTuple):
     """A failed plug or unplug, and the reason."""
 
-    what: What
+    action: PlugAction
     why: str
 
 
@@ -44,17 +44,17 @@ class Plugs:
     ) -> None:
         self.joints = joints
         self.launched = start_command is None
-        self.within_s = within_s or (LAUNCHER_WITHIN_S if self.launched else PEOPLE_WITHIN_S)
+        self.within_s = within_s or (LAUNCHER_WITHIN_S if self.launched else MANUAL_WITHIN_S)
         self.failures: dict[int, FailedPlug] = {}
-        self.pulled: set[int] = set()
+        self.unplug_queued: set[int] = set()
         """Boards whose unplug a control client has queued, but which has not begun."""
-        self.left: set[int] = set()
+        self.exited: set[int] = set()
         """Boards being plugged in whose latest process enrolled and then ended."""
         self.modules: dict[int, str] = {}
         """The name of the module that was last requested for each socket."""
         self.started_by_hand: set[int] = set()
         """Boards whose process the launcher did not start, and cannot end."""
-        self._how_to_start = start_command
+        self._start_command = start_command
         self._waits: dict[int, Wait] = {}
 
     @property
@@ -64,20 +64,20 @@ class Plugs:
 
     def starting(self, board: int) -> bool:
         """Return whether the plant is waiting for a board's process to start."""
-        return board in self._waits and self._waits[board].what == "plug"
+        return board in self._waits and self._waits[board].action == "plug"
 
     def ending(self, board: int) -> bool:
         """Return whether the plant is waiting for a board's process to end."""
-        return board in self._waits and self._waits[board].what == "unplug"
+        return board in self._waits and self._waits[board].action == "unplug"
 
-    def ask(self, board: int, action: What) -> str | None:
+    def request(self, board: int, action: PlugAction) -> str | None:
         """Note a client's request; return the instruction for the user, if one is needed."""
         self.failures.pop(board, None)
         if action == "unplug":
-            self.pulled.add(board)
-        return self.to_do(board, action)
+            self.unplug_queued.add(board)
+        return self.instruction(board, action)
 
-    def begin(self, board: int, action: What, now_s: float) -> None:
+    def begin(self, board: int, action: PlugAction, now_s: float) -> None:
         """Start the timeout for a plug or unplug."""
         self.end(board)
         self._waits[board] = Wait(action, now_s)
@@ -86,8 +86,8 @@ class Plugs:
     def end(self, board: int) -> None:
         """Stop waiting for a board."""
         self._waits.pop(board, None)
-        self.pulled.discard(board)
-        self.left.discard(board)
+        self.unplug_queued.discard(board)
+        self.exited.discard(board)
 
     def overdue(self, now_s: float) -> list[int]:
         """Return the boards whose timeout has expired."""
@@ -102,37 +102,37 @@ class Plugs:
             return f"its process has not ended {within}"
         if enrolled:
             return f"it has enrolled, but its links have not come up {within}"
-        if board in self.left:
+        if board in self.exited:
             return f"its process has ended, and no other has enrolled {within}"
         return f"it has not enrolled {within}"
 
     def fail(self, board: int, why: str) -> str:
         """Abandon a plug or unplug and return the line to log."""
-        failure = FailedPlug(self._waits[board].what, why)
+        failure = FailedPlug(self._waits[board].action, why)
         self.end(board)
         self.failures[board] = failure
-        preposition = "without" if failure.what == "plug" else "with"
-        joint, done = self.joints[board], DONE[failure.what]
+        preposition = "without" if failure.action == "plug" else "with"
+        joint, done = self.joints[board], DONE[failure.action]
         return f"{joint} could not be {done}: {why}; continuing {preposition} it"
 
-    def failure(self, board: int, action: What) -> str | None:
+    def failure(self, board: int, action: PlugAction) -> str | None:
         """Return the reason why the last such attempt failed, or None."""
         last = self.failures.get(board)
-        return None if last is None or last.what != action else last.why
+        return None if last is None or last.action != action else last.why
 
-    def to_do(self, board: int, action: What) -> str | None:
+    def instruction(self, board: int, action: PlugAction) -> str | None:
         """Return the user's instruction for a plug or unplug; None if a launcher does it."""
         joint, within = self.joints[board], f"within {self.within_s:g} s"
         if action == "unplug" and (not self.launched or board in self.started_by_hand):
             return f"end the process of {joint} {within}"
-        if self._how_to_start is None:
+        if self._start_command is None:
             return None
-        command = self._how_to_start(joint)
+        command = self._start_command(joint)
         if board in self.modules:
             command += f" --module FILE, where FILE describes {self.modules[board]}"
         return f"start {joint} {within}: {command}"
 
-    def all_to_do(self) -> Iterable[str]:
+    def instructions(self) -> Iterable[str]:
         """Return the user's instructions for all pending plugs and unplugs."""
-        lines = (self.to_do(board, wait.what) for board, wait in self._waits.items())
+        lines = (self.instruction(board, wait.action) for board, wait in self._waits.items())
         return filter(None, lines)

@@ -14,7 +14,7 @@ def segments_m(body: SimulatedBody) -> list[tuple[Point, Point]]:
     parents, foot = body.chain.structure.parents, body.foot
     ankle = (body.support.translation_m, 0.0) if foot is None else (foot.forward_m, foot.up_m)
     for segment, parent, orientation_rad in zip(
-        body.chain.links, parents, body.orientations_rad(), strict=True
+        body.chain.segments, parents, body.orientations_rad(), strict=True
     ):
         start = ankle if parent == GROUND else lines[parent][1]
         end = (
@@ -29,7 +29,7 @@ def com_m(body: SimulatedBody) -> Point:
     """Return the position of the centre of mass."""
     forward_m = up_m = mass_kg = 0.0
     for segment, ((x_m, y_m), _), orientation_rad in zip(
-        body.chain.links, segments_m(body), body.orientations_rad(), strict=True
+        body.chain.segments, segments_m(body), body.orientations_rad(), strict=True
     ):
         forward_m += segment.mass_kg * (x_m + segment.com_m * sin(orientation_rad))
         up_m += segment.mass_kg * (y_m + segment.com_m * cos(orientation_rad))

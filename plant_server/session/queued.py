@@ -17,7 +17,7 @@ class QueuedState:
         self._plant = plant
         self._plugs = plugs
         unfinished = [Unplug(board) for board in plugs.waited_for if plugs.ending(board)]
-        self.commands: list[Scheduled] = [*unfinished, *plant.agenda.due_by(tick)]
+        self.commands: list[Scheduled] = [*unfinished, *plant.command_queue.due_by(tick)]
         """The commands that precede it, including unplugs that wait for a process to end."""
         self._last = {
             command.board: command
@@ -59,10 +59,10 @@ class QueuedState:
 
     def coms_m(self) -> list[float]:
         """Return each segment's nominal centre of mass, with the modules that will be attached."""
-        coms_m = [segment.com_m for segment in self._plant.config.links]
+        coms_m = [segment.com_m for segment in self._plant.config.segment_specs]
         for socket, module in self._plant.sockets.plan_after(self.commands).modules.items():
             coms_m[socket] = module.link.com_m
         return coms_m
 
     def _starting(self, board: int) -> bool:
-        return self._plant.start_up.under_way(board) or self._plugs.starting(board)
+        return self._plant.start_up.is_starting(board) or self._plugs.starting(board)

@@ -23,13 +23,13 @@ from plant_server.hardware.actuators import SAFE_TORQUE_NM
 from plant_server.session.plant import Plant
 from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
-from protocol.robot.events import FreshTorque, StaleTorque, Why
+from protocol.robot.events import DepartureCause, FreshTorque, StaleTorque
 from protocol.wire.frames import NO_TICK, ProtocolError, Reason, TorqueFrame
 from protocol.wire.trace import Mark, Trace
 
 
 @dataclass(slots=True)
-class RealtimeAccount:
+class DeadlineTally:
     """A board's deadline statistics, from the traces received so far."""
 
     periods: int = 0
@@ -41,7 +41,7 @@ class RealtimeAccount:
     """The tick of the latest observation that the board has used."""
 
 
-class FreeRunning:
+class RealtimeDriver:
     """Drives a plant that does not wait for its boards."""
 
     def __init__(self, plant: Plant) -> None:
@@ -50,15 +50,15 @@ class FreeRunning:
         self.cadence = plant.config.cadence
         self.stale_ticks = [0] * plant.size
         """Ticks in which a board's torque was too old to be applied."""
-        self.said_ticks = [0] * plant.size
+        self.sent_ticks = [0] * plant.size
         """The tick from which the age of each board's torque is counted."""
-        self.tallies = [RealtimeAccount() for _ in range(plant.size)]
+        self.tallies = [DeadlineTally() for _ in range(plant.size)]
         self._in_force: list[bytes] = [b""] * plant.size
         self._expired_unseen: set[int] = set()
         self.stale = [False] * plant.size
         """Whether the latest torque of each board has expired."""
 
-    def remove(self, board: int, why: Why) -> None:
+    def remove(self, board: int, why: DepartureCause) -> None:
         """Remove a board from the roster and stop applying its torque."""
         if self.plant.roster.present(board):
             self.plant.remove(board, why, midway=False)
@@ -78,15 +78,15 @@ class FreeRunning:
         try:
             frame = self._read(board, payload)
         except ProtocolError as error:
-            plant.refuse(board, error.reason)
+            plant.reject(board, error.reason)
             return False
-        plant.telemetry.take(board, frame)
+        plant.telemetry.add(board, frame)
         latest = plant.latest[board]
         if latest is not None and frame.tick <= latest.tick:
             return False
         self._in_force[board] = payload
-        self.said_ticks[board] = min(frame.tick, plant.tick)
-        plant.actuators.ask(board, frame.torque_nm)
+        self.sent_ticks[board] = min(frame.tick, plant.tick)
+        plant.actuators.set_command(board, frame.torque_nm)
         plant.latest[board] = frame
         return True
 
@@ -100,7 +100,7 @@ class FreeRunning:
         try:
             frame = self._read(board, payload)
         except ProtocolError as error:
-            self.plant.refuse(board, error.reason)
+            self.plant.reject(board, error.reason)
             return False
         latest = self.plant.latest[board]
         return latest is None or frame.tick > latest.tick
@@ -139,12 +139,12 @@ class FreeRunning:
         if unseen and board not in self._expired_unseen:
             self.stale[board] = False
             return b""
-        stale = unseen or plant.tick - self.said_ticks[board] > self.cadence.age_ticks_max
+        stale = unseen or plant.tick - self.sent_ticks[board] > self.cadence.age_ticks_max
         if stale != self.stale[board]:
             self.stale[board] = stale
             plant.events.append(StaleTorque(board) if stale else FreshTorque(board))
         if not stale:
             return self._in_force[board]
         self.stale_ticks[board] += 1
-        plant.actuators.ask(board, SAFE_TORQUE_NM)
+        plant.actuators.set_command(board, SAFE_TORQUE_NM)
         return b""

@@ -11,11 +11,11 @@ DIVERGED = "diverged"
 STOPPED = "stopped"
 CUT_OFF = "cut off"
 """The termination reasons. `termination.RUN_ENDS` describes each of them."""
-BY_ITSELF = (COMPLETE, FELL, DIVERGED)
+NATURAL_ENDINGS = (COMPLETE, FELL, DIVERGED)
 """The reasons that follow from the simulation itself rather than from an interruption."""
 
 
-NO_MOTION = (
+DIVERGENCE_HINT = (
     "the motion is too fast for the integration step, so the last ticks are not physical; "
     "increase run.substeps"
 )
@@ -82,7 +82,7 @@ def last_line(outcome: Outcome, tick_s: float) -> str:
     """Describe why a run ended before its last tick."""
     at = f"{outcome.ending} at {outcome.tick * tick_s:.2f} s"
     if outcome.ending == DIVERGED:
-        return f"{at}: {NO_MOTION}"
+        return f"{at}: {DIVERGENCE_HINT}"
     if outcome.ending != FELL:
         return outcome.ending
     sentences = [at]

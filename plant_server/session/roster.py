@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Sequence
 from itertools import compress
 
-from protocol.robot.body_changes import SegmentOrder, said_of
+from protocol.robot.body_changes import SegmentOrder, segment_values
 from protocol.robot.events import (
     ANY,
     PERFECT,
@@ -18,12 +18,12 @@ from protocol.robot.events import (
     LinkParameters,
     ReferenceChange,
     ReferenceOrder,
-    concerns,
+    applies_to,
     encode_board_command,
     parameters_after,
 )
 from protocol.robot.hardware import Segment
-from protocol.robot.structure import Near
+from protocol.robot.structure import Adjacency
 from protocol.wire.frames import FRAME_BYTES_MAX, NO_TICK
 
 
@@ -32,12 +32,12 @@ class Roster:
 
     def __init__(
         self,
-        adjacency: Near,
+        adjacency: Adjacency,
         initial_faults: dict[tuple[int, int], LinkParameters],
         references_rad: Sequence[float],
         segments: Sequence[Segment],
     ) -> None:
-        self.near = adjacency
+        self.adjacency = adjacency
         """Neighbour indices of each board."""
         self.size = size = len(adjacency)
         self.incarnations = [0] * size
@@ -49,9 +49,9 @@ class Roster:
             for sender in senders
         }
         self.references_rad = list(references_rad)
-        self.sheets = list(segments)
+        self.segments = list(segments)
         """The segment above each joint."""
-        self.newcomers: set[int] = set()
+        self.just_admitted: set[int] = set()
         """Boards admitted since the last tick, which have received none of its link frames."""
         self._at_boot = dict(self.links), list(references_rad), list(segments)
         self._outboxes: list[deque[bytes]] = [deque() for _ in range(size)]
@@ -63,15 +63,17 @@ class Roster:
         self.incarnations[board] = incarnation
         self._sides = None
         self.completed_ticks[board] = NO_TICK
-        self.newcomers.add(board)
+        self.just_admitted.add(board)
         self._outboxes[board].clear()
         links, references_rad, segments = self._at_boot
-        incoming = [(sender, board) for sender in self.near[board]]
-        self._tell(board, {pair for pair in incoming if self.links[pair] != links[pair]})
+        incoming = [(sender, board) for sender in self.adjacency[board]]
+        self._send_link_parameters(
+            board, {pair for pair in incoming if self.links[pair] != links[pair]}
+        )
         if self.references_rad[board] != references_rad[board]:
-            self._refer(board)
-        if self.sheets[board] != segments[board]:
-            self._tell_sheet(board)
+            self._send_reference(board)
+        if self.segments[board] != segments[board]:
+            self._send_segment(board)
 
     def remove(self, board: int) -> None:
         """Remove a board from the roster."""
@@ -86,36 +88,36 @@ class Roster:
         else:
             for board in compress(range(self.size), answers):
                 self.completed_ticks[board] = tick
-        self.newcomers.clear()
+        self.just_admitted.clear()
 
     def present(self, board: int) -> bool:
         """Return whether a joint has a board."""
         return self.incarnations[board] != 0
 
-    def refer(self, command: ReferenceChange) -> None:
+    def set_reference(self, command: ReferenceChange) -> None:
         """Change a board's reference and notify the board."""
         self.references_rad[command.board] = command.reference_rad
-        self._refer(command.board)
+        self._send_reference(command.board)
 
     def refit(self, board: int, segment: Segment) -> None:
         """Change the segment above a joint and notify that joint's board only."""
-        self.sheets[board] = segment
-        self._tell_sheet(board)
+        self.segments[board] = segment
+        self._send_segment(board)
 
     def install(self, socket: int, segment: Segment, reference_rad: float) -> None:
         """Set the values with which the next board of a socket boots."""
         _, references_rad, segments = self._at_boot
-        self.sheets[socket] = segments[socket] = segment
+        self.segments[socket] = segments[socket] = segment
         self.references_rad[socket] = references_rad[socket] = reference_rad
 
     def change(self, command: LinkCommand) -> None:
         """Apply a link command and notify the receivers of the affected links."""
         self._sides = None
-        concerned = {pair for pair in self.links if concerns(command, *pair)}
+        concerned = {pair for pair in self.links if applies_to(command, *pair)}
         for pair in concerned:
             self.links[pair] = parameters_after(command, self.links[pair])
         for board in range(self.size):
-            self._tell(board, concerned)
+            self._send_link_parameters(board, concerned)
 
     def command_for(self, board: int, bytes_max: int = FRAME_BYTES_MAX) -> bytes:
         """Return a board's next command if it has one that fits; the others stay queued."""
@@ -124,8 +126,8 @@ class Roster:
 
     def neighbours_of(self, board: int) -> list[tuple[int, int, int]]:
         """Return the fields of `Neighbour` for each of a board's neighbours."""
-        new, neighbours = board in self.newcomers, []
-        for other in self.near[board]:
+        new, neighbours = board in self.just_admitted, []
+        for other in self.adjacency[board]:
             completed_tick = NO_TICK if new else self.completed_ticks[other]
             neighbours.append((self.incarnations[other], completed_tick, 1))
         return neighbours
@@ -145,19 +147,19 @@ class Roster:
             while reached:
                 board = reached.pop()
                 side.append(board)
-                linked = [other for other in self.near[board] if other in unvisited]
-                linked = [other for other in linked if not self._apart(board, other)]
+                linked = [other for other in self.adjacency[board] if other in unvisited]
+                linked = [other for other in linked if not self._is_cut(board, other)]
                 unvisited.difference_update(linked)
                 reached += linked
             sides.append(sorted(side))
         return sides
 
-    def _apart(self, board: int, other: int) -> bool:
+    def _is_cut(self, board: int, other: int) -> bool:
         return bool(self.links[board, other].cut and self.links[other, board].cut)
 
-    def _tell(self, board: int, pairs: set[tuple[int, int]]) -> None:
+    def _send_link_parameters(self, board: int, pairs: set[tuple[int, int]]) -> None:
         """Send a board the parameters of these incoming links; one order if all are equal."""
-        neighbours = self.near[board]
+        neighbours = self.adjacency[board]
         senders = [sender for sender in neighbours if (sender, board) in pairs]
         parameters = [self.links[sender, board] for sender in senders]
         all_selected = len(senders) == len(neighbours)
@@ -166,11 +168,11 @@ class Roster:
         for sender, current in zip(senders, parameters, strict=False):
             self._send(board, LinkOrder(sender, current))
 
-    def _refer(self, board: int) -> None:
+    def _send_reference(self, board: int) -> None:
         self._send(board, ReferenceOrder(self.references_rad[board]))
 
-    def _tell_sheet(self, board: int) -> None:
-        self._send(board, SegmentOrder(*said_of(self.sheets[board])))
+    def _send_segment(self, board: int) -> None:
+        self._send(board, SegmentOrder(*segment_values(self.segments[board])))
 
     def _send(self, board: int, message: BoardCommand) -> None:
         if self.present(board):

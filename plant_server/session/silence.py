@@ -11,21 +11,21 @@ class Silence:
 
     def __init__(self) -> None:
         self.opened_s = 0.0
-        self._heard_s: dict[int, float] = {}
+        self._reset_s: dict[int, float] = {}
 
     def begin(self, now_s: float) -> None:
         """Restart all timers when a tick is opened."""
         self.opened_s = now_s
-        self._heard_s.clear()
+        self._reset_s.clear()
 
-    def heard(self, board: int, now_s: float) -> None:
+    def reset(self, board: int, now_s: float) -> None:
         """Restart a board's timer after a sign of life or an updated observation."""
-        self._heard_s[board] = now_s
+        self._reset_s[board] = now_s
 
     def longer_than(self, timeout_s: float, boards: Iterable[int], now_s: float) -> list[int]:
         """Return those of `boards` that have been silent for at least the timeout."""
         return [
             board
             for board in boards
-            if now_s - self._heard_s.get(board, self.opened_s) >= timeout_s
+            if now_s - self._reset_s.get(board, self.opened_s) >= timeout_s
         ]

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 
 from plant_server.session.config import PlantConfig, plant_config
-from plant_server.session.step_check import check_body, links_after
+from plant_server.session.step_check import check_body, segments_after
 from protocol.robot.body_changes import BodyCommand, LoadError, Swap
 from protocol.robot.events import LinkCommand, Plug, Scheduled, Unplug, boards_of
 from protocol.robot.hardware import Segment
@@ -24,7 +24,7 @@ class SocketPlan:
     ) -> None:
         self._config = config
         self.modules = dict(modules)
-        self._links = tuple(segments)
+        self._segments = tuple(segments)
         self.latest = dict(latest)
         """The latest attachment of each socket, which a plug without a module repeats."""
 
@@ -49,10 +49,10 @@ class SocketPlan:
             if isinstance(command, Unplug):
                 del self.modules[board]
         try:
-            self._links = links_after(config, self._links, command)
+            self._segments = segments_after(config, self._segments, command)
         except LoadError as error:
             assert isinstance(command, BodyCommand)
-            raise ModuleError(f"{config.segments[command.link]}: {error}") from error
+            raise ModuleError(f"{config.segment_names[command.link]}: {error}") from error
 
     def _attach(self, command: Attach) -> None:
         config, board = self._config, command.board
@@ -64,12 +64,12 @@ class SocketPlan:
         if board in self.modules:
             raise ModuleError(f"{joint} holds {self.modules[board].name}; unplug {joint} first")
         self._check_network({*self.modules, board}, joint)
-        segments = links_after(config, self._links, command)
+        segments = segments_after(config, self._segments, command)
         try:
             check_body(config, segments)
         except ScenarioError as error:
             raise ModuleError(str(error)) from error
-        self.modules[board], self._links = decode_module(command.module), segments
+        self.modules[board], self._segments = decode_module(command.module), segments
         self.latest[board] = command
 
     def _check_network(self, occupied: set[int], joint: str) -> None:
@@ -102,7 +102,7 @@ def check_socket_events(scenario: Scenario) -> None:
     ):
         return
     config = plant_config(scenario)
-    plan = SocketPlan(config, {}, config.links, {})
+    plan = SocketPlan(config, {}, config.segment_specs, {})
     for tick, command in config.events:
         try:
             plan.apply(command)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from plant_server.body.articulated import chain_of
 from plant_server.session.socket_rules import SocketPlan
 from plant_server.session.undriven_joints import UndrivenJoints
-from protocol.robot.body_changes import Refit, said_of
+from protocol.robot.body_changes import Refit, segment_values
 from protocol.robot.events import Plug, Scheduled
 from protocol.robot.hardware import Segment
 from protocol.robot.modules import PLACEHOLDER, Attach, Module, ModuleError, ModuleRejection
@@ -27,7 +27,7 @@ class Sockets:
 
     def __init__(self, plant: "Plant", undriven_joints: UndrivenJoints) -> None:
         self._plant = plant
-        self._attendance = undriven_joints
+        self._undriven_joints = undriven_joints
         self.boards = plant.config.structure.sockets
         self.modules: dict[int, Module] = {}
         """The attached modules by socket, with or without a running board."""
@@ -65,26 +65,30 @@ class Sockets:
         plant.actuators.install(board, module.servo.torque_limit_nm, module.actuator)
         plant.roster.install(board, module.link, module.reference_rad)
         self._set_segment(board, module.link)
-        self._attendance.occupy(board, plant.tick)
+        self._undriven_joints.occupy(board, plant.tick)
         return True
 
     def detach(self, board: int) -> None:
         """Remove a socket's module from the body, if it has one."""
         if self.modules.pop(board, None) is not None:
             self._set_segment(board, PLACEHOLDER)
-            self._attendance.vacate(board)
+            self._undriven_joints.vacate(board)
             self._plant.roster.install(board, PLACEHOLDER, 0.0)
 
     def _plan(self) -> SocketPlan:
         plant = self._plant
-        return SocketPlan(plant.config, self.modules, plant.body.chain.links, self._latest)
+        return SocketPlan(plant.config, self.modules, plant.body.chain.segments, self._latest)
 
     def _set_segment(self, board: int, segment: Segment) -> None:
         plant, config = self._plant, self._plant.config
-        segments = list(plant.body.chain.links)
+        segments = list(plant.body.chain.segments)
         segments[board] = segment
         chain = chain_of(segments, structure=config.structure, arithmetic=config.run.math)
-        plant.events.append(Refit(board, *said_of(segment), plant.body.refit(chain)))
+        plant.events.append(Refit(board, *segment_values(segment), plant.body.refit(chain)))
         plant.config = config._replace(
-            links=(*config.links[:board], segment, *config.links[board + 1 :])
+            segment_specs=(
+                *config.segment_specs[:board],
+                segment,
+                *config.segment_specs[board + 1 :],
+            )
         )

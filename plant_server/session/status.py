@@ -8,7 +8,7 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.pose import com_m, segments_m
 from plant_server.session.queued import QueuedState
-from plant_server.session.realtime import FreeRunning
+from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.watch import PlantWatch
 from protocol.robot.events import PERFECT, values_of
 from protocol.robot.states import State
@@ -19,7 +19,7 @@ ONE_WAY_AFTER_TICKS = 100
 """A link counts as one-way if its frames go unacknowledged for longer; no link delay is as long."""
 
 
-def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
+def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> dict[str, Any]:
     """Return the robot's status as a JSON-compatible dictionary."""
     plant, joints, plugs = driver.plant, watch.joints, watch.plugs
     waiting_for = driver.waiting_for if isinstance(driver, Lockstep) else []
@@ -29,7 +29,7 @@ def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
         "ticks": plant.config.run.ticks,
         "held": watch.pace is not None and watch.pace.holds(plant.tick),
         "pace": watch.pace and watch.pace.pace,
-        "segments": list(plant.config.segments),
+        "segments": list(plant.config.segment_names),
         "segments_m": segments_m(plant.body),
         "parents": list(plant.config.structure.parents),
         "trunk": plant.config.structure.trunk,
@@ -38,14 +38,14 @@ def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
         "torques_nm": plant.body.torques_nm,
         "orientations_rad": plant.body.orientations_rad(),
         "com_m": com_m(plant.body),
-        "lengths_m": [segment.length_m for segment in plant.body.chain.links],
-        "coms_m": [segment.com_m for segment in plant.config.links],
+        "lengths_m": [segment.length_m for segment in plant.body.chain.segments],
+        "coms_m": [segment.com_m for segment in plant.config.segment_specs],
         "waits_for": [joints[board] for board in waiting_for or plugs.waited_for],
         "late": [joints[board] for board in watch.late],
         "missing": [joints[board] for board in _missing(plant, watch)],
         "unlinked": [joints[board] for board in watch.unlinked],
         "begun": watch.begun,
-        "to_do": list(plugs.all_to_do()),
+        "to_do": list(plugs.instructions()),
         "sides": [[joints[board] for board in side] for side in plant.roster.sides()],
         "boards": [_board(plant, watch, board) for board in range(len(joints))],
         "sensor_faults": [
@@ -62,12 +62,12 @@ def status(driver: Lockstep | FreeRunning, watch: PlantWatch) -> dict[str, Any]:
                     for name, value in parameters._asdict().items()
                     if value != getattr(PERFECT, name)
                 },
-                "one_way": _is_deaf(plant, sender, receiver),
-                "heard": _heard(plant, sender, receiver),
+                "one_way": _is_one_way(plant, sender, receiver),
+                "heard": _consumed_frames(plant, sender, receiver),
             }
             for (sender, receiver), parameters in plant.roster.links.items()
         ],
-        "storms": [flood._asdict() for flood in watch.storms.raging],
+        "storms": [flood._asdict() for flood in watch.floods.active],
         "events": plant.events_recorded,
     }
     if plant.sockets.boards:
@@ -84,7 +84,7 @@ def _missing(plant: Plant, watch: PlantWatch) -> list[int]:
     return [board for board in range(plant.size) if board not in ignored]
 
 
-def _optional(driver: Lockstep | FreeRunning, joints: list[str]) -> dict[str, Any]:
+def _optional(driver: Lockstep | RealtimeDriver, joints: list[str]) -> dict[str, Any]:
     """Return the entries that only some robots have."""
     plant = driver.plant
     entries: dict[str, Any] = {}
@@ -99,7 +99,7 @@ def _optional(driver: Lockstep | FreeRunning, joints: list[str]) -> dict[str, An
         entries["foot"] = {**foot._asdict(), "ahead_m": sole.ahead_m, "behind_m": sole.behind_m}
     if plant.bus is not None:
         entries["bus"] = _bus(plant.bus, joints)
-    if isinstance(driver, FreeRunning):
+    if isinstance(driver, RealtimeDriver):
         entries["realtime"] = _realtime(driver, joints)
     return entries
 
@@ -138,7 +138,7 @@ def _bus(bus: RobotBus, joints: list[str]) -> dict[str, Any]:
     }
 
 
-def _realtime(driver: FreeRunning, joints: list[str]) -> list[dict[str, Any]]:
+def _realtime(driver: RealtimeDriver, joints: list[str]) -> list[dict[str, Any]]:
     """Return each board's deadline statistics and the age of its torque."""
     plant = driver.plant
     return [
@@ -157,7 +157,7 @@ def _realtime(driver: FreeRunning, joints: list[str]) -> list[dict[str, Any]]:
             driver.cadence.ticks_per_period,
             driver.tallies,
             plant.latest,
-            driver.said_ticks,
+            driver.sent_ticks,
             driver.stale_ticks,
             driver.stale,
             strict=True,
@@ -176,7 +176,7 @@ def _board(plant: Plant, watch: PlantWatch, board: int) -> dict[str, Any]:
         if failure is None
         else {"code": failure.code, "name": failure.code.title, "text": failure.text},
         "stuck": watch.stuck[board],
-        "plugging": watch.plugs.starting(board) or plant.agenda.expects_plug(board),
+        "plugging": watch.plugs.starting(board) or plant.command_queue.expects_plug(board),
         "plug_failure": watch.plugs.failure(board, "plug"),
         "unplug_failure": watch.plugs.failure(board, "unplug"),
         "counters": plant.telemetry.counters(board)._asdict(),
@@ -204,9 +204,9 @@ def _election(plant: Plant, joints: list[str], board: int) -> dict[str, Any] | N
     return {"epoch": rounds[-1].epoch, "rounds": candidates}
 
 
-def _heard(plant: Plant, sender: int, receiver: int) -> int:
+def _consumed_frames(plant: Plant, sender: int, receiver: int) -> int:
     """Return the number of frames that a board has consumed from a sender during the run."""
-    return plant.telemetry.heard(receiver, plant.roster.near[receiver].index(sender))
+    return plant.telemetry.consumed_frames(receiver, plant.roster.adjacency[receiver].index(sender))
 
 
 def _state(plant: Plant, watch: PlantWatch, board: int) -> str:
@@ -218,10 +218,10 @@ def _state(plant: Plant, watch: PlantWatch, board: int) -> str:
     return State.ENROLLING.name.lower() if enrolled else ABSENT
 
 
-def _is_deaf(plant: Plant, sender: int, receiver: int) -> bool:
+def _is_one_way(plant: Plant, sender: int, receiver: int) -> bool:
     """Return whether the sender reports that the receiver has long been missing its frames."""
     frame = plant.latest[sender]
     if frame is None or plant.latest[receiver] is None:
         return False
-    link = plant.roster.near[sender].index(receiver)
+    link = plant.roster.adjacency[sender].index(receiver)
     return frame.links[link].unheard_ticks > ONE_WAY_AFTER_TICKS

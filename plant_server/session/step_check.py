@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from plant_server.body.step_size import Element, StepDemand, step_demand
 from plant_server.session.config import PlantConfig, plant_config
-from protocol.robot.body_changes import BodyCommand, LoadError, refitted
+from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
 from protocol.robot.events import Scheduled, Unplug
 from protocol.robot.hardware import Segment
 from protocol.robot.modules import PLACEHOLDER, Attach, decode_module
@@ -57,20 +57,20 @@ def with_enough_steps(scenario: Scenario) -> Scenario:
 
 def _bodies(config: PlantConfig) -> Iterator[Sequence[Segment]]:
     """Yield the initial segments, and the segments after each event that changes them."""
-    segments = config.links
+    segments = config.segment_specs
     yield segments
     for _, command in config.events:
         with suppress(LoadError):  # `check_socket_events` reports it.
-            if (changed := links_after(config, segments, command)) is not segments:
+            if (changed := segments_after(config, segments, command)) is not segments:
                 yield (segments := changed)
 
 
-def links_after(
+def segments_after(
     config: PlantConfig, segments: tuple[Segment, ...], command: Scheduled
 ) -> tuple[Segment, ...]:
     """Return the segments after a command; `segments` if it has no effect. Raises `LoadError`."""
     if isinstance(command, BodyCommand):
-        return refitted(segments, command)
+        return apply_body_command(segments, command)
     if isinstance(command, Attach | Unplug) and command.board in config.structure.sockets:
         segment = decode_module(command.module).link if isinstance(command, Attach) else PLACEHOLDER
         return (*segments[: command.board], segment, *segments[command.board + 1 :])
@@ -80,7 +80,7 @@ def links_after(
 def _demand(config: PlantConfig, segments: Sequence[Segment]) -> StepDemand:
     return step_demand(
         segments,
-        [*_own(config), *_standing_in(config)],
+        [*_built_in_elements(config), *_unattended_elements(config)],
         initial_angles_rad=config.initial_angles_rad,
         structure=config.structure,
         arithmetic=config.run.math,
@@ -88,13 +88,13 @@ def _demand(config: PlantConfig, segments: Sequence[Segment]) -> StepDemand:
     )
 
 
-def _own(config: PlantConfig) -> Iterator[Element]:
+def _built_in_elements(config: PlantConfig) -> Iterator[Element]:
     for joint, spring in enumerate(config.passive):
         if spring is not None:
             yield Element(joint, spring.stiffness_nm_rad, spring.damping_nm_s_rad)
 
 
-def _standing_in(config: PlantConfig) -> Iterator[Element]:
+def _unattended_elements(config: PlantConfig) -> Iterator[Element]:
     for joint, unattended in enumerate(config.unattended):
         if unattended.how == "passive":
             yield Element(joint, unattended.stiffness_nm_rad, unattended.damping_nm_s_rad)
@@ -102,20 +102,23 @@ def _standing_in(config: PlantConfig) -> Iterator[Element]:
 
 def _too_fast(config: PlantConfig, demand: StepDemand, steps: int) -> str:
     """Describe the setting that is too fast for the given number of steps."""
-    key, value, part = _at_fault(config, demand)
+    key, value, part = _responsible_setting(config, demand)
     tick_ms, time_ms = config.run.tick_s * 1e3, 1e3 / demand.rate_rad_s
     budget = f"{steps} step{'s' * (steps > 1)} in a tick of {tick_ms:g} ms"
     return f"{key}: {value} moves the {part} within {time_ms:.3g} ms, too fast for {budget}"
 
 
-def _at_fault(config: PlantConfig, demand: StepDemand) -> tuple[str, str, str]:
+def _responsible_setting(config: PlantConfig, demand: StepDemand) -> tuple[str, str, str]:
     """Return the responsible key, its value, and the joint or segment that it moves."""
     if demand.cause == "gravity":
-        return "run.tick_ms", "gravity", config.segments[demand.joint]
+        return "run.tick_ms", "gravity", config.segment_names[demand.joint]
     name = f"{demand.cause}_{UNITS[demand.cause]}"
     values = [
         (getattr(element, name), table)
-        for table, elements in (("passive", _own(config)), ("unattended", _standing_in(config)))
+        for table, elements in (
+            ("passive", _built_in_elements(config)),
+            ("unattended", _unattended_elements(config)),
+        )
         for element in elements
         if element.joint == demand.joint
     ]

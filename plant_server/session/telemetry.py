@@ -19,7 +19,7 @@ ROUNDS_KEPT_MAX = 32
 """Election rounds kept per board, enough for a chain of that many boards."""
 UNREAD_MAX = 32
 _count, _round = attrgetter("counter", "counted"), attrgetter("epoch", "round")
-_uses, _heard_mask = attrgetter("links"), attrgetter("heard_mask")
+_receipts, _consumed_mask = attrgetter("links"), attrgetter("heard_mask")
 
 
 class Failure(NamedTuple):
@@ -38,15 +38,15 @@ class Telemetry:
 
     def __init__(self, size: int) -> None:
         self.failures: list[Failure | None] = [None] * size
-        self.refused = [Counter[Reason]() for _ in range(size)]
+        self.rejected = [Counter[Reason]() for _ in range(size)]
         """Rejected frames of each board during the run, by reason."""
         self._unread: list[list[TorqueFrame]] = [[] for _ in range(size)]
         self._counted: list[dict[int, int]] = [{} for _ in range(size)]
         self._rounds: list[list[TorqueFrame]] = [[] for _ in range(size)]
-        self._heard = [Counter[int]() for _ in range(size)]
+        self._consumed = [Counter[int]() for _ in range(size)]
         self._parts: list[list[str]] = [[] for _ in range(size)]
 
-    def forget(self, board: int) -> None:
+    def reset(self, board: int) -> None:
         """Reset a board's telemetry for its next incarnation."""
         self._read(board)
         self.failures[board] = None
@@ -54,7 +54,7 @@ class Telemetry:
         self._rounds[board] = []
         self._parts[board] = []
 
-    def take(self, board: int, frame: TorqueFrame) -> None:
+    def add(self, board: int, frame: TorqueFrame) -> None:
         """Buffer a torque frame for later evaluation."""
         unread = self._unread[board]
         unread.append(frame)
@@ -71,16 +71,16 @@ class Telemetry:
         self._read(board)
         return self._rounds[board]
 
-    def heard(self, board: int, link: int) -> int:
+    def consumed_frames(self, board: int, link: int) -> int:
         """Return the number of frames consumed on a link during the run; ideally one per tick."""
         self._read(board)
-        return self._heard[board][link]
+        return self._consumed[board][link]
 
     def _read(self, board: int) -> None:
         frames, self._unread[board] = self._unread[board], []
         self._counted[board].update(map(_count, frames))
-        for link, receipts in enumerate(zip(*map(_uses, frames), strict=True)):
-            self._heard[board][link] += sum(map(int.bit_count, map(_heard_mask, receipts)))
+        for link, receipts in enumerate(zip(*map(_receipts, frames), strict=True)):
+            self._consumed[board][link] += sum(map(int.bit_count, map(_consumed_mask, receipts)))
         for _, same_round in groupby(frames, _round):
             frame, rounds = next(same_round), self._rounds[board]
             if not rounds or rounds[-1].epoch != frame.epoch:

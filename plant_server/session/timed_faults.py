@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from plant_server.session.command_queue import Entry
 from plant_server.session.plant import Plant
-from protocol.robot.events import LinkChange, LinkCommand, LinkRepair, Plug, Unplug, concerns
+from protocol.robot.events import LinkChange, LinkCommand, LinkRepair, Plug, Unplug, applies_to
 
 Pair = tuple[int, int]
 DEFERRAL_TICKS_MAX = 10
@@ -46,12 +46,12 @@ class TimedFaults:
 
     def deferred_start(self, ticks: int | None) -> int | None:
         """Return the tick for a live command with this duration, or None if it need not wait."""
-        queue, next_tick = self._plant.agenda, self._plant.tick + 1
+        queue, next_tick = self._plant.command_queue, self._plant.tick + 1
         self._restore_ticks = {tick for tick in self._restore_ticks if tick >= next_tick}
         follows = self._deferred_tick >= next_tick
         if ticks is None and not (follows or self._restore_ticks):
             return None
-        execution_tick = queue.turn(next_tick, self._plant.next_command_tick)
+        execution_tick = queue.execution_tick(next_tick, self._plant.next_command_tick)
         taken = queue.busy_ticks(self._plant.next_command_tick) | self._restore_ticks
 
         def ends_on_time(start: int) -> bool:
@@ -78,20 +78,22 @@ class TimedFaults:
         if isinstance(command, LinkChange):
             self._queued.append((command, ticks))
         else:
-            self._plugs[command.board] = self._plant.agenda.add(tick + ticks, Plug(command.board))
+            self._plugs[command.board] = self._plant.command_queue.add(
+                tick + ticks, Plug(command.board)
+            )
 
     def cancel_plug(self, board: int, tick: int) -> None:
         """Cancel the end of a timed unplug if a command for `tick` precedes it."""
         entry = self._plugs.get(board)
         if entry is not None and entry.tick > tick:
-            self._plant.agenda.remove(entry)
+            self._plant.command_queue.remove(entry)
 
     def before_tick(self) -> None:
         """Track the command of the next tick or, if it has none, restore expired links."""
         if not (self._queued or self._layers):
             return
-        queue, tick = self._plant.agenda, self._plant.tick
-        if queue.turn(tick) > tick:
+        queue, tick = self._plant.command_queue, self._plant.tick
+        if queue.execution_tick(tick) > tick:
             due, *_ = queue.order_with(tick, LinkRepair(()))
             if isinstance(due, LinkCommand):
                 self._track(due, tick)
@@ -104,12 +106,12 @@ class TimedFaults:
         if ticks is None or isinstance(command, LinkRepair):
             for pair, name in list(self._layers):
                 replaced = isinstance(command, LinkRepair) or name in command.changes
-                if replaced and concerns(command, *pair):
+                if replaced and applies_to(command, *pair):
                     del self._layers[pair, name]
             return
         self._queued = [entry for entry in self._queued if entry[0] is not command]
         self._expiry_tick = min(self._expiry_tick, tick + ticks)
-        for pair in (pair for pair in links if concerns(command, *pair)):
+        for pair in (pair for pair in links if applies_to(command, *pair)):
             for name, value in command.changes.items():
                 original = Layer(getattr(links[pair], name), inf)
                 layers = self._layers.setdefault((pair, name), [original])
@@ -131,4 +133,6 @@ class TimedFaults:
             return
         changes = next(iter(needed.values()))
         pairs = tuple(pair for pair in needed if needed[pair] == changes)
-        self._plant.agenda.add(tick, LinkChange(() if len(pairs) == len(links) else pairs, changes))
+        self._plant.command_queue.add(
+            tick, LinkChange(() if len(pairs) == len(links) else pairs, changes)
+        )

@@ -9,7 +9,7 @@ from protocol.robot.hardware import UnattendedJoint
 from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame
 
-NOT_YET = (State.SYNCING, State.FAULT)
+NOT_READY_STATES = (State.SYNCING, State.FAULT)
 """A board does not take over an undriven joint while it is in one of these states."""
 
 
@@ -39,9 +39,9 @@ class UndrivenJoints:
         self.undriven_since.pop(board, None)
         self.body.release(board)
 
-    def begin(self, board: int, frame: TorqueFrame | None) -> None:
+    def drive_if_ready(self, board: int, frame: TorqueFrame | None) -> None:
         """Let a board drive its joint once its torque frame shows that it is ready."""
-        if frame is not None and frame.state not in NOT_YET:
+        if frame is not None and frame.state not in NOT_READY_STATES:
             self.drive(board)
 
     def leave(self, board: int, tick: int) -> EnergyLoss | None:

@@ -33,25 +33,25 @@ class PlantWatch:
         """Before the run begins: enrolled boards whose links are not up."""
         self.stuck = [0] * len(joints)
         """The number of times that each board's watchdog has reported it stuck."""
-        self.storms = FloodDetector()
+        self.floods = FloodDetector()
         self._unreadable: dict[str, Counter[Reason]] = {ENROLMENT_REQUESTS: Counter()}
 
     def count(self, origin: str, reason: Reason) -> None:
         """Count a rejected message that belongs to no tick."""
         self._unreadable.setdefault(origin, Counter())[reason] += 1
 
-    def look(self, now_s: float, plant: Plant) -> list[FrameFlood]:
+    def detect_floods(self, now_s: float, plant: Plant) -> list[FrameFlood]:
         """Check the counts of rejected frames and return the floods to log."""
         telemetry, rejected = plant.telemetry, dict[str, dict[Reason, int]]()
         for board, joint in enumerate(self.joints):
             counters = telemetry.counters(board)
-            rejected[f"frames of {joint}"] = telemetry.refused[board]
+            rejected[f"frames of {joint}"] = telemetry.rejected[board]
             rejected[f"frames to {joint}"] = {
                 reason: getattr(counters, f"refused_{reason}") for reason in Reason
             }
-        return self.storms.look(now_s, plant.tick, {**rejected, **self._unreadable})
+        return self.floods.check(now_s, plant.tick, {**rejected, **self._unreadable})
 
-    def tell_storms(self, now_s: float, plant: Plant, log: Callable[[str], None]) -> None:
+    def log_floods(self, now_s: float, plant: Plant, log: Callable[[str], None]) -> None:
         """Check for floods and log each one."""
-        for flood in self.look(now_s, plant):
+        for flood in self.detect_floods(now_s, plant):
             log(str(flood))

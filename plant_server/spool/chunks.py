@@ -37,7 +37,7 @@ class ChunkWriter:
     """
 
     def __init__(self, path: Path, *, chunk_bytes: int, burst_bytes: int = 0) -> None:
-        self.trouble: OSError | None = None
+        self.error: OSError | None = None
         """The error that stopped the writing, if any."""
         self.chunk_bytes = chunk_bytes
         self._backlog_bytes_max = BACKLOG_BYTES_MAX + burst_bytes
@@ -53,7 +53,7 @@ class ChunkWriter:
 
     def put(self, record: bytes) -> None:
         """Queue a record for writing."""
-        if self.trouble is not None:
+        if self.error is not None:
             return
         self._records.append(record)
         self._put_bytes += len(record)
@@ -62,35 +62,35 @@ class ChunkWriter:
             return
         self._wake.set()
         if backlog_bytes > self._backlog_bytes_max:
-            self.trouble = OSError(errno.EAGAIN, "the disk is too slow")
+            self.error = OSError(errno.EAGAIN, "the disk is too slow")
 
     def close(self) -> None:
         """Write the remaining records, waiting at most `CLOSE_WITHIN_S`."""
         self._closing = True
         self._wake.set()
         self._thread.join(CLOSE_WITHIN_S)
-        if self._thread.is_alive() and self.trouble is None:
-            self.trouble = OSError(errno.EAGAIN, "the disk is too slow")
+        if self._thread.is_alive() and self.error is None:
+            self.error = OSError(errno.EAGAIN, "the disk is too slow")
 
     def _work(self) -> None:
         """Write periodically in the background until the file is closed or an error occurs."""
         closing = False
         try:
             with self._file:
-                while self.trouble is None and not closing:
+                while self.error is None and not closing:
                     self._wake.wait(WRITE_EVERY_S)
                     self._wake.clear()
                     closing = self._closing  # Read first, so that the last write gets every record.
                     self._write()
         except OSError as error:
-            self.trouble = self.trouble or error
+            self.error = self.error or error
 
     def _write(self) -> None:
         """Write all queued records and sync the file."""
         records = self._records
         if not records:
             return
-        while records and self.trouble is None:
+        while records and self.error is None:
             chunk = bytearray()
             while records and len(chunk) < self.chunk_bytes:
                 chunk += records.popleft()

@@ -26,7 +26,7 @@ class Recorder:
     """Selects the data of a run that goes into its spool."""
 
     def __init__(self, writer: SpoolWriter, enrolment: Enrolment) -> None:
-        self.refused: Counter[Reason] = Counter()
+        self.rejected: Counter[Reason] = Counter()
         """Counts of the reports that were invalid or had the wrong run, incarnation or tick."""
         self._writer = writer
         self._enrolment = enrolment
@@ -40,7 +40,7 @@ class Recorder:
         """Joints, by the fingerprint of a board that drove them."""
         self._fingerprints_changed = False
 
-    def keep_fingerprint(self, board: int, text: str) -> None:
+    def add_fingerprint(self, board: int, text: str) -> None:
         """Record the libm fingerprint of an enrolled board, if valid, once per incarnation."""
         incarnation, fingerprint = self._enrolment.seats[board].incarnation, valid_part(text)
         if fingerprint and self._fingerprinted.get(board) != incarnation:
@@ -48,7 +48,7 @@ class Recorder:
             self._fingerprints.setdefault(fingerprint, set()).add(self._enrolment.joints[board])
             self._fingerprints_changed = True
 
-    def keep(self, record: TickRecord, wall_times: WallFields) -> None:
+    def add_tick(self, record: TickRecord, wall_times: WallFields) -> None:
         """Buffer a completed tick until the next `write`."""
         self._unwritten.append((record, wall_times))
 
@@ -63,19 +63,19 @@ class Recorder:
                 self._writer.append(record, TickWallTimes._make(wall_times))
                 self._open_tick = record.tick + 1
             self._unwritten.clear()
-            self._keep_reports(reports)
+            self._write_reports(reports)
 
-    def keep_realtime(self, board: int, payload: bytes | dict[str, float]) -> None:
+    def add_realtime(self, board: int, payload: bytes | dict[str, float]) -> None:
         """Record a board's trace or forwarded frame, or the plant's lag if `board` is `PLANT`."""
-        self._writer.keep_realtime(board, payload)
+        self._writer.add_realtime(board, payload)
 
     def close(self, outcome: Outcome, reports: Reports) -> None:
         """Write the remaining ticks, the boards' last reports and the outcome."""
         self.write(reports)
-        self._writer.note({"reports_refused": self.refused})
+        self._writer.note({"reports_refused": self.rejected})
         self._writer.close(outcome)
 
-    def _keep_reports(self, reports: Reports) -> None:
+    def _write_reports(self, reports: Reports) -> None:
         """Record the valid reports of ticks up to the open one, and count the others."""
         for board, kind, payload in reports:
             try:
@@ -84,10 +84,10 @@ class Recorder:
                 if out_of_range is not None:
                     raise out_of_range
             except ProtocolError as error:
-                self.refused[error.reason] += 1
+                self.rejected[error.reason] += 1
             else:
                 self._reported_ticks[kind, board] = frame.tick + _ticks(frame) - 1
-                self._writer.keep_report(board, payload)
+                self._writer.add_report(board, payload)
 
     def _check(self, board: int, frame: Report) -> None:
         if frame.run_id != self._enrolment.run_id:

@@ -19,7 +19,7 @@ import msgspec
 from plant_server.body.foot_state import FootState
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes, UndrivenJoint
 from plant_server.spool.chunks import ChunkWriter, read_chunks
-from protocol.process.machine import EffortMeter
+from protocol.process.machine import UsageMeter
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.events import event_of
 from protocol.robot.host_paths import without_host_paths
@@ -57,14 +57,14 @@ class SpoolWriter:
         path: Path,
         scenario: Scenario,
         facts: dict[str, Any] | None = None,
-        tell: Callable[[str], None] = to_stderr,
+        log: Callable[[str], None] = to_stderr,
     ) -> None:
         self._pack = msgspec.msgpack.Encoder().encode
         first = self._pack((SCENARIO, canonical(without_host_paths(scenario)), VERSION))
         # Each event is recorded again in its tick, and all of them may be due at the start.
         burst_bytes = len(first) + len(self._pack(scenario.events))
         self._chunks = ChunkWriter(path, chunk_bytes=CHUNK_BYTES, burst_bytes=burst_bytes)
-        self._tell = tell
+        self._log = log
         self._reported = self._closed = False
         self._chunks.put(first)
         self.note(facts or {})
@@ -81,29 +81,29 @@ class SpoolWriter:
         self.close(None)
 
     @property
-    def trouble(self) -> OSError | None:
+    def error(self) -> OSError | None:
         """The error that stopped the recording, if any."""
-        return self._chunks.trouble
+        return self._chunks.error
 
     def note(self, facts: dict[str, Any]) -> None:
         """Record metadata of the run. Later values replace earlier ones with the same key."""
         self._chunks.put(self._pack((FACTS, canonical_json(facts))))
 
-    def keep_report(self, board: int, payload: bytes) -> None:
+    def add_report(self, board: int, payload: bytes) -> None:
         """Record a board's report as received."""
         self._chunks.put(self._pack((REPORT, board, payload)))
 
-    def keep_realtime(self, board: int, payload: bytes | dict[str, float]) -> None:
+    def add_realtime(self, board: int, payload: bytes | dict[str, float]) -> None:
         """Record a board's trace or forwarded frame, or the plant's lag if `board` is `PLANT`."""
         self._chunks.put(self._pack((REALTIME, board, payload)))
 
     def append(self, record: TickRecord, wall_times: TickWallTimes | None) -> None:
         """Record one tick. An in-process run has no wall times."""
-        if self._chunks.trouble is None:
+        if self._chunks.error is None:
             fields = (TICK, *record[:-1], wall_times)
             self._chunks.put(self._pack(fields if record.foot is None else (*fields, record.foot)))
         else:
-            self._complain(f"recording stopped at tick {record.tick}", "; the run continues")
+            self._log_error(f"recording stopped at tick {record.tick}", "; the run continues")
 
     def close(self, outcome: Outcome | None) -> None:
         """Record the outcome, if any, and write the remaining records. Idempotent."""
@@ -111,17 +111,17 @@ class SpoolWriter:
             return
         self._closed = True
         if outcome is not None:
-            used = EffortMeter().read()
+            used = UsageMeter().read()
             self.note({"cpu_s": used.cpu_us / 1e6, "memory_kb": used.memory_kb})
             self._chunks.put(self._pack((OUTCOME, *outcome.stored)))
         self._chunks.close()
-        if self.trouble is not None:
-            self._complain("recording is incomplete", "")
+        if self.error is not None:
+            self._log_error("recording is incomplete", "")
 
-    def _complain(self, summary: str, suffix: str) -> None:
-        if not self._reported and self.trouble is not None:
+    def _log_error(self, summary: str, suffix: str) -> None:
+        if not self._reported and self.error is not None:
             self._reported = True
-            self._tell(f"{summary}: {self.trouble.strerror}{suffix}")
+            self._log(f"{summary}: {self.error.strerror}{suffix}")
 
 
 class Spool(NamedTuple):

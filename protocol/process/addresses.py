@@ -12,7 +12,7 @@ Address = tuple[socket.AddressFamily, tuple[str, int] | tuple[str, int, int, int
 """An address family and a socket address of that family with port 0."""
 
 
-CONNECT_WITHIN_S = 1.0
+CONNECT_TIMEOUT_S = 1.0
 
 
 class Reach(Enum):
@@ -26,7 +26,7 @@ class Reach(Enum):
 def reach(host: str, port: int) -> Reach:
     """Probe a TCP port by connecting and disconnecting at once."""
     try:
-        socket.create_connection((host.strip("[]"), port), CONNECT_WITHIN_S).close()
+        socket.create_connection((host.strip("[]"), port), CONNECT_TIMEOUT_S).close()
     except ConnectionRefusedError:
         return Reach.CLOSED
     except (OSError, UnicodeError):
@@ -51,7 +51,7 @@ def is_loopback(host: str) -> bool:
         return host.lower() == "localhost"
 
 
-def name_trouble(host: str) -> str | None:
+def name_problem(host: str) -> str | None:
     """Return a one-line error if a host name cannot be resolved, otherwise None."""
     try:
         addresses(host)
@@ -60,9 +60,9 @@ def name_trouble(host: str) -> str | None:
     return None
 
 
-def address_trouble(host: str) -> str | None:
+def address_problem(host: str) -> str | None:
     """Return a one-line error if this machine cannot listen at a host, otherwise None."""
-    problem = name_trouble(host)
+    problem = name_problem(host)
     if problem is not None:
         return problem
     for address in addresses(host):
@@ -97,7 +97,7 @@ def udp_port_in_use(host: str, port: int) -> bool:
     return False
 
 
-def network_trouble(host: str, port: int, detail: str) -> str:
+def listen_problem(host: str, port: int, detail: str) -> str:
     """Return one line on why a process could not listen, with a remedy.
 
     `detail` is Zenoh's error message.
@@ -108,7 +108,7 @@ def network_trouble(host: str, port: int, detail: str) -> str:
             "rig.base_port for every process"
         )
     return (
-        address_trouble(host) or f"cannot listen at {host}:{port}: {detail.partition(' at /')[0]}"
+        address_problem(host) or f"cannot listen at {host}:{port}: {detail.partition(' at /')[0]}"
     )
 
 

@@ -10,11 +10,11 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from protocol.wire.access import ONLOOKER, OPERATOR
+from protocol.wire.access import OPERATOR, READ_ONLY
 
 CA = "ca"
 REMEDY = "create new certificates with decmesh keys"
-REPLY_WITHIN_S = 1.0
+REPLY_TIMEOUT_S = 1.0
 
 
 def certificate_name_conflicts(joints: Iterable[str]) -> list[str]:
@@ -22,7 +22,7 @@ def certificate_name_conflicts(joints: Iterable[str]) -> list[str]:
     return [
         f"board.{i}.joint: {joint!r} is reserved when certificates are used; rename the joint"
         for i, joint in enumerate(joints)
-        if joint in (CA, OPERATOR, ONLOOKER)
+        if joint in (CA, OPERATOR, READ_ONLY)
     ]
 
 
@@ -31,15 +31,15 @@ def pem_file(folder: str, name: str) -> Path:
     return Path(folder) / f"{name}.pem"
 
 
-def own_trouble(folder: str, role: str) -> str | None:
+def local_certificate_problem(folder: str, role: str) -> str | None:
     """Return a one-line error if peers would reject a role's certificate, otherwise None."""
     pem = pem_file(folder, role)
     for file in (pem_file(folder, CA), pem):
         if not file.is_file():
             return f"{file}: no such file; copy it from the folder created by decmesh keys"
     try:
-        common_name = _shake_hands(
-            _side(folder, role, server=True), _side(folder, role, server=False)
+        common_name = _handshake(
+            _ssl_context(folder, role, server=True), _ssl_context(folder, role, server=False)
         )
     except ssl.SSLCertVerificationError as error:
         return f"{pem}: {error.verify_message} according to this machine's clock; {REMEDY}"
@@ -50,15 +50,15 @@ def own_trouble(folder: str, role: str) -> str | None:
     return None
 
 
-def peer_trouble(host: str, port: int, folder: str, role: str) -> str | None:
+def peer_problem(host: str, port: int, folder: str, role: str) -> str | None:
     """Return a one-line error if the TLS handshake with a peer fails.
 
     Return None if it succeeds or the peer is unreachable.
     """
-    context = _side(folder, role, server=False)
+    context = _ssl_context(folder, role, server=False)
     try:
         with (
-            socket.create_connection((host.strip("[]"), port), REPLY_WITHIN_S) as connection,
+            socket.create_connection((host.strip("[]"), port), REPLY_TIMEOUT_S) as connection,
             context.wrap_socket(connection) as secured,
         ):
             secured.recv(1)  # The peer's rejection arrives only after the handshake.
@@ -80,7 +80,7 @@ def peer_trouble(host: str, port: int, folder: str, role: str) -> str | None:
     )
 
 
-def _side(folder: str, role: str, *, server: bool) -> ssl.SSLContext:
+def _ssl_context(folder: str, role: str, *, server: bool) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if server else ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False  # A certificate names a role, not a host.
     context.verify_mode = ssl.CERT_REQUIRED
@@ -89,7 +89,7 @@ def _side(folder: str, role: str, *, server: bool) -> ssl.SSLContext:
     return context
 
 
-def _shake_hands(server: ssl.SSLContext, client: ssl.SSLContext) -> str:
+def _handshake(server: ssl.SSLContext, client: ssl.SSLContext) -> str:
     """Perform a TLS handshake in memory and return the common name of the server."""
     up, down = ssl.MemoryBIO(), ssl.MemoryBIO()
     dialler = client.wrap_bio(down, up)

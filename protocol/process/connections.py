@@ -33,7 +33,7 @@ SCAN_EVERY_S = 0.25
 PROBE_EVERY_S = 1
 SILENT_S = 5.0
 """A host that has acknowledged nothing for this long is unreachable."""
-CONNECT_WITHIN_S = 1.5
+CONNECT_TIMEOUT_S = 1.5
 BACKED_OFF_S = 2.0
 DEFER_ACCEPT_S = 3600
 MUTE_AFTER_S = 0.2
@@ -112,7 +112,7 @@ class Connections:
         }
         for connection in connections:
             if not connection.peer_host:
-                if now_s - self._first_seen_s[connection.inode] >= CONNECT_WITHIN_S:
+                if now_s - self._first_seen_s[connection.inode] >= CONNECT_TIMEOUT_S:
                     abort(connection)
                 continue
             if now_s - self._first_seen_s[connection.inode] <= HANDSHAKE_TIMEOUT_MS * 1e-3:

@@ -35,7 +35,7 @@ def _with_secret(session: dict[str, Any], rig: Rig, secret: str) -> dict[str, An
     return {**session, "transport": {**session["transport"], "auth": {"usrpwd": credentials}}}
 
 
-def with_terminal_credentials(session: dict[str, Any], rig: Rig, access: Access) -> dict[str, Any]:
+def with_client_credentials(session: dict[str, Any], rig: Rig, access: Access) -> dict[str, Any]:
     """Like `with_credentials`, for a control client, which never creates the secret.
 
     If there is no secret, the robot is either open or not running.
@@ -54,7 +54,7 @@ def prepare_credentials(rig: Rig) -> None:
         shared_secret(rig.base_port)
 
 
-def forget_credentials(rig: Rig) -> None:
+def delete_credentials(rig: Rig) -> None:
     """Delete the secret, so that the next run on these ports gets a new one.
 
     Raises `OSError`.
@@ -63,7 +63,7 @@ def forget_credentials(rig: Rig) -> None:
         secret_file(rig.base_port).unlink(missing_ok=True)
 
 
-def certificate_trouble(rig: Rig, role: str) -> str | None:
+def certificate_problem(rig: Rig, role: str) -> str | None:
     """Return a one-line error if peers would reject a local certificate, otherwise None.
 
     `role` is a joint name or `wire.access.PLANT`.
@@ -72,17 +72,17 @@ def certificate_trouble(rig: Rig, role: str) -> str | None:
         return None
     from protocol.process import certificates  # noqa: PLC0415 - imports `ssl`, needed only for mTLS
 
-    return certificates.own_trouble(_keys(rig), role)
+    return certificates.local_certificate_problem(_keys_folder(rig), role)
 
 
-def refusal(rig: Rig, role: str) -> str | None:
+def handshake_problem(rig: Rig, role: str) -> str | None:
     """Return a one-line error if the TLS handshake with the plant fails, otherwise None."""
     if rig.security is not Security.MTLS:
         return None
     from protocol.process import certificates  # noqa: PLC0415 - imports `ssl`, needed only for mTLS
 
     plant = rig.address(0)
-    return certificates.peer_trouble(plant.host, plant.port, _keys(rig), role)
+    return certificates.peer_problem(plant.host, plant.port, _keys_folder(rig), role)
 
 
 def likely_cause(security: Security) -> str | None:
@@ -94,14 +94,14 @@ def likely_cause(security: Security) -> str | None:
     return None
 
 
-def silence_trouble(rig: Rig, role: str) -> str:
+def no_response_message(rig: Rig, role: str) -> str:
     """Return one line on why the plant does not answer a control client."""
     line = f"the plant at {rig.endpoint(0)} does not respond"
     plant = rig.address(0)
     if reach(plant.host, plant.port) is not Reach.OPEN:
         return line
     if rig.security is Security.MTLS:
-        return refusal(rig, role) or line
+        return handshake_problem(rig, role) or line
     line += ", although its port is open; unless it is stopped, "
     if rig.security is Security.OPEN:
         return line + "it probably requires a certificate: give --rig the folder from decmesh keys"
@@ -113,10 +113,10 @@ def silence_trouble(rig: Rig, role: str) -> str:
 def _with_certificate(session: dict[str, Any], rig: Rig, access: Access) -> dict[str, Any]:
     from protocol.process import certificates  # noqa: PLC0415 - imports `ssl`, needed only for mTLS
 
-    problem = certificate_trouble(rig, access.role)
+    problem = certificate_problem(rig, access.role)
     if problem is not None:
         raise ScenarioError(problem)
-    folder = _keys(rig)
+    folder = _keys_folder(rig)
     certificate = str(certificates.pem_file(folder, access.role))
     tls = {
         "root_ca_certificate": str(certificates.pem_file(folder, certificates.CA)),
@@ -132,7 +132,7 @@ def _with_certificate(session: dict[str, Any], rig: Rig, access: Access) -> dict
     return {**session, "transport": transport, "access_control": access_control(access)}
 
 
-def _keys(rig: Rig) -> str:
+def _keys_folder(rig: Rig) -> str:
     if rig.keys is None:
         raise ScenarioError(
             "rig.keys: required with mtls; set it to the folder created by decmesh keys"

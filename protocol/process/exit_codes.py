@@ -2,7 +2,7 @@
 
 from enum import IntEnum
 
-REFUSED_BASE = 10
+REJECTED_BASE = 10
 """A rejected board exits with this value plus the verdict, e.g. 11 for a wrong version."""
 
 
@@ -28,7 +28,7 @@ class ExitCode(IntEnum):
     standard output failed."""
     REPLACED = 7
     """Boards only: the plant assigned the joint to another process."""
-    REFUSED = 8
+    REJECTED = 8
     """The running robot rejected the command."""
     UNFIT = 9
     """Environment problem: a missing library, a low resource limit, or an unusable folder other
@@ -49,6 +49,6 @@ class ExitCode(IntEnum):
     """Interrupted by Ctrl-C, SIGTERM, a closed terminal or the exit of the parent process."""
 
 
-def refused(verdict: int) -> int:
+def rejection_code(verdict: int) -> int:
     """Return the exit code of a board rejected with an `EnrolmentVerdict` (`wire.enrolment`)."""
-    return REFUSED_BASE + verdict
+    return REJECTED_BASE + verdict

@@ -13,11 +13,11 @@ def module_command(module: str, *arguments: str) -> list[str]:
     `-m` searches the working directory first. `-P` turns that off, but only where it is needed,
     because custom controllers may import from there.
     """
-    flags = ["-P"] if _hides_a_package() else []
+    flags = ["-P"] if _shadows_a_package() else []
     return [sys.executable, *flags, "-m", module, *arguments]
 
 
-def _hides_a_package() -> bool:
+def _shadows_a_package() -> bool:
     """Return whether a module in the working directory would shadow a decmesh package."""
     try:
         folder = Path.cwd()

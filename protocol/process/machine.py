@@ -14,7 +14,7 @@ KB_BYTES = 1024
 MEMORY_EVERY = 50
 
 
-class Effort(NamedTuple):
+class ResourceUsage(NamedTuple):
     """The resources that a process has used since it started."""
 
     cpu_us: int
@@ -23,20 +23,20 @@ class Effort(NamedTuple):
     """Peak resident memory."""
 
 
-class EffortMeter:
+class UsageMeter:
     """Measures this process's resource usage. Memory is slow to read and is sampled rarely."""
 
     def __init__(self) -> None:
         self._readings = 0
         self._memory_kb = 0
 
-    def read(self) -> Effort:
+    def read(self) -> ResourceUsage:
         """Return the usage so far. The memory value is at most `MEMORY_EVERY` calls old."""
         usage = resource.getrusage(resource.RUSAGE_SELF)
         if self._readings % MEMORY_EVERY == 0:
             self._memory_kb = _memory_kb(usage)
         self._readings += 1
-        return Effort(round((usage.ru_utime + usage.ru_stime) * 1e6), self._memory_kb)
+        return ResourceUsage(round((usage.ru_utime + usage.ru_stime) * 1e6), self._memory_kb)
 
 
 def _memory_kb(usage: resource.struct_rusage) -> int:

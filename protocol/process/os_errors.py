@@ -33,7 +33,7 @@ from protocol.process.streams import OutputError, guard_streams
 
 DESCRIPTORS_MIN = 24
 """File descriptors that every process needs, for imports, a session and a recording."""
-_CODES = {
+_FILE_ERROR_CODES = {
     **dict.fromkeys(
         (errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EFBIG, errno.EIO), ExitCode.NO_OUTPUT
     ),
@@ -51,7 +51,7 @@ _NO_NETWORK = {
 }
 _RUST_PANIC = "PanicException"
 """The exception that a Rust library raises when a system call fails unexpectedly."""
-_LIMITS = {
+_LIMIT_MESSAGES = {
     errno.EMFILE: "the limit on open files is too low; raise it with ulimit -n",
     errno.ENFILE: "the system-wide limit on open files was reached; close other programs",
     errno.EAGAIN: (
@@ -63,14 +63,14 @@ _LIMITS = {
         "that you own"
     ),
 }
-_RUNTIME = {
-    "start new thread": (ExitCode.UNFIT, _LIMITS[errno.EAGAIN]),
+_RUNTIME_ERRORS = {
+    "start new thread": (ExitCode.UNFIT, _LIMIT_MESSAGES[errno.EAGAIN]),
     "Symlink loop": (ExitCode.BAD_INPUT, "symbolic link loop; specify another file"),
 }
 """System errors that Python raises as `RuntimeError`, by a part of their message."""
 
 
-def run_at_edge(main: Callable[[], int], *, output_is_result: bool = False) -> NoReturn:
+def run_main(main: Callable[[], int], *, output_is_result: bool = False) -> NoReturn:
     """Run `main` and exit with its return value, or with the code of a system error."""
     guard_streams(output_is_result=output_is_result)
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
@@ -80,8 +80,8 @@ def run_at_edge(main: Callable[[], int], *, output_is_result: bool = False) -> N
     sys.exit(code)
 
 
-def run_among_controllers(main: Callable[[], int]) -> NoReturn:
-    """Like `run_at_edge`, but skip interpreter shutdown, for custom controllers.
+def run_main_with_hard_exit(main: Callable[[], int]) -> NoReturn:
+    """Like `run_main`, but skip interpreter shutdown, for custom controllers.
 
     A normal exit would wait for the controllers' threads and call their exit handlers.
     """
@@ -100,12 +100,12 @@ def run_among_controllers(main: Callable[[], int]) -> NoReturn:
 def _run(main: Callable[[], int]) -> Any:
     try:
         allow_descriptors(DESCRIPTORS_MIN)
-        _insist_on_working_folder()
-        code = _code_of(main)
+        _check_working_folder()
+        code = _exit_code_of(main)
         if sys.stdout is not None:
             sys.stdout.flush()
     except BaseException as error:
-        problem = system_trouble(error)
+        problem = classify_system_error(error)
         if problem is None:
             raise
         code, line = problem
@@ -113,38 +113,39 @@ def _run(main: Callable[[], int]) -> Any:
     return code
 
 
-def _code_of(main: Callable[[], int]) -> Any:
+def _exit_code_of(main: Callable[[], int]) -> Any:
     try:
         return main()
     except SystemExit as system_exit:
         return system_exit.code
 
 
-def system_trouble(error: BaseException) -> tuple[ExitCode, str] | None:
+def classify_system_error(error: BaseException) -> tuple[ExitCode, str] | None:
     """Return the exit code and message for a system error, or None for any other error."""
     match error:
         case OutputError():
             return ExitCode.NO_OUTPUT, f"cannot write to standard output: {error.strerror}"
         case OSError():
-            return _refusal(error)
+            return _classify_os_error(error)
         case MemoryError():
-            return ExitCode.UNFIT, _LIMITS[errno.ENOMEM]
+            return ExitCode.UNFIT, _LIMIT_MESSAGES[errno.ENOMEM]
         case RuntimeError():
             return next(
-                (result for fragment, result in _RUNTIME.items() if fragment in str(error)), None
+                (result for fragment, result in _RUNTIME_ERRORS.items() if fragment in str(error)),
+                None,
             )
         case _ if type(error).__name__ == _RUST_PANIC:
             return ExitCode.UNFIT, f"Zenoh failed: {error}"
     return None
 
 
-def _refusal(error: OSError) -> tuple[ExitCode, str]:
+def _classify_os_error(error: OSError) -> tuple[ExitCode, str]:
     reason = error.strerror or str(error)
     if isinstance(error, socket.gaierror) or error.errno in _NO_NETWORK:
         return ExitCode.NO_NETWORK, f"the network cannot be used: {reason}"
-    if error.errno in _LIMITS:
-        return ExitCode.UNFIT, _LIMITS[error.errno]
-    code = _CODES.get(error.errno or 0, ExitCode.UNFIT)
+    if error.errno in _LIMIT_MESSAGES:
+        return ExitCode.UNFIT, _LIMIT_MESSAGES[error.errno]
+    code = _FILE_ERROR_CODES.get(error.errno or 0, ExitCode.UNFIT)
     return code, f"cannot use {error.filename or 'a file'}: {reason}"
 
 
@@ -161,7 +162,7 @@ def allow_descriptors(count: int) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (count, hard))
 
 
-def _insist_on_working_folder() -> None:
+def _check_working_folder() -> None:
     try:
         Path.cwd()
     except OSError as error:

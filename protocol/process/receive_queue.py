@@ -26,49 +26,49 @@ BACKLOG_MAX = 512
 """Queue length above which samples are filtered before they are returned."""
 SAMPLES_MAX = 16
 EVENTS_MAX = 64
-LOOK_S, LOOK_S_MIN = 0.1, 0.01
+POLL_S, FLOOD_POLL_S = 0.1, 0.01
 """Polling interval of the background thread: normally, and during a flood."""
 IDLE_S = 0.002
 """Idle time after which an extra query is served within a tick."""
-BRIEF_S = 0.1
+SHORT_TIMEOUT_S = 0.1
 """A shorter timeout can expire before the wait begins, if the thread is interrupted."""
-FOR_LONG_S = 3600.0
+DEFAULT_TIMEOUT_S = 3600.0
 
-CouldUse = Callable[[Any], Hashable | None]
+SampleKey = Callable[[Any], Hashable | None]
 """Returns a sample's key, such as its board, or None if it is unusable. Runs on any thread."""
 
 
 class ReceiveQueue:
     """A queue of samples and events. Only the main thread may call `get`."""
 
-    def __init__(self, sample_key: CouldUse, *, backlog_max: int = BACKLOG_MAX) -> None:
-        self.could_use = sample_key
+    def __init__(self, sample_key: SampleKey, *, backlog_max: int = BACKLOG_MAX) -> None:
+        self.sample_key = sample_key
         self.backlog_max = backlog_max
-        self.left_out: Counter[Hashable] = Counter()
+        self.dropped: Counter[Hashable] = Counter()
         """Number of dropped events by origin, and of dropped samples under "samples"."""
-        self.rounds = 0
+        self.get_calls = 0
         """Number of calls to `get`."""
         self._arrived: SimpleQueue[Any] = SimpleQueue()
         self.put = self._arrived.put
         self._kept: deque[Any] = deque()
         """Items that have passed the filter. They precede all later arrivals."""
         self._queries: deque[Any] = deque()
-        self._rationed, self._ration = False, 0
+        self._queries_limited, self._queries_allowed = False, 0
         self._pending: Counter[Hashable] = Counter()
         self._lock = Lock()
 
-    def leave(
+    def put_event(
         self,
         origin: Hashable,
         event: tuple[Any, ...],
         *,
         query: bool = False,
-        most: int = EVENTS_MAX,
+        limit: int = EVENTS_MAX,
     ) -> None:
         """Enqueue an event from any thread, or drop it if its origin has reached the limit."""
         with self._lock:
-            if self._pending[origin] >= most:
-                self.left_out[origin] += 1
+            if self._pending[origin] >= limit:
+                self.dropped[origin] += 1
                 return
             self._pending[origin] += 1
         self._arrived.put((origin, query, event))
@@ -82,17 +82,17 @@ class ReceiveQueue:
 
     def open_tick(self) -> None:
         """Limit queries to one, plus any served while the queue is idle, until `close_tick`."""
-        self._rationed, self._ration = True, 1
+        self._queries_limited, self._queries_allowed = True, 1
 
     def close_tick(self) -> None:
         """Lift the limit on queries."""
-        self._rationed = False
+        self._queries_limited = False
 
-    def get(self, timeout: float = FOR_LONG_S) -> Any:
+    def get(self, timeout: float = DEFAULT_TIMEOUT_S) -> Any:
         """Return the next sample or event, waiting if necessary. Raises `Empty` on timeout."""
-        self.rounds += 1
+        self.get_calls += 1
         behind = self._kept or self._queries or self._arrived.qsize() > self.backlog_max
-        if behind or timeout < BRIEF_S:
+        if behind or timeout < SHORT_TIMEOUT_S:
             return self._get(timeout)
         item = self._arrived.get(True, timeout)  # Keyword arguments would take twice as long.
         if type(item) is not tuple:
@@ -103,15 +103,15 @@ class ReceiveQueue:
         """Handle the slow cases of `get`: events, a backlog or a short timeout."""
         deadline_s = time.monotonic() + timeout
         if self._arrived.qsize() > self.backlog_max:
-            self.examine()
+            self.filter_backlog()
         while True:
             if item is None:
                 item = self._next(max(0.0, deadline_s - time.monotonic()))
             if type(item) is not tuple:
                 return item
             origin, query, event = item
-            if not (query and self._rationed and self._ration == 0):
-                self._ration -= query
+            if not (query and self._queries_limited and self._queries_allowed == 0):
+                self._queries_allowed -= query
                 with self._lock:
                     self._pending[origin] -= 1
                     if not self._pending[origin]:
@@ -125,13 +125,13 @@ class ReceiveQueue:
             return self._kept.popleft()
         if not self._queries:
             return self._wait(timeout)
-        if self._rationed and self._ration <= 0:
+        if self._queries_limited and self._queries_allowed <= 0:
             try:
                 return self._wait(min(timeout, IDLE_S))
             except Empty:
                 if timeout <= IDLE_S:
                     raise
-        self._ration = max(self._ration, 1)
+        self._queries_allowed = max(self._queries_allowed, 1)
         return self._queries.popleft()
 
     def _wait(self, timeout: float) -> Any:
@@ -146,7 +146,7 @@ class ReceiveQueue:
         except Empty:
             return self._arrived.get(True, timeout)
 
-    def examine(self) -> None:
+    def filter_backlog(self) -> None:
         """Filter the arrivals, keeping all events and the newest usable samples.
 
         Called by the main thread, or by another thread while the main thread is blocked.
@@ -157,19 +157,19 @@ class ReceiveQueue:
                 arrived.append(self._arrived.get_nowait())
         for item in reversed(arrived):
             if type(item) is not tuple:
-                key = self.could_use(item)
+                key = self.sample_key(item)
                 if key is None or counts[key] >= SAMPLES_MAX:
-                    self.left_out["samples"] += 1
+                    self.dropped["samples"] += 1
                     continue
                 counts[key] += 1
             kept.appendleft(item)
         self._kept += kept
 
-    def relieve(self) -> bool:
+    def filter_if_overfull(self) -> bool:
         """Filter the backlog of a blocked main thread if it is too long. Return whether it was."""
         overfull = self._arrived.qsize() > self.backlog_max
         if overfull:
-            self.examine()
+            self.filter_backlog()
         return overfull
 
     @contextmanager
@@ -178,10 +178,14 @@ class ReceiveQueue:
         stop = Event()
 
         def poll() -> None:
-            previous_calls, interval_s = -1, LOOK_S
+            previous_calls, interval_s = -1, POLL_S
             while not stop.wait(interval_s):
-                calls = self.rounds
-                interval_s = LOOK_S_MIN if calls == previous_calls and self.relieve() else LOOK_S
+                calls = self.get_calls
+                interval_s = (
+                    FLOOD_POLL_S
+                    if calls == previous_calls and self.filter_if_overfull()
+                    else POLL_S
+                )
                 previous_calls = calls
 
         thread = Thread(target=poll, name="intake", daemon=True)

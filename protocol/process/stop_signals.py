@@ -17,15 +17,15 @@ from types import FrameType, TracebackType
 
 from protocol.process.exit_codes import ExitCode
 
-STOP_PATIENCE_S = 1.5
+STOP_TIMEOUT_S = 1.5
 """Time allowed for closing the session before the process forces its own exit."""
 
 
-STOPS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 """Ctrl-C, a process manager's request, and a closed terminal."""
-AGAIN_S = 0.01
+REPEAT_AFTER_S = 0.01
 """Delay before a swallowed stop request is repeated."""
-START_PATIENCE_S = 5.0
+START_TIMEOUT_S = 5.0
 """Timeout for opening a session and making all declarations, which takes about 0.1 s."""
 
 
@@ -35,7 +35,7 @@ def _working_folder() -> Path:
     return Path("/")
 
 
-_FOLDER = _working_folder()
+_START_FOLDER = _working_folder()
 """The working folder at start-up."""
 
 
@@ -46,7 +46,7 @@ class StoppedError(BaseException):
     """
 
 
-class StopsHeld:
+class SignalDeferral:
     """Context manager that defers stop requests. For the main thread only; not reentrant."""
 
     def __init__(self) -> None:
@@ -73,12 +73,12 @@ class StopsHeld:
         self._stopped = True
 
 
-signals_deferred = StopsHeld()
+signals_deferred = SignalDeferral()
 """The process-wide instance."""
 
 
 def stop_on_signals() -> None:
-    """Raise `StoppedError` in the main thread on the first of `STOPS`; ignore later ones.
+    """Raise `StoppedError` in the main thread on the first of `STOP_SIGNALS`; ignore later ones.
 
     SIGHUP stays ignored if the process was started with `nohup`. If the exception is raised in a
     finaliser or callback, where Python would only print it, the signal is sent again.
@@ -94,17 +94,17 @@ def stop_on_signals() -> None:
         if not isinstance(unraisable.exc_value, StoppedError):
             previous_hook(unraisable)
             return
-        _answer_stops(stop)
-        timer = threading.Timer(AGAIN_S, os.kill, (os.getpid(), signal.SIGTERM))
+        _install_handler(stop)
+        timer = threading.Timer(REPEAT_AFTER_S, os.kill, (os.getpid(), signal.SIGTERM))
         timer.daemon = True
         timer.start()
 
     sys.unraisablehook = repeat_lost_stop
-    _answer_stops(stop)
+    _install_handler(stop)
 
 
-def end_at_signal(on_exit: Callable[[], None]) -> None:
-    """On the next of `STOPS`, call `on_exit` and end this process immediately.
+def exit_on_signal(on_exit: Callable[[], None]) -> None:
+    """On the next of `STOP_SIGNALS`, call `on_exit` and end this process immediately.
 
     This is for long imports and computations. An exception could be raised anywhere in them,
     including in a finaliser or callback, where Python would print and discard it.
@@ -119,19 +119,19 @@ def end_at_signal(on_exit: Callable[[], None]) -> None:
         finally:
             os._exit(ExitCode.STOPPED)
 
-    _answer_stops(end)
+    _install_handler(end)
 
 
-def _answer_stops(handler: Callable[[int, FrameType | None], None]) -> None:
+def _install_handler(handler: Callable[[int, FrameType | None], None]) -> None:
     outlives_terminal = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN
-    for number in STOPS:
+    for number in STOP_SIGNALS:
         if not (number is signal.SIGHUP and outlives_terminal):
             signal.signal(number, handler)
 
 
 def ignore_signals() -> None:
     """Ignore all further stop signals, so that they cannot interrupt the shutdown."""
-    for number in STOPS:
+    for number in STOP_SIGNALS:
         signal.signal(number, signal.SIG_IGN)
 
 
@@ -148,14 +148,14 @@ def stop_at_end_of_input(on_line: Callable[[str], None] = lambda _line: None) ->
             for line in lines:
                 on_line(line.decode("utf-8", "replace"))
         os.kill(os.getpid(), signal.SIGTERM)
-        time.sleep(STOP_PATIENCE_S)
+        time.sleep(STOP_TIMEOUT_S)
         os._exit(signal.SIGTERM)
 
     threading.Thread(target=watch, name="lifeline", daemon=True).start()
 
 
 @contextmanager
-def restarted_when_stuck(timeout_s: float = START_PATIENCE_S) -> Iterator[None]:
+def restarted_when_stuck(timeout_s: float = START_TIMEOUT_S) -> Iterator[None]:
     """Restart this process if the block exceeds the timeout, as a watchdog resets a board.
 
     Zenoh can deadlock when a link comes up during a declaration (zenoh-c issue 1308). This is rare,
@@ -164,7 +164,7 @@ def restarted_when_stuck(timeout_s: float = START_PATIENCE_S) -> Iterator[None]:
 
     def restart() -> None:
         with suppress(OSError):
-            os.chdir(_FOLDER)  # A controller may have changed the working folder.
+            os.chdir(_START_FOLDER)  # A controller may have changed the working folder.
         print("timed out while joining the network; restarting", file=sys.stderr, flush=True)
         os.execv(sys.executable, sys.orig_argv)  # noqa: S606 - re-executes this program
 

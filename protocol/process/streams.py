@@ -20,7 +20,7 @@ from collections.abc import Mapping
 from typing import Any, TextIO
 
 STANDARD_DESCRIPTORS = range(3)
-_CONTROLS = re.compile(
+_CONTROL_CHARACTERS = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]"
 )
 """Characters that move the cursor, colour, hide or reverse text, except tab and newline."""
@@ -34,7 +34,7 @@ class OutputError(OSError):
 
 def printable(text: str) -> str:
     """Escape control characters, except newlines and tabs."""
-    return _CONTROLS.sub(_number, text)
+    return _CONTROL_CHARACTERS.sub(_escape, text)
 
 
 def one_line(text: str) -> str:
@@ -44,10 +44,10 @@ def one_line(text: str) -> str:
 
 def printable_json(text: str) -> str:
     """Escape control characters in JSON text without changing its value."""
-    return _CONTROLS.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
+    return _CONTROL_CHARACTERS.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
-def _number(match: re.Match[str]) -> str:
+def _escape(match: re.Match[str]) -> str:
     return ascii(match[0])[1:-1]
 
 
@@ -89,7 +89,7 @@ class Outlet(io.RawIOBase):
     def __init__(self, descriptor: int, *, raises: bool) -> None:
         self.raises = raises
         """Whether write errors other than a broken pipe raise `OutputError`."""
-        self.trouble: OSError | None = None
+        self.error: OSError | None = None
         """The error that ended the output."""
         self._descriptor = descriptor
 
@@ -107,13 +107,13 @@ class Outlet(io.RawIOBase):
 
     def write(self, content: Any) -> int:
         """Write bytes and return the number consumed. Raises `OutputError`."""
-        while self.trouble is None:
+        while self.error is None:
             try:
                 return os.write(self._descriptor, content)
             except BlockingIOError:  # Another program made the terminal non-blocking.
                 select.select([], [self._descriptor], [])
             except OSError as error:
-                self.trouble = error
+                self.error = error
                 if self.raises and not isinstance(error, BrokenPipeError):
                     raise OutputError(error.errno, error.strerror) from error
         return len(content)
@@ -128,7 +128,7 @@ def guard_streams(*, output_is_result: bool) -> None:
     sys.stderr = _guarded(sys.stderr, Outlet(os.dup(2), raises=False), "backslashreplace")
 
 
-def output_apart() -> TextIO:
+def reserve_stdout() -> TextIO:
     """Return standard output for the caller's use; redirect other writers to standard error."""
     reserved, sys.stdout = sys.stdout, sys.stderr
     os.dup2(2, 1)

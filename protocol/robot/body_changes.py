@@ -27,7 +27,9 @@ LOAD_KG_MAX = 1e4
 ROUNDING = 1e-9
 """A negative inertia within this fraction of the previous inertia is rounded to 0."""
 
-OfLink = Annotated[int, Meta(ge=0, lt=BOARDS_MAX, description="segment index; 0 is the lowest")]
+SegmentIndex = Annotated[
+    int, Meta(ge=0, lt=BOARDS_MAX, description="segment index; 0 is the lowest")
+]
 
 
 class LoadError(ValueError):
@@ -37,7 +39,7 @@ class LoadError(ValueError):
 class Load(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="load"):
     """Command that adds a load to a segment or removes one."""
 
-    link: OfLink
+    link: SegmentIndex
     mass_kg: Annotated[
         float,
         Meta(
@@ -67,40 +69,45 @@ class Load(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag
     ]
 
 
-SheetMass = Annotated[Mass, Meta(description="mass of the new segment", extra={"unit": "kg"})]
-SheetLength = Annotated[
+SegmentMass = Annotated[Mass, Meta(description="mass of the new segment", extra={"unit": "kg"})]
+SegmentLength = Annotated[
     Length, Meta(description="segment length, joint to joint", extra={"unit": "m"})
 ]
-SheetCom = Annotated[
+SegmentCom = Annotated[
     Length,
     Meta(
         description="distance from the joint to the segment's centre of mass", extra={"unit": "m"}
     ),
 ]
-SheetInertia = Annotated[
+SegmentInertia = Annotated[
     NotNegative,
     Meta(description="moment of inertia about the centre of mass", extra={"unit": "kg m²"}),
 ]
 
 
-class _NewLink(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    link: OfLink
-    mass_kg: SheetMass
-    length_m: SheetLength
-    com_m: SheetCom
-    inertia_kg_m2: SheetInertia
+class _NewSegment(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+    link: SegmentIndex
+    mass_kg: SegmentMass
+    length_m: SegmentLength
+    com_m: SegmentCom
+    inertia_kg_m2: SegmentInertia
 
     @property
-    def sheet(self) -> Segment:
+    def spec(self) -> Segment:
         """The parameters of the new segment."""
         return Segment(self.mass_kg, self.length_m, self.com_m, self.inertia_kg_m2)
 
+    @property
+    def sheet(self) -> Segment:
+        """Alias of `spec`, as earlier releases named it."""
+        return self.spec
 
-class Swap(_NewLink, frozen=True, tag="swap"):
+
+class Swap(_NewSegment, frozen=True, tag="swap"):
     """Command that replaces a segment. Its loads are removed with it."""
 
 
-class Refit(_NewLink, frozen=True, tag="refit"):
+class Refit(_NewSegment, frozen=True, tag="refit"):
     """A segment has new parameters, including its loads. Its board is notified."""
 
     energy_j: Annotated[
@@ -111,27 +118,27 @@ class Refit(_NewLink, frozen=True, tag="refit"):
 class SegmentOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=3):
     """Board command with the parameters of the board's own segment, including its loads."""
 
-    mass_kg: SheetMass
-    length_m: SheetLength
-    com_m: SheetCom
-    inertia_kg_m2: SheetInertia
+    mass_kg: SegmentMass
+    length_m: SegmentLength
+    com_m: SegmentCom
+    inertia_kg_m2: SegmentInertia
 
     @property
-    def sheet(self) -> Segment:
+    def spec(self) -> Segment:
         """The parameters as a `Segment`."""
         return Segment(self.mass_kg, self.length_m, self.com_m, self.inertia_kg_m2)
 
 
-SheetSaid = tuple[float, float, float, float]
+SegmentValues = tuple[float, float, float, float]
 """Mass, length, position of the centre of mass along the axis, and inertia."""
 
 
-def said_of(segment: Segment) -> SheetSaid:
+def segment_values(segment: Segment) -> SegmentValues:
     """Return the parameters of a segment that commands and events carry."""
     return segment.mass_kg, segment.length_m, segment.com_m, segment.inertia_kg_m2
 
 
-def heard_of(received: Segment, original: Segment) -> Segment:
+def restore_com_forward(received: Segment, original: Segment) -> Segment:
     """Restore a received segment's off-axis centre of mass from the original segment.
 
     The first moment across the axis is constant, so it is not transmitted.
@@ -146,19 +153,19 @@ BodyCommand = Load | Swap
 """A command that changes the body's parameters."""
 
 
-def refitted(segments: Sequence[Segment], command: BodyCommand) -> tuple[Segment, ...]:
+def apply_body_command(segments: Sequence[Segment], command: BodyCommand) -> tuple[Segment, ...]:
     """Return the body's segments after a command. Raises `LoadError`."""
     index = command.link
     if isinstance(command, Load):
-        new = loaded(segments[index], command)
+        new = apply_load(segments[index], command)
     elif segments[index].com_forward_m == 0.0:
-        new = command.sheet
+        new = command.spec
     else:
         raise LoadError("cannot swap a segment whose centre of mass is off its axis")
     return (*segments[:index], new, *segments[index + 1 :])
 
 
-def loaded(segment: Segment, load: Load) -> Segment:
+def apply_load(segment: Segment, load: Load) -> Segment:
     """Return a segment with a load added or removed. Raises `LoadError`."""
     mass_kg = segment.mass_kg + load.mass_kg
     if mass_kg <= 0.0:

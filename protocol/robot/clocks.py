@@ -27,15 +27,15 @@ class Clock:
         self._jitter_ticks = spec.jitter_s / tick_s
         self._start_up = spec.start_up_ticks, spec.start_up_jitter_ticks
         self._overruns = frozenset(spec.overrun_ticks)
-        self._chance = RandomStream(seed=seed, board=board)
-        self._phase = self._chance.uniform(0, PHASE) if self._skew else 0.0
+        self._random = RandomStream(seed=seed, board=board)
+        self._phase = self._random.uniform(0, PHASE) if self._skew else 0.0
 
     def age_ticks(self, tick: int) -> float:
         """Return the age of the board's readings in a tick, from 0 to 2 ticks."""
         phase = self._phase + self._skew * tick
         age_ticks = phase - floor(phase)
         if self._jitter_ticks:
-            age_ticks += self._jitter_ticks * self._chance.uniform(tick, JITTER)
+            age_ticks += self._jitter_ticks * self._random.uniform(tick, JITTER)
         return age_ticks
 
     def late(self, tick: int) -> bool:
@@ -43,12 +43,14 @@ class Clock:
         if tick < 0:
             return False
         slow = self._skew < 0.0
-        return tick in self._overruns or (slow and self._turns(tick) < self._turns(tick - 1))
+        return tick in self._overruns or (
+            slow and self._slipped_ticks(tick) < self._slipped_ticks(tick - 1)
+        )
 
     def start_up_ticks(self, tick: int) -> int:
         """Return the start-up time of a board that is plugged in at a tick."""
         minimum, jitter = self._start_up
-        return minimum + (self._chance.draw(tick, START_UP) % (jitter + 1) if jitter else 0)
+        return minimum + (self._random.draw(tick, START_UP) % (jitter + 1) if jitter else 0)
 
-    def _turns(self, tick: int) -> int:
+    def _slipped_ticks(self, tick: int) -> int:
         return floor(self._phase + self._skew * tick)

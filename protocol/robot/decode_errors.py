@@ -2,12 +2,12 @@
 
 import re
 
-_PLACE = re.compile(r"^(?P<reason>.*?)(?: - at `\$(?P<path>.*)`)?$", re.DOTALL)
+_ERROR_PATTERN = re.compile(r"^(?P<reason>.*?)(?: - at `\$(?P<path>.*)`)?$", re.DOTALL)
 
 
 def with_key_path(text: str) -> str:
     """Rewrite a msgspec error as `path: reason`."""
-    match = _PLACE.match(text)
+    match = _ERROR_PATTERN.match(text)
     assert match is not None, "everything matches"
     path = re.sub(r"\[(\d+|\.\.\.)\]", r".\1", match["path"] or "").strip(".")
     reason = match["reason"].replace("`", "")

@@ -24,13 +24,13 @@ import msgspec
 from msgspec import Meta, Struct
 
 from protocol.robot import sensors
-from protocol.robot.body_changes import BodyCommand, OfLink, Refit, SegmentOrder
+from protocol.robot.body_changes import BodyCommand, Refit, SegmentIndex, SegmentOrder
 from protocol.robot.bus import BusOrder
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.states import FaultCode
 from protocol.robot.stimuli import Stimulus
-from protocol.robot.structure import Near
+from protocol.robot.structure import Adjacency
 
 ANY = -1
 DELAY_TICKS_MAX = 31
@@ -40,7 +40,7 @@ RAD_MAX = 3.2
 FORCE_N_MAX = 1e4
 TILT_RAD_MAX = 0.7
 TRANSLATION_M_MAX = 10.0
-LAST_TICKS_MAX = 10**7
+DURATION_TICKS_MAX = 10**7
 """Maximum duration of a push or a sensor fault."""
 
 
@@ -130,16 +130,16 @@ class ReferenceChange(_Array, frozen=True, tag="reference"):
 class Push(_Array, frozen=True, tag="push"):
     """Command that pushes a segment at its centre of mass."""
 
-    link: OfLink
+    link: SegmentIndex
     force_n: Annotated[
         float,
         Meta(ge=-FORCE_N_MAX, le=FORCE_N_MAX, description="forward positive", extra=_unit("N")),
     ]
-    ticks: Annotated[int, Meta(ge=1, le=LAST_TICKS_MAX, description="duration", extra=TICKS)]
+    ticks: Annotated[int, Meta(ge=1, le=DURATION_TICKS_MAX, description="duration", extra=TICKS)]
 
 
 Force = Annotated[float, Meta(ge=-FORCE_N_MAX, le=FORCE_N_MAX)]
-Begun = Annotated[
+StartedStimulus = Annotated[
     Stimulus,
     Meta(
         description="waveform of unit amplitude, starting in this tick (`protocol.robot.stimuli`)"
@@ -150,7 +150,7 @@ Begun = Annotated[
 class Wrench(_Array, frozen=True, tag="wrench"):
     """Command that applies a force and a moment, scaled by a stimulus, to a point of a segment."""
 
-    link: OfLink
+    link: SegmentIndex
     at_m: Annotated[
         float,
         Meta(ge=0.0, le=1e3, description="distance from the segment's joint", extra=_unit("m")),
@@ -160,7 +160,7 @@ class Wrench(_Array, frozen=True, tag="wrench"):
     moment_nm: Annotated[
         Force, Meta(description="forward moment at stimulus 1", extra=_unit("N m"))
     ]
-    stimulus: Begun
+    stimulus: StartedStimulus
 
 
 class Tilt(_Array, frozen=True, tag="tilt"):
@@ -175,7 +175,7 @@ class Tilt(_Array, frozen=True, tag="tilt"):
             extra=_unit("rad"),
         ),
     ]
-    stimulus: Begun
+    stimulus: StartedStimulus
 
 
 class Translation(_Array, frozen=True, tag="translation"):
@@ -190,7 +190,7 @@ class Translation(_Array, frozen=True, tag="translation"):
             extra=_unit("m"),
         ),
     ]
-    stimulus: Begun
+    stimulus: StartedStimulus
 
 
 class SensorFault(_Array, frozen=True, tag="sensor"):
@@ -204,12 +204,12 @@ class SensorFault(_Array, frozen=True, tag="sensor"):
         Meta(description="ticks for slow and delayed, probability for intermittent, otherwise 0"),
     ]
     ticks: Annotated[
-        int, Meta(ge=0, le=LAST_TICKS_MAX, description="duration; 0: permanent", extra=TICKS)
+        int, Meta(ge=0, le=DURATION_TICKS_MAX, description="duration; 0: permanent", extra=TICKS)
     ]
 
     def __post_init__(self) -> None:
         """Raise `EventError` if the amount is invalid for this fault."""
-        problem = sensors.amount_trouble(self.fault, self.amount)
+        problem = sensors.amount_problem(self.fault, self.amount)
         if problem is not None:
             raise EventError(problem)
 
@@ -239,7 +239,7 @@ class Admission(_Array, frozen=True, tag="admitted"):
     incarnation: Annotated[int, Meta(ge=1, lt=2**32, description="boot count of this joint")]
 
 
-Why = Annotated[
+DepartureCause = Annotated[
     Literal["unplugged", "died", "silent"],
     Meta(description="cause: the board was unplugged, exited or was evicted"),
 ]
@@ -249,14 +249,14 @@ class Departure(_Array, frozen=True, tag="gone"):
     """A board has left between two ticks."""
 
     board: Board
-    why: Why
+    why: DepartureCause
 
 
 class MidwayDeparture(_Array, frozen=True, tag="gone_midway"):
     """A board has left after its observation was sent and before it replied."""
 
     board: Board
-    why: Why
+    why: DepartureCause
 
 
 class FrameWaived(_Array, frozen=True, tag="excused"):
@@ -348,7 +348,7 @@ def tag_of(kind: "Event | type[Event]") -> str:
 EVENTS: dict[str, type[Event]] = {tag_of(kind): kind for kind in get_args(Event)}
 COMMANDS: dict[str, type[Event]] = {tag_of(kind): kind for kind in get_args(Command)}
 _PARAMETERS = LinkParameters.__annotations__
-_BOARDS = {
+_INDEX_FIELDS = {
     kind: [
         name
         for name, hint in get_type_hints(kind, include_extras=True).items()
@@ -380,7 +380,7 @@ def event_of(values: Any, *, strict: bool = True) -> Event:
     try:
         event: Event = msgspec.convert(values, Event, strict=strict)
     except msgspec.ValidationError as error:
-        raise EventError(_complaint(str(error), values, EVENTS)) from error
+        raise EventError(_error_message(str(error), values, EVENTS)) from error
     return event
 
 
@@ -389,11 +389,11 @@ def command_of(values: Any) -> Command:
     try:
         command: Command = msgspec.convert(values, Command)
     except msgspec.ValidationError as error:
-        raise EventError(_complaint(str(error), values, COMMANDS)) from error
+        raise EventError(_error_message(str(error), values, COMMANDS)) from error
     return command
 
 
-def check_event(event: Event, joints: list[str], adjacency: Near) -> None:
+def check_event(event: Event, joints: list[str], adjacency: Adjacency) -> None:
     """Raise `EventError` if an event is invalid for a robot with these joints and links."""
     event_of(values_of(event))  # Constructing a struct does not check its bounds.
     for board in boards_of(event):
@@ -418,19 +418,19 @@ def check_changes(changes: dict[str, float]) -> None:
             raise EventError(f"{name}: {_reason(str(error))}") from error
 
 
-def changed(parameters: LinkParameters, changes: dict[str, float]) -> LinkParameters:
+def with_changes(parameters: LinkParameters, changes: dict[str, float]) -> LinkParameters:
     """Return link parameters with `changes` applied."""
     return parameters._replace(**{name: float(value) for name, value in changes.items()})
 
 
-def concerns(command: LinkCommand, sender: int, receiver: int) -> bool:
+def applies_to(command: LinkCommand, sender: int, receiver: int) -> bool:
     """Return whether a command applies to a directed link."""
     return not command.pairs or (sender, receiver) in command.pairs
 
 
 def parameters_after(command: LinkCommand, current: LinkParameters) -> LinkParameters:
     """Return a link's parameters after a command that applies to it."""
-    return changed(current, command.changes) if isinstance(command, LinkChange) else PERFECT
+    return with_changes(current, command.changes) if isinstance(command, LinkChange) else PERFECT
 
 
 class LinkOrder(_Array, frozen=True, tag=1):
@@ -470,19 +470,19 @@ def decode_board_command(payload: bytes) -> BoardCommand | None:
 
 def boards_of(event: Event) -> Iterator[int]:
     """Yield the board and segment indices that an event refers to."""
-    yield from (getattr(event, name) for name in _BOARDS[type(event)])
+    yield from (getattr(event, name) for name in _INDEX_FIELDS[type(event)])
     if isinstance(event, LinkCommand):
         yield from chain.from_iterable(event.pairs)
     if isinstance(event, Sides):
         yield from chain.from_iterable(event.sides)
 
 
-_PLACE = re.compile(r"^(?P<reason>.*?)(?: - at `\$\[(?P<place>\d+)\].*`)?$", re.DOTALL)
+_ERROR_PATTERN = re.compile(r"^(?P<reason>.*?)(?: - at `\$\[(?P<place>\d+)\].*`)?$", re.DOTALL)
 
 
-def _complaint(text: str, values: Any, kinds: dict[str, type[Event]]) -> str:
+def _error_message(text: str, values: Any, kinds: dict[str, type[Event]]) -> str:
     """Rewrite a msgspec error with the event's tag and the field's name."""
-    match = _PLACE.match(text)
+    match = _ERROR_PATTERN.match(text)
     assert match is not None, "everything matches"
     tag = values[0] if isinstance(values, list | tuple) and values else None
     if not isinstance(tag, str):

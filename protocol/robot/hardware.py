@@ -24,7 +24,7 @@ Mass = Annotated[float, Meta(ge=1e-6, le=1e6)]
 """A mass in kg. The bounds on mass and length keep the integration within float range."""
 Length = Annotated[float, Meta(ge=1e-4, le=1e3)]
 """A length in m."""
-Beside = Annotated[float, Meta(ge=-1e3, le=1e3)]
+Offset = Annotated[float, Meta(ge=-1e3, le=1e3)]
 """A signed offset in m."""
 
 
@@ -48,7 +48,7 @@ class Segment(Spec, frozen=True):
     """Distance from the joint to the centre of mass, along the axis to the next joint."""
     inertia_kg_m2: NotNegative
     """Moment of inertia about the centre of mass."""
-    com_forward_m: Beside = 0.0
+    com_forward_m: Offset = 0.0
     """Distance of the centre of mass in front of the axis when the segment is upright."""
 
 

@@ -16,13 +16,13 @@ def without_host_paths(scenario: Scenario) -> Scenario:
     rig = scenario.rig
     shared = replace(
         rig,
-        keys=rig.keys and _shortened(rig.keys),
-        sources={module: _shortened(path) for module, path in rig.sources.items()},
-        firmware={joint: _shortened(path) for joint, path in rig.firmware.items()},
-        commands={joint: tuple(map(_shortened, argv)) for joint, argv in rig.commands.items()},
+        keys=rig.keys and _strip_folders(rig.keys),
+        sources={module: _strip_folders(path) for module, path in rig.sources.items()},
+        firmware={joint: _strip_folders(path) for joint, path in rig.firmware.items()},
+        commands={joint: tuple(map(_strip_folders, argv)) for joint, argv in rig.commands.items()},
     )
     return scenario if shared == rig else replace(scenario, rig=shared)
 
 
-def _shortened(argument: str) -> str:
+def _strip_folders(argument: str) -> str:
     return PurePath(argument).name if argument.startswith("/") else _FOLDER.sub(r"\1", argument)

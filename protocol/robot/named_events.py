@@ -10,9 +10,9 @@ from protocol.robot.events import EVENTS, Event, EventError, event_of, values_of
 from protocol.robot.scenario import Scenario
 from protocol.robot.stimuli import Stimulus
 
-OF_A_BOARD = frozenset({"board", "sender", "receiver"})
+BOARD_FIELDS = frozenset({"board", "sender", "receiver"})
 """Event fields that hold a board index, which is replaced by the joint name."""
-OF_A_LINK = "link"
+SEGMENT_FIELD = "link"
 PAIRS, SIDES, SIDE = "pairs", "sides", "joints"
 """Keys for directed links, for the connected groups of boards, and for one group's joints."""
 STIMULUS, KIND = "stimulus", "kind"
@@ -22,15 +22,15 @@ STIMULI: dict[str, type[Stimulus]] = {
 }
 
 
-def named(event: Event, scenario: Scenario) -> dict[str, Any]:
+def fields_with_names(event: Event, scenario: Scenario) -> dict[str, Any]:
     """Return an event's fields as a dictionary, with names instead of indices."""
     joints = scenario.joints
     _, *values = values_of(event)
 
     def with_names(name: str, value: Any) -> Any:
-        if name in OF_A_BOARD:
+        if name in BOARD_FIELDS:
             return joints[value]
-        if name == OF_A_LINK:
+        if name == SEGMENT_FIELD:
             return scenario.link_names[value]
         if name == PAIRS:
             return [
@@ -48,7 +48,7 @@ def named(event: Event, scenario: Scenario) -> dict[str, Any]:
     return {name: with_names(name, value) for name, value in zip(fields, values, strict=True)}
 
 
-def event_from(tag: str, fields: dict[str, Any], scenario: Scenario) -> Event:
+def event_from_fields(tag: str, fields: dict[str, Any], scenario: Scenario) -> Event:
     """Convert the result of `named` back to an event. As in JSON, NaN may be a string.
 
     Raises `EventError`, or KeyError for a missing field.
@@ -56,14 +56,16 @@ def event_from(tag: str, fields: dict[str, Any], scenario: Scenario) -> Event:
     joints = scenario.joints
 
     def with_indices(name: str, value: Any) -> Any:
-        if name in OF_A_BOARD:
-            return _place(value, joints)
-        if name == OF_A_LINK:
-            return _place(value, scenario.link_names)
+        if name in BOARD_FIELDS:
+            return _index_of(value, joints)
+        if name == SEGMENT_FIELD:
+            return _index_of(value, scenario.link_names)
         if name == PAIRS:
-            return [[_place(pair[end], joints) for end in ("sender", "receiver")] for pair in value]
+            return [
+                [_index_of(pair[end], joints) for end in ("sender", "receiver")] for pair in value
+            ]
         if name == SIDES:
-            return [[_place(joint, joints) for joint in side[SIDE]] for side in value]
+            return [[_index_of(joint, joints) for joint in side[SIDE]] for side in value]
         if name == STIMULUS:
             kind = value[KIND]
             parts = STIMULI[kind].__struct_fields__ if kind in STIMULI else ()
@@ -74,7 +76,7 @@ def event_from(tag: str, fields: dict[str, Any], scenario: Scenario) -> Event:
     return event_of([tag, *(with_indices(name, fields[name]) for name in names)], strict=False)
 
 
-def _place(name: Any, names: Any) -> int:
+def _index_of(name: Any, names: Any) -> int:
     if name not in names:
         raise EventError(f"unknown name {name!r:.40}; the body has {', '.join(names)}")
     index: int = list(names).index(name)

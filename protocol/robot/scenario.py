@@ -30,8 +30,8 @@ from protocol.robot.events import (
     PERFECT,
     Command,
     LinkParameters,
-    changed,
     check_changes,
+    with_changes,
 )
 from protocol.robot.hardware import (
     BOARDS_MAX,
@@ -52,9 +52,9 @@ from protocol.robot.hardware import (
 from protocol.robot.mcu import McuSpec
 from protocol.robot.scenario_conflicts import ConflictError, conflicts
 from protocol.robot.sensors import SensorName, SensorSpec, sensors_of
-from protocol.robot.structure import Near, Structure
+from protocol.robot.structure import Adjacency, Structure
 
-TicksSome = Annotated[int, Meta(ge=1, lt=2**31)]
+PositiveTicks = Annotated[int, Meta(ge=1, lt=2**31)]
 PeriodTicks = Annotated[int, Meta(ge=1, le=1_000_000)]
 SUBSTEPS_MAX = 1000
 EngineName = Literal["built-in", "mujoco"]
@@ -120,7 +120,7 @@ class RunSettings(
 
     seed: Annotated[int, Meta(ge=0, le=2**63 - 1)]
     """Seed of all randomness: link faults, noise and clocks."""
-    ticks: TicksSome
+    ticks: PositiveTicks
     tick_s: Annotated[float, Meta(gt=0.0, le=1.0)]
     substeps: Annotated[int, Meta(ge=1, le=SUBSTEPS_MAX)]
     """Integration steps per tick."""
@@ -217,9 +217,9 @@ class ElectionSettings(
     """Election settings. Without elections every board is enabled, as in the original DEC."""
 
     enabled: bool
-    period_ticks: TicksSome
+    period_ticks: PositiveTicks
     """The epoch length T_e."""
-    rounds: TicksSome
+    rounds: PositiveTicks
     """Number of consensus rounds from the start of an epoch to its latch."""
     disabled_holds: Literal["controlled-variable", "link-orientation"]
     """The quantity that a disabled board holds: its controlled variable (the paper's equation for
@@ -385,7 +385,7 @@ class Scenario(
         return range(len(self.boards) - len(self.sockets))
 
     @cached_property
-    def foreign(self) -> frozenset[int]:
+    def external(self) -> frozenset[int]:
         """Boards whose output a replay cannot compute: external programs and custom ELF files."""
         return frozenset(map(self.joints.index, (*self.rig.commands, *self.rig.firmware)))
 
@@ -400,27 +400,32 @@ class Scenario(
         return structure_of(self.boards)
 
     @cached_property
-    def near(self) -> Near:
+    def adjacency(self) -> Adjacency:
         """Neighbour indices of each board, including those within wireless range."""
         air = self.election.air
-        return self.structure.near if air is None else self.structure.within(air.reach)
+        return self.structure.adjacency if air is None else self.structure.within(air.reach)
+
+    @property
+    def near(self) -> Adjacency:
+        """Alias of `adjacency`, as earlier releases named it."""
+        return self.adjacency
 
     @cached_property
-    def standing_links(self) -> dict[tuple[int, int], LinkParameters]:
+    def initial_link_faults(self) -> dict[tuple[int, int], LinkParameters]:
         """Initial parameters of the faulty directed links, by (sender, receiver)."""
         return {
-            (link.sender, link.receiver): changed(PERFECT, link.changes)
+            (link.sender, link.receiver): with_changes(PERFECT, link.changes)
             for link in self.link_faults
         }
 
-    def standing_link(self, sender: int, receiver: int) -> LinkParameters:
+    def initial_link_parameters(self, sender: int, receiver: int) -> LinkParameters:
         """Return the parameters that a directed link has until a command changes them."""
-        return self.standing_links.get((sender, receiver), PERFECT)
+        return self.initial_link_faults.get((sender, receiver), PERFECT)
 
     @cached_property
     def digest(self) -> bytes:
         """SHA-256 of the scenario without `rig`, which only describes the deployment."""
-        return hashlib.sha256(meaning(self)).digest()
+        return hashlib.sha256(digest_input(self)).digest()
 
 
 def structure_of(boards: Sequence[BoardSettings]) -> Structure:
@@ -436,7 +441,7 @@ def canonical(scenario: Scenario) -> bytes:
     return canonical_json(to_tables(scenario))
 
 
-def meaning(scenario: Scenario) -> bytes:
+def digest_input(scenario: Scenario) -> bytes:
     """Return the input of the digest: the canonical JSON without the `rig` table."""
     tables = to_tables(scenario)
     del tables["rig"]

@@ -7,7 +7,7 @@ from protocol.robot.bus import bus_conflicts
 from protocol.robot.compact_limits import compact_conflicts
 from protocol.robot.events import Command, EventError, LinkRepair, check_event
 from protocol.robot.quorum import quorum_conflicts, rounds_min
-from protocol.robot.structure import NEIGHBOURS_MAX, Near, Structure
+from protocol.robot.structure import NEIGHBOURS_MAX, Adjacency, Structure
 
 if TYPE_CHECKING:
     from protocol.robot.scenario import Scenario
@@ -29,7 +29,7 @@ def conflicts(scenario: "Scenario") -> Iterator[str]:
     if misplaced:
         yield from misplaced
         return
-    adjacency = scenario.near
+    adjacency = scenario.adjacency
     yield from _election_conflicts(scenario)
     if len(scenario.link_names) != len(boards):
         yield f"link_names: {len(scenario.link_names)} names for {len(boards)} boards"
@@ -82,7 +82,7 @@ def _parent_conflicts(scenario: "Scenario") -> Iterator[str]:
         if board.parent is not None and board.parent >= i:
             yield f"board.{i}.parent: board {board.parent} must be listed before its child"
             return
-    for i, neighbours in enumerate(scenario.structure.near):
+    for i, neighbours in enumerate(scenario.structure.adjacency):
         if len(neighbours) > NEIGHBOURS_MAX:
             yield f"board.{i}: {len(neighbours)} neighbours exceed the limit of {NEIGHBOURS_MAX}"
 
@@ -152,7 +152,7 @@ def _to_wired(scenario: "Scenario") -> str:
 
 
 def _command_conflicts(
-    path: str, command: Command, joints: list[str], adjacency: Near
+    path: str, command: Command, joints: list[str], adjacency: Adjacency
 ) -> Iterator[str]:
     try:
         check_event(command, joints, adjacency)

@@ -130,12 +130,12 @@ class Readings(NamedTuple):
     ]
 
 
-_BESIDE = {name: hint.__metadata__ for name, hint in Readings.__annotations__.items()}
-MEANINGS: dict[str, str] = {name: metadata[0].description for name, metadata in _BESIDE.items()}
-UNITS: dict[str, str] = {name: metadata[0].extra["unit"] for name, metadata in _BESIDE.items()}
-READINGS: dict[str, Reading] = {name: metadata[1] for name, metadata in _BESIDE.items()}
+_METADATA = {name: hint.__metadata__ for name, hint in Readings.__annotations__.items()}
+MEANINGS: dict[str, str] = {name: metadata[0].description for name, metadata in _METADATA.items()}
+UNITS: dict[str, str] = {name: metadata[0].extra["unit"] for name, metadata in _METADATA.items()}
+READINGS: dict[str, Reading] = {name: metadata[1] for name, metadata in _METADATA.items()}
 """Properties of each reading, by name."""
-PLACES: dict[SensorName, tuple[int, ...]] = {
+READING_INDICES: dict[SensorName, tuple[int, ...]] = {
     sensor: tuple(i for i, reading in enumerate(READINGS.values()) if reading.sensor == sensor)
     for sensor in SENSORS
 }
@@ -148,7 +148,7 @@ the torque, force and centre of pressure of a large foot.
 T = TypeVar("T")
 
 
-def _always(kind: type[T]) -> T:
+def _never_omitted(kind: type[T]) -> T:
     """Return a zero default that is never omitted, because existing digests include it."""
     return field(default_factory=kind)
 
@@ -156,17 +156,17 @@ def _always(kind: type[T]) -> T:
 class SensorSpec(Spec, frozen=True):
     """Accuracy and placement of a board's sensors. All zeros: exact and at the joint."""
 
-    encoder_step_rad: NotNegative = _always(float)
-    encoder_offset_rad: float = _always(float)
-    differentiates: bool = _always(bool)
+    encoder_step_rad: NotNegative = _never_omitted(float)
+    encoder_offset_rad: float = _never_omitted(float)
+    differentiates: bool = _never_omitted(bool)
     """Whether the joint rate is the encoder's difference per tick instead of a gyroscope's."""
-    joint_rate_filter_s: NotNegative = _always(float)
+    joint_rate_filter_s: NotNegative = _never_omitted(float)
     """Time constant of the low-pass filter on that difference."""
-    joint_rate_noise_rad_s_per_sqrt_hz: NotNegative = _always(float)
-    imu_noise_rad_per_sqrt_hz: NotNegative = _always(float)
-    imu_rate_noise_rad_s_per_sqrt_hz: NotNegative = _always(float)
-    imu_bias_rad: float = _always(float)
-    imu_rate_bias_rad_s: float = _always(float)
+    joint_rate_noise_rad_s_per_sqrt_hz: NotNegative = _never_omitted(float)
+    imu_noise_rad_per_sqrt_hz: NotNegative = _never_omitted(float)
+    imu_rate_noise_rad_s_per_sqrt_hz: NotNegative = _never_omitted(float)
+    imu_bias_rad: float = _never_omitted(float)
+    imu_rate_bias_rad_s: float = _never_omitted(float)
     imu_height_m: float = 0.0
     """Distance from the joint to the IMU, along the segment."""
     imu_force_noise_m_s2_per_sqrt_hz: NotNegative = 0.0
@@ -212,7 +212,7 @@ def sensors_of(spec: SensorSpec, *, imu: bool, force_plate: bool) -> tuple[Senso
 AMOUNT_TICKS_MAX = 10_000
 
 
-def amount_trouble(fault: FaultKind, amount: float) -> str | None:
+def amount_problem(fault: FaultKind, amount: float) -> str | None:
     """Return an error if `amount` is invalid for a fault, otherwise None. NaN is invalid."""
     match fault:
         case "slow" | "delayed":

@@ -29,7 +29,7 @@ def sole_for_height(com_height_m: float) -> FootSpec:
 def upright_com_height_m(boards: Sequence[BoardSettings]) -> float:
     """Return the height of the centre of mass above the ankle with all segments upright."""
     masses_kg = [board.link.mass_kg for board in boards]
-    above_kg = structure_of(boards).above(masses_kg)
+    above_kg = structure_of(boards).sums_above(masses_kg)
     moment_kg_m = ordered_sum(
         board.link.mass_kg * board.link.com_m + carried_kg * board.link.length_m
         for board, carried_kg in zip(boards, above_kg, strict=True)

@@ -97,7 +97,7 @@ def _digits(register: PrtsRegister, count: int) -> Iterator[int]:
 
 
 @lru_cache
-def prts_places(length: int, seed: int = 0) -> tuple[int, ...]:
+def prts_positions(length: int, seed: int = 0) -> tuple[int, ...]:
     """Return the cumulative sum of the sequence before each state and after the last."""
     return tuple(accumulate(prts_states(length, seed), initial=0))
 
@@ -105,7 +105,7 @@ def prts_places(length: int, seed: int = 0) -> tuple[int, ...]:
 @lru_cache
 def prts_extent(length: int) -> int:
     """Return the peak-to-peak range of the positions, which does not depend on the seed."""
-    places = prts_places(length)
+    places = prts_positions(length)
     return max(places) - min(places)
 
 
@@ -147,7 +147,7 @@ class Prts(_Shape, frozen=True, tag="prts"):
         before = states[(index - 1) % self.states] if index else 0
         current = states[index % self.states] if index < last else 0
         since_s = time_s - index * self.state_s
-        position_s = prts_places(self.states, self.seed)[index % self.states] * self.state_s
+        position_s = prts_positions(self.states, self.seed)[index % self.states] * self.state_s
         if since_s >= self.rise_s:
             moved, rate, acceleration = current * (since_s - 0.5 * self.rise_s), float(current), 0.0
         else:
@@ -171,7 +171,7 @@ class RaisedCosine(_Shape, frozen=True, tag="raised-cosine"):
 
     def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
         """Evaluate at a time since the start."""
-        return _there_and_back(time_s, self.out_s, self.hold_s, self._out, arithmetic)
+        return _out_and_back(time_s, self.out_s, self.hold_s, self._out, arithmetic)
 
     def _out(self, time_s: float, arithmetic: Arithmetic) -> Moment:
         return _raised_cosine(time_s, self.out_s, arithmetic)
@@ -201,7 +201,7 @@ class Ramp(_Shape, frozen=True, tag="ramp"):
 
     def at(self, time_s: float, arithmetic: Arithmetic = LIBM) -> Moment:
         """Evaluate at a time since the start."""
-        return _there_and_back(time_s, self.out_s, self.hold_s, self._out, arithmetic)
+        return _out_and_back(time_s, self.out_s, self.hold_s, self._out, arithmetic)
 
     def _out(self, time_s: float, arithmetic: Arithmetic) -> Moment:
         rate = 1.0 / self.ramp_s
@@ -270,7 +270,7 @@ class Sines(_Shape, frozen=True, tag="sines"):
             value += 0.5 * weight * arithmetic.sin(angle_rad)
             rate += 0.5 * weight * omega * arithmetic.cos(angle_rad)
             acceleration -= 0.5 * weight * omega * omega * arithmetic.sin(angle_rad)
-        envelope = _there_and_back(
+        envelope = _out_and_back(
             time_s, self.fade_s, self.length_s - 2.0 * self.fade_s, self._fading, arithmetic
         )
         return Moment(
@@ -362,7 +362,7 @@ class AbsolutePoints(Points, frozen=True, tag="samples"):
         return copysign(min(0.5 * abs(before + after), 3.0 * abs(before), 3.0 * abs(after)), after)
 
 
-def _there_and_back(
+def _out_and_back(
     time_s: float,
     out_s: float,
     hold_s: float | None,

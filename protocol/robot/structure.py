@@ -16,7 +16,7 @@ GROUND = -1
 """The parent of the joint on the ground."""
 NEIGHBOURS_MAX = 4
 """The largest roster with which the longest observation still fits into a frame."""
-Near = tuple[tuple[int, ...], ...]
+Adjacency = tuple[tuple[int, ...], ...]
 """Neighbour indices of each board, ascending."""
 
 
@@ -30,7 +30,7 @@ class Structure:
     """Joints that exist only while a module is attached. They come last and carry no joints."""
 
     @cached_property
-    def children(self) -> Near:
+    def children(self) -> Adjacency:
         """The joints mounted on each segment."""
         children: list[list[int]] = [[] for _ in self.parents]
         for joint, parent in enumerate(self.parents):
@@ -39,7 +39,7 @@ class Structure:
         return tuple(map(tuple, children))
 
     @cached_property
-    def near(self) -> Near:
+    def adjacency(self) -> Adjacency:
         """Neighbour indices of each board: its parent, then its children."""
         below = [() if parent == GROUND else (parent,) for parent in self.parents]
         return tuple(a + b for a, b in zip(below, self.children, strict=True))
@@ -74,14 +74,14 @@ class Structure:
             segments.append(joint if parent == GROUND else segments[parent] + joint)
         return segments
 
-    def between(self, segments: Sequence[float]) -> list[float]:
+    def joint_angles(self, segments: Sequence[float]) -> list[float]:
         """Convert segment angles in space to joint angles; the inverse of `in_space`."""
         return [
             segment if parent == GROUND else segment - segments[parent]
             for parent, segment in zip(self.parents, segments, strict=True)
         ]
 
-    def gathered(self, values: Sequence[float]) -> list[float]:
+    def subtree_sums(self, values: Sequence[float]) -> list[float]:
         """Sum a per-segment value over all segments that each joint carries."""
         sums = list(values)
         for joint in range(len(sums) - 1, 0, -1):
@@ -89,15 +89,15 @@ class Structure:
                 sums[self.parents[joint]] += sums[joint]
         return sums
 
-    def above(self, values: Sequence[float]) -> list[float]:
+    def sums_above(self, values: Sequence[float]) -> list[float]:
         """Sum a per-segment value over the segments above each segment, excluding itself."""
         sums = [0.0] * len(self.parents)
-        for parent, carried in zip(self.parents, self.gathered(values), strict=True):
+        for parent, carried in zip(self.parents, self.subtree_sums(values), strict=True):
             if parent != GROUND:
                 sums[parent] += carried
         return sums
 
-    def way_down(self, joint: int) -> list[int]:
+    def path_to_ground(self, joint: int) -> list[int]:
         """Return the joints on the path from a joint to the ground, starting with that joint."""
         path = [joint]
         while (joint := self.parents[joint]) != GROUND:
@@ -131,18 +131,18 @@ class Structure:
                 segments.add(other)
         return sorted(segments)
 
-    def within(self, hops: int) -> Near:
+    def within(self, hops: int) -> Adjacency:
         """Return for each board the other boards at most `hops` joints away, ascending."""
         adjacency = []
         for board in range(len(self.parents)):
             reached = {board}
             for _ in range(min(hops, len(self.parents))):
-                reached |= {neighbour for source in reached for neighbour in self.near[source]}
+                reached |= {neighbour for source in reached for neighbour in self.adjacency[source]}
             adjacency.append(tuple(sorted(reached - {board})))
         return tuple(adjacency)
 
 
-def all_pairs(adjacency: Near) -> tuple[tuple[int, int], ...]:
+def all_pairs(adjacency: Adjacency) -> tuple[tuple[int, int], ...]:
     """Return every directed link as (sender, receiver)."""
     return tuple(
         (sender, receiver) for sender, neighbours in enumerate(adjacency) for receiver in neighbours

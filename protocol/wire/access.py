@@ -16,9 +16,9 @@ from protocol.wire import keys
 from protocol.wire.frames import REPORTS
 
 PLANT = "plant"
-OPERATOR, ONLOOKER = "operator", "onlooker"
+OPERATOR, READ_ONLY = "operator", "onlooker"
 """Client roles: a control client, and a read-only client that may only query the status."""
-ROLES = (PLANT, OPERATOR, ONLOOKER)
+ROLES = (PLANT, OPERATOR, READ_ONLY)
 """Certificate holders other than the boards."""
 PUT, SUBSCRIBE = "put", "declare_subscriber"
 
@@ -33,32 +33,34 @@ class Access(NamedTuple):
     """The name in its certificate."""
     grants: Grants
     """The messages that the process may send."""
-    others: Mapping[str, Grants]
+    peers: Mapping[str, Grants]
     """The messages that each peer may send to the process, by certificate name."""
 
 
 def plant_access(rig: str, joints: Sequence[str]) -> Access:
     """Return the permissions of the plant and its peers."""
-    boards = {joint: _board(rig, joint, ()) for joint in joints}
+    boards = {joint: _board_grants(rig, joint, ()) for joint in joints}
     clients = {
-        OPERATOR: _terminal(keys.status(rig), keys.control(rig)),
-        ONLOOKER: _terminal(keys.status(rig)),
+        OPERATOR: _client_grants(keys.status(rig), keys.control(rig)),
+        READ_ONLY: _client_grants(keys.status(rig)),
     }
-    return Access(PLANT, _plant(rig, joints), boards | clients)
+    return Access(PLANT, _plant_grants(rig, joints), boards | clients)
 
 
 def board_access(rig: str, joint: str, neighbours: Sequence[str]) -> Access:
     """Return the permissions of a board and its peers."""
-    neighbour_grants = {other: _board(rig, other, [joint]) for other in neighbours}
+    neighbour_grants = {other: _board_grants(rig, other, [joint]) for other in neighbours}
     return Access(
-        joint, _board(rig, joint, neighbours), {PLANT: _plant(rig, [joint]), **neighbour_grants}
+        joint,
+        _board_grants(rig, joint, neighbours),
+        {PLANT: _plant_grants(rig, [joint]), **neighbour_grants},
     )
 
 
-def terminal_access(rig: str, role: str) -> Access:
-    """Return the permissions of a client whose role is `OPERATOR` or `ONLOOKER`."""
+def client_access(rig: str, role: str) -> Access:
+    """Return the permissions of a client whose role is `OPERATOR` or `READ_ONLY`."""
     plant = plant_access(rig, ())
-    return Access(role, plant.others[role], {PLANT: plant.grants})
+    return Access(role, plant.peers[role], {PLANT: plant.grants})
 
 
 def access_control(access: Access) -> dict[str, Any]:
@@ -69,11 +71,11 @@ def access_control(access: Access) -> dict[str, Any]:
         message: expressions for message, expressions in access.grants.items() if message != PUT
     }
     rules = [*_rules(access.role, other_grants, "egress")]
-    for role, grants in access.others.items():
+    for role, grants in access.peers.items():
         subscribed = [key for key in published if key in grants.get(SUBSCRIBE, ())]
         rules += _rules(role, grants, "ingress")
         rules += _rules(f"{role} hears", {PUT: subscribed}, "egress")
-    subjects = [{"id": role, "cert_common_names": [role]} for role in access.others]
+    subjects = [{"id": role, "cert_common_names": [role]} for role in access.peers]
     return {
         "enabled": True,
         "default_permission": "deny",
@@ -84,7 +86,7 @@ def access_control(access: Access) -> dict[str, Any]:
                 "rules": [rule["id"] for rule in rules if rule["id"].startswith(f"{role} ")],
                 "subjects": [any_peer if role == access.role else role],
             }
-            for role in (access.role, *access.others)
+            for role in (access.role, *access.peers)
         ],
     }
 
@@ -101,11 +103,11 @@ def _rules(subject: str, grants: Grants, flow: str) -> Iterator[dict[str, Any]]:
             }
 
 
-def _plant(rig: str, joints: Sequence[str]) -> Grants:
+def _plant_grants(rig: str, joints: Sequence[str]) -> Grants:
     queryables = [keys.ANY_ENROL, keys.status(rig), keys.control(rig)]
     return {
         PUT: [*(keys.observation(rig, joint) for joint in joints), keys.end(rig)],
-        SUBSCRIBE: [key for joint in joints for key in _for_plant(rig, joint)],
+        SUBSCRIBE: [key for joint in joints for key in _keys_to_plant(rig, joint)],
         "declare_queryable": queryables,
         "reply": queryables,
         "liveliness_token": [keys.plant_alive(rig)],
@@ -114,11 +116,11 @@ def _plant(rig: str, joints: Sequence[str]) -> Grants:
     }
 
 
-def _board(rig: str, joint: str, neighbours: Sequence[str]) -> Grants:
+def _board_grants(rig: str, joint: str, neighbours: Sequence[str]) -> Grants:
     outgoing = [keys.link(rig, joint, other) for other in neighbours]
     incoming = [keys.link(rig, other, joint) for other in neighbours]
     return {
-        PUT: [*_for_plant(rig, joint), *outgoing],
+        PUT: [*_keys_to_plant(rig, joint), *outgoing],
         SUBSCRIBE: [keys.observation(rig, joint), keys.end(rig), *incoming],
         "query": [keys.enrol(joint)],
         "liveliness_token": [keys.any_alive(rig, joint)],
@@ -127,11 +129,11 @@ def _board(rig: str, joint: str, neighbours: Sequence[str]) -> Grants:
     }
 
 
-def _terminal(*query_keys: str) -> Grants:
+def _client_grants(*query_keys: str) -> Grants:
     return {"query": query_keys}
 
 
-def _for_plant(rig: str, joint: str) -> list[str]:
+def _keys_to_plant(rig: str, joint: str) -> list[str]:
     """Return the keys on which a board publishes to the plant."""
     key_builders = (keys.torque, keys.stalled, keys.fault, keys.trace)
     reports = [keys.report(rig, joint, kind) for kind in REPORTS]

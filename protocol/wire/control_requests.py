@@ -10,14 +10,14 @@ from typing import Annotated, Any, NamedTuple
 import msgspec
 from msgspec import Meta, Struct
 
-from protocol.robot.events import LAST_TICKS_MAX
+from protocol.robot.events import DURATION_TICKS_MAX
 from protocol.wire.fields import field
 from protocol.wire.frames import CRC_BYTES, VERSION, ProtocolError, Reason, seal, unseal
 
 STATUS, EVENTS = "status", "events"
 NUMBER_MAX = 2**63 - 1
 PACE_MIN, PACE_MAX = 1e-3, 1e3
-GO_ON = -1
+RESUME = -1
 ATTACH_BYTES_MAX = 1900
 """An `attach` request carries a module, so it alone may exceed the size of a frame."""
 _ATTACH = re.compile(rb'\x93%c(?:\xd9.|\xda..)\["attach",' % VERSION, re.DOTALL)
@@ -34,8 +34,8 @@ class PaceOrder(
 
     pace: Annotated[float, Meta(ge=PACE_MIN, le=PACE_MAX)] | None = None
     """Maximum simulated seconds per wall-clock second; None leaves it unchanged."""
-    hold_after_ticks: Annotated[int, Meta(ge=GO_ON, le=10**9)] | None = None
-    """Pause after this many more ticks. `GO_ON` resumes, and None leaves it unchanged."""
+    hold_after_ticks: Annotated[int, Meta(ge=RESUME, le=10**9)] | None = None
+    """Pause after this many more ticks. `RESUME` resumes, and None leaves it unchanged."""
 
 
 class TimedOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag="for"):
@@ -44,7 +44,7 @@ class TimedOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tru
     The plant records the command and the one that ends it as ordinary events.
     """
 
-    ticks: Annotated[int, Meta(ge=1, le=LAST_TICKS_MAX)]
+    ticks: Annotated[int, Meta(ge=1, le=DURATION_TICKS_MAX)]
     command: list[Any]
     """The command as `[tag, field, ...]`."""
 
@@ -71,12 +71,12 @@ class TerminalRequest(NamedTuple):
 _decode = msgspec.msgpack.Decoder(TerminalRequest).decode
 
 
-def encode_terminal_request(request: str, number: int) -> bytes:
+def encode_control_request(request: str, number: int) -> bytes:
     """Encode a request with its CRC-32. The plant rejects an oversized one."""
     return seal(msgspec.msgpack.encode(TerminalRequest(VERSION, request, number)))
 
 
-def decode_terminal_request(payload: bytes) -> TerminalRequest:
+def decode_control_request(payload: bytes) -> TerminalRequest:
     """Parse a request of this version. Raises `ProtocolError`."""
     body = payload[:-CRC_BYTES]
     attaches = len(payload) <= ATTACH_BYTES_MAX and _ATTACH.match(body) and seal(body) == payload

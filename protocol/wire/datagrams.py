@@ -31,8 +31,8 @@ def with_datagrams(session: dict[str, Any], *, keeps_stream: bool) -> dict[str, 
     config = deepcopy(session)
     listen, connect = config["listen"], config["connect"]
     kept = listen["endpoints"] if keeps_stream else []
-    listen["endpoints"] = [*kept, *map(_converted, listen["endpoints"])]
-    connect["endpoints"] = [*map(_converted, connect["endpoints"])]
+    listen["endpoints"] = [*kept, *map(_datagram_endpoint, listen["endpoints"])]
+    connect["endpoints"] = [*map(_datagram_endpoint, connect["endpoints"])]
     unicast, link = config["transport"]["unicast"], config["transport"]["link"]
     unicast["lowlatency"] = False  # That mode has one link per peer and no datagrams.
     unicast["open_timeout"] = unicast["accept_timeout"] = HANDSHAKE_MS
@@ -45,6 +45,6 @@ def with_datagrams(session: dict[str, Any], *, keeps_stream: bool) -> dict[str, 
     return config
 
 
-def _converted(endpoint: str) -> str:
+def _datagram_endpoint(endpoint: str) -> str:
     protocol, _, address = endpoint.partition("/")
     return LOCATORS[protocol].format(address)

@@ -19,9 +19,9 @@ from protocol.wire.frames import (
     VERSION,
     ProtocolError,
     Reason,
-    opened,
+    checked_body,
     seal,
-    shortened,
+    truncate_text,
 )
 
 
@@ -81,27 +81,30 @@ class EnrolmentReply(NamedTuple):
     incarnation: Annotated[int, field("incarnation to use in every frame; 0 when rejected")]
 
 
-LASTING = 5
+STABLE_FIELDS = 5
 """Number of leading fields of both messages that are the same in every version."""
-_NOTHING_ELSE = (0, 0, 0, 0.0, 0.0, 0.0, 0.0, 0)
+_ZERO_TAIL = (0, 0, 0, 0.0, 0.0, 0.0, 0.0, 0)
 
 
-def _any_version(message: type) -> Any:
+def _prefix_decoder(message: type) -> Any:
     """Return a decoder for the stable fields that ignores any fields after them."""
-    stable = [(declared.name, declared.type) for declared in fields(message)[:LASTING]]
+    stable = [(declared.name, declared.type) for declared in fields(message)[:STABLE_FIELDS]]
     prefix = msgspec.defstruct(message.__name__, stable, array_like=True)
     return msgspec.msgpack.Decoder(prefix)
 
 
 _encode = msgspec.msgpack.Encoder().encode
-_whole_request = msgspec.msgpack.Decoder(EnrolmentRequest)
-_any_request, _any_reply = _any_version(EnrolmentRequest), _any_version(EnrolmentReply)
+_request_decoder = msgspec.msgpack.Decoder(EnrolmentRequest)
+_request_prefix_decoder, _reply_prefix_decoder = (
+    _prefix_decoder(EnrolmentRequest),
+    _prefix_decoder(EnrolmentReply),
+)
 
 
 def encode_enrolment(message: EnrolmentRequest | EnrolmentReply) -> bytes:
     """Encode a request or reply with its CRC-32, truncating a long reason."""
     if isinstance(message, EnrolmentReply):
-        message = message._replace(reason=shortened(message.reason))
+        message = message._replace(reason=truncate_text(message.reason))
     omitted = isinstance(message, EnrolmentRequest) and not message.features
     payload = seal(_encode(message[:-1] if omitted else message))
     assert len(payload) <= FRAME_BYTES_MAX, f"an enrolment of {len(payload)} bytes"
@@ -113,16 +116,16 @@ def decode_request(payload: bytes) -> EnrolmentRequest:
 
     Raises `ProtocolError`.
     """
-    body = opened(payload)
-    stable = _read(_any_request, body)
+    body = checked_body(payload)
+    stable = _read(_request_prefix_decoder, body)
     if stable[0] != VERSION:
-        return EnrolmentRequest._make((*stable, *_NOTHING_ELSE))
-    return EnrolmentRequest._make(_read(_whole_request, body))
+        return EnrolmentRequest._make((*stable, *_ZERO_TAIL))
+    return EnrolmentRequest._make(_read(_request_decoder, body))
 
 
 def decode_reply(payload: bytes) -> EnrolmentReply:
     """Parse a reply of any version. Raises `ProtocolError`."""
-    return EnrolmentReply._make(_read(_any_reply, opened(payload)))
+    return EnrolmentReply._make(_read(_reply_prefix_decoder, checked_body(payload)))
 
 
 def _read(decoder: Any, body: bytes) -> tuple[Any, ...]:

@@ -21,7 +21,7 @@ def field(
     ge: float | None = None,
     le: float | None = None,
     difference: bool = False,
-    most: int | None = None,
+    max_length: int | None = None,
 ) -> Meta:
     """Describe a field. `ge` and `le` are inclusive bounds.
 
@@ -29,8 +29,8 @@ def field(
     limits the length of an array.
     """
     extra = {"unit": unit, "difference": difference}
-    if most is not None:
-        return Meta(description=meaning, max_length=most, extra=extra)
+    if max_length is not None:
+        return Meta(description=meaning, max_length=max_length, extra=extra)
     return Meta(description=meaning, ge=ge, le=le, extra=extra)
 
 

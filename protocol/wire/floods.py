@@ -11,13 +11,13 @@ from typing import NamedTuple
 
 from protocol.wire.frames import Reason
 
-LOOK_EVERY_S = 1.0
-TELL_EVERY_S = 10.0
+CHECK_EVERY_S = 1.0
+REPORT_EVERY_S = 10.0
 PER_S_MAX = 1000.0
 PER_TICK_MAX = 4.0
 """A flood exceeds both this limit and `PER_S_MAX`."""
 
-Refused = Mapping[str, Mapping[Reason, int]]
+RejectionCounts = Mapping[str, Mapping[Reason, int]]
 """Cumulative counts of rejected frames, by origin and reason."""
 
 
@@ -39,37 +39,37 @@ class FloodDetector:
     """Detects floods by periodically comparing rejection counts."""
 
     def __init__(self) -> None:
-        self.raging: list[FrameFlood] = []
+        self.active: list[FrameFlood] = []
         """The floods detected between the last two checks."""
         self.due_s = 0.0
         """Time of the next check."""
-        self._seen: dict[str, dict[Reason, int]] = {}
-        self._seen_s = self._seen_tick = 0.0
+        self._last_counts: dict[str, dict[Reason, int]] = {}
+        self._last_s = self._last_tick = 0.0
         self._reported_s: dict[str, float] = {}
 
-    def look(self, now_s: float, tick: int, rejected: Refused) -> list[FrameFlood]:
+    def check(self, now_s: float, tick: int, rejected: RejectionCounts) -> list[FrameFlood]:
         """Compare the counts with the last check and return the floods to report now."""
-        elapsed_s = max(now_s - self._seen_s, LOOK_EVERY_S / 2)
-        limit = max(PER_S_MAX * elapsed_s, PER_TICK_MAX * (tick - self._seen_tick))
-        self.raging = []
+        elapsed_s = max(now_s - self._last_s, CHECK_EVERY_S / 2)
+        limit = max(PER_S_MAX * elapsed_s, PER_TICK_MAX * (tick - self._last_tick))
+        self.active = []
         for origin, counts in rejected.items():
-            previous = self._seen.get(origin)
+            previous = self._last_counts.get(origin)
             if previous is not None:  # Without an earlier count, the rate is unknown.
                 increase = {
                     reason: count - previous.get(reason, 0) for reason, count in counts.items()
                 }
                 if sum(increase.values()) > limit:
                     per_s = sum(increase.values()) / elapsed_s
-                    self.raging.append(
+                    self.active.append(
                         FrameFlood(origin, per_s, max(increase, key=increase.__getitem__))
                     )
-            self._seen[origin] = dict(counts)
-        self._seen_s, self._seen_tick, self.due_s = now_s, tick, now_s + LOOK_EVERY_S
-        return [flood for flood in self.raging if self._is_news(flood.origin, now_s)]
+            self._last_counts[origin] = dict(counts)
+        self._last_s, self._last_tick, self.due_s = now_s, tick, now_s + CHECK_EVERY_S
+        return [flood for flood in self.active if self._claim_report(flood.origin, now_s)]
 
-    def _is_news(self, origin: str, now_s: float) -> bool:
+    def _claim_report(self, origin: str, now_s: float) -> bool:
         reported_s = self._reported_s.get(origin)
-        if reported_s is not None and now_s - reported_s < TELL_EVERY_S:
+        if reported_s is not None and now_s - reported_s < REPORT_EVERY_S:
             return False
         self._reported_s[origin] = now_s
         return True

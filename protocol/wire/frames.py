@@ -25,7 +25,7 @@ from protocol.wire.compact import is_compact, pack_compact, unpack_compact
 from protocol.wire.errors import ProtocolError as ProtocolError  # noqa: PLC0414 - re-export
 from protocol.wire.errors import Reason as Reason  # noqa: PLC0414 - re-export
 from protocol.wire.fields import field, without_bounds
-from protocol.wire.link_frame import BODY_VALUES, FLOAT64_MAX, OfSender, RunId
+from protocol.wire.link_frame import BODY_VALUES, FLOAT64_MAX, RunId, SenderIncarnation
 from protocol.wire.link_frame import MAGNITUDE_MAX as MAGNITUDE_MAX  # noqa: PLC0414 - re-export
 from protocol.wire.link_frame import NO_EPOCH as NO_EPOCH  # noqa: PLC0414 - re-export
 from protocol.wire.link_frame import NO_TICK as NO_TICK  # noqa: PLC0414 - re-export
@@ -44,7 +44,7 @@ _RESIDUE = 0x2144DF1C
 
 TICK_MAX = 2**31 - 1
 INCARNATION_MAX = 2**32 - 1
-UNHEARD_TICKS_MAX = 255
+ECHO_AGE_TICKS_MAX = 255
 """`LinkUse.unheard_ticks` saturates at this value."""
 TEXT_BYTES_MAX = 200
 FAULT_TEXT_BYTES_MAX = 160
@@ -116,7 +116,7 @@ class LinkUse(NamedTuple):
             "tick - 1 - heard_tick of this neighbour's newest consumed frame: time since it last "
             "received from this board; 0 before its first frame",
             ge=0,
-            le=UNHEARD_TICKS_MAX,
+            le=ECHO_AGE_TICKS_MAX,
         ),
     ]
     sent_bytes: Annotated[
@@ -133,7 +133,7 @@ class TorqueFrame(NamedTuple):
     """Board to plant, once per tick: the torque, the board's state and its receipts."""
 
     run_id: RunId
-    incarnation: OfSender
+    incarnation: SenderIncarnation
     tick: Annotated[int, field("tick of the observation being answered")]
     torque_nm: Annotated[
         float,
@@ -180,7 +180,9 @@ class TorqueFrame(NamedTuple):
     links: Annotated[tuple[LinkUse, ...], field("receipts: one per neighbour, by ascending index")]
     payload: Annotated[
         tuple[_Finite, ...],
-        field("optional: `payload` of this tick's link frames, unquantised", most=PAYLOAD_MAX),
+        field(
+            "optional: `payload` of this tick's link frames, unquantised", max_length=PAYLOAD_MAX
+        ),
     ] = ()
     silent: Annotated[int, field("optional: `silent` of this tick's link frames", ge=0, le=1)] = 0
     estimate: Annotated[
@@ -202,7 +204,7 @@ class TorqueFrame(NamedTuple):
 TORQUE_REQUIRED = len(TorqueFrame._fields) - len(TorqueFrame._field_defaults)
 
 
-def shortened(text: str) -> str:
+def truncate_text(text: str) -> str:
     """Truncate a text so that it fits into a frame."""
     encoded = text.encode()
     if len(encoded) <= TEXT_BYTES_MAX:
@@ -330,7 +332,7 @@ def is_sealed(payload: bytes) -> bool:
     return CRC_BYTES < len(payload) <= FRAME_BYTES_MAX and crc32(payload) == _RESIDUE
 
 
-def opened(payload: bytes) -> bytes:
+def checked_body(payload: bytes) -> bytes:
     """Check size and CRC-32, and return the payload without the CRC."""
     if not CRC_BYTES < len(payload) <= FRAME_BYTES_MAX:
         raise ProtocolError(Reason.SIZE, f"{len(payload)} bytes")
@@ -341,7 +343,7 @@ def opened(payload: bytes) -> bytes:
 
 def unseal(payload: bytes) -> tuple[Any, ...]:
     """Check size and CRC-32, and return the decoded array without checking its version."""
-    return _elements(opened(payload))
+    return _elements(checked_body(payload))
 
 
 def _elements(body: bytes) -> tuple[Any, ...]:
@@ -356,7 +358,7 @@ def _elements(body: bytes) -> tuple[Any, ...]:
 
 def kind_of(payload: bytes) -> type | None:
     """Return the class of a frame, or None if it is unknown. Raises `ProtocolError`."""
-    body = opened(payload)
+    body = checked_body(payload)
     if is_compact(body):
         return LinkFrame
     try:
@@ -415,20 +417,20 @@ def receive(expected: type[Frame], payload: bytes) -> tuple[Frame, ProtocolError
     frame that comes with an error may be used only for those checks.
     """
     frame: Frame
-    body = opened(payload)
+    body = checked_body(payload)
     try:
         _, _, frame = _decoders[expected].decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         if expected is LinkFrame and is_compact(body):
             return unpack_compact(body)  # type: ignore[return-value]
-        out_of_range, rejection = _refusal(expected, body, error)
+        out_of_range, rejection = _diagnose(expected, body, error)
         if out_of_range is None:
             raise rejection from error
         return out_of_range, rejection
     return frame, None
 
 
-def _refusal(
+def _diagnose(
     expected: type[Frame], body: bytes, error: Exception
 ) -> tuple[Frame | None, ProtocolError]:
     """Return the frame (None unless only its values are out of range) and the error."""

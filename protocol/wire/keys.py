@@ -9,7 +9,7 @@ ENROL = "dec/@enrol"
 """Independent of version and rig, so that an incompatible board still gets a reply."""
 ANY_ENROL = f"{ENROL}/**"
 """The plant's queryable, which matches `ENROL` and the enrolment key of every joint."""
-_HERE = f"dec/v{VERSION}"
+_PREFIX = f"dec/v{VERSION}"
 """The prefix of this version's keys. Processes of other versions do not receive them."""
 
 
@@ -20,67 +20,67 @@ def enrol(joint: str) -> str:
 
 def observation(rig: str, joint: str) -> str:
     """Return the key of the plant's observation for one board, sent every tick."""
-    return f"{_HERE}/{rig}/plant/{joint}/observation"
+    return f"{_PREFIX}/{rig}/plant/{joint}/observation"
 
 
 def end(rig: str) -> str:
     """Return the key on which the plant announces the end of the run to all boards."""
-    return f"{_HERE}/{rig}/plant/@end"
+    return f"{_PREFIX}/{rig}/plant/@end"
 
 
 def control(rig: str) -> str:
     """Return the key for a control client's commands and status queries."""
-    return f"{_HERE}/{rig}/plant/@ctl"
+    return f"{_PREFIX}/{rig}/plant/@ctl"
 
 
 def status(rig: str) -> str:
     """Return the key for read-only status queries, which may have an empty payload."""
-    return f"{_HERE}/{rig}/status"
+    return f"{_PREFIX}/{rig}/status"
 
 
 def stalled(rig: str, joint: str) -> str:
     """Return the key on which a board reports a missing neighbour frame to the plant."""
-    return f"{_HERE}/{rig}/{joint}/@stalled"
+    return f"{_PREFIX}/{rig}/{joint}/@stalled"
 
 
 def fault(rig: str, joint: str) -> str:
     """Return the key on which a board reports a fault, in the tick in which it occurs."""
-    return f"{_HERE}/{rig}/{joint}/fault"
+    return f"{_PREFIX}/{rig}/{joint}/fault"
 
 
 def trace(rig: str, joint: str) -> str:
     """Return the key of the traces that a board periodically sends in realtime."""
-    return f"{_HERE}/{rig}/{joint}/@trace"
+    return f"{_PREFIX}/{rig}/{joint}/@trace"
 
 
 def torque(rig: str, joint: str) -> str:
     """Return the key of a board's torque frame, sent to the plant every tick."""
-    return f"{_HERE}/{rig}/{joint}/torque"
+    return f"{_PREFIX}/{rig}/{joint}/torque"
 
 
 def report(rig: str, joint: str, kind: type[Report]) -> str:
     """Return the key of a periodic report that a board sends only for the recording."""
-    return f"{_HERE}/{rig}/{joint}/{report_name(kind)}"
+    return f"{_PREFIX}/{rig}/{joint}/{report_name(kind)}"
 
 
 def link(rig: str, sender: str, receiver: str) -> str:
     """Return the key of the link frame that a board sends to a neighbour every tick."""
-    return f"{_HERE}/{rig}/{sender}/link/{receiver}"
+    return f"{_PREFIX}/{rig}/{sender}/link/{receiver}"
 
 
 def plant_alive(rig: str) -> str:
     """Return the key of the plant's liveliness token."""
-    return f"{_HERE}/{rig}/plant/@alive"
+    return f"{_PREFIX}/{rig}/plant/@alive"
 
 
 def alive(rig: str, joint: str, boot: int) -> str:
     """Return the key of a board's token. It holds the boot ID, as tokens have no payload."""
-    return f"{_HERE}/{rig}/{joint}/@alive/{boot:016x}"
+    return f"{_PREFIX}/{rig}/{joint}/@alive/{boot:016x}"
 
 
 def any_alive(rig: str, joint: str = "*") -> str:
     """Return the pattern for the tokens of all boards, or of all boots of one joint."""
-    return f"{_HERE}/{rig}/{joint}/@alive/*"
+    return f"{_PREFIX}/{rig}/{joint}/@alive/*"
 
 
 def joint_of(key: str) -> str:

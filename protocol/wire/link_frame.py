@@ -16,7 +16,7 @@ BODY_VALUES = slice(10, 23)
 """The fields of a `LinkFrame` from `lower_link_rad` to `moment_nm`."""
 
 RunId = Annotated[int, field("run identifier from enrolment; 2**31 to 2**32 - 1")]
-OfSender = Annotated[int, field("sender's incarnation, from 1")]
+SenderIncarnation = Annotated[int, field("sender's incarnation, from 1")]
 _MAGNITUDE = {"ge": -MAGNITUDE_MAX, "le": MAGNITUDE_MAX}
 
 
@@ -33,7 +33,7 @@ class LinkFrame(NamedTuple):
     """
 
     run_id: RunId
-    incarnation: OfSender
+    incarnation: SenderIncarnation
     tick: Annotated[int, field("tick in which the frame is sent")]
     heard_tick: Annotated[
         int, field("tick of the newest frame consumed from the recipient; NO_TICK: none yet")
@@ -121,7 +121,7 @@ class LinkFrame(NamedTuple):
         tuple[Annotated[float, field("", ge=-FLOAT64_MAX, le=FLOAT64_MAX)], ...],
         field(
             f"optional: up to {PAYLOAD_MAX} numbers defined by the election protocol",
-            most=PAYLOAD_MAX,
+            max_length=PAYLOAD_MAX,
         ),
     ] = ()
     silent: Annotated[

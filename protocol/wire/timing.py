@@ -13,7 +13,7 @@ from protocol.wire.fields import field
 
 INT64_MAX = 2**63 - 1
 """Recorded values must fit into a signed 64-bit integer."""
-NOT_HEARD = -1
+NOT_RECEIVED = -1
 
 
 class TickTiming(NamedTuple):
@@ -44,7 +44,7 @@ class TickTiming(NamedTuple):
         ),
     ]
     arrived_us: Annotated[
-        tuple[Annotated[int, Meta(ge=NOT_HEARD, le=INT64_MAX)], ...],
+        tuple[Annotated[int, Meta(ge=NOT_RECEIVED, le=INT64_MAX)], ...],
         field(
             "per neighbour, by ascending index: arrival time of its frame of the previous tick; "
             "-1: none",

@@ -37,22 +37,22 @@ class TraceWriter:
         assert links <= NEIGHBOURS_MAX
         self.run_id, self.incarnation = run_id, incarnation
         self._start = _start(links)
-        self._before = self._start
+        self._previous = self._start
         self._differences: list[TickTrace] = []
         self._bytes = 0
 
     def add(self, iteration: TickTrace) -> bytes | None:
         """Add an iteration. If it does not fit, first return the earlier ones as a frame."""
-        difference = _difference(iteration, self._before)
+        difference = _difference(iteration, self._previous)
         size = len(_encode(difference))
         full = None
         if self._bytes + size > BODY_BYTES_MAX:
             full = self.flush()
-            difference = _difference(iteration, self._before)
+            difference = _difference(iteration, self._previous)
             size = len(_encode(difference))
         self._differences.append(difference)
         self._bytes += size
-        self._before = iteration
+        self._previous = iteration
         return full
 
     def flush(self) -> bytes | None:
@@ -61,7 +61,7 @@ class TraceWriter:
             return None
         frame = encode(Trace(self.run_id, self.incarnation, tuple(self._differences)))
         self._differences.clear()
-        self._bytes, self._before = 0, self._start
+        self._bytes, self._previous = 0, self._start
         return frame
 
 
@@ -82,10 +82,10 @@ def decode_trace(payload: bytes) -> Trace:
         raise ProtocolError(
             Reason.MALFORMED, f"inconsistent neighbour counts per iteration: {sorted(links)}"
         )
-    return trace._replace(lived=tuple(summed(trace.lived)))
+    return trace._replace(lived=tuple(accumulate_deltas(trace.lived)))
 
 
-def decode_account(payload: bytes) -> Trace | HeardFrame:
+def decode_trace_message(payload: bytes) -> Trace | HeardFrame:
     """Decode a trace or a forwarded link frame. Raises `ProtocolError`."""
     if kind_of(payload) is HeardFrame:
         return decode(HeardFrame, payload)
@@ -109,7 +109,7 @@ def _difference(current: TickTrace, previous: TickTrace) -> TickTrace:
     )
 
 
-def summed(differences: tuple[TickTrace, ...]) -> Iterator[TickTrace]:
+def accumulate_deltas(differences: tuple[TickTrace, ...]) -> Iterator[TickTrace]:
     """Convert the delta-encoded entries of one frame to absolute values."""
     current = _start(len(differences[0].taken))
     for delta in differences:

@@ -34,7 +34,7 @@ holder needs a transport thread (zenoh-c issue 1308).
 """
 
 
-BESIDE_THE_PLANT = BoardAddress()
+DEFAULT_ADDRESS = BoardAddress()
 
 
 class ProcessAddress(NamedTuple):
@@ -54,7 +54,7 @@ class ProcessAddress(NamedTuple):
         return _endpoint(self.transport, self.host, self.port)
 
     @property
-    def own_endpoint(self) -> str:
+    def listen_endpoint(self) -> str:
         """The Zenoh endpoint that the process listens on."""
         return _endpoint(self.transport, self.listens_on, self.port)
 
@@ -73,7 +73,7 @@ class Rig(NamedTuple):
     lease_ms: int = LEASE_LOCKSTEP_MS
     listens_on: str | None = None
     """The address that the plant binds, if it differs from `host`."""
-    own_addresses: Mapping[int, BoardAddress] = {}
+    address_overrides: Mapping[int, BoardAddress] = {}
     """Addresses that differ from the default, by process."""
     security: Security = Security.OPEN
     keys: str | None = None
@@ -83,7 +83,7 @@ class Rig(NamedTuple):
 
     def address(self, process: int) -> ProcessAddress:
         """Return the address of a process."""
-        override = self.own_addresses.get(process, BESIDE_THE_PLANT)
+        override = self.address_overrides.get(process, DEFAULT_ADDRESS)
         default_listen = self.host if self.listens_on is None else self.listens_on
         host = override.host or self.host
         listens_on = override.listen or override.host or default_listen
@@ -112,7 +112,7 @@ def rig_of(scenario: Scenario) -> Rig:
         boards,
         lease_ms,
         listens_on=rig.listen,
-        own_addresses=overrides,
+        address_overrides=overrides,
         security=rig.security,
         keys=rig.keys,
         datagram=rig.transport == "datagram",
@@ -122,7 +122,7 @@ def rig_of(scenario: Scenario) -> Rig:
 def plant_session(rig: Rig) -> dict[str, Any]:
     """Return the Zenoh configuration of the plant, which only listens."""
     return _config(
-        listen=[rig.address(0).own_endpoint],
+        listen=[rig.address(0).listen_endpoint],
         dial=[],
         sessions_max=rig.boards + SPARE_SESSIONS_PLANT,
         lease_ms=rig.lease_ms,
@@ -134,8 +134,8 @@ def board_session(
 ) -> dict[str, Any]:
     """Return the Zenoh configuration of a board, which dials the plant and lower neighbours."""
     return _config(
-        listen=[rig.address(1 + board).own_endpoint] if listens else [],
-        dial=[rig.endpoint(0), *_lower(rig, board, neighbours)],
+        listen=[rig.address(1 + board).listen_endpoint] if listens else [],
+        dial=[rig.endpoint(0), *_lower_endpoints(rig, board, neighbours)],
         sessions_max=len(neighbours) + 1 + SPARE_SESSIONS_BOARD,
         lease_ms=rig.lease_ms,
     )
@@ -144,14 +144,14 @@ def board_session(
 def elector_session(rig: Rig, board: int, neighbours: Sequence[int]) -> dict[str, Any]:
     """Return the Zenoh configuration of a board that runs elections without a plant."""
     return _config(
-        listen=[rig.address(1 + board).own_endpoint],
-        dial=_lower(rig, board, neighbours),
+        listen=[rig.address(1 + board).listen_endpoint],
+        dial=_lower_endpoints(rig, board, neighbours),
         sessions_max=len(neighbours) + SPARE_SESSIONS_BOARD,
         lease_ms=rig.lease_ms,
     )
 
 
-def terminal_session(rig: Rig) -> dict[str, Any]:
+def client_session(rig: Rig) -> dict[str, Any]:
     """Return the Zenoh configuration of a client, which dials the plant and does not listen."""
     return _config(listen=[], dial=[rig.endpoint(0)], sessions_max=1, lease_ms=rig.lease_ms)
 
@@ -171,7 +171,7 @@ def _endpoint(transport: str, host: str, port: int) -> str:
     return f"{transport}/{host}:{port}"
 
 
-def _lower(rig: Rig, board: int, neighbours: Sequence[int]) -> list[str]:
+def _lower_endpoints(rig: Rig, board: int, neighbours: Sequence[int]) -> list[str]:
     return [rig.endpoint(1 + other) for other in neighbours if other < board]
 
 

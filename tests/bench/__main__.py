@@ -59,8 +59,8 @@ GROUPS = {
     "reading": reading.group,
     "commands": commands.times,
     "peaks": commands.memory,
-    "knobs": turning.ours,
-    "knobs-bare": turning.bare,
+    "knobs": turning.decmesh_group,
+    "knobs-bare": turning.bare_zenoh_group,
 }
 ON_REQUEST = {"peaks", "loss", "knobs", "knobs-bare"}
 """Groups that are measured only when they are named."""
@@ -82,7 +82,7 @@ def main() -> int:
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # Measure start-up with cached bytecode.
     if arguments.cores is not None:
         os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[: arguments.cores])
-    settings = QUICK if arguments.quick else FULL
+    settings = QUICK if arguments.fast_elections else FULL
     settings = settings._replace(baseline=arguments.baseline, durations_s=arguments.durations)
     if arguments.repeats is not None:
         settings = settings._replace(repeats=arguments.repeats)
@@ -93,7 +93,7 @@ def main() -> int:
     stopped = _measure([GROUPS[name](settings) for name in names], settings, results)
     results.write(folder / "bench.json")
     (folder / "bench.md").write_text(markdown(results))
-    plot.picture(results, folder / "bench.png")
+    plot.draw_figure(results, folder / "bench.png")
     console.print(result_table(results))
     for line in footnotes(results):
         console.print(line, highlight=False)

@@ -10,10 +10,10 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-LOOK_EVERY_S = 0.01
+POLL_INTERVAL_S = 0.01
 FIFO = "DECMESH_BENCH_FIFO"
 """Environment variable that makes every child run under SCHED_FIFO."""
-LEAVE_WITHIN_S = 2.0
+EXIT_TIMEOUT_S = 2.0
 
 
 class UnavailableError(Exception):
@@ -44,7 +44,7 @@ class Children:
             for child in self.processes.values():
                 with suppress(ProcessLookupError):
                     os.killpg(child.pid, number)
-            deadline = time.monotonic() + LEAVE_WITHIN_S
+            deadline = time.monotonic() + EXIT_TIMEOUT_S
             for child in self.processes.values():
                 with suppress(subprocess.TimeoutExpired):
                     child.wait(max(0.0, deadline - time.monotonic()))
@@ -86,7 +86,7 @@ class Children:
             if time.monotonic() > deadline:
                 last_lines = "; ".join(f"{name}: {self.last_line(name)}" for name in running)
                 raise ChildFailedError(f"not done within {timeout_s:g} s: {last_lines}")
-            time.sleep(LOOK_EVERY_S)
+            time.sleep(POLL_INTERVAL_S)
 
     def last_line(self, name: str) -> str:
         """Return the last line of a process's log."""

@@ -52,7 +52,7 @@ class Checkout:
         with self._start(command) as process, ThreadPoolExecutor(1) as pool:
             began, peak_mb = time.perf_counter(), pool.submit(_peak_mb, process)
             if command == LIVE:
-                _play(process, duration_s)
+                _request_playback(process, duration_s)
             else:
                 self._wait(process)
             return {"peak_mb": peak_mb.result(), "seconds": time.perf_counter() - began}
@@ -122,7 +122,7 @@ def _peak_mb(process: subprocess.Popen[str]) -> float:
     return peak_kb / 1024.0
 
 
-def _play(process: subprocess.Popen[str], duration_s: int) -> None:
+def _request_playback(process: subprocess.Popen[str], duration_s: int) -> None:
     """Request the plots and views across the whole recording, then stop the server."""
     assert process.stdout is not None
     ticks, opener = 1000 * duration_s, build_opener(ProxyHandler({}))

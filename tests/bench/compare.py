@@ -22,15 +22,15 @@ class Change(NamedTuple):
     group: str
     name: str
     figure: str
-    then: Spread
-    now: Spread
+    previous: Spread
+    current: Spread
     verdict: str
     """`better`, `worse` or `same`."""
 
     @property
     def factor(self) -> float:
         """The current median divided by the earlier one."""
-        return self.now.median / self.then.median if self.then.median else 1.0
+        return self.current.median / self.previous.median if self.previous.median else 1.0
 
 
 def compare(previous: Results, current: Results) -> list[Change]:
@@ -65,8 +65,8 @@ def _changes(previous: Results, current: Results, *, absolute: bool) -> Iterator
 def _change(group: str, name: str, figure: str, previous: Spread, current: Spread) -> Change:
     verdict = "same"
     moved = abs(current.median - previous.median) > CHANGE * abs(previous.median)
-    enough = min(previous.of, current.of) >= REPEATS_MIN
-    if moved and enough and previous.apart(current):
+    enough = min(previous.repeats, current.repeats) >= REPEATS_MIN
+    if moved and enough and previous.is_disjoint(current):
         better = (current.median > previous.median) == kind_of(figure).more_is_better
         verdict = "better" if better else "worse"
     return Change(group, name, figure, previous, current, verdict)

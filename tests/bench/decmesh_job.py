@@ -10,12 +10,12 @@ from typing import Any, NamedTuple
 
 from decmesh.launch.rigs import claim
 from decmesh.scenario.load import load
-from module_agent.backend import BOARDS
+from module_agent.backend import BACKEND_VARIABLE
 from protocol.robot.scenario import Scenario, canonical
 from tests.bench.children import Children
-from tests.bench.job import Place, job_figures
+from tests.bench.job import JobSetup, job_figures
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
-from tests.bench.systems import AS_IT_COMES, OUR_SETTINGS, UNPLACED, System, do_job
+from tests.bench.systems import ZENOH_DEFAULT, ZENOH_TUNED, ZENOH_UNPINNED, System, run_job
 
 OFF, ON = "decmesh in processes, recording off", "decmesh in processes, everything on"
 IN_PYTHON = "decmesh in processes, recording off, boards in Python"
@@ -24,7 +24,7 @@ IN_PYTHON = "decmesh in processes, recording off, boards in Python"
 class Rig(NamedTuple):
     """The folder, scenario and child processes of a benchmarked robot."""
 
-    place: Place
+    setup: JobSetup
     scenario: Scenario
     children: Children
     instrumented: bool
@@ -32,19 +32,19 @@ class Rig(NamedTuple):
 
     def start_board(self, joint: str, name: str | None = None) -> None:
         """Start the process of a board."""
-        argv = ["--scenario", str(self.place.folder / "scenario.json"), "--lifeline"]
+        argv = ["--scenario", str(self.setup.folder / "scenario.json"), "--lifeline"]
         role = 1 + self.scenario.joints.index(joint)
         self._start(name or joint, role, "module_agent", joint, *argv)
 
     def start_plant(self, *options: str) -> None:
         """Start the plant."""
-        argv = ["--scenario", str(self.place.folder / "scenario.json"), "--lifeline", *options]
+        argv = ["--scenario", str(self.setup.folder / "scenario.json"), "--lifeline", *options]
         self._start("plant", 0, "plant_server", *argv)
 
     def _start(self, name: str, role: int, module: str, *argv: str) -> None:
-        wrapper = ["tests.bench.instrumented", str(self.place.folder), str(role)]
+        wrapper = ["tests.bench.instrumented", str(self.setup.folder), str(role)]
         command = [sys.executable, "-m", *(wrapper if self.instrumented else []), module, *argv]
-        environment = {BOARDS: str(self.place.options.get("boards", "c"))}
+        environment = {BACKEND_VARIABLE: str(self.setup.options.get("boards", "c"))}
         self.children.start(name, command, environment)
 
 
@@ -68,7 +68,7 @@ def rig(
         Children(Path(name)) as children,
     ):
         port = placed.rig.base_port
-        setup = Place(Path(name), port, len(placed.joints), warm_up, ticks, as_run(options))
+        setup = JobSetup(Path(name), port, len(placed.joints), warm_up, ticks, as_run(options))
         setup.write()
         (setup.folder / "scenario.json").write_bytes(canonical(placed))
         yield Rig(setup, placed, children, instrumented=ticks > 0)
@@ -81,33 +81,33 @@ def lockstep(
     options: dict[str, Any] | None = None,
     scenario: Scenario | None = None,
     timeout_s: float = 100.0,
-    read: Callable[[Place], Figures] = job_figures,
+    read: Callable[[JobSetup], Figures] = job_figures,
 ) -> Figures:
     """Run a scenario with one process per board; return the figures that `read` extracts."""
     ticks = settings.warm_up + settings.ticks
     scenario = scenario or load("paper", [f"run.duration_s={ticks / 1000}"])
     with rig(scenario, warm_up=settings.warm_up, ticks=settings.ticks, options=options) as started:
-        spool = ["--spool", str(started.place.folder / "run.spool")] if recorded else []
+        spool = ["--spool", str(started.setup.folder / "run.spool")] if recorded else []
         started.start_plant(*spool)
         for joint in scenario.joints:
             started.start_board(joint)
         started.children.wait(["plant", *scenario.joints], timeout_s)
-        return read(started.place)
+        return read(started.setup)
 
 
 def group(settings: Settings) -> Group:
     """Return the group that measures the cost of decmesh beyond that of its messages."""
 
     def bare(system: System) -> Callable[[], Figures]:
-        return partial(do_job, system, warm_up=settings.warm_up, ticks=settings.ticks)
+        return partial(run_job, system, warm_up=settings.warm_up, ticks=settings.ticks)
 
     return Group(
         "decmesh",
         "plant and 3 boards, a process each, ticks/s",
         [
-            Contender(AS_IT_COMES.name, bare(AS_IT_COMES)),
-            Contender(UNPLACED.name, bare(UNPLACED)),
-            Contender(OUR_SETTINGS.name, bare(OUR_SETTINGS)),
+            Contender(ZENOH_DEFAULT.name, bare(ZENOH_DEFAULT)),
+            Contender(ZENOH_UNPINNED.name, bare(ZENOH_UNPINNED)),
+            Contender(ZENOH_TUNED.name, bare(ZENOH_TUNED)),
             Contender(OFF, partial(lockstep, settings, recorded=False)),
             Contender(
                 IN_PYTHON, partial(lockstep, settings, recorded=False, options={"boards": "python"})
@@ -115,14 +115,18 @@ def group(settings: Settings) -> Group:
             Contender(ON, partial(lockstep, settings, recorded=True)),
         ],
         [
-            Ratio("recording off, of bare Zenoh as it comes", OFF, AS_IT_COMES.name, "ticks_per_s"),
-            Ratio(f"recording off, of {UNPLACED.name}", OFF, UNPLACED.name, "ticks_per_s"),
             Ratio(
-                "recording off, of bare Zenoh, our settings", OFF, OUR_SETTINGS.name, "ticks_per_s"
+                "recording off, of bare Zenoh as it comes", OFF, ZENOH_DEFAULT.name, "ticks_per_s"
+            ),
+            Ratio(
+                f"recording off, of {ZENOH_UNPINNED.name}", OFF, ZENOH_UNPINNED.name, "ticks_per_s"
+            ),
+            Ratio(
+                "recording off, of bare Zenoh, our settings", OFF, ZENOH_TUNED.name, "ticks_per_s"
             ),
             Ratio("boards in C, of boards in Python", OFF, IN_PYTHON, "ticks_per_s"),
             Ratio(
-                "everything on, of bare Zenoh, our settings", ON, OUR_SETTINGS.name, "ticks_per_s"
+                "everything on, of bare Zenoh, our settings", ON, ZENOH_TUNED.name, "ticks_per_s"
             ),
             Ratio("everything on, of recording off", ON, OFF, "ticks_per_s"),
         ],

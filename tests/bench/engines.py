@@ -22,8 +22,8 @@ class Mujoco:
         import mujoco  # noqa: PLC0415 - may be missing
 
         body = ""
-        heights = [0.0, *(link.length_m for link in config.links[:-1])]
-        for height, link in zip(reversed(heights), reversed(config.links), strict=True):
+        heights = [0.0, *(link.length_m for link in config.segment_specs[:-1])]
+        for height, link in zip(reversed(heights), reversed(config.segment_specs), strict=True):
             inertia = " ".join([repr(link.inertia_kg_m2)] * 3)
             body = (
                 f'<body pos="0 0 {height!r}"><joint type="hinge" axis="0 1 0"/>'
@@ -65,7 +65,7 @@ class Arrays:
 
     def __init__(self, config: PlantConfig) -> None:
         self._q: Floats = np.array(config.initial_angles_rad)
-        self._v: Floats = np.zeros(len(config.links))
+        self._v: Floats = np.zeros(len(config.segment_specs))
 
     def state(self) -> tuple[Sequence[float], Sequence[float]]:
         """Return the joint angles and rates."""
@@ -98,7 +98,7 @@ class Pinocchio(Arrays):
         super().__init__(config)
         model, height_m, joint = pin.Model(), 0.0, 0
         model.gravity.linear = np.array([0.0, 0.0, -GRAVITY_M_S2])
-        for i, link in enumerate(config.links):
+        for i, link in enumerate(config.segment_specs):
             placement = pin.SE3(np.eye(3), np.array([0.0, 0.0, height_m]))
             joint = model.addJoint(joint, pin.JointModelRY(), placement, f"joint_{i}")
             com = np.array([0.0, 0.0, link.com_m])
@@ -118,31 +118,33 @@ class Numpy(Arrays):
 
     def __init__(self, config: PlantConfig) -> None:
         super().__init__(config)
-        chain = Chain(config.links)
+        chain = Chain(config.segment_specs)
         lower = np.array(
             [[*row, *[0.0] * (chain.size - len(row))] for row in chain._inertias], dtype=np.float64
         )
         self._inertias = lower + np.tril(lower, -1).T
         self._weights = np.array(chain._weights)
         self._sum = np.tril(np.ones((chain.size, chain.size)))
-        self._differ = np.linalg.inv(self._sum)
+        self._difference = np.linalg.inv(self._sum)
 
     def acceleration(self, q: Floats, v: Floats, tau: Floats) -> Floats:
         """Return the joint accelerations."""
         theta, omega = self._sum @ q, self._sum @ v
         differences = theta[:, None] - theta
-        forces = self._differ.T @ tau + self._weights * np.sin(theta)
+        forces = self._difference.T @ tau + self._weights * np.sin(theta)
         forces -= (self._inertias * np.sin(differences)) @ (omega * omega)
         matrix: Floats = self._inertias * np.cos(differences)
-        return np.asarray(self._differ @ np.linalg.solve(matrix, forces), dtype=np.float64)
+        return np.asarray(self._difference @ np.linalg.solve(matrix, forces), dtype=np.float64)
 
 
 class SolveIvp:
     """The built-in equations, integrated per tick by SciPy's `solve_ivp` with its defaults."""
 
     def __init__(self, config: PlantConfig) -> None:
-        self._acceleration: Callable[..., list[float]] = Chain(config.links).accelerations_rad_s2
-        self._size = len(config.links)
+        self._acceleration: Callable[..., list[float]] = Chain(
+            config.segment_specs
+        ).accelerations_rad_s2
+        self._size = len(config.segment_specs)
         self._state: list[float] = [*config.initial_angles_rad, *[0.0] * self._size]
 
     def state(self) -> tuple[Sequence[float], Sequence[float]]:

@@ -24,17 +24,17 @@ import protocol.wire.wiring
 from module_agent.firmware.timing import BoardTiming
 from plant_server.process.console import Console
 from tests.bench import knobs
-from tests.bench.job import PLANT, Place, tick_figures, write_figures
+from tests.bench.job import PLANT, JobSetup, tick_figures, write_figures
 from tests.bench.marks import Marks
-from tests.bench.processes import BOARDS, TAKEN, Taken, taken_by
+from tests.bench.processes import BOARD_PIDS_FILE, USAGE_FILE, ProcessUsage, process_usage
 
 MODULES = ("plant_server", "module_agent")
 
 
-class Watch:
+class TickTimer:
     """The CPU time from the first timed tick to the last, and the time at which each ended."""
 
-    def __init__(self, setup: Place) -> None:
+    def __init__(self, setup: JobSetup) -> None:
         self.first, self.last = setup.warm_up, setup.warm_up + setup.ticks - 1
         self.cpu_s = 0.0
         self.stamps_ns: list[int] = []
@@ -49,35 +49,39 @@ class Watch:
             self.cpu_s += time.process_time()
 
 
-class WatchOfBoards(Watch):
+class PlantTickTimer(TickTimer):
     """The plant's timer, which also samples the board processes listed in the file `BOARDS`."""
 
-    def __init__(self, setup: Place) -> None:
+    def __init__(self, setup: JobSetup) -> None:
         super().__init__(setup)
         self.folder = setup.folder
-        self.before: list[Taken] = []
+        self.before: list[ProcessUsage] = []
 
     def end_of_tick(self, tick: int) -> None:
         """Record the end of a tick; sample the boards before the first and after the last."""
         super().end_of_tick(tick)
-        if tick in (self.first - 1, self.last) and (self.folder / BOARDS).exists():
-            now = [taken_by(pid) for pid in json.loads((self.folder / BOARDS).read_bytes())]
+        if tick in (self.first - 1, self.last) and (self.folder / BOARD_PIDS_FILE).exists():
+            now = [
+                process_usage(pid)
+                for pid in json.loads((self.folder / BOARD_PIDS_FILE).read_bytes())
+            ]
             pairs = zip(now, self.before or now, strict=True)
             usages = [
-                Taken(usage.cpu_s - before.cpu_s, usage.resident_mb) for usage, before in pairs
+                ProcessUsage(usage.cpu_s - before.cpu_s, usage.resident_mb)
+                for usage, before in pairs
             ]
-            (self.folder / TAKEN).write_text(json.dumps(usages))
+            (self.folder / USAGE_FILE).write_text(json.dumps(usages))
             self.before = now
 
 
 def main() -> None:
     """Run a decmesh module and write its figures."""
     folder, role, module = Path(sys.argv[1]), int(sys.argv[2]), sys.argv[3]
-    setup = Place.read(folder)
-    knobs.turn(setup.options, role, 1 + setup.boards)
+    setup = JobSetup.read(folder)
+    knobs.apply(setup.options, role, 1 + setup.boards)
     _set_transport(setup)
     marks = Marks(role) if setup.options.get("marks") else None
-    timer = WatchOfBoards(setup) if role == PLANT else Watch(setup)
+    timer = PlantTickTimer(setup) if role == PLANT else TickTimer(setup)
     _watch_plant(timer) if role == PLANT else _watch_board(timer)
     assert module in MODULES
     sys.argv = [module, *sys.argv[4:]]
@@ -92,7 +96,7 @@ def main() -> None:
         write_figures(setup, role, {"cpu_s": timer.cpu_s, **tick_statistics})
 
 
-def _watch_plant(timer: Watch) -> None:
+def _watch_plant(timer: TickTimer) -> None:
     show = Console.show
 
     def timed_show(console: Console, tick: int, released_s: float | None) -> None:
@@ -102,7 +106,7 @@ def _watch_plant(timer: Watch) -> None:
     patch.object(Console, "show", timed_show).start()
 
 
-def _watch_board(timer: Watch) -> None:
+def _watch_board(timer: TickTimer) -> None:
     ticked, edges = BoardTiming.ticked, (timer.first - 1, timer.last)
 
     def timed_ticked(
@@ -115,7 +119,7 @@ def _watch_board(timer: Watch) -> None:
     patch.object(BoardTiming, "ticked", timed_ticked).start()
 
 
-def _set_transport(setup: Place) -> None:
+def _set_transport(setup: JobSetup) -> None:
     """Override the transport settings of `protocol.wire.wiring`."""
     options, original_config = setup.options, protocol.wire.wiring._config
 

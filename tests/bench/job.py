@@ -16,16 +16,16 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol, Self
 
-from tests.bench.processes import taken_by
+from tests.bench.processes import process_usage
 
 FRAME_BYTES = 64
 PLANT = 0
-LOOK_EVERY_S = 0.002
-PATIENCE_S = 60.0
+POLL_INTERVAL_S = 0.002
+READY_TIMEOUT_S = 60.0
 """Time that the roles wait for each other before the first tick."""
 
 
-class Place(NamedTuple):
+class JobSetup(NamedTuple):
     """The folder, ports, size and length of a job, shared by all its roles."""
 
     folder: Path
@@ -61,14 +61,14 @@ class Endpoint(Protocol):
         """Release the connections after the last frame of the job."""
 
 
-def near(role: int, boards: int) -> list[int]:
+def neighbour_roles(role: int, boards: int) -> list[int]:
     """Return the roles of a board's neighbours."""
     return [other for other in (role - 1, role + 1) if 1 <= other <= boards]
 
 
 def partners(role: int, boards: int) -> list[int]:
     """Return all roles with which a role exchanges frames."""
-    return list(range(1, boards + 1)) if role == PLANT else [PLANT, *near(role, boards)]
+    return list(range(1, boards + 1)) if role == PLANT else [PLANT, *neighbour_roles(role, boards)]
 
 
 def frame_of(tick: int) -> bytes:
@@ -76,34 +76,34 @@ def frame_of(tick: int) -> bytes:
     return tick.to_bytes(4, "little") + bytes(FRAME_BYTES - 4)
 
 
-def meet(setup: Place, role: int) -> None:
+def wait_until_ready(setup: JobSetup, role: int) -> None:
     """Wait until every role has opened its endpoint."""
     (setup.folder / f"ready-{role}").touch()
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + READY_TIMEOUT_S
     for other in range(setup.boards + 1):
         while not (setup.folder / f"ready-{other}").exists():
             if time.monotonic() > deadline:
                 raise TimeoutError(f"role {other} did not come")
-            time.sleep(LOOK_EVERY_S)
+            time.sleep(POLL_INTERVAL_S)
 
 
-def work(setup: Place, role: int, endpoint: Endpoint) -> None:
+def run_role(setup: JobSetup, role: int, endpoint: Endpoint) -> None:
     """Run one role from the first tick to the last, and write its figures."""
     write_figures(setup, role, (_plant if role == PLANT else _board)(setup, role, endpoint))
 
 
-def write_figures(setup: Place, role: int, figures: dict[str, float]) -> None:
+def write_figures(setup: JobSetup, role: int, figures: dict[str, float]) -> None:
     """Write a role's figures for `job_figures` to read."""
     (setup.folder / f"figures-{role}.json").write_text(json.dumps(figures))
 
 
-def _plant(setup: Place, role: int, endpoint: Endpoint) -> dict[str, float]:
+def _plant(setup: JobSetup, role: int, endpoint: Endpoint) -> dict[str, float]:
     boards = partners(role, setup.boards)
     put, get, clock = endpoint.put, endpoint.get, time.perf_counter_ns
     stamps, cpu_s = [0] * (setup.ticks + 1), 0.0
     for tick in range(setup.warm_up + setup.ticks):
         if tick == setup.warm_up:
-            cpu_s = -time.process_time() - _cpu_of_helpers_s(setup)
+            cpu_s = -time.process_time() - _helper_cpu_s(setup)
             stamps[0] = clock()
         frame = frame_of(tick)
         for board in boards:
@@ -112,12 +112,12 @@ def _plant(setup: Place, role: int, endpoint: Endpoint) -> dict[str, float]:
             _check(get(board), frame)
         if tick >= setup.warm_up:
             stamps[tick - setup.warm_up + 1] = clock()
-    cpu_s += time.process_time() + _cpu_of_helpers_s(setup)
+    cpu_s += time.process_time() + _helper_cpu_s(setup)
     return {"cpu_s": cpu_s, **tick_figures(stamps)}
 
 
-def _board(setup: Place, role: int, endpoint: Endpoint) -> dict[str, float]:
-    neighbours = near(role, setup.boards)
+def _board(setup: JobSetup, role: int, endpoint: Endpoint) -> dict[str, float]:
+    neighbours = neighbour_roles(role, setup.boards)
     put, get, cpu_s = endpoint.put, endpoint.get, 0.0
     previous_frame = b""
     for tick in range(setup.warm_up + setup.ticks):
@@ -156,7 +156,7 @@ def tick_figures(stamps_ns: list[int]) -> dict[str, float]:
     }
 
 
-def job_figures(setup: Place) -> dict[str, float]:
+def job_figures(setup: JobSetup) -> dict[str, float]:
     """Combine the figures of all roles. CPU time includes all roles and helper processes."""
     plant, *boards = (
         json.loads((setup.folder / f"figures-{role}.json").read_bytes())
@@ -166,9 +166,9 @@ def job_figures(setup: Place) -> dict[str, float]:
     return {**plant, "cpu_us": 1e6 * cpu_s / setup.ticks}
 
 
-def _cpu_of_helpers_s(setup: Place) -> float:
+def _helper_cpu_s(setup: JobSetup) -> float:
     """Return the CPU time so far of the system's helper processes, such as a broker."""
     path = setup.folder / "helpers.json"
     if not path.exists():
         return 0.0
-    return sum(taken_by(pid).cpu_s for pid in json.loads(path.read_bytes()))
+    return sum(process_usage(pid).cpu_s for pid in json.loads(path.read_bytes()))

@@ -12,10 +12,10 @@ import os
 import sys
 from typing import Any
 
-from decmesh.launch.machine import place
+from decmesh.launch.machine import pin_to_core
 
 
-def turn(options: dict[str, Any], role: int, roles: int) -> None:
+def apply(options: dict[str, Any], role: int, roles: int) -> None:
     """Apply the options to this process. Its children inherit the affinity and policy."""
     if "runtime" in options:
         os.environ["ZENOH_RUNTIME"] = options["runtime"]
@@ -23,7 +23,7 @@ def turn(options: dict[str, Any], role: int, roles: int) -> None:
         sys.setswitchinterval(options["switch_interval_s"])
     layout = options.get("cores", "any")
     if layout == "as-run":
-        place(0, role, roles)
+        pin_to_core(0, role, roles)
     elif layout != "any":
         os.sched_setaffinity(0, cores(layout, role, sorted(os.sched_getaffinity(0))))
     if options.get("batch"):

@@ -94,7 +94,7 @@ def figures(summary: dict[str, Any]) -> Figures:
     }
 
 
-def picture(results: dict[str, Figures], path: Path) -> None:
+def draw_figure(results: dict[str, Figures], path: Path) -> None:
     """Draw frame age and failed elections, the latter with 95 % Wilson intervals."""
     figure = Figure(figsize=(9.0, 3.6), layout="constrained")
     ages, failures = figure.subplots(1, 2)
@@ -147,7 +147,7 @@ def main() -> int:
         for kind in COLOURS:
             print(comparison(results, percent, kind))
     print(f"load {result.load[0]:.1f} to {result.load[1]:.1f} on {os.cpu_count()} cores")
-    picture(results, arguments.figure)
+    draw_figure(results, arguments.figure)
     return 0
 
 

@@ -8,7 +8,7 @@ from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import Any
 
-from module_agent.firmware.board_in_c import THERE
+from module_agent.firmware.board_in_c import C_AVAILABLE
 
 LIBRARIES = (
     "decmesh", "eclipse-zenoh", "msgpack", "numpy", "scipy", "mujoco", "pin", "pyzmq", "lcm",
@@ -25,7 +25,7 @@ def machine() -> dict[str, Any]:
         "cores": len(os.sched_getaffinity(0)),
         "system": f"{platform.system()} {platform.release()}",
         "python": platform.python_version(),
-        "boards": "in C" if THERE else "in Python",
+        "boards": "in C" if C_AVAILABLE else "in Python",
         "versions": {name: installed for name in LIBRARIES if (installed := _version(name))},
     }
 

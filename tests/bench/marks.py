@@ -19,7 +19,7 @@ from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
-from tests.bench.job import PLANT, Place
+from tests.bench.job import PLANT, JobSetup
 from tests.bench.registry import Figures
 
 STEPS = ("open_us", "there_us", "neighbours_us", "think_us", "say_us", "back_us", "close_us")
@@ -31,7 +31,7 @@ class Marks:
     """The timestamps of one process, by step name and in chronological order."""
 
     def __init__(self, role: int) -> None:
-        self.found: dict[str, list[Mark]] = {}
+        self.by_step: dict[str, list[Mark]] = {}
         if role == PLANT:
             self._watch(Plant, "begin", before="opens")
             self._watch(
@@ -43,18 +43,18 @@ class Marks:
             for kind in (Board, BoardInC):  # A process uses only one of these classes.
                 self._watch(kind, "observe", before="seen")
                 self._watch(kind, "play", before="begun", after="thought")
-            self._watch(module_agent.process.network.BoardNetwork, "say", after="said")
+            self._watch(module_agent.process.network.BoardNetwork, "send", after="said")
 
-    def write(self, setup: Place, role: int) -> None:
-        """Write the timestamps for `path_of_a_tick` to read."""
-        (setup.folder / f"marks-{role}.json").write_text(json.dumps(self.found))
+    def write(self, setup: JobSetup, role: int) -> None:
+        """Write the timestamps for `read_critical_path` to read."""
+        (setup.folder / f"marks-{role}.json").write_text(json.dumps(self.by_step))
 
     def _watch(
         self, owner: Any, name: str, *, before: str = "", after: str = "", per_board: bool = False
     ) -> None:
         """Patch a method so that it records a timestamp on entry and on return."""
         function, clock = getattr(owner, name), time.perf_counter_ns
-        begun, done = self.found.setdefault(before, []), self.found.setdefault(after, [])
+        begun, done = self.by_step.setdefault(before, []), self.by_step.setdefault(after, [])
 
         def timed(instance: Any, *arguments: Any) -> Any:
             board = arguments[0] if per_board else 0
@@ -67,7 +67,7 @@ class Marks:
         patch.object(owner, name, timed).start()
 
 
-def path_of_a_tick(setup: Place) -> Figures:
+def read_critical_path(setup: JobSetup) -> Figures:
     """Return the mean duration of each step of the critical path over the timed ticks."""
     plant, *boards = (
         json.loads((setup.folder / f"marks-{role}.json").read_bytes())
@@ -86,8 +86,8 @@ def path(plant: dict[str, list[Mark]], boards: list[dict[str, list[Mark]]], tick
     # Count from the end, where the marks of all processes are aligned.
     for back in range(1, ticks + 1):
         opens, closed = plant["opens"][-back][0], plant["closed"][-back][0]
-        arrived_ns, last = max(_of_tick(plant["came"], back, count))
-        put = next(at for at, board in _of_tick(plant["put"], back, count) if board == last)
+        arrived_ns, last = max(_marks_in_tick(plant["came"], back, count))
+        put = next(at for at, board in _marks_in_tick(plant["put"], back, count) if board == last)
         board_ns = {name: marks[-back][0] for name, marks in boards[last].items() if name}
         sent_ns = min(
             board_ns["said"], arrived_ns
@@ -108,6 +108,6 @@ def path(plant: dict[str, list[Mark]], boards: list[dict[str, list[Mark]]], tick
     return {"tick_us": sum(means.values()), **means}
 
 
-def _of_tick(marks: list[Mark], back: int, count: int) -> list[Mark]:
+def _marks_in_tick(marks: list[Mark], back: int, count: int) -> list[Mark]:
     end = len(marks) - (back - 1) * count
     return marks[end - count : end]

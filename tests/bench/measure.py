@@ -11,10 +11,10 @@ from tests.bench.results import Entry, GroupResult
 FAILURES_MAX = 2
 """Number of failures after which a contender is dropped."""
 
-Tell = Callable[[str], None]
+Log = Callable[[str], None]
 
 
-def measure(group: Group, repeats: int, log: Tell) -> GroupResult:
+def measure(group: Group, repeats: int, log: Log) -> GroupResult:
     """Measure a group. Contenders that are unavailable or keep failing are listed as missing."""
     result = GroupResult(group.title, load=[os.getloadavg()[0]])
     started = time.perf_counter()
@@ -23,15 +23,15 @@ def measure(group: Group, repeats: int, log: Tell) -> GroupResult:
         for contender in group.contenders:
             if contender.name not in result.missing:
                 log(f"{group.name} {round_ + 1}/{repeats}: {contender.name}")
-                _once(contender, round_, result, failures, log)
-    result.relate(group.ratios)
+                _measure_once(contender, round_, result, failures, log)
+    result.compute_ratios(group.ratios)
     result.load.append(os.getloadavg()[0])
     result.seconds = time.perf_counter() - started
     return result
 
 
-def _once(
-    contender: Contender, round_: int, result: GroupResult, failures: dict[str, int], log: Tell
+def _measure_once(
+    contender: Contender, round_: int, result: GroupResult, failures: dict[str, int], log: Log
 ) -> None:
     try:
         figures = contender.measure()

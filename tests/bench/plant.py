@@ -18,11 +18,11 @@ from plant_server.session.config import PlantConfig, plant_config
 from tests.bench.children import UnavailableError
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
-OURS, MUJOCO_RK4, MUJOCO_EULER = "decmesh, RK4", "MuJoCo, RK4", "MuJoCo, Euler"
+BUILT_IN, MUJOCO_RK4, MUJOCO_EULER = "decmesh, RK4", "MuJoCo, RK4", "MuJoCo, Euler"
 PINOCCHIO, NUMPY, SOLVE_IVP = "Pinocchio ABA, RK4", "numpy, RK4", "scipy solve_ivp"
 TICK_S = 1e-3
 TICKS_COMPARED = 1000
-SUBSTEPS_OF_TRUTH = 50
+REFERENCE_SUBSTEPS = 50
 KP_NM_RAD = (600.0, 300.0, 100.0)
 KD_NM_S_RAD = (120.0, 40.0, 20.0)
 
@@ -37,12 +37,12 @@ class Engine(Protocol):
         """Advance by one tick with constant torques."""
 
 
-class Ours:
+class BuiltIn:
     """The built-in engine, `plant_server.body.body`."""
 
     def __init__(self, config: PlantConfig, substeps: int = 1) -> None:
         self._body = Body(
-            chain_of(config.links),
+            chain_of(config.segment_specs),
             initial_angles_rad=config.initial_angles_rad,
             tick_s=TICK_S,
             substeps=substeps,
@@ -73,24 +73,24 @@ def config() -> PlantConfig:
 
 
 @cache
-def truth() -> tuple[float, ...]:
+def reference_angles() -> tuple[float, ...]:
     """Return the reference joint angles after 1 s."""
-    engine = Ours(config(), SUBSTEPS_OF_TRUTH)
+    engine = BuiltIn(config(), REFERENCE_SUBSTEPS)
     feedback(engine, TICKS_COMPARED)
     return tuple(engine.state()[0])
 
 
-def drive(make: Callable[[PlantConfig], Engine], ticks: int) -> Figures:
+def measure_engine(make: Callable[[PlantConfig], Engine], ticks: int) -> Figures:
     """Measure an engine's CPU time per tick and its angle error after 1 s."""
     engine = make(config())
     feedback(engine, TICKS_COMPARED)
-    error = max(abs(a - b) for a, b in zip(engine.state()[0], truth(), strict=True))
+    error = max(abs(a - b) for a, b in zip(engine.state()[0], reference_angles(), strict=True))
     started_s = time.process_time()
     feedback(engine, ticks)
     return {"us_per_tick": 1e6 * (time.process_time() - started_s) / ticks, "error_rad": error}
 
 
-def engine_of(
+def engine_factory(
     name: str, needs: str | None = None, distribution: str = ""
 ) -> Callable[[PlantConfig], Engine]:
     """Return a factory for an engine in `tests.bench.engines`.
@@ -112,20 +112,23 @@ def engine_of(
 def group(settings: Settings) -> Group:
     """Return the group that measures one tick of the body, including feedback."""
     factories: dict[str, Callable[[PlantConfig], Engine]] = {
-        OURS: Ours,
-        MUJOCO_RK4: engine_of("mujoco_rk4", "mujoco"),
-        MUJOCO_EULER: engine_of("mujoco_euler", "mujoco"),
-        PINOCCHIO: engine_of("Pinocchio", "pinocchio", "pin"),
-        NUMPY: engine_of("Numpy"),
-        SOLVE_IVP: engine_of("SolveIvp"),
+        BUILT_IN: BuiltIn,
+        MUJOCO_RK4: engine_factory("mujoco_rk4", "mujoco"),
+        MUJOCO_EULER: engine_factory("mujoco_euler", "mujoco"),
+        PINOCCHIO: engine_factory("Pinocchio", "pinocchio", "pin"),
+        NUMPY: engine_factory("Numpy"),
+        SOLVE_IVP: engine_factory("SolveIvp"),
     }
     return Group(
         "plant",
         "the body alone, feedback from Python in every tick, CPU µs per tick",
-        [Contender(name, partial(drive, make, settings.ticks)) for name, make in factories.items()],
         [
-            Ratio(f"decmesh, of {name}", OURS, name, "us_per_tick")
+            Contender(name, partial(measure_engine, make, settings.ticks))
+            for name, make in factories.items()
+        ],
+        [
+            Ratio(f"decmesh, of {name}", BUILT_IN, name, "us_per_tick")
             for name in factories
-            if name != OURS
+            if name != BUILT_IN
         ],
     )

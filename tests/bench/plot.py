@@ -8,10 +8,10 @@ from matplotlib.ticker import FuncFormatter, LogLocator, NullLocator
 
 from tests.bench.results import GroupResult, Results
 
-OURS, OTHERS = "#c1272d", "#3b6ea5"
+DECMESH_COLOUR, OTHER_COLOUR = "#c1272d", "#3b6ea5"
 
 
-def picture(results: Results, path: Path) -> None:
+def draw_figure(results: Results, path: Path) -> None:
     """Draw the panels for which there are results."""
     drawn = [
         (draw, [results.groups[name] for name in names if name in results.groups])
@@ -33,7 +33,7 @@ def picture(results: Results, path: Path) -> None:
     figure.savefig(path, dpi=150)
 
 
-def _numbered(panel: Axes) -> None:
+def _log_x_axis(panel: Axes) -> None:
     """Give a panel a logarithmic x axis with plain, well-spaced labels."""
     panel.set_xscale("log")
     panel.xaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0)))
@@ -51,7 +51,7 @@ def _systems(panel: Axes, groups: list[GroupResult]) -> None:
         panel.plot([p50, p99], [row, row], color=colour, linewidth=1.5)
         panel.plot([p50], [row], "o", color=colour, markersize=5)
     panel.set_yticks(range(len(entries)), [name for name, _ in entries], fontsize=8)
-    _numbered(panel)
+    _log_x_axis(panel)
     panel.set_xlabel("p50 (dot) to p99 of a tick, µs")
 
 
@@ -79,9 +79,9 @@ def _engines(panel: Axes, groups: list[GroupResult]) -> None:
     costs = [entry.spread("us_per_tick").median for _, entry in entries]
     panel.barh(range(len(entries)), costs, color=[_colour(name) for name, _ in entries])
     panel.set_yticks(range(len(entries)), [name for name, _ in entries], fontsize=8)
-    _numbered(panel)
+    _log_x_axis(panel)
     panel.set_xlabel("the body alone, µs per tick")
 
 
 def _colour(name: str) -> str:
-    return OURS if name.startswith("decmesh") else OTHERS
+    return DECMESH_COLOUR if name.startswith("decmesh") else OTHER_COLOUR

@@ -89,7 +89,7 @@ def _tail_s(run: FinishedRun) -> float:
     return (run.ended_ns - run.last_tick_ns) / 1e9
 
 
-def _watched(stamp: Path) -> None:
+def _run_cli_with_stamp(stamp: Path) -> None:
     """Run the command line, and write to `stamp` the time at which the run's process exited."""
     wait = Processes.wait
 
@@ -103,4 +103,4 @@ def _watched(stamp: Path) -> None:
 
 
 if __name__ == "__main__":
-    _watched(Path(sys.argv.pop(1)))
+    _run_cli_with_stamp(Path(sys.argv.pop(1)))

@@ -46,11 +46,13 @@ def run(hertz: int, *, hogs: bool) -> Figures:
             children = stack.enter_context(Children(Path(name)))
             for core in os.sched_getaffinity(0):
                 children.start(f"hog-{core}", HOG)
-        realtime = played(hertz, Path(name) / "run", f"run.duration_s={DURATION_S:g}")["realtime"]
+        realtime = run_realtime(hertz, Path(name) / "run", f"run.duration_s={DURATION_S:g}")[
+            "realtime"
+        ]
         return figures(realtime)
 
 
-def played(hertz: int, out: Path, *settings: str) -> dict[str, Any]:
+def run_realtime(hertz: int, out: Path, *settings: str) -> dict[str, Any]:
     """Run `paper` in realtime and return its summary. Raises `ChildFailedError`."""
     argv = ["run", "paper", "--realtime", "--out", str(out)]
     for setting in (f"realtime.rate_hz={hertz}", *settings):

@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from plant_server.session.record import COMPLETE
-from tests.bench.realtime import RATES_HZ, played, worst
+from tests.bench.realtime import RATES_HZ, run_realtime, worst
 
 HEADER = (
     "| loops | deadlines missed | period p99 | observation age p50 / p99 | torque age p50 / p99 |"
@@ -60,7 +60,7 @@ def table(repeats: int) -> Iterator[str]:
     with TemporaryDirectory(prefix="decmesh-realtime-") as name:
         for repeat in range(repeats):
             for hertz, summaries in runs.items():
-                summary = played(hertz, Path(name) / f"{hertz}-{repeat}")
+                summary = run_realtime(hertz, Path(name) / f"{hertz}-{repeat}")
                 assert summary["ending"] == COMPLETE, (
                     "the body fell; its figures are not comparable"
                 )

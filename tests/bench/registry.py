@@ -41,8 +41,8 @@ class Ratio(NamedTuple):
     """One contender's figure divided by another's. decmesh, if involved, is the numerator."""
 
     name: str
-    above: str
-    below: str
+    numerator: str
+    denominator: str
     figure: str
 
 

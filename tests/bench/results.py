@@ -33,7 +33,7 @@ class Entry:
 
 
 @dataclass(slots=True)
-class Related:
+class RatioResult:
     """The measured ratios between two contenders."""
 
     figure: str
@@ -55,9 +55,9 @@ class GroupResult:
     seconds: float = 0.0
     entries: dict[str, Entry] = field(default_factory=dict)
     missing: dict[str, str] = field(default_factory=dict)
-    ratios: dict[str, Related] = field(default_factory=dict)
+    ratios: dict[str, RatioResult] = field(default_factory=dict)
 
-    def relate(self, ratios: Sequence[Ratio]) -> None:
+    def compute_ratios(self, ratios: Sequence[Ratio]) -> None:
         """Compute each ratio from values of the same repeat."""
         for name, numerator, denominator, figure in ratios:
             if numerator in self.entries and denominator in self.entries:
@@ -66,7 +66,7 @@ class GroupResult:
                 if quotients := [
                     value / divisors[n] for n, value in values.items() if n in divisors
                 ]:
-                    self.ratios[name] = Related(figure, quotients)
+                    self.ratios[name] = RatioResult(figure, quotients)
 
 
 @dataclass(slots=True)
@@ -98,5 +98,5 @@ def _group(tree: dict[str, Any]) -> GroupResult:
         name: Entry({int(n): figures for n, figures in entry["repeats"].items()})
         for name, entry in tree.pop("entries").items()
     }
-    ratios = {name: Related(**ratio) for name, ratio in tree.pop("ratios").items()}
+    ratios = {name: RatioResult(**ratio) for name, ratio in tree.pop("ratios").items()}
     return GroupResult(entries=entries, ratios=ratios, **tree)

@@ -4,9 +4,9 @@ from functools import partial
 
 from tests.bench.decmesh_job import ON, lockstep
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
-from tests.bench.systems import SYSTEMS, System, do_job
+from tests.bench.systems import SYSTEMS, System, run_job
 
-BEATEN = ("HELICS", "dora-rs", "MQTT, mosquitto", "CycloneDDS")
+TARGET_SYSTEMS = ("HELICS", "dora-rs", "MQTT, mosquitto", "CycloneDDS")
 """Systems that full decmesh aims to outperform, although they compute nothing."""
 
 
@@ -14,7 +14,7 @@ def group(settings: Settings) -> Group:
     """Return the group that runs `tests.bench.job` with three boards on every system."""
 
     def job(system: System) -> Figures:
-        return do_job(system, warm_up=settings.warm_up, ticks=settings.ticks)
+        return run_job(system, warm_up=settings.warm_up, ticks=settings.ticks)
 
     return Group(
         "systems",
@@ -23,5 +23,5 @@ def group(settings: Settings) -> Group:
             *(Contender(system.name, partial(job, system)) for system in SYSTEMS),
             Contender(ON, partial(lockstep, settings, recorded=True)),
         ],
-        [Ratio(f"decmesh, of {name}", ON, name, "ticks_per_s") for name in BEATEN],
+        [Ratio(f"decmesh, of {name}", ON, name, "ticks_per_s") for name in TARGET_SYSTEMS],
     )

@@ -10,7 +10,7 @@ from protocol.process.certificates import pem_file
 from protocol.robot.scenario import Security
 from tests.bench.decmesh_job import lockstep
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
-from tests.bench.startup import released
+from tests.bench.startup import time_release
 
 JOINTS = ("ankle", "knee", "hip")
 
@@ -20,7 +20,7 @@ def group(settings: Settings) -> Group:
     return Group(
         "security",
         "plant and 3 boards by who may take part, ticks/s",
-        [Contender(level, partial(secured, settings, level)) for level in Security],
+        [Contender(level, partial(measure_level, settings, level)) for level in Security],
         [
             Ratio(f"{label}, {level} of {Security.OPEN}", level, Security.OPEN, figure)
             for label, figure in (("rate", "ticks_per_s"), ("cold start", "seconds"))
@@ -29,7 +29,7 @@ def group(settings: Settings) -> Group:
     )
 
 
-def secured(settings: Settings, level: Security) -> Figures:
+def measure_level(settings: Settings, level: Security) -> Figures:
     """Measure the lockstep tick rate, and the time from starting all processes to tick 0."""
     with TemporaryDirectory(prefix="decmesh-bench-") as keys:
         for name, content in certificates(
@@ -40,4 +40,4 @@ def secured(settings: Settings, level: Security) -> Figures:
         overrides = [f"run.duration_s={duration_s}", f"rig.security={level}", f"rig.keys={keys}"]
         scenario = load("paper", overrides)
         figures = lockstep(settings, recorded=False, scenario=scenario)
-        return {**figures, "seconds": released(scenario)["seconds"]}
+        return {**figures, "seconds": time_release(scenario)["seconds"]}

@@ -11,9 +11,9 @@ class Spread(NamedTuple):
     median: float
     low: float
     high: float
-    of: int
+    repeats: int
 
-    def apart(self, other: "Spread") -> bool:
+    def is_disjoint(self, other: "Spread") -> bool:
         """Return whether the two ranges do not overlap."""
         return self.high < other.low or other.high < self.low
 

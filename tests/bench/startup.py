@@ -17,8 +17,8 @@ from tests.bench.hanging import hanging
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 BARE, BOARD = "Python, nothing imported", "Python, a board imported"
-PATIENCE_S = 20.0
-LOOK_EVERY_S = 0.0005
+TIMEOUT_S = 20.0
+POLL_INTERVAL_S = 0.0005
 JOINT = "joint_1"
 
 
@@ -28,12 +28,12 @@ def group(_settings: Settings) -> Group:
         "start",
         "start and end of processes, s",
         [
-            Contender(BARE, partial(imported, "sys")),
-            Contender(BOARD, partial(imported, "module_agent.process.runtime")),
-            Contender("a board: started to enrolled", enrolled),
-            Contender("plant and 3 boards: started to tick 0", released),
-            Contender("decmesh run of one tick, started to result", one_tick),
-            Contender("a board: plugged in to first accepted torque", plugged),
+            Contender(BARE, partial(time_import, "sys")),
+            Contender(BOARD, partial(time_import, "module_agent.process.runtime")),
+            Contender("a board: started to enrolled", time_enrolment),
+            Contender("plant and 3 boards: started to tick 0", time_release),
+            Contender("decmesh run of one tick, started to result", time_one_tick),
+            Contender("a board: plugged in to first accepted torque", time_replug),
         ],
         [Ratio("a board imported, of nothing imported", BOARD, BARE, "seconds")],
     )
@@ -45,20 +45,20 @@ def memory(_settings: Settings) -> Group:
         "memory",
         "memory of a process, MB",
         [
-            Contender("the plant", partial(held, "plant")),
-            Contender("a board", partial(held, JOINT)),
+            Contender("the plant", partial(measure_memory, "plant")),
+            Contender("a board", partial(measure_memory, JOINT)),
         ],
     )
 
 
-def imported(module: str) -> Figures:
+def time_import(module: str) -> Figures:
     """Time a process that only imports `module`."""
     started = time.perf_counter()
     subprocess.run([sys.executable, "-c", f"import {module}"], check=True)
     return {"seconds": time.perf_counter() - started}
 
 
-def enrolled() -> Figures:
+def time_enrolment() -> Figures:
     """Time a board from its start until a waiting plant logs its enrolment."""
     with rig(load("paper")) as started:
         started.start_plant()
@@ -69,7 +69,7 @@ def enrolled() -> Figures:
         return {"seconds": time.perf_counter() - began}
 
 
-def released(scenario: Scenario | None = None) -> Figures:
+def time_release(scenario: Scenario | None = None) -> Figures:
     """Time a robot from the simultaneous start of all processes to the release of the body."""
     with rig(scenario or hanging(3)) as started:
         began = time.perf_counter()
@@ -77,7 +77,7 @@ def released(scenario: Scenario | None = None) -> Figures:
         return {"seconds": time.perf_counter() - began - since_release_s}
 
 
-def one_tick() -> Figures:
+def time_one_tick() -> Figures:
     """Time `decmesh run` for a single tick, the shortest possible wait for a result."""
     with TemporaryDirectory(prefix="decmesh-bench-") as folder:
         command = [sys.executable, "-m", "decmesh", "run", "paper", "--out", f"{folder}/run"]
@@ -86,7 +86,7 @@ def one_tick() -> Figures:
         return {"seconds": time.perf_counter() - began}
 
 
-def plugged() -> Figures:
+def time_replug() -> Figures:
     """Kill a board of a running robot; time the detection and the admission of its replacement."""
     with rig(hanging(3)) as started:
         _start(started)
@@ -99,12 +99,12 @@ def plugged() -> Figures:
             began = time.perf_counter()
             started.start_board(JOINT, "another")
             while client.status()["boards"][1]["state"] in {"absent", "joining"}:
-                if time.perf_counter() - began > PATIENCE_S:
+                if time.perf_counter() - began > TIMEOUT_S:
                     raise ChildFailedError(started.children.last_line("another"))
         return {"seconds": time.perf_counter() - began, "notice_s": notice_s}
 
 
-def held(name: str) -> Figures:
+def measure_memory(name: str) -> Figures:
     """Measure the memory of a process during a run (Linux)."""
     with rig(hanging(3)) as started:
         _start(started)
@@ -129,9 +129,9 @@ def _start(started: Rig) -> float:
 
 def _wait_for_line(started: Rig, text: str) -> str:
     """Wait until the plant's log contains `text`, and return the log's last line."""
-    log, deadline = started.place.folder / "plant.log", time.perf_counter() + PATIENCE_S
+    log, deadline = started.setup.folder / "plant.log", time.perf_counter() + TIMEOUT_S
     while text not in log.read_text():
         if time.perf_counter() > deadline:
             raise ChildFailedError(f"the plant did not log {text!r}: {log.read_text()!r}")
-        time.sleep(LOOK_EVERY_S)
+        time.sleep(POLL_INTERVAL_S)
     return started.children.last_line("plant")

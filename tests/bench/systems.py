@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from decmesh.launch.rigs import claim
 from tests.bench.children import Children, UnavailableError
 from tests.bench.hanging import hanging
-from tests.bench.job import Place, job_figures, partners
+from tests.bench.job import JobSetup, job_figures, partners
 
 ROLES = [sys.executable, "-m", "tests.bench.peers"]
 
@@ -46,14 +46,14 @@ class System(NamedTuple):
             return None
 
 
-AS_IT_COMES = System("bare Zenoh as it comes", "bare_zenoh", "eclipse-zenoh")
-UNPLACED = System(
+ZENOH_DEFAULT = System("bare Zenoh as it comes", "bare_zenoh", "eclipse-zenoh")
+ZENOH_UNPINNED = System(
     "bare Zenoh, our settings, on any core",
     "bare_zenoh",
     "eclipse-zenoh",
     options={"tuned": True},
 )
-OUR_SETTINGS = System(
+ZENOH_TUNED = System(
     "bare Zenoh, our settings",
     "bare_zenoh",
     "eclipse-zenoh",
@@ -68,12 +68,12 @@ SYSTEMS = [
     System("MQTT, mosquitto", "mqtt", "paho-mqtt", "mosquitto"),
     System("dora-rs", "dora_rs", "dora-rs", "dora"),
     System("HELICS", "helics_cosim", "helics", "helics_broker"),
-    AS_IT_COMES,
-    OUR_SETTINGS,
+    ZENOH_DEFAULT,
+    ZENOH_TUNED,
 ]
 
 
-def do_job(
+def run_job(
     system: System,
     *,
     warm_up: int,
@@ -95,7 +95,7 @@ def do_job(
         Children(Path(name)) as children,
     ):
         port = placed.rig.base_port
-        setup = Place(
+        setup = JobSetup(
             Path(name), port, boards, warm_up, ticks, {**system.options, **(options or {})}
         )
         setup.write()
@@ -103,7 +103,7 @@ def do_job(
         return job_figures(setup)
 
 
-def _start(system: System, setup: Place, children: Children) -> list[str]:
+def _start(system: System, setup: JobSetup, children: Children) -> list[str]:
     """Start helpers and roles; return the names of the processes that exit when the job is done."""
     folder = str(setup.folder)
     command = [*ROLES, system.module]
@@ -129,7 +129,7 @@ def _start(system: System, setup: Place, children: Children) -> list[str]:
     return names
 
 
-def _dataflow(setup: Place, command: list[str]) -> str:
+def _dataflow(setup: JobSetup, command: list[str]) -> str:
     """Return the dataflow as YAML. `command` plus role number and folder starts a role."""
     nodes = []
     for role in range(setup.boards + 1):

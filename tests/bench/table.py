@@ -9,7 +9,7 @@ from tests.bench.registry import kind_of
 from tests.bench.results import GroupResult, Results
 from tests.bench.spread import Spread
 
-BESIDE = ("p50_us", "p99_us", "cpu_us")
+COLUMN_FIGURES = ("p50_us", "p99_us", "cpu_us")
 """Figures that have their own column."""
 HEADINGS = ("", "median", "min", "max", "p50 µs", "p99 µs", "CPU µs")
 RATIO = "ratio"
@@ -22,11 +22,11 @@ def rows(group: GroupResult) -> Iterator[Row]:
     for name, entry in group.entries.items():
         main, *others = entry.figures
         extra_cells = [
-            _cell(entry.spread(key).median, key) if key in others else "" for key in BESIDE
+            _cell(entry.spread(key).median, key) if key in others else "" for key in COLUMN_FIGURES
         ]
         yield (name, *_cells(entry.spread(main), main), *extra_cells)
         for key in others:
-            if key not in BESIDE:
+            if key not in COLUMN_FIGURES:
                 yield (f"  {kind_of(key).label}", *_cells(entry.spread(key), key), *[""] * 3)
     for name, ratio in group.ratios.items():
         yield (f"  {name}", *_cells(ratio.spread(), RATIO), *[""] * 3)
@@ -81,7 +81,7 @@ def comparison_table(changes: Sequence[Change]) -> Table:
             style = "red" if change.verdict == "worse" else "green"
             ratio = change.name.startswith("ratio: ")
             figure = RATIO if ratio else change.figure
-            cells = [_cell(spread.median, figure) for spread in (change.then, change.now)]
+            cells = [_cell(spread.median, figure) for spread in (change.previous, change.current)]
             table.add_row(
                 f"{change.group}: {change.name}",
                 kind_of(change.figure).label,

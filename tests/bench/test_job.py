@@ -7,13 +7,13 @@ import pytest
 from tests.bench import knobs
 from tests.bench.children import ChildFailedError, Children, UnavailableError
 from tests.bench.hanging import hanging
-from tests.bench.job import Place, near, partners, tick_figures
-from tests.bench.systems import AS_IT_COMES, OUR_SETTINGS, SYSTEMS, System, do_job
+from tests.bench.job import JobSetup, neighbour_roles, partners, tick_figures
+from tests.bench.systems import SYSTEMS, ZENOH_DEFAULT, ZENOH_TUNED, System, run_job
 
 
 def test_partners_are_the_neighbours_and_the_plant() -> None:
     assert partners(0, 3) == [1, 2, 3]
-    assert [near(role, 3) for role in (1, 2, 3)] == [[2], [1, 3], [2]]
+    assert [neighbour_roles(role, 3) for role in (1, 2, 3)] == [[2], [1, 3], [2]]
     assert partners(1, 1) == [0]
     for role in range(6):
         assert all(role in partners(other, 5) for other in partners(role, 5))
@@ -30,27 +30,27 @@ def test_tick_figures_are_computed_from_timestamps() -> None:
 
 
 def test_job_setup_round_trips(tmp_path: Path) -> None:
-    setup = Place(tmp_path, 17_700, 3, 10, 20, {"cores": "one"})
+    setup = JobSetup(tmp_path, 17_700, 3, 10, 20, {"cores": "one"})
     setup.write()
-    assert Place.read(tmp_path) == setup
+    assert JobSetup.read(tmp_path) == setup
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "system", [*SYSTEMS[:2], AS_IT_COMES, OUR_SETTINGS], ids=lambda system: system.name
+    "system", [*SYSTEMS[:2], ZENOH_DEFAULT, ZENOH_TUNED], ids=lambda system: system.name
 )
 def test_system_completes_the_job(system: System) -> None:
     """Every role checks the tick of every frame, so completion shows that none was lost."""
-    figures = do_job(system, warm_up=5, ticks=20)
+    figures = run_job(system, warm_up=5, ticks=20)
     assert set(figures) == {"ticks_per_s", "p50_us", "p99_us", "cpu_us"}
     assert all(value > 0.0 for value in figures.values())
 
 
 def test_missing_dependency_is_reported_before_starting() -> None:
     with pytest.raises(UnavailableError, match="no-such-thing is not installed"):
-        do_job(System("some", "zeromq", "no-such-thing"), warm_up=1, ticks=1)
+        run_job(System("some", "zeromq", "no-such-thing"), warm_up=1, ticks=1)
     with pytest.raises(UnavailableError, match="no program no-such-thing"):
-        do_job(System("some", "mqtt", program="no-such-thing"), warm_up=1, ticks=1)
+        run_job(System("some", "mqtt", program="no-such-thing"), warm_up=1, ticks=1)
 
 
 def test_failed_role_aborts_the_job_with_its_last_line(tmp_path: Path) -> None:

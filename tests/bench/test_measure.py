@@ -5,7 +5,7 @@ import pytest
 from tests.bench.children import ChildFailedError, UnavailableError
 from tests.bench.measure import FAILURES_MAX, measure
 from tests.bench.registry import Contender, Figures, Group, Ratio
-from tests.bench.results import Entry, GroupResult, Related
+from tests.bench.results import Entry, GroupResult, RatioResult
 from tests.bench.spread import Spread, spread
 
 
@@ -37,7 +37,7 @@ def test_contenders_are_interleaved() -> None:
     )
     assert log == ["A", "B"] * 3
     assert result.entries["A"].values("ticks_per_s") == {0: 1.0, 1: 2.0, 2: 4.0}
-    assert result.ratios == {"B of A": Related("ticks_per_s", [3.0, 4.0, 2.0])}
+    assert result.ratios == {"B of A": RatioResult("ticks_per_s", [3.0, 4.0, 2.0])}
 
 
 def test_unavailable_contender_is_skipped_and_logged() -> None:
@@ -60,7 +60,7 @@ def test_one_failure_drops_one_repeat_and_ratios_stay_paired() -> None:
         repeats=3,
     )
     assert result.missing == {}
-    assert result.ratios == {"B of A": Related("ticks_per_s", [3.0, 2.0])}
+    assert result.ratios == {"B of A": RatioResult("ticks_per_s", [3.0, 2.0])}
 
 
 def test_repeatedly_failing_contender_is_dropped() -> None:
@@ -83,9 +83,9 @@ def test_a_spread_is_median_and_range() -> None:
 
 
 def test_spreads_are_disjoint_when_ranges_do_not_overlap() -> None:
-    assert Spread(2.0, 1.0, 3.0, 3).apart(Spread(5.0, 4.0, 6.0, 3))
-    assert Spread(5.0, 4.0, 6.0, 3).apart(Spread(2.0, 1.0, 3.0, 3))
-    assert not Spread(2.0, 1.0, 4.5, 3).apart(Spread(5.0, 4.0, 6.0, 3))
+    assert Spread(2.0, 1.0, 3.0, 3).is_disjoint(Spread(5.0, 4.0, 6.0, 3))
+    assert Spread(5.0, 4.0, 6.0, 3).is_disjoint(Spread(2.0, 1.0, 3.0, 3))
+    assert not Spread(2.0, 1.0, 4.5, 3).is_disjoint(Spread(5.0, 4.0, 6.0, 3))
 
 
 def test_figure_missing_from_some_repeats_is_summarised_from_the_rest() -> None:

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from tests.bench.compare import compare
-from tests.bench.plot import picture
-from tests.bench.results import Entry, GroupResult, Related, Results
+from tests.bench.plot import draw_figure
+from tests.bench.results import Entry, GroupResult, RatioResult, Results
 from tests.bench.table import comparison_table, footnotes, markdown, rows
 
 pytestmark = pytest.mark.slow
@@ -24,7 +24,7 @@ def results(*, machine: dict[str, Any] | None = None, **entries: list[float]) ->
     for figure, values in entries.items():
         repeats = {n: {figure: value} for n, value in enumerate(values)}
         group.entries[f"one in {figure}"] = Entry(repeats)
-    group.ratios["ours of theirs"] = Related("ticks_per_s", [0.5, 0.6])
+    group.ratios["ours of theirs"] = RatioResult("ticks_per_s", [0.5, 0.6])
     group.missing["dora-rs"] = "it is not installed"
     return Results({**MACHINE, **(machine or {})}, {"repeats": 2}, {"group": group})
 
@@ -76,8 +76,8 @@ def test_between_machines_only_ratios_are_compared() -> None:
 
 def test_ratio_improves_in_the_same_direction_as_its_figure() -> None:
     previous, current = results(), results()
-    previous.groups["group"].ratios = {"growth": Related("us_per_board", [1.0] * 3)}
-    current.groups["group"].ratios = {"growth": Related("us_per_board", [2.0] * 3)}
+    previous.groups["group"].ratios = {"growth": RatioResult("us_per_board", [1.0] * 3)}
+    current.groups["group"].ratios = {"growth": RatioResult("us_per_board", [2.0] * 3)}
     assert verdicts(previous, current) == {"ratio: growth": "worse"}
 
 
@@ -119,7 +119,7 @@ def test_comparison_table_lists_only_changes() -> None:
 
 def test_figure_is_drawn_only_for_groups_with_a_panel(tmp_path: Path) -> None:
     path = tmp_path / "bench.png"
-    picture(results(seconds=[1.0]), path)
+    draw_figure(results(seconds=[1.0]), path)
     assert not path.exists()
     job = Entry({0: {"ticks_per_s": 1.0, "p50_us": 7.0, "p99_us": 9.0}})
     grown = {f"{n} boards": Entry({0: {"us_per_board": 5.0 + n}}) for n in (3, 10)}
@@ -129,5 +129,5 @@ def test_figure_is_drawn_only_for_groups_with_a_panel(tmp_path: Path) -> None:
         "growth": GroupResult("in the twin", entries=grown),
         "plant": GroupResult("plant", entries=engines),
     }
-    picture(Results(MACHINE, {}, groups), path)
+    draw_figure(Results(MACHINE, {}, groups), path)
     assert path.stat().st_size > 1000

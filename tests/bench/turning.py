@@ -10,9 +10,9 @@ from typing import Any
 
 from tests.bench.decmesh_job import lockstep
 from tests.bench.registry import Contender, Figures, Group, Settings
-from tests.bench.systems import OUR_SETTINGS, do_job
+from tests.bench.systems import ZENOH_TUNED, run_job
 
-Play = Callable[[dict[str, Any]], Figures]
+Measure = Callable[[dict[str, Any]], Figures]
 ONE_RUNTIME = (
     "(rx:(worker_threads:{}),net:(handover:rx),acc:(handover:rx),"
     "app:(handover:rx),tx:(handover:rx))"
@@ -49,11 +49,11 @@ BARE: dict[str, dict[str, Any]] = {
 }
 
 
-def bare(settings: Settings) -> Group:
+def bare_zenoh_group(settings: Settings) -> Group:
     """Return the group that changes one setting at a time in tuned bare Zenoh."""
 
     def measure(options: dict[str, Any]) -> Figures:
-        return do_job(OUR_SETTINGS, warm_up=settings.warm_up, ticks=settings.ticks, options=options)
+        return run_job(ZENOH_TUNED, warm_up=settings.warm_up, ticks=settings.ticks, options=options)
 
     return _group(
         "knobs-bare",
@@ -63,7 +63,7 @@ def bare(settings: Settings) -> Group:
     )
 
 
-def ours(settings: Settings) -> Group:
+def decmesh_group(settings: Settings) -> Group:
     """Return the group that changes one setting at a time in decmesh, without recording."""
 
     def measure(options: dict[str, Any]) -> Figures:
@@ -74,7 +74,7 @@ def ours(settings: Settings) -> Group:
     )
 
 
-def _group(name: str, title: str, measure: Play, knobs: dict[str, dict[str, Any]]) -> Group:
+def _group(name: str, title: str, measure: Measure, knobs: dict[str, dict[str, Any]]) -> Group:
     def against_baseline(options: dict[str, Any]) -> Figures:
         baseline, changed = measure({}), measure(options)
         return {"ratio": changed["ticks_per_s"] / baseline["ticks_per_s"], **changed}

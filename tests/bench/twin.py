@@ -53,7 +53,7 @@ def frames_alone(settings: Settings) -> Figures:
     for index, payload in twin.lockstep.open():
         board = twin.boards[index]
         assert board is not None
-        actuation = board.tick(board.read(payload))
+        actuation = board.tick(board.decode_next(payload))
         kinds += [(Observation, payload), (TorqueFrame, actuation.torque)]
         kinds += ((LinkFrame, link) for link in actuation.links)
     frames = [(kind, decode(kind, payload)) for kind, payload in kinds]

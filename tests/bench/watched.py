@@ -33,19 +33,19 @@ def group(settings: Settings) -> Group:
         "live",
         "plant and 3 boards, with and without a page, ticks/s",
         [
-            Contender(name, partial(play, settings, watched=name == WATCHED))
+            Contender(name, partial(measure_run, settings, watched=name == WATCHED))
             for name in (UNWATCHED, WATCHED)
         ],
         [Ratio(f"{WATCHED}, of {UNWATCHED}", WATCHED, UNWATCHED, "ticks_per_s")],
     )
 
 
-def play(settings: Settings, *, watched: bool) -> Figures:
+def measure_run(settings: Settings, *, watched: bool) -> Figures:
     """Measure a recorded run. If `watched`, it starts when the page is ready to read the spool."""
     ticks = settings.warm_up + settings.ticks
     scenario = load("paper", [f"run.duration_s={ticks / 1000}"])
     with rig(scenario, warm_up=settings.warm_up, ticks=settings.ticks) as started:
-        children, folder = started.children, started.place.folder
+        children, folder = started.children, started.setup.folder
         started.start_plant("--spool", str(folder / SPOOL), *(["--hold"] if watched else []))
         for joint in scenario.joints:
             started.start_board(joint)
@@ -55,10 +55,10 @@ def play(settings: Settings, *, watched: bool) -> Figures:
             log = str(folder / "page.log")
             children.start("browser", [sys.executable, "-m", "tests.bench.watched", log])
         children.wait(["plant", *scenario.joints], 100.0)
-        return job_figures(started.place)
+        return job_figures(started.setup)
 
 
-def read(log: Path) -> None:
+def poll_page(log: Path) -> None:
     """Poll for new data like the page does. `log` contains the page's address."""
     os.nice(19)
     address = ""
@@ -85,6 +85,6 @@ def read(log: Path) -> None:
 
 if __name__ == "__main__":
     try:
-        read(Path(sys.argv[1]))
+        poll_page(Path(sys.argv[1]))
     except (OSError, HTTPException):
         sys.exit()  # The server exits with the run.

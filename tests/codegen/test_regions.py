@@ -8,14 +8,14 @@ from typing import NamedTuple
 import pytest
 
 from deploy.codegen.markdown import attribute_docs, table
-from deploy.codegen.regions import ROOT, TABLES, documents, renewed
+from deploy.codegen.regions import ROOT, TABLES, documents, regenerate
 from deploy.codegen.scenario_keys import unit
 
 
 @pytest.mark.parametrize("path", documents(), ids=lambda path: path.relative_to(ROOT).as_posix())
 def test_regions_are_up_to_date(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
-    assert renewed(text) == text, "make docs"
+    assert regenerate(text) == text, "make docs"
 
 
 @pytest.mark.parametrize("path", documents(), ids=lambda path: path.relative_to(ROOT).as_posix())
@@ -32,17 +32,17 @@ def test_every_table_is_in_a_document() -> None:
 
 def test_only_the_region_is_replaced() -> None:
     text = "before\n<!-- generated: one -->\nold\nlines\n<!-- end -->\nafter\n"
-    new = renewed(text, {"one": lambda: "new"})
+    new = regenerate(text, {"one": lambda: "new"})
     assert new == "before\n<!-- generated: one -->\nnew\n<!-- end -->\nafter\n"
     with pytest.raises(KeyError):
-        renewed(text, {})
+        regenerate(text, {})
 
 
 def test_cell_joins_lines_and_escapes_bars() -> None:
     assert table(("a", "b"), [(1, "x\n | y")]) == "| a | b |\n| --- | --- |\n| 1 | x \\| y |"
 
 
-class _Below(IntEnum):
+class _Members(IntEnum):
     ONE = 1
     """The
     first."""
@@ -55,8 +55,8 @@ class _Fields(NamedTuple):
 
 
 def test_docstrings_of_attributes_are_read_from_the_source(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("deploy.codegen.markdown.OURS", {__name__.partition(".")[0]})
-    assert attribute_docs(_Below) == {"ONE": "The first."}
+    monkeypatch.setattr("deploy.codegen.markdown.PROJECT_PACKAGES", {__name__.partition(".")[0]})
+    assert attribute_docs(_Members) == {"ONE": "The first."}
     assert attribute_docs(_Fields) == {"first": "The first field."}
 
 

@@ -56,7 +56,7 @@ def test_a_deployed_board_can_import_the_controller_interface(tmp_path):
 def test_old_sensor_flags_set_the_amount(monkeypatch, fault, alias, amount):
     status, sent = {"tick_s": 0.001, "boards": [{"joint": "knee"}]}, []
     monkeypatch.setattr(
-        faults, "do", lambda make, *_, **__: sent.append(make(status, control_client))
+        faults, "send_command", lambda make, *_, **__: sent.append(make(status, control_client))
     )
     faults.sensor("knee", fault, **alias)
     assert [command.amount for command in sent] == [amount]

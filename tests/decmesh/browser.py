@@ -34,7 +34,7 @@ os.dup2(to_write, 4)
 os.execv(sys.argv[3], sys.argv[3:])
 """
 """Chromium reads from descriptor 3 and writes to 4."""
-PATIENCE_S = 30.0
+TIMEOUT_S = 30.0
 KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "ArrowLeft": 37, "ArrowRight": 39}
 MIDDLE = """(() => {
   const element = document.querySelector(%s);
@@ -54,8 +54,8 @@ class Browser:
 
     def __init__(self, folder: Path) -> None:
         assert PROGRAM is not None
-        to_read, self._to = os.pipe()
-        self._from, to_write = os.pipe()
+        to_read, self._command_fd = os.pipe()
+        self._reply_fd, to_write = os.pipe()
         self._process = subprocess.Popen(
             [
                 *(sys.executable, "-c", START, str(to_read), str(to_write)),
@@ -68,7 +68,7 @@ class Browser:
         os.close(to_read)
         os.close(to_write)
         self._unread = b""
-        self._number = 0
+        self._last_id = 0
         self._session: str | None = None
         self.width = 0
         """Window width in pixels."""
@@ -90,12 +90,12 @@ class Browser:
     ) -> None:
         self._process.terminate()
         try:
-            self._process.wait(PATIENCE_S)
+            self._process.wait(TIMEOUT_S)
         except subprocess.TimeoutExpired:
             self._process.kill()
             self._process.wait()
-        os.close(self._to)
-        os.close(self._from)
+        os.close(self._command_fd)
+        os.close(self._reply_fd)
 
     def open(self, page: Path | str, width: int, height: int = 900) -> None:
         """Load a file or an address into a window of that size, and wait for the load event."""
@@ -160,21 +160,21 @@ class Browser:
 
     def ask(self, method: str, **parameters: Any) -> dict[str, Any]:
         """Send a command and return its result. Events that arrive first are added to `events`."""
-        self._number += 1
-        message = {"id": self._number, "method": method, "params": parameters}
+        self._last_id += 1
+        message = {"id": self._last_id, "method": method, "params": parameters}
         if self._session is not None:
             message["sessionId"] = self._session
-        os.write(self._to, json.dumps(message).encode() + b"\0")
+        os.write(self._command_fd, json.dumps(message).encode() + b"\0")
         while True:
             reply = self._read()
-            if reply.get("id") == self._number:
+            if reply.get("id") == self._last_id:
                 assert "error" not in reply, reply
                 result: dict[str, Any] = reply["result"]
                 return result
 
     def _read(self) -> dict[str, Any]:
         while b"\0" not in self._unread:
-            chunk = os.read(self._from, 1 << 16)
+            chunk = os.read(self._reply_fd, 1 << 16)
             assert chunk, "the browser has exited"
             self._unread += chunk
         line, _, self._unread = self._unread.partition(b"\0")

@@ -14,7 +14,7 @@ from protocol.robot.scenario import ElectionSettings
 from protocol.robot.states import DRIVING
 from protocol.wire.frames import TorqueFrame, decode
 
-Said = list[TorqueFrame | None]
+TickFrames = list[TorqueFrame | None]
 """Each board's torque frame in one tick; None if the board was absent or sent none."""
 
 
@@ -28,8 +28,8 @@ def check(spool: Spool) -> int:
     Raises `BrokenRecordingError`.
     """
     for before, after in pairwise(spool.ticks):
-        _law(after.tick == before.tick + 1, "ticks are gap-free", after.tick)
-    frames = list(_answers(spool.ticks))
+        _require(after.tick == before.tick + 1, "ticks are gap-free", after.tick)
+    frames = list(_torque_frames(spool.ticks))
     for board, entry in enumerate(spool.scenario.boards):
         motor, limit_nm = entry.actuator, entry.servo.torque_limit_nm
         if motor.ideal and entry.foot is None:
@@ -37,7 +37,7 @@ def check(spool: Spool) -> int:
     return _check_elections(spool.scenario.election, spool.ticks, frames)
 
 
-def _answers(ticks: Sequence[TickRecord]) -> Iterator[Said]:
+def _torque_frames(ticks: Sequence[TickRecord]) -> Iterator[TickFrames]:
     """Yield each tick's frames, checking that exactly the admitted boards replied for that tick."""
     roster = [0] * len(ticks[0].answers)
     for record in ticks:
@@ -47,20 +47,26 @@ def _answers(ticks: Sequence[TickRecord]) -> Iterator[Said]:
                     roster[board] = incarnation
                 case Departure(board, _) | MidwayDeparture(board, _):
                     roster[board] = 0
-        frames: Said = [
+        frames: TickFrames = [
             decode(TorqueFrame, answer) if answer else None for answer in record.answers
         ]
         for board, frame in enumerate(frames):
             if frame is None:
-                _law(roster[board] == 0, "an admitted board replies", (record.tick, board))
+                _require(roster[board] == 0, "an admitted board replies", (record.tick, board))
                 continue
-            _law(frame.tick == record.tick, "a frame has the current tick", frame)
-            _law(frame.incarnation == roster[board], "a frame has the admitted incarnation", frame)
+            _require(frame.tick == record.tick, "a frame has the current tick", frame)
+            _require(
+                frame.incarnation == roster[board], "a frame has the admitted incarnation", frame
+            )
         yield frames
 
 
 def _check_torques(
-    board: int, ticks: Sequence[TickRecord], frames: list[Said], limit_nm: float, hold_ticks: int
+    board: int,
+    ticks: Sequence[TickRecord],
+    frames: list[TickFrames],
+    limit_nm: float,
+    hold_ticks: int,
 ) -> None:
     """Check that an ideal motor applies its board's torque, within its limit, or else none."""
     held_nm, invalid_ticks = 0.0, 0
@@ -78,13 +84,15 @@ def _check_torques(
             held_nm = held_nm if invalid_ticks <= hold_ticks else 0.0
         applied = record.torques_nm[board]
         allowed = (0.0, held_nm) if record.tick >= 0 else (0.0,)
-        _law(applied in allowed, "a torque is commanded or zero", (record.tick, board))
+        _require(applied in allowed, "a torque is commanded or zero", (record.tick, board))
         driven = frame is not None and frame.state in DRIVING and record.tick >= 0
-        _law(not driven or applied == held_nm, "a driving torque is applied", (record.tick, board))
+        _require(
+            not driven or applied == held_nm, "a driving torque is applied", (record.tick, board)
+        )
 
 
 def _check_elections(
-    election: ElectionSettings, ticks: Sequence[TickRecord], frames: list[Said]
+    election: ElectionSettings, ticks: Sequence[TickRecord], frames: list[TickFrames]
 ) -> int:
     """Check S13 in the epochs in which all boards drove and consumed every frame on time."""
     period_ticks, rounds = election.period_ticks, election.rounds
@@ -94,15 +102,15 @@ def _check_elections(
     checked = 0
     for start in range(0, ticks[-1].tick - rounds + 1, period_ticks):
         window = frames[start - first : start - first + rounds + 1]
-        if start < first or not _undisturbed(window):
+        if start < first or not _is_fault_free(window):
             continue
         checked += 1
         enabled = [board for board, frame in enumerate(window[-1]) if frame and frame.enabled]
-        _law(len(enabled) == 1, "S13 exactly one is enabled", (start, enabled))
+        _require(len(enabled) == 1, "S13 exactly one is enabled", (start, enabled))
     return checked
 
 
-def _undisturbed(window: list[Said]) -> bool:
+def _is_fault_free(window: list[TickFrames]) -> bool:
     present = [[frame for frame in tick_frames if frame] for tick_frames in window]
     if {len(frames) for frames in present} != {len(window[0])}:
         return False
@@ -114,6 +122,6 @@ def _undisturbed(window: list[Said]) -> bool:
     return len(members) == 1 and driving and on_time
 
 
-def _law(holds: object, name: str, detail: object) -> None:
+def _require(holds: object, name: str, detail: object) -> None:
     if not holds:
         raise BrokenRecordingError(f"{name}: {detail}")

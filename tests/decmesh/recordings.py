@@ -64,14 +64,14 @@ def recording(trajectory: Trajectory, *, seed: int = 1, timed: bool = True) -> R
         closed_ns=closed_ns if timed else unknown,
         taken_up_ns=np.where(has_times, opened_ns[:, None] + 50_000, 0),
         decided_ns=np.where(has_times, sent_ns - 20_000, 0),
-        said_ns=np.where(has_times, sent_ns, 0),
+        all_sent_ns=np.where(has_times, sent_ns, 0),
         epochs=epochs(trajectory),
         links={
             (a, b): _link(rng, present[:, a], np.where(has_times[:, a], sent_ns[:, a], 0))
             for a in range(boards)
-            for b in trajectory.scenario.near[a]
+            for b in trajectory.scenario.adjacency[a]
         },
-        refused_by_network=[{} for _ in range(boards)],
+        network_rejections=[{} for _ in range(boards)],
         processes=_processes(trajectory) if timed else {},
         clocks_shared=timed,
     )
@@ -101,12 +101,12 @@ def _link(rng: np.random.Generator, sent: Flags, sent_ns: Integers) -> LinkHisto
     transit_ns = rng.lognormal(11.5, 0.4, ticks).astype(np.int64)
     return LinkHistory(
         sent=sent.copy(),
-        fate=delivery,
-        heard_tick=consumed_tick,
+        delivery=delivery,
+        consumed_tick=consumed_tick,
         frame_bytes=np.where(sent, 104, 0),
         sent_ns=sent_ns - (sent_ns > 0) * 1000,
         arrived_ns=np.where(sent_ns > 0, sent_ns + transit_ns, 0),
-        refused={"corrupt": int((delivery == DeliveryStatus.CORRUPT).sum())},
+        rejected={"corrupt": int((delivery == DeliveryStatus.CORRUPT).sum())},
     )
 
 
@@ -115,7 +115,7 @@ def _processes(trajectory: Trajectory) -> dict[str, tuple[float, float]]:
     return {name: (1.0 + i / 10, 33.0) for i, name in enumerate(["plant", *joints])}
 
 
-WIDEST = {
+LONG_NAMES = {
     "ankle": "m" * 16, "knee": "w" * 16, "hip": "m" * 15 + "w",
     "shank": "m" * 16, "thigh": "w" * 16, "trunk": "m" * 15 + "w",
 }  # fmt: skip
@@ -126,7 +126,7 @@ def long_names(folder: Path) -> str:
     """Write the `storm` scenario, which has every kind of event that is drawn, with long names."""
     for name, header in (("paper", ""), ("storm", f'extends = "{folder / "paper.toml"}"\n')):
         text = (SCENARIOS / f"{name}.toml").read_text(encoding="utf-8")
-        text = re.sub(r'(?<=["-])([a-z]+)(?=["-])', lambda m: WIDEST.get(m[1], m[1]), text)
+        text = re.sub(r'(?<=["-])([a-z]+)(?=["-])', lambda m: LONG_NAMES.get(m[1], m[1]), text)
         text = header + text.replace('extends = "paper"\n', "")
         (folder / f"{name}.toml").write_text(text, encoding="utf-8")
     return str(folder / "storm.toml")
@@ -157,7 +157,7 @@ def chain(folder: Path, boards: int, duration_s: float) -> Trajectory:
     angles_rad = 0.05 * np.exp(-times_s / 50.0)[:, None] * np.sin(times_s[:, None] + phases)
     return Trajectory(
         scenario=scenario,
-        events=_pokes(boards, ticks),
+        events=_periodic_events(boards, ticks),
         ending="complete",
         wall_s=duration_s,
         angles_rad=angles_rad,
@@ -166,11 +166,11 @@ def chain(folder: Path, boards: int, duration_s: float) -> Trajectory:
         asked_nm=angles_rad[:-1],
         controlled_rad=angles_rad[:-1],
         state=np.full((ticks, boards), 2),
-        **_elected(np.abs(angles_rad), scenario.election),
+        **_election_columns(np.abs(angles_rad), scenario.election),
     )
 
 
-def _pokes(boards: int, ticks: int) -> list[tuple[int, Event]]:
+def _periodic_events(boards: int, ticks: int) -> list[tuple[int, Event]]:
     """Return a cut, a push and a repair for every second, moving along the chain."""
     events: list[tuple[int, Event]] = []
     for number, tick in enumerate(range(500, ticks, 1000)):
@@ -182,7 +182,7 @@ def _pokes(boards: int, ticks: int) -> list[tuple[int, Event]]:
     return events
 
 
-def _elected(w_rad: Floats, election: ElectionSettings) -> dict[str, Any]:
+def _election_columns(w_rad: Floats, election: ElectionSettings) -> dict[str, Any]:
     """Simulate max-consensus on a line of boards with 10 % frame loss."""
     rng = np.random.default_rng(7)
     ticks, boards = len(w_rad) - 1, w_rad.shape[1]

@@ -43,10 +43,10 @@ FACTS = {"mode": "processes", "clock": 7, "fingerprint": "0123", "cpu_s": 1.5, "
 @cache
 def spool(name: str = "paper", *settings: str) -> Spool:
     """Return the spool of a short in-process run."""
-    return played(load(name, list(settings or SHORT[name])))
+    return run_to_spool(load(name, list(settings or SHORT[name])))
 
 
-def played(scenario: Scenario) -> Spool:
+def run_to_spool(scenario: Scenario) -> Spool:
     """Run a scenario in-process and return its spool."""
     ticks, outcome = run_twin(scenario)
     walls: list[TickWallTimes | None] = [None] * len(ticks)
@@ -54,7 +54,7 @@ def played(scenario: Scenario) -> Spool:
 
 
 @cache
-def by_the_wall(*settings: str) -> Spool:
+def realtime_spool(*settings: str) -> Spool:
     """Return the spool of a realtime run with a busy host, link faults and a replugged board."""
     mode = ["run.mode=realtime", "unattended.how=braked", *(settings or SHORT["hotplug"])]
     faults = (LinkFaults(1, 2, {"loss": 0.2, "corrupt": 0.1}),)
@@ -66,7 +66,7 @@ def by_the_wall(*settings: str) -> Spool:
 def bad_link(**parameters: float) -> Spool:
     """Return a short run with faults in both directions of the knee-hip link."""
     faults = LinkFaults(1, 2, parameters), LinkFaults(2, 1, parameters)
-    return played(replace(spool().scenario, link_faults=faults))
+    return run_to_spool(replace(spool().scenario, link_faults=faults))
 
 
 def timed(recorded: Spool) -> Spool:

@@ -7,7 +7,7 @@ import shlex
 import pytest
 
 from decmesh.hosts import libraries
-from decmesh.hosts.parts import parts, placed
+from decmesh.hosts.parts import parts, with_named_hosts
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
 from decmesh.stability.bus import bus_forecast, bus_warnings
@@ -142,7 +142,7 @@ def test_tune_names_every_setting_that_lockstep_needs():
 
 @pytest.mark.parametrize("engine", ["built-in", "mujoco"])
 def test_only_the_plant_of_a_free_foot_requires_mujoco(engine):
-    scenario = placed(load("paper", [f"run.engine={engine}", "rig.security=open"]))
+    scenario = with_named_hosts(load("paper", [f"run.engine={engine}", "rig.security=open"]))
     hosts = [
         part.name
         for part in parts(scenario, {})

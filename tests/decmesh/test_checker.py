@@ -30,7 +30,7 @@ def test_epochs_with_late_frames_are_not_checked() -> None:
     assert check(bad_link(delay_ticks=1.0)) == 0
 
 
-def said(**values: Any) -> Callable[[TickRecord], TickRecord]:
+def with_knee_frame(**values: Any) -> Callable[[TickRecord], TickRecord]:
     def change(record: TickRecord) -> TickRecord:
         ankle, knee, hip = record.answers
         forged = encode(decode(TorqueFrame, knee)._replace(**values))
@@ -43,14 +43,14 @@ def said(**values: Any) -> Callable[[TickRecord], TickRecord]:
     ("tick", "change", "invariant"),
     [
         (TICK, lambda r: r._replace(tick=7), "gap-free"),
-        (TICK, said(tick=TICK - 1), "current tick"),
-        (TICK, said(incarnation=2), "admitted incarnation"),
+        (TICK, with_knee_frame(tick=TICK - 1), "current tick"),
+        (TICK, with_knee_frame(incarnation=2), "admitted incarnation"),
         (TICK, lambda r: r._replace(answers=(b"", *r.answers[1:])), "admitted board replies"),
         (TICK, lambda r: r._replace(events=(Departure(1, "died"),)), "admitted incarnation"),
         (TICK, lambda r: r._replace(torques_nm=(1.0, *r.torques_nm[1:])), "commanded or zero"),
         (TICK, lambda r: r._replace(torques_nm=(0.0, *r.torques_nm[1:])), "torque is applied"),
         (-3, lambda r: r._replace(torques_nm=(1.0, 0.0, 0.0)), "commanded or zero"),
-        (202, said(enabled=1), "S13"),
+        (202, with_knee_frame(enabled=1), "S13"),
     ],
 )
 def test_checker_rejects_inconsistent_recording(

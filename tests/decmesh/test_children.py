@@ -13,10 +13,10 @@ from protocol.process.streams import child_environment
 
 pytestmark = pytest.mark.processes
 
-PATIENCE_S = 30.0
+TIMEOUT_S = 30.0
 
 
-class Told:
+class Collector:
     """A `Children` instance that collects all output and log messages."""
 
     def __init__(self) -> None:
@@ -46,7 +46,7 @@ def test_a_stop_signal_does_not_lose_the_current_line() -> None:
         command = [sys.executable, "-uc", "print('knee died'); input()"]
         children.start("plant", command, child_environment(), on_line=on_line, on_error=on_line)
         with pytest.raises(StoppedError):
-            children.wait("plant", PATIENCE_S)
+            children.wait("plant", TIMEOUT_S)
     assert lines == ["knee died"]
 
 
@@ -60,13 +60,13 @@ sys.exit(3)
 
 
 def test_a_helper_that_holds_the_pipe_is_named_and_not_waited_for() -> None:
-    collector = Told()
+    collector = Collector()
     started_s = time.monotonic()
     with collector.children:
         collector.start(HELPER)
-        assert collector.children.wait("knee", PATIENCE_S) == 3
+        assert collector.children.wait("knee", TIMEOUT_S) == 3
         helper = int(collector.lines[0])
-    assert time.monotonic() - started_s < PATIENCE_S
+    assert time.monotonic() - started_s < TIMEOUT_S
     (note,) = collector.notes
     assert note.startswith("knee ")
     assert f"{helper} (sleep)" in note
@@ -74,45 +74,45 @@ def test_a_helper_that_holds_the_pipe_is_named_and_not_waited_for() -> None:
 
 
 def test_final_output_is_delivered_without_a_trailing_newline() -> None:
-    collector = Told()
+    collector = Collector()
     with collector.children:
         collector.start("import sys; print('a\\n\\nb'); sys.stderr.write('no newline')")
-        assert collector.children.wait("knee", PATIENCE_S) == 0
+        assert collector.children.wait("knee", TIMEOUT_S) == 0
     assert collector.lines == ["a", "", "b"]
     assert collector.errors == ["no newline"]
     assert collector.notes == []
 
 
 def test_an_overlong_line_is_delivered_in_parts() -> None:
-    collector = Told()
+    collector = Collector()
     count = 5 * LINE_BYTES_MAX
     with collector.children:
         collector.start(f"print('x' * {count})")
-        collector.children.wait("knee", PATIENCE_S)
+        collector.children.wait("knee", TIMEOUT_S)
     assert "".join(collector.lines) == "x" * count
     assert max(map(len, collector.lines)) < 3 * LINE_BYTES_MAX
 
 
 def test_a_child_receives_lines_until_it_exits() -> None:
-    collector = Told()
+    collector = Collector()
     with collector.children:
         collector.start("print('received', input())")
-        collector.children.say("knee", "ended hip 0 why")
-        assert collector.children.wait("knee", PATIENCE_S) == 0
-        collector.children.say("knee", "more")
+        collector.children.send("knee", "ended hip 0 why")
+        assert collector.children.wait("knee", TIMEOUT_S) == 0
+        collector.children.send("knee", "more")
     assert collector.lines == ["received ended hip 0 why"]
 
 
 def test_output_of_a_child_started_from_a_callback_is_read() -> None:
     """The replaced child is removed from within an output callback."""
-    collector = Told()
+    collector = Collector()
     with collector.children as children:
         collector.start("import time; print('old', flush=True); time.sleep(600)")
 
         def on_line(_line: str) -> None:
-            children.named["knee"].process.kill()
-            children.named["knee"].process.wait()
-            children.forget("knee")
+            children.by_name["knee"].process.kill()
+            children.by_name["knee"].process.wait()
+            children.remove("knee")
             collector.start("print('new')")
 
         children.start(
@@ -122,23 +122,23 @@ def test_output_of_a_child_started_from_a_callback_is_read() -> None:
             on_line=on_line,
             on_error=collector.errors.append,
         )
-        deadline_s = time.monotonic() + PATIENCE_S
+        deadline_s = time.monotonic() + TIMEOUT_S
         while "new" not in collector.lines and time.monotonic() < deadline_s:
-            children.listen()
+            children.read_output()
     assert collector.lines[-1] == "new"
 
 
 @pytest.mark.parametrize("ignores", [False, True])
 def test_leaving_the_context_stops_all_children(ignores: bool) -> None:
-    collector = Told()
+    collector = Collector()
     with collector.children as children:
         handler = "signal.signal(signal.SIGTERM, signal.SIG_IGN)" if ignores else "pass"
         collector.start(
             f"import signal, time; {handler}; print('here', flush=True); time.sleep(600)"
         )
-        deadline_s = time.monotonic() + PATIENCE_S
+        deadline_s = time.monotonic() + TIMEOUT_S
         while not collector.lines and time.monotonic() < deadline_s:
-            children.listen()
+            children.read_output()
         assert collector.lines == ["here"]
-        process = children.named["knee"].process
+        process = children.by_name["knee"].process
     assert process.returncode == (-signal.SIGKILL if ignores else -signal.SIGTERM)

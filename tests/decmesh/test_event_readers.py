@@ -26,34 +26,34 @@ from decmesh.recording.mcap import channels, messages
 from decmesh.recording.mcap.channel import encode_all
 from decmesh.recording.replay.engine import Replay
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.sections.event_timeline import happenings, timeline
-from module_agent.assembly import EXECUTED
+from decmesh.report.sections.event_timeline import event_entries, timeline
+from module_agent.assembly import SANDBOXED
 from plant_server.session.control import Control
 from plant_server.session.record import COMPLETE, Outcome, TickRecord
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.spool import SpoolWriter, read_spool
 from protocol.robot.events import COMMANDS, EVENTS, Consequence, FrameWaived, check_event, values_of
-from protocol.robot.named_events import event_from
+from protocol.robot.named_events import event_from_fields
 from protocol.robot.scenario import Scenario
-from protocol.wire.control_requests import encode_terminal_request
+from protocol.wire.control_requests import encode_control_request
 from protocol.wire.frames import FRAME_BYTES_MAX
 from tests.decmesh.recordings import run
-from tests.protocol.events_drawn import of_kind
+from tests.protocol.events_drawn import events_of_kind
 
-REFUSED = {
+REJECTIONS = {
     "sensor": " has no ",
     "load": "invalid segment|cannot remove|too fast for",
     "swap": "too fast for",
     "attach": "is not a socket",
 }
 """The commands that the robot may reject, with a pattern of the error message."""
-LAW = settings(
+PROPERTY_SETTINGS = settings(
     max_examples=10,
     deadline=None,
     derandomize=True,
     suppress_health_check=[HealthCheck.function_scoped_fixture],
 )
-EVERY = pytest.mark.parametrize("tag", EVENTS)
+EVERY_EVENT = pytest.mark.parametrize("tag", EVENTS)
 ROOT = Path(__file__).parents[2]
 
 
@@ -66,28 +66,28 @@ def scenario() -> Scenario:
     return short().scenario
 
 
-@EVERY
-@LAW
+@EVERY_EVENT
+@PROPERTY_SETTINGS
 @given(data=st.data())
 def test_every_event_can_be_formatted_and_summarised(tag: str, data: st.DataObject) -> None:
-    event = data.draw(of_kind(EVENTS[tag], 3))
-    check_event(event, scenario().joints, scenario().near)
+    event = data.draw(events_of_kind(EVENTS[tag], 3))
+    check_event(event, scenario().joints, scenario().adjacency)
     trajectory = replace(short(), events=[(7, event)])
-    text = EventFormatter.of(scenario()).event(event)
+    text = EventFormatter.from_scenario(scenario()).event(event)
     assert text
-    assert [entry.words for entry in happenings(trajectory)] == [text]
+    assert [entry.text for entry in event_entries(trajectory)] == [text]
     timeline(trajectory)
     faults = summary(trajectory, mode="twin")["faults"]
     assert bool(faults) == (tag == "fault")
 
 
-@EVERY
-@LAW
+@EVERY_EVENT
+@PROPERTY_SETTINGS
 @given(data=st.data())
 def test_every_event_round_trips_through_spool_and_mcap(
     tag: str, data: st.DataObject, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
-    event = data.draw(of_kind(EVENTS[tag], 3))
+    event = data.draw(events_of_kind(EVENTS[tag], 3))
     path = tmp_path_factory.mktemp("spool") / "run.spool"
     state = ((0.0,) * 3,) * 2
     with SpoolWriter(path, scenario()) as writer:
@@ -95,18 +95,18 @@ def test_every_event_round_trips_through_spool_and_mcap(
         writer.append(record, None)
         writer.close(Outcome(1, *state, COMPLETE, 0.0))
     assert read_spool(path).ticks == [record]
-    (message,) = channels.EVENT.decode(encode_all([messages.of_event(0, event, scenario())]))
-    assert event_from(message.what, to_builtins(message), scenario()) == event
+    (message,) = channels.EVENT.decode(encode_all([messages.event_message(0, event, scenario())]))
+    assert event_from_fields(message.what, to_builtins(message), scenario()) == event
 
 
 @pytest.mark.parametrize("tag", COMMANDS)
-@LAW
+@PROPERTY_SETTINGS
 @given(data=st.data())
 def test_every_client_command_is_applied_or_rejected(tag: str, data: st.DataObject) -> None:
     """All boards are plugged in, and not every board has every sensor."""
-    event = data.draw(of_kind(EVENTS[tag], 3))
+    event = data.draw(events_of_kind(EVENTS[tag], 3))
     twin = Twin(scenario())
-    request = encode_terminal_request(json.dumps(values_of(event)), 0)
+    request = encode_control_request(json.dumps(values_of(event)), 0)
     assume(len(request) <= FRAME_BYTES_MAX or tag == "attach")
     control = Control(twin.lockstep, PlantWatch(scenario().joints))
     reply = json.loads(decompress(control.answer(request)))
@@ -114,20 +114,20 @@ def test_every_client_command_is_applied_or_rejected(tag: str, data: st.DataObje
     if tag == "plug":
         assert "is plugged in already" in reply["refused"]
     elif "refused" in reply:
-        assert re.search(REFUSED[tag], reply["refused"])
+        assert re.search(REJECTIONS[tag], reply["refused"])
     else:
         assert event in applied
 
 
-@EVERY
-@LAW
+@EVERY_EVENT
+@PROPERTY_SETTINGS
 @given(data=st.data())
 def test_a_replay_applies_every_event_except_consequences(tag: str, data: st.DataObject) -> None:
-    event = data.draw(of_kind(EVENTS[tag], 3))
+    event = data.draw(events_of_kind(EVENTS[tag], 3))
     first, second = islice(Twin(scenario()).run(), 2)
-    replay = Replay(scenario(), EXECUTED)
-    replay.play(first)
-    replayed = replay.play(second._replace(events=(event,))).record
+    replay = Replay(scenario(), SANDBOXED)
+    replay.step(first)
+    replayed = replay.step(second._replace(events=(event,))).record
     if isinstance(event, Consequence | FrameWaived):
         return  # Consequences are recomputed, and a frame is waived only between neighbours.
     assert event in replayed.events

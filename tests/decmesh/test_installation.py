@@ -23,7 +23,7 @@ UNTRACKED = shutil.ignore_patterns(
     ".git", ".venv", ".*_cache", ".hypothesis", "__pycache__", "runs", "build", "*.egg-info", "*.so"
 )
 BUILD = "import sys; from setuptools import build_meta as b; b.build_{kind}(sys.argv[1])"
-LIMIT_S = 120
+TIMEOUT_S = 120
 
 
 def output(*command: str | Path, folder: Path) -> str:
@@ -35,7 +35,7 @@ def output(*command: str | Path, folder: Path) -> str:
         capture_output=True,
         text=True,
         check=False,
-        timeout=LIMIT_S,
+        timeout=TIMEOUT_S,
     )
     assert process.returncode == 0, process.stderr[-2000:]
     return process.stdout

@@ -13,15 +13,17 @@ from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 
 ROOT = Path(packages.__file__).parents[2]
-STRANGER = '"""Uses decmesh."""\nprint("executed")\nraise RuntimeError("a shadowing package")\n'
+SHADOWING_SOURCE = (
+    '"""Uses decmesh."""\nprint("executed")\nraise RuntimeError("a shadowing package")\n'
+)
 
 
 @pytest.fixture
-def stranger(tmp_path: Path) -> Path:
+def shadowing_folder(tmp_path: Path) -> Path:
     """Return a folder with a package `protocol`, as `pip install protocol` would create."""
     package = tmp_path / "protocol"
     package.mkdir()
-    (package / "__init__.py").write_text(STRANGER, encoding="utf-8")
+    (package / "__init__.py").write_text(SHADOWING_SOURCE, encoding="utf-8")
     return tmp_path
 
 
@@ -49,39 +51,41 @@ def run(*command: str, first: Path) -> subprocess.CompletedProcess[str]:
     ids=lambda command: command[0],
 )
 def test_a_shadowing_package_is_named_and_never_executed(
-    stranger: Path, command: list[str]
+    shadowing_folder: Path, command: list[str]
 ) -> None:
-    process = run(*command, first=stranger)
+    process = run(*command, first=shadowing_folder)
     assert process.returncode == ExitCode.UNFIT == packages.UNFIT
     assert process.stdout == ""
     (line,) = process.stderr.splitlines()
-    assert str(stranger / "protocol") in line
+    assert str(shadowing_folder / "protocol") in line
 
 
 @pytest.mark.parametrize("name", ["deploy.py", "deploy/__init__.py", "decmesh/README.md"])
 def test_the_api_works_beside_a_users_deploy_package_or_the_clone(tmp_path, name):
     (tmp_path / name).parent.mkdir(exist_ok=True)
-    (tmp_path / name).write_text(STRANGER, encoding="utf-8")
+    (tmp_path / name).write_text(SHADOWING_SOURCE, encoding="utf-8")
     script = "import decmesh\nprint(decmesh.Scenario.__name__, decmesh.BoardConfig.__name__)"
     (tmp_path / "script.py").write_text(script, encoding="utf-8")
     assert run("script", first=tmp_path).stdout == "Scenario BoardConfig\n"
 
 
 def test_doctor_detects_a_shadowed_package(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert doctor_checks.own_packages().verdict == "ok"
+    assert doctor_checks.shadowing().verdict == "ok"
     monkeypatch.setitem(packages.LANDMARKS, "protocol", "absent.py")
-    check = doctor_checks.own_packages()
+    check = doctor_checks.shadowing()
     assert check.verdict == "wrong"
     assert "package protocol" in check.found
     assert "environment" in check.do
 
 
 def test_a_missing_package_is_reported_as_missing() -> None:
-    assert packages.complaint("protocol", "").startswith("decmesh's package protocol is missing")
+    assert packages.shadowing_error("protocol", "").startswith(
+        "decmesh's package protocol is missing"
+    )
 
 
 def test_a_shadowing_file_is_named(tmp_path: Path) -> None:
-    (tmp_path / "protocol.py").write_text(STRANGER, encoding="utf-8")
+    (tmp_path / "protocol.py").write_text(SHADOWING_SOURCE, encoding="utf-8")
     process = run("deploy", "scenarios", first=tmp_path)
     assert process.returncode == ExitCode.UNFIT
     assert str(tmp_path / "protocol.py") in process.stderr
@@ -92,7 +96,7 @@ def test_a_shadowing_file_is_named(tmp_path: Path) -> None:
 def test_the_import_error_names_the_shadowing_file_beside_a_script(tmp_path, name, suffix):
     sibling = tmp_path / (name + suffix)
     sibling.parent.mkdir(exist_ok=True)
-    sibling.write_text(STRANGER, encoding="utf-8")
+    sibling.write_text(SHADOWING_SOURCE, encoding="utf-8")
     (tmp_path / "script.py").write_text("import decmesh\ndecmesh.run", encoding="utf-8")
     process = run("script", first=tmp_path)
     assert process.stdout == ""
@@ -103,6 +107,6 @@ def test_the_import_error_names_the_shadowing_file_beside_a_script(tmp_path, nam
 @pytest.mark.processes
 def test_child_processes_ignore_shadowing_files_in_the_working_directory(tmp_path):
     for name in packages.NAMES:
-        (tmp_path / f"{name}.py").write_text(STRANGER, encoding="utf-8")
+        (tmp_path / f"{name}.py").write_text(SHADOWING_SOURCE, encoding="utf-8")
     process = decmesh("run", "paper", "--set", "run.duration_s=0.05", cwd=tmp_path)
     assert process.returncode == ExitCode.OK, process.stderr

@@ -15,7 +15,7 @@ import os, signal, sys
 from protocol.process.streams import guard_streams
 guard_streams(output_is_result=True)
 from decmesh.progress import abandon_display, progress, spinner
-from protocol.process.stop_signals import StoppedError, end_at_signal, stop_on_signals
+from protocol.process.stop_signals import StoppedError, exit_on_signal, stop_on_signals
 """
 TITLE = "a\x1b]0;title\x07b"
 
@@ -53,7 +53,7 @@ with progress("work", 1):
 
 @pytest.mark.parametrize(
     "handler",
-    ["stop_on_signals()", "end_at_signal(lambda: (abandon_display(), report()))"],
+    ["stop_on_signals()", "exit_on_signal(lambda: (abandon_display(), report()))"],
 )
 def test_ctrl_c_erases_a_bar_of_full_width(tmp_path: Path, handler: str) -> None:
     body = f"""

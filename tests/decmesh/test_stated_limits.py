@@ -15,7 +15,7 @@ from decmesh.recording.writing import write_recording
 from decmesh.scenario.board_tables import OVERRUNS_MAX
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.radio_range import RADIO_NEIGHBOURS_MAX
-from decmesh.scenario.reading import EXTENDS_MAX, FILE_BYTES_MAX, written
+from decmesh.scenario.reading import EXTENDS_MAX, FILE_BYTES_MAX, read_scenario
 from decmesh.scenario.settings import put
 from decmesh.scenario.stimulus_file import TOTAL_ROWS_MAX
 from decmesh.tabular.table_rows import FILE_BYTES_MAX as TABLE_BYTES_MAX
@@ -38,7 +38,7 @@ from protocol.robot.scenario import (
 from protocol.robot.sensors import AMOUNT_TICKS_MAX
 from protocol.robot.stimuli import SINES_MAX, VALUES_MAX
 from protocol.robot.structure import NEIGHBOURS_MAX
-from tests.decmesh.spools import played
+from tests.decmesh.spools import run_to_spool
 
 pytestmark = pytest.mark.slow
 
@@ -47,7 +47,7 @@ LONGEST_FLOAT = -1.2345678901234567e-100
 
 
 def scenario_with(changes: Changes, base: str = "paper") -> Scenario:
-    source = written(base)
+    source = read_scenario(base)
     for key, value in ({"run.duration_s": 0.012} | changes).items():
         put(source.tree, key, value)
     return resolved(source)
@@ -56,12 +56,12 @@ def scenario_with(changes: Changes, base: str = "paper") -> Scenario:
 def assert_runs_and_replays(scenario: Scenario, folder: Path) -> None:
     """Run a scenario from `scenario.json`, write its spool and recording, and replay it."""
     (folder / "scenario.json").write_bytes(canonical(scenario))
-    run = played(load(str(folder / "scenario.json")))
+    run = run_to_spool(load(str(folder / "scenario.json")))
     with SpoolWriter(folder / "run.spool", scenario, run.facts) as writer:
         for record in run.ticks:
             writer.append(record, None)
         writer.close(run.outcome)
-    assert writer.trouble is None
+    assert writer.error is None
     spool = RecordSource(folder / "run.spool")
     write_recording(spool, collect(spool), folder / "run.mcap")
     source = RecordSource(folder / "run.mcap")

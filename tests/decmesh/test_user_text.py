@@ -16,8 +16,8 @@ from rich.table import Table
 
 from decmesh import progress
 from decmesh.hosts.compose import containers
-from decmesh.hosts.parts import placed
-from decmesh.plots.figures import STYLE, encoded
+from decmesh.hosts.parts import with_named_hosts
+from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.plots.legends import add_legend
 from decmesh.plots.text_size import drawable, width_in
 from decmesh.progress import PlainConsole
@@ -30,7 +30,7 @@ from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh
 
 HOSTILE = "_[/b][red]:smile:$a_b_$\\$<i>&'\"`#%h;\x1b[2J"
-SHOWN = printable(HOSTILE)
+ESCAPED = printable(HOSTILE)
 
 
 def test_terminal_lines_and_tables_show_a_hostile_name_literally():
@@ -39,7 +39,7 @@ def test_terminal_lines_and_tables_show_a_hostile_name_literally():
     table.add_row(HOSTILE, "end")
     console.print(HOSTILE)
     console.print(table)
-    lines = [line for line in console.file.getvalue().splitlines() if SHOWN in line]
+    lines = [line for line in console.file.getvalue().splitlines() if ESCAPED in line]
     assert len(lines) == 5
     assert len({line.index("end") for line in lines if "end" in line}) == 1
 
@@ -49,7 +49,7 @@ def test_a_progress_bar_shows_a_hostile_name_literally(monkeypatch):
     monkeypatch.setattr(progress, "err", console)
     with progress.progress(HOSTILE, 1, note="{0}[/x]") as advance:
         advance(1)
-    assert SHOWN in console.file.getvalue()
+    assert ESCAPED in console.file.getvalue()
     assert "{0}[/x]" in console.file.getvalue()
 
 
@@ -62,8 +62,8 @@ def test_figure_titles_and_legends_show_a_hostile_name_literally():
         axes.bar([0], [1], label=HOSTILE)
         axes.set_title(HOSTILE)
         assert len(add_legend(figure).get_texts()) == 2
-        svg = ET.fromstring(encoded(figure, "svg"))  # noqa: S314 - the test wrote this file
-    assert list(svg.itertext()).count(SHOWN) == 3
+        svg = ET.fromstring(encode_figure(figure, "svg"))  # noqa: S314 - the test wrote this file
+    assert list(svg.itertext()).count(ESCAPED) == 3
     assert width_in(HOSTILE, 7.0) > width_in("$a$", 7.0) > 2 * width_in("a", 7.0)
 
 
@@ -88,7 +88,7 @@ def test_csv_keeps_numbers_and_other_text():
 
 @pytest.mark.parametrize("joint", ["null", "true", "no", "on", "y"])
 def test_a_yaml_keyword_is_quoted_in_the_compose_file(joint):
-    text = containers(placed(load("paper", [f'board.1.joint="{joint}"'])))
+    text = containers(with_named_hosts(load("paper", [f'board.1.joint="{joint}"'])))
     assert re.findall(r"^  (\S+):$", text, re.MULTILINE) == ["plant", "ankle", f'"{joint}"', "hip"]
 
 
@@ -109,7 +109,7 @@ def test_a_study_handles_hostile_text_and_list_values(tmp_path):
     short = ["--set", "run.duration_s=.02", "--measure", "energy_j"]
     process = decmesh("study", "paper", *vary, *short, "--out", tmp_path)
     assert process.returncode == 0, process.stderr
-    assert SHOWN in process.stdout
+    assert ESCAPED in process.stdout
     with (tmp_path / "runs.csv").open(newline="") as file:
         rows = [(row["description"], row["link"], row["ending"]) for row in csv.DictReader(file)]
     links = ("[{loss=.1}]", "[]")

@@ -37,7 +37,7 @@ COPIED = ("Makefile", "pyproject.toml", "requirements.lock", "protocol", "module
 TABLES = Path("deploy", "decmesh", "scenario", "tables.py")
 DEFAULT = " = 17_700"
 """The text that sets the default base port in `TABLES`."""
-PORTS = 4 * rigs.PORTS_APART
+PORTS = 4 * rigs.PORT_STRIDE
 """Enough ports for four robots at a time."""
 PRELUDE = """\
 set -euo pipefail
@@ -85,14 +85,14 @@ def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
     return "\n".join(lines)
 
 
-def printed(steps: list[Block], folder: Path, *, shorter: str = "") -> list[str]:
+def run_blocks(steps: list[Block], folder: Path, *, shorter: str = "") -> list[str]:
     """Run the blocks and return the standard output of each bash block."""
     rig = Rig("document", "127.0.0.1", 17_700, boards=PORTS - 1)
     with rigs.claim_ports(rig, folder, name="document") as base_port:
-        return _printed(script(steps, base_port, shorter=shorter), folder)
+        return _run_script(script(steps, base_port, shorter=shorter), folder)
 
 
-def _printed(text: str, folder: Path) -> list[str]:
+def _run_script(text: str, folder: Path) -> list[str]:
     path = folder / "blocks.sh"
     path.write_text(text, encoding="utf-8")
     shell = subprocess.Popen(
@@ -134,7 +134,7 @@ def check(steps: list[Block], out: list[str]) -> None:
 
 def test_readme_commands_print_the_documented_output(tmp_path: Path) -> None:
     steps = [block for block in blocks(ROOT / "README.md") if block.kind]
-    out = printed(steps, tmp_path, shorter="--set run.duration_s=0.5")
+    out = run_blocks(steps, tmp_path, shorter="--set run.duration_s=0.5")
     check(steps, out)
     assert "Original" in out[0]
     assert "complete after 500 ticks" in out[0]
@@ -149,7 +149,7 @@ def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
     first = steps[0].text
     assert first.split() == ["git", "clone", "…", "decmesh", "cd", "decmesh", "make", "run"]
     steps[0] = steps[0]._replace(text=first.replace("make run\n", ""))
-    out = printed(steps, tmp_path)
+    out = run_blocks(steps, tmp_path)
     check(steps, out)
     output = "\n".join(out)
     assert "cut" in output
@@ -170,7 +170,7 @@ def test_mcu_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: Path)
         for block in blocks(CHAPTERS / "mcu.md")
         if block.kind
     ]
-    out = printed([start, *steps], tmp_path)
+    out = run_blocks([start, *steps], tmp_path)
     source = tmp_path / "my-firmware" / "servo.c"
     assert source.read_bytes() != source.with_suffix(".c.bak").read_bytes()
     summary = json.loads((tmp_path / "stiffer" / "summary.json").read_bytes())

@@ -9,7 +9,7 @@ import pytest
 import typer
 
 from decmesh.cli.application import app
-from decmesh.cli.study import OWN
+from decmesh.cli.study import SWEEP_COMMAND
 from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
 from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, blocks, text_of
@@ -59,8 +59,8 @@ def test_documented_commands_parse(path: Path) -> None:
             continue  # The command contains placeholders or prints help.
         command = root
         while argv and hasattr(command, "commands"):
-            is_custom = OWN in command.commands and argv[0] not in command.commands
-            command = command.commands[OWN if is_custom else argv.pop(0)]
+            is_custom = SWEEP_COMMAND in command.commands and argv[0] not in command.commands
+            command = command.commands[SWEEP_COMMAND if is_custom else argv.pop(0)]
         if argv:
             command.make_context(line, argv)
 

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 CHAPTER = CHAPTERS / "paper-reproduction.md"
 COLUMNS = 6
-KICKED = ("derivative=error", "torque_limit_nm=1e9")
+DERIVATIVE_KICK = ("derivative=error", "torque_limit_nm=1e9")
 INDICES = ("overshoot_deg", "rise_s", "rise_90_s", "settling_paper_s", "settling_band_s")
 
 
@@ -85,7 +85,7 @@ def test_energy_and_overshoot_with_k_d_on_the_error_are_as_documented(
     text = " ".join(text_of(CHAPTER).split())
     assert f"{joules} J" in text
     assert "overshoots by 16° to 21°" in text
-    settings = [f"board.{i}.servo.{setting}" for i in range(3) for setting in KICKED]
+    settings = [f"board.{i}.servo.{setting}" for i in range(3) for setting in DERIVATIVE_KICK]
     run = result(*settings, f"election.enabled={elects}")
     assert round(run["energy_j"]["positive"]) == joules
     assert round(run["indices"]["KNEE"]["overshoot_deg"]) == degrees

@@ -65,13 +65,13 @@ def test_every_cell_of_the_notebook_runs_and_results_are_shown() -> None:
     for cell in json.loads(text_of(NOTEBOOK))["cells"]:
         if cell["cell_type"] == "code":
             assert cell["outputs"] == []
-            values.append(executed("".join(cell["source"]), names))
+            values.append(run_cell("".join(cell["source"]), names))
     pictures = [value._repr_html_() for value in values if hasattr(value, "_repr_html_")]
     assert len(pictures) == 2
     assert all('src="data:image/png;base64,' in picture for picture in pictures)
 
 
-def executed(cell: str, names: dict[str, Any]) -> Any:
+def run_cell(cell: str, names: dict[str, Any]) -> Any:
     """Run a notebook cell and return the value of its last statement if that is an expression."""
     *lines, last = ast.parse(cell).body
     if not isinstance(last, ast.Expr):

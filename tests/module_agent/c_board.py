@@ -13,39 +13,39 @@ from decmesh.conformance.script import Cue, Input, Reaction, Reply, Step
 from protocol.wire.enrolment import decode_request
 
 SOURCES = Path(__file__).parents[2] / "module_agent" / "c"
-FOR_OTHERS = ("hal_zenoh.c", "hal_zenoh_c.c", "hal_zenoh_pico.c", "python.c")
+EXCLUDED_SOURCES = ("hal_zenoh.c", "hal_zenoh_c.c", "hal_zenoh_pico.c", "python.c")
 STRICT = ("-std=c11", "-pedantic", "-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-Werror")
 SANITIZED = ("-O1", "-g", "-fsanitize=address,undefined", "-fno-sanitize-recover=all")
 NOTHING, OBSERVATION, END, REPLY, LINK = range(5)
 """Kinds of input record, numbered as in `hal_kind_t`."""
 TORQUE, STALLED, ENROL, TO_LINK = range(4)
 """Destinations of the board's frames, numbered as in `hal_pipe.c`."""
-TRACE, ASKS_FOR_MORE = 254, 255
+TRACE, INPUT_REQUEST = 254, 255
 WAIT_NS = 100_000_000
 KINDS = {Cue.OBSERVE: OBSERVATION, Cue.END: END, Cue.ENROL: REPLY}
 COMPILER = shutil.which("cc")
 needs_compiler = pytest.mark.skipif(COMPILER is None, reason="needs a C compiler")
 
-Said = dict[int, bytes]
+Output = dict[int, bytes]
 """Output frames by destination."""
 
 
-def compiled(folder: Path, *options: str) -> Path:
+def compile_board(folder: Path, *options: str) -> Path:
     """Compile the board with the pipe transport. Warnings are errors."""
     program = folder / "board"
-    sources = [str(path) for path in SOURCES.glob("*.c") if path.name not in FOR_OTHERS]
+    sources = [str(path) for path in SOURCES.glob("*.c") if path.name not in EXCLUDED_SOURCES]
     command = ["cc", *STRICT, "-ffp-contract=off", *options, *sources, "-o", str(program), "-lm"]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
     return program
 
 
-def told(program: Path, board_file: Path, records: bytes) -> Iterator[Said]:
+def run_records(program: Path, board_file: Path, records: bytes) -> Iterator[Output]:
     """Feed records to the C board. Yield its initial output, then its output per record."""
     result = subprocess.run([program, board_file], input=records, capture_output=True, check=False)
     assert b"Sanitizer" not in result.stderr, result.stderr.decode()
     assert b"runtime error" not in result.stderr, result.stderr.decode()
-    return _parts(result.stdout)
+    return _split_output(result.stdout)
 
 
 def record(kind: int, at_ns: int, payload: bytes = b"") -> bytes:
@@ -53,16 +53,16 @@ def record(kind: int, at_ns: int, payload: bytes = b"") -> bytes:
     return pack("<BqH", kind, at_ns, len(payload)) + payload
 
 
-def played(program: Path, board_file: Path, steps: Sequence[Step]) -> Iterator[Reply]:
+def run_script(program: Path, board_file: Path, steps: Sequence[Step]) -> Iterator[Reply]:
     """Run a script on the C board. Yield its reply to each step, until it exits."""
-    outputs = told(program, board_file, b"".join(_records(steps)))
+    outputs = run_records(program, board_file, b"".join(_records(steps)))
     request, last = next(outputs)[ENROL], b""
     for step in steps:
         output = next(outputs, None)
         if output is None:
-            yield Reply(Reaction.LEAVES)
+            yield Reply(Reaction.EXITS)
             return
-        if step.due.reaction is Reaction.STALLS:
+        if step.expected.reaction is Reaction.STALLS:
             output = next(outputs)
         yield _reply(step, output, request=request, last=last)
         request, last = output.get(ENROL, request), output.get(TORQUE, last)
@@ -72,20 +72,20 @@ def _records(steps: Sequence[Step]) -> Iterator[bytes]:
     """Encode a script. Time advances only where the board must detect a missing frame."""
     now_ns = 0
     for (cue, frame, link), due in steps:
-        if cue in (Cue.HEAR, *KINDS):
+        if cue in (Cue.RECEIVE, *KINDS):
             yield record(KINDS.get(cue, LINK + link), now_ns, frame)
-        if cue not in (Cue.HEAR, *KINDS) or due.reaction is Reaction.STALLS:
+        if cue not in (Cue.RECEIVE, *KINDS) or due.reaction is Reaction.STALLS:
             now_ns += WAIT_NS
             yield record(NOTHING, now_ns)
 
 
-def _parts(stdout: bytes) -> Iterator[Said]:
+def _split_output(stdout: bytes) -> Iterator[Output]:
     """Split the board's standard output at its requests for more input."""
     offset = 0
-    output: Said = {}
+    output: Output = {}
     while offset < len(stdout):
         destination, size = unpack_from("<BH", stdout, offset)
-        if destination == ASKS_FOR_MORE:
+        if destination == INPUT_REQUEST:
             yield output
             output = {}
         else:
@@ -93,11 +93,11 @@ def _parts(stdout: bytes) -> Iterator[Said]:
         offset += 3 + size
 
 
-def _reply(step: Step, output: Said, *, request: bytes, last: bytes) -> Reply:
-    cue, due = step.given.cue, step.due.reaction
+def _reply(step: Step, output: Output, *, request: bytes, last: bytes) -> Reply:
+    cue, due = step.given.cue, step.expected.reaction
     if due is Reaction.STALLS and STALLED in output:
         return Reply(Reaction.STALLS, (), output[STALLED])
-    if cue not in (Cue.HEAR, *KINDS):
+    if cue not in (Cue.RECEIVE, *KINDS):
         return Reply()
     if TORQUE in output:
         links = tuple(
@@ -105,12 +105,14 @@ def _reply(step: Step, output: Said, *, request: bytes, last: bytes) -> Reply:
         )
         repeated = output[TORQUE] == last
         return (
-            Reply(Reaction.SAYS_AGAIN) if repeated else Reply(Reaction.SAYS, links, output[TORQUE])
+            Reply(Reaction.RETRANSMITS)
+            if repeated
+            else Reply(Reaction.SENDS, links, output[TORQUE])
         )
     if cue is Cue.ENROL:
-        return Reply(Reaction.ASKS, (), request)
+        return Reply(Reaction.REQUESTS, (), request)
     if ENROL in output and decode_request(output[ENROL]).incarnation == 0:
-        return Reply(Reaction.BEGINS_ANEW)
+        return Reply(Reaction.RE_ENROLS)
     return Reply(Reaction.IGNORES if due is Reaction.IGNORES else Reaction.WAITS)
 
 
@@ -120,12 +122,12 @@ def read_steps(steps: Iterable[list[Any]]) -> list[Step]:
 
 
 def _read_step(cue: Cue, *rest: Any) -> Step:
-    link, frame, *due = rest if cue is Cue.HEAR else (0, *rest)
+    link, frame, *due = rest if cue is Cue.RECEIVE else (0, *rest)
     given = Input(cue, bytes.fromhex(frame), link)
     if not due:
         return Step(given, Reply())
     reaction, *output = due
-    links = tuple(map(bytes.fromhex, output[0])) if reaction == Reaction.SAYS else ()
+    links = tuple(map(bytes.fromhex, output[0])) if reaction == Reaction.SENDS else ()
     return Step(
         given, Reply(Reaction(reaction), links, bytes.fromhex(output[-1] if output else ""))
     )

@@ -30,16 +30,16 @@ def source(path: Path, name: str = "Mine") -> Source:
     return Source(f"{path.stem}:{name}", str(path), sha256(path.read_bytes()).hexdigest())
 
 
-def written(path: Path, text: str) -> Source:
+def write_source(path: Path, text: str) -> Source:
     path.write_text(text, encoding="utf-8")
     return source(path)
 
 
 def servo(folder: Path, body: str) -> Source:
     """Write a controller whose `torque_nm` has this body."""
-    return written(folder / "my_servo.py", SERVO.format(body=body))
+    return write_source(folder / "my_servo.py", SERVO.format(body=body))
 
 
 def election(folder: Path, body: str) -> Source:
     """Write an election rule whose `vote` has this body."""
-    return written(folder / "my_election.py", ELECTION.format(body=body))
+    return write_source(folder / "my_election.py", ELECTION.format(body=body))

@@ -9,7 +9,7 @@ from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from tests.module_agent.robot import config
 
 
-class Player:
+class ElectionDriver:
     """An `Election` with the built-in rule and an empty roster."""
 
     def __init__(self, *, board: int, period_ticks: int, rounds: int) -> None:
@@ -17,7 +17,7 @@ class Player:
         timing = ElectionConfig(period_ticks, rounds, keeps_last=False)
         self.election = Election(timing, self.rule, board=board)
         self._tick = 0
-        self._heard: list[ReceivedGossip] = []
+        self._received: list[ReceivedGossip] = []
 
     @property
     def gossip(self) -> Gossip:
@@ -31,19 +31,19 @@ class Player:
     @property
     def elected(self) -> bool:
         """Whether the board would enable itself if that round were the last."""
-        return self.best == self.rule._own
+        return self.best == self.rule._own_candidate
 
     def begin(self, tick: int, urgency: float) -> None:
         self._tick = tick
         self.election.tick(tick, urgency, [], [])
 
-    def hear(self, gossip: Gossip) -> None:
-        self._heard.append(ReceivedGossip(0, gossip))
+    def receive(self, gossip: Gossip) -> None:
+        self._received.append(ReceivedGossip(0, gossip))
 
     def advance(self) -> bool:
         """Complete a round, and return whether it was the last one."""
         before = self.gossip.round
         self._tick += 1
-        self.election.tick(self._tick, 0.0, self._heard, [])
-        self._heard.clear()
+        self.election.tick(self._tick, 0.0, self._received, [])
+        self._received.clear()
         return self.gossip.round != before and self.gossip.round == self.election.config.rounds

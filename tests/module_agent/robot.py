@@ -48,7 +48,7 @@ FULL = structs.replace(PROPORTIONAL, kd_nm_s_rad=20.0, ki_nm_rad_s=5.0, gravity_
 
 Sensors = Callable[[int, int], Readings]
 """A function from board index and tick to sensor readings."""
-UNSENSED = Readings(*(0.0,) * len(Readings._fields))
+ZERO_READINGS = Readings(*(0.0,) * len(Readings._fields))
 
 
 def config(index: int, gains: ServoGains = FULL, **changes: Any) -> BoardConfig:
@@ -58,9 +58,9 @@ def config(index: int, gains: ServoGains = FULL, **changes: Any) -> BoardConfig:
         boards=3,
         scenario_digest=bytes(32),
         seed=1,
-        standing_links=(PERFECT,) * len(in_line(3).near[index]),
-        neighbours=in_line(3).near[index],
-        neighbour_joints=tuple(JOINTS[i] for i in in_line(3).near[index]),
+        standing_links=(PERFECT,) * len(in_line(3).adjacency[index]),
+        neighbours=in_line(3).adjacency[index],
+        neighbour_joints=tuple(JOINTS[i] for i in in_line(3).adjacency[index]),
         above=tuple(range(index + 1, 3)),
         tick_s=0.001,
         controls=CONTROLS[index],
@@ -91,14 +91,16 @@ def moving(index: int, tick: int) -> Readings:
 
 def still(index: int, _tick: int) -> Readings:
     """Return readings of a motionless bow, in which the trunk is furthest from its reference."""
-    return UNSENSED._replace(joint_rad=(-0.07, -0.07, 0.7)[index], imu_rad=(0.0, 0.0, 0.56)[index])
+    return ZERO_READINGS._replace(
+        joint_rad=(-0.07, -0.07, 0.7)[index], imu_rad=(0.0, 0.0, 0.56)[index]
+    )
 
 
 def observation(
     index: int, tick: int, sensors: Sensors = moving, waits: int = 1, command: bytes = b""
 ) -> bytes:
     completed = NO_TICK if tick == -DELAY_TICKS else tick - 1
-    roster = tuple(Neighbour(1, completed, waits) for _ in in_line(3).near[index])
+    roster = tuple(Neighbour(1, completed, waits) for _ in in_line(3).adjacency[index])
     return encode(Observation(RUN, 1, tick, sensors(index, tick), command, roster))
 
 
@@ -110,27 +112,27 @@ class Robot:
     ) -> None:
         self.boards = [board(index, gains, **changes) for index in range(3)]
         self.sensors = sensors
-        self.heard: list[list[tuple[int, int, bytes]]] = []
+        self.delivered: list[list[tuple[int, int, bytes]]] = []
         """Each tick's delivered frames as (receiver, link index, payload)."""
 
     def tick(self, tick: int, commands: dict[int, bytes] | None = None) -> list[Actuation]:
         pending = commands or {}
         acts = [
             joint_board.tick(
-                joint_board.read(
+                joint_board.decode_next(
                     observation(index, tick, self.sensors, command=pending.get(index, b""))
                 )
             )
             for index, joint_board in enumerate(self.boards)
         ]
         frames = [
-            (neighbour, in_line(3).near[neighbour].index(index), payload)
+            (neighbour, in_line(3).adjacency[neighbour].index(index), payload)
             for index, act in enumerate(acts)
-            for neighbour, payload in zip(in_line(3).near[index], act.links, strict=True)
+            for neighbour, payload in zip(in_line(3).adjacency[index], act.links, strict=True)
         ]
         for receiver, link, payload in frames:
-            self.boards[receiver].hear(link, payload)
-        self.heard.append(frames)
+            self.boards[receiver].receive(link, payload)
+        self.delivered.append(frames)
         return acts
 
     def run(self, until: int) -> dict[int, list[Actuation]]:

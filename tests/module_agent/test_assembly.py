@@ -8,18 +8,18 @@ from module_agent.assembly import assemble
 from module_agent.firmware.sensing import Sensing
 from protocol.robot.hardware import STEADY, ClockSpec
 from protocol.wire.frames import Observation, decode
-from tests.module_agent.robot import RUN, UNSENSED, config, observation
+from tests.module_agent.robot import RUN, ZERO_READINGS, config, observation
 
 UNEVEN = ClockSpec(jitter_s=0.5e-3)
 TURNS_RAD_S = 15.0
 
 
-def accused(sensing: Sensing, *, jitter_s: float) -> int:
+def inconsistent_count(sensing: Sensing, *, jitter_s: float) -> int:
     """Count inconsistent readings of a steadily turning joint that is sampled with jitter."""
     rng, template = Random(1), decode(Observation, observation(1, 0))
     for tick in range(300):
         rad = TURNS_RAD_S * (1e-3 * tick + rng.uniform(-jitter_s, jitter_s)) - 2.0
-        readings = UNSENSED._replace(joint_rad=rad, joint_rad_s=TURNS_RAD_S)
+        readings = ZERO_READINGS._replace(joint_rad=rad, joint_rad_s=TURNS_RAD_S)
         sensing.read(template._replace(tick=tick, readings=readings))
     return sensing.inconsistent_samples
 
@@ -33,4 +33,4 @@ def test_jittered_readings_are_flagged_unless_the_clock_specifies_jitter(
     clock: ClockSpec, jitter_s: float, *, flagged: bool
 ) -> None:
     sensing = assemble(config(1, clock=clock), run_id=RUN, incarnation=1).sensing
-    assert (accused(sensing, jitter_s=jitter_s) > 0) == flagged
+    assert (inconsistent_count(sensing, jitter_s=jitter_s) > 0) == flagged

@@ -7,10 +7,10 @@ from decmesh.bodies.anthropometry.scaling import scaled_scenario
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
 from module_agent.backend import choose_backend
-from module_agent.firmware.board_in_c import THERE
+from module_agent.firmware.board_in_c import C_AVAILABLE
 from module_agent.firmware.config import board_config
 
-pytestmark = pytest.mark.skipif(not THERE, reason="the C extension is not built")
+pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not built")
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_shipped_scenarios_without_custom_code_run_in_c(name):
 def test_the_default_body_of_new_runs_in_c(tmp_path):
     joints, file = ["ankle", "knee", "hip"], tmp_path / "body.toml"
     source = bodies.source_for(joints)
-    links = bodies.body(80.0, 1.8, joints, source)
+    links = bodies.body_segments(80.0, 1.8, joints, source)
     file.write_text(scaled_scenario(links, mass_kg=80.0, stature_m=1.8, source=source)())
     scenario = load(str(file))
     assert [choose_backend(board_config(scenario, joint)).backend for joint in joints] == ["C"] * 3

@@ -10,17 +10,23 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.conformance.clauses import CLAUSES
-from decmesh.conformance.comparison import Performance
-from decmesh.conformance.script import Script, overheard
+from decmesh.conformance.comparison import ScriptRun
+from decmesh.conformance.script import Script, record_scripts
 from decmesh.conformance.script_builders import ScriptedRobot
-from decmesh.conformance.suite import Examination
+from decmesh.conformance.suite import ConformanceSuite
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.scenario import LinkFaults
 from protocol.wire.board_file import encode_board_file
 from tests.decmesh.spools import SHORT
-from tests.module_agent.c_board import SOURCES, compiled, needs_compiler, played, read_steps
+from tests.module_agent.c_board import (
+    SOURCES,
+    compile_board,
+    needs_compiler,
+    read_steps,
+    run_script,
+)
 from tests.module_agent.c_features import DURATION, FEATURES
 
 VECTORS = sorted((Path(__file__).parents[2] / "protocol" / "vectors").glob("*.json"))
@@ -32,7 +38,7 @@ BAD_INPUT = 2
 
 @pytest.fixture(scope="module")
 def optimised(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return compiled(tmp_path_factory.mktemp("optimised"), "-O2")
+    return compile_board(tmp_path_factory.mktemp("optimised"), "-O2")
 
 
 @needs_compiler
@@ -52,25 +58,25 @@ def test_output_matches_the_vectors(path: Path, sanitized: Path, tmp_path: Path)
     assert vector["board"].pop("portable") == 0  # Optional: files of 0.1.0 lack it.
     (tmp_path / "board.json").write_bytes(canonical_json(vector["board"]))
     steps = read_steps(vector["steps"])
-    replies = played(sanitized, tmp_path / "board.json", steps)
-    assert list(replies) == [step.due for step in steps]
+    replies = run_script(sanitized, tmp_path / "board.json", steps)
+    assert list(replies) == [step.expected for step in steps]
 
 
-def performed(program: Path, script: Script) -> Performance:
+def perform(program: Path, script: Script) -> ScriptRun:
     with TemporaryDirectory() as folder:
         file = Path(folder, "board.json")
         file.write_bytes(encode_board_file(board_file(script.scenario, script.joint)))
-        return Performance(tuple(played(program, file, script.steps)))
+        return ScriptRun(tuple(run_script(program, file, script.steps)))
 
 
 @needs_compiler
 @pytest.mark.slow
 @pytest.mark.parametrize("joint", ["ankle", "knee", "hip"])
 def test_passes_every_conformance_clause(joint: str, sanitized: Path) -> None:
-    suite = Examination(
-        ScriptedRobot("paper", (), joint), lambda script: performed(sanitized, script)
+    suite = ConformanceSuite(
+        ScriptedRobot("paper", (), joint), lambda script: perform(sanitized, script)
     )
-    assert [verdict for verdict in suite.examine([*CLAUSES], []) if verdict in suite.failed] == []
+    assert [verdict for verdict in suite.run([*CLAUSES], []) if verdict in suite.failed] == []
 
 
 @needs_compiler
@@ -90,22 +96,22 @@ def test_is_bit_identical_to_the_in_process_run(
 ) -> None:
     """This covers every board, including hot-plugged ones, until all events are over."""
     scenario = load(source, list(settings))
-    for (joint, incarnation), script in overheard(scenario).items():
-        replies = performed(optimised, script).replies
-        assert replies == tuple(step.due for step in script.steps), f"{joint}, {incarnation}"
+    for (joint, incarnation), script in record_scripts(scenario).items():
+        replies = perform(optimised, script).replies
+        assert replies == tuple(step.expected for step in script.steps), f"{joint}, {incarnation}"
 
 
 @needs_compiler
 @pytest.mark.slow
 def test_small_buffers_give_the_same_frames(tmp_path: Path) -> None:
     """The delays are the longest that a chip build accepts, and the samples have gaps."""
-    program = compiled(tmp_path, "-DBOARD_ON_CHIP=1")
+    program = compile_board(tmp_path, "-DBOARD_ON_CHIP=1")
     source, settings = FEATURES["estimators"]
     longest = ["board.*.lumped_delay_ms=39", "board.*.estimators.further_delay_ms=32"]
     scenario = load(source, [*settings, *longest, "run.arithmetic=portable", "run.duration_s=0.4"])
     late = LinkFaults(2, 1, {"delay_ticks": 4.0, "jitter_ticks": 10.0, "reorder": 0.5})
-    for key, script in overheard(replace(scenario, link_faults=(late,))).items():
-        assert performed(program, script).replies == tuple(s.due for s in script.steps), key
+    for key, script in record_scripts(replace(scenario, link_faults=(late,))).items():
+        assert perform(program, script).replies == tuple(s.expected for s in script.steps), key
 
 
 @needs_compiler
@@ -114,9 +120,11 @@ def test_small_buffers_give_the_same_frames(tmp_path: Path) -> None:
 def test_each_feature_runs_under_the_sanitizers(feature: str, sanitized: Path) -> None:
     source, settings = FEATURES[feature]
     scenario = load(source, [*settings, DURATION])
-    for key, script in overheard(scenario).items():
+    for key, script in record_scripts(scenario).items():
         if script.joint in scenario.joints[: len(scenario.built_in)]:
-            assert performed(sanitized, script).replies == tuple(s.due for s in script.steps), key
+            assert perform(sanitized, script).replies == tuple(s.expected for s in script.steps), (
+                key
+            )
 
 
 @needs_compiler

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from decmesh.conformance.script import answered
+from decmesh.conformance.script import enrolment_reply
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
 from module_agent.firmware.realtime.cycle import Cycle
@@ -25,30 +25,30 @@ from tests.module_agent.c_board import (
     TRACE,
     needs_compiler,
     record,
-    told,
+    run_records,
 )
 from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, SERVO_VARIANTS
 from tests.realtime.robot import MS, Host, RealtimeRobot
-from tests.sim.mutants.mutant import Method, around
+from tests.sim.mutants.mutant import Method, wrap_method
 
 pytestmark = [needs_compiler, pytest.mark.slow]
 
 
-class OverheardRobot(RealtimeRobot):
+class RecordingRobot(RealtimeRobot):
     """A realtime robot that records each board's input and output."""
 
     def __init__(self, scenario: Scenario, host: Host) -> None:
-        self.given: dict[Cycle, list[bytes]] = {}
+        self.inputs: dict[Cycle, list[bytes]] = {}
         self.torques: dict[Cycle, list[bytes]] = {}
         self.entries: dict[Cycle, list[TickTrace]] = {}
         super().__init__(scenario, host)
 
     def plug(self, board: int) -> None:
         super().plug(board)
-        node = self.ever[-1]
+        node = self.all_boards[-1]
         cycle = node.cycle
-        admission = answered(self.run_id, node.incarnation).frame
-        inputs = self.given[cycle] = [record(REPLY, node.own_ns(self.now_ns), admission)]
+        admission = enrolment_reply(self.run_id, node.incarnation).frame
+        inputs = self.inputs[cycle] = [record(REPLY, node.local_ns(self.now_ns), admission)]
         torques = self.torques[cycle] = []
 
         trace = self.entries[cycle] = []
@@ -67,15 +67,15 @@ class OverheardRobot(RealtimeRobot):
             return actuation
 
         encoders: dict[str, Callable[..., bytes]] = {
-            "observed": lambda payload, at_ns: record(OBSERVATION, at_ns, payload),
+            "observe": lambda payload, at_ns: record(OBSERVATION, at_ns, payload),
             "wake": lambda now_ns: record(NOTHING, now_ns),
         }
         for name, write in encoders.items():
-            around(cycle, name, partial(partial, record_input, write))
+            wrap_method(cycle, name, partial(partial, record_input, write))
         record_frame = partial(record_input, lambda link, payload: record(LINK + link, 0, payload))
-        around(cycle.board, "hear", partial(partial, record_frame))
-        around(cycle.board, "play", partial(partial, record_torque))
-        around(cycle._writer, "add", partial(partial, traced))
+        wrap_method(cycle.board, "receive", partial(partial, record_frame))
+        wrap_method(cycle.board, "step", partial(partial, record_torque))
+        wrap_method(cycle._writer, "add", partial(partial, traced))
 
 
 def without_compute_time(entry: TickTrace) -> TickTrace:
@@ -98,13 +98,13 @@ def test_is_bit_identical_to_the_python_board(
 ) -> None:
     """This holds on busy hosts, with drifting clocks and with different board rates."""
     scenario = load(source, ["run.mode=realtime", "run.duration_s=1", *settings])
-    robot = OverheardRobot(scenario, host)
+    robot = RecordingRobot(scenario, host)
     robot.run()
-    for node in robot.ever:
+    for node in robot.all_boards:
         joint = node.cycle.board.board.config.joint
         file = tmp_path / "board.json"
         file.write_bytes(encode_board_file(board_file(scenario, joint)))
-        outputs = list(told(sanitized, file, b"".join(robot.given[node.cycle])))
+        outputs = list(run_records(sanitized, file, b"".join(robot.inputs[node.cycle])))
         torques = [decode(TorqueFrame, output[TORQUE]) for output in outputs if TORQUE in output]
         assert torques == [decode(TorqueFrame, payload) for payload in robot.torques[node.cycle]], (
             joint

@@ -12,9 +12,9 @@ from protocol.wire.frames import (
     LinkFrame,
     ProtocolError,
     Reason,
+    checked_body,
     encode,
     encode_link,
-    opened,
     receive,
     seal,
 )
@@ -101,7 +101,7 @@ def test_valid_and_altered_frames_get_the_same_result(in_c, compact):
         payload = encode_link(frame, compact=compact)
         assert in_c(payload, compact=compact) == (None, payload)
         for _ in range(200 * compact):
-            body = bytearray(opened(payload))
+            body = bytearray(checked_body(payload))
             body[rng.randrange(len(body))] = rng.choice((0x7C, 0xFF, rng.randrange(256)))
             body[0] = body[0] & 0x1F | 0x60
             altered = seal(bytes(body))

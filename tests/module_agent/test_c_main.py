@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from decmesh.conformance.script import Cue, answered, overheard
+from decmesh.conformance.script import Cue, enrolment_reply, record_scripts
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_file
 from protocol.robot.scenario import run_id
@@ -22,7 +22,7 @@ from tests.module_agent.c_board import (
     TORQUE,
     needs_compiler,
     record,
-    told,
+    run_records,
 )
 
 pytestmark = [needs_compiler, pytest.mark.slow]
@@ -41,12 +41,12 @@ def file(scenario, tmp_path):
 
 
 def test_an_observation_for_the_predecessor_is_ignored(sanitized, scenario, file):
-    inputs = overheard(scenario, ticks=1)["knee", 1].inputs
+    inputs = record_scripts(scenario, ticks=1)["knee", 1].inputs
     old = next(item.frame for item in inputs if item.cue is Cue.OBSERVE)
     new = encode(decode(Observation, old)._replace(incarnation=2))
-    reply = answered(run_id(scenario.digest), 2).frame
+    reply = enrolment_reply(run_id(scenario.digest), 2).frame
     records = record(OBSERVATION, 0, old) + record(REPLY, 0, reply) + record(OBSERVATION, 0, new)
-    *_, last = told(sanitized, file, records)
+    *_, last = run_records(sanitized, file, records)
     assert decode(TorqueFrame, last[TORQUE]).incarnation == 2
 
 
@@ -56,7 +56,7 @@ def test_an_observation_for_the_predecessor_is_ignored(sanitized, scenario, file
 def test_it_declares_the_features_that_the_plant_requires(sanitized, tmp_path, setting):
     scenario, path = load("paper", [setting]), tmp_path / "board.json"
     path.write_bytes(encode_board_file(board_file(scenario, "knee")))
-    request = decode_request(next(told(sanitized, path, b""))[ENROL])
+    request = decode_request(next(run_records(sanitized, path, b""))[ENROL])
     assert request.features == required_features(scenario)
 
 

@@ -62,8 +62,8 @@ class CentralLaw:
         self.ki = np.array([servo.ki_nm_rad_s for servo in servos])
         self.g_servo = np.array([servo.g_servo for servo in servos])
         self.gravity_weight = np.array([servo.gravity_weight for servo in servos])
-        self.hears = np.array([servo.heard != "nothing" for servo in servos])
-        self.hears_gains = np.array([servo.heard == "gains" for servo in servos])
+        self.derives_load = np.array([servo.heard != "nothing" for servo in servos])
+        self.derives_gains = np.array([servo.heard == "gains" for servo in servos])
         self.reference = np.array([board.reference_rad for board in boards])
         self.delay_ticks = [board.lumped_delay_ticks for board in boards]
         self.tick_s = scenario.run.tick_s
@@ -75,7 +75,7 @@ class CentralLaw:
         self.integral = np.zeros(len(boards))
         self.w_0 = np.zeros(len(boards))
 
-    def look(self, q: Floats, q_dot: Floats) -> Sample:
+    def sample(self, q: Floats, q_dot: Floats) -> Sample:
         """Compute the forward kinematics of all segments, from the foot up."""
         theta, theta_dot = np.cumsum(q), np.cumsum(q_dot)
         along = np.stack([np.sin(theta), np.cos(theta)])
@@ -105,7 +105,7 @@ class CentralLaw:
 
     def torques_nm(self, k: int, q: Floats, q_dot: Floats) -> Floats:
         """Return the torques of tick k = 0, 1, ..., given the state at its start."""
-        self.past.append(self.look(q, q_dot))
+        self.past.append(self.sample(q, q_dot))
         # The body is at rest before the release, so sample 0 stands for all earlier ones.
         old = [self.past[max(0, k - delay)] for delay in self.delay_ticks]
         delayed = Sample(*(np.array([s[f][i] for i, s in enumerate(old)]) for f in range(6)))
@@ -117,8 +117,8 @@ class CentralLaw:
             rate = np.where(self.y, rate, delayed.theta_dot)
         self.integral = self.integral + error * self.tick_s
         servo = self.kp * error + self.kd * rate + self.ki * self.integral
-        load = np.where(self.hears, delayed.load, self.kp)
-        servo = np.where(self.hears_gains, load, 1.0) * servo
+        load = np.where(self.derives_load, delayed.load, self.kp)
+        servo = np.where(self.derives_gains, load, 1.0) * servo
         gravity = self.gravity_weight * load * delayed.alpha_com
         return np.asarray(-(gravity + self.g_servo * servo))
 
@@ -208,7 +208,7 @@ def test_three_boards_match_the_papers_controller(overrides: list[str]) -> None:
     assert_same_controller(load("paper", ["run.duration_s=2", *overrides]))
 
 
-FIVE_LINKS = """
+FIVE_SEGMENTS = """
 description = "Five links, none like another, every kind of controlled variable."
 
 [run]
@@ -230,12 +230,12 @@ FIVE_BOARDS = [
 ]
 
 
-def five_links(folder: Path, *, elections: bool, derived_gains: bool = False) -> Scenario:
+def five_segments(folder: Path, *, elections: bool, derived_gains: bool = False) -> Scenario:
     """Load a five-segment chain whose ankle has a delay of 4 ticks, 4 hops from the IMU.
 
     Gravity compensation always follows the received body data; with `derived_gains`, all gains do.
     """
-    text = FIVE_LINKS.format(elections=str(elections).lower())
+    text = FIVE_SEGMENTS.format(elections=str(elections).lower())
     for joint, controls, delay, initial, reference, mass, length, com, kp, kd in FIVE_BOARDS:
         gains = "kd_s = 0.15" if derived_gains else f"kp_nm_rad = {kp}, kd_nm_s_rad = {kd}"
         text += f"""
@@ -257,7 +257,7 @@ link = {{ name = "l_{joint}", mass_kg = {mass}, length_m = {length}, com_m = {co
 @pytest.mark.parametrize("elections", [False, True])
 def test_five_boards_match_the_central_controller(tmp_path: Path, *, elections: bool) -> None:
     """The firmware is not specific to three segments, and a delay may equal its hops."""
-    assert_same_controller(five_links(tmp_path, elections=elections))
+    assert_same_controller(five_segments(tmp_path, elections=elections))
 
 
 @pytest.mark.parametrize("elections", [False, True])
@@ -265,7 +265,7 @@ def test_gains_derived_from_body_data_match_the_central_controller(
     tmp_path: Path, *, elections: bool
 ) -> None:
     """K_p is m g h of the supported mass in the current posture; no board is given it."""
-    scenario = five_links(tmp_path, elections=elections, derived_gains=True)
+    scenario = five_segments(tmp_path, elections=elections, derived_gains=True)
     assert {board.servo.heard for board in scenario.boards} == {"gains"}
     assert_same_controller(scenario)
 
@@ -289,7 +289,7 @@ def test_winners_change_in_the_compared_runs(tmp_path: Path) -> None:
     """
     for scenario, winners_min in (
         (load("paper", ["run.duration_s=2"]), 2),
-        (five_links(tmp_path, elections=True), 4),
+        (five_segments(tmp_path, elections=True), 4),
     ):
         enabled = run_centrally(scenario).enabled
         first_latch = scenario.election.rounds
@@ -300,16 +300,16 @@ def test_winners_change_in_the_compared_runs(tmp_path: Path) -> None:
 
 def test_board_knows_only_its_own_segment(tmp_path: Path) -> None:
     """Locality of the wiring: a board has only its mechanical neighbours and its segment."""
-    scenario = five_links(tmp_path, elections=True)
+    scenario = five_segments(tmp_path, elections=True)
     boards = [board for board in Twin(scenario).boards if board is not None]
     wires = [board.config.neighbours for board in boards]
     assert wires == [(1,), (0, 2), (1, 3), (2, 4), (3,)]
     for board, settings in zip(boards, scenario.boards, strict=True):
         assert board.config.link == settings.link
-        assert len(board.hearings) == len(board.config.neighbours)
+        assert len(board.receivers) == len(board.config.neighbours)
 
 
-def said(scenario: Scenario, perturbed: int | None) -> Iterator[list[tuple[bytes, ...]]]:
+def warm_up_frames(scenario: Scenario, perturbed: int | None) -> Iterator[list[tuple[bytes, ...]]]:
     """Yield all link frames of each warm-up tick, perturbing one board's sensors in tick -5.
 
     The body is locked, so the perturbation can propagate only through link frames.
@@ -328,7 +328,7 @@ def said(scenario: Scenario, perturbed: int | None) -> Iterator[list[tuple[bytes
                     joint_rad=exact.joint_rad + 1e-6, imu_rad=exact.imu_rad + 2e-6
                 )
                 observation = observation._replace(readings=altered)
-            sent.append(twin.answer(board, board.read(encode(observation))).links)
+            sent.append(twin.step_python_board(board, board.decode_next(encode(observation))).links)
         for sender, links in enumerate(sent):
             for receiver, link in zip(boards[sender].config.neighbours, links, strict=True):
                 # Deliver only to neighbours, on their shared link.
@@ -354,9 +354,9 @@ def test_data_travels_one_hop_per_tick(
     the number of hops would not be met. A sample is forwarded once it is complete. The hip's is
     complete when the neck's and the foot's of the same tick have arrived, over two links each.
     """
-    scenario = five_links(tmp_path, elections=True)
+    scenario = five_segments(tmp_path, elections=True)
     first_changed: dict[int, int] = {}
-    pairs = zip(said(scenario, None), said(scenario, perturbed), strict=True)
+    pairs = zip(warm_up_frames(scenario, None), warm_up_frames(scenario, perturbed), strict=True)
     for tick, (baseline, changed) in enumerate(pairs, start=-9):
         for board in range(5):
             if baseline[board] != changed[board]:

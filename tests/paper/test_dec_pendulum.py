@@ -31,8 +31,8 @@ class Sway(NamedTuple):
     """Angles in space of the support and the body before each tick, in degrees."""
 
     tilt_deg: Floats
-    ours_deg: Floats
-    theirs_deg: Floats
+    simulated_deg: Floats
+    published_deg: Floats
 
     def response(self, sway_deg: Floats) -> FrequencyResponse:
         """Return the frequency response of the evaluated cycle."""
@@ -80,7 +80,10 @@ def test_gains_and_phases_match_the_equations_within_1_percent(
 ) -> None:
     """Compared at the eleven COMTEST frequencies."""
     result = sway(peak_to_peak_deg)
-    simulated, published = result.response(result.ours_deg), result.response(result.theirs_deg)
+    simulated, published = (
+        result.response(result.simulated_deg),
+        result.response(result.published_deg),
+    )
     assert simulated.gain == pytest.approx(published.gain, rel=0.01)
     phase_error_deg = np.degrees(np.angle(simulated.response / published.response))
     assert np.abs(phase_error_deg).max() < degrees(0.01)
@@ -88,6 +91,6 @@ def test_gains_and_phases_match_the_equations_within_1_percent(
 
 def test_larger_tilts_are_compensated_better() -> None:
     """The dead band removes less of a faster tilt, so gains fall, most at low frequencies."""
-    small, large = (result.response(result.ours_deg) for result in (sway(0.5), sway(4.0)))
+    small, large = (result.response(result.simulated_deg) for result in (sway(0.5), sway(4.0)))
     assert np.all(large.gain < small.gain)
     assert large.gain[0] < 0.85 * small.gain[0]

@@ -20,29 +20,29 @@ from module_agent.firmware.compensation import Compensation
 pytestmark = pytest.mark.slow
 
 FILTER_S = 0.02
-ALL = range(3)
-LISTENS = [
+BOARDS = range(3)
+PASSIVE_ESTIMATORS = [
     f"board.{board}.estimators.{key}"
-    for board in ALL
+    for board in BOARDS
     for key in ("translation_gain=1e-12", "contact_gain=1e-12", f"force_filter_ms={1e3 * FILTER_S}")
 ]
-UNDISTURBED = "event=[]"
+NO_EVENTS = "event=[]"
 
 
 class Moment(NamedTuple):
     """Estimated and true disturbances at the end of a tick."""
 
-    felt_m_s2: tuple[float, ...]
+    estimated_m_s2: tuple[float, ...]
     """Each board's estimate of its support's acceleration."""
-    felt_nm: tuple[float, ...]
+    estimated_nm: tuple[float, ...]
     """Each board's estimate of the external torque."""
     support_m_s2: float
-    outside_nm: tuple[float, ...]
+    external_nm: tuple[float, ...]
 
 
-def played(name: str, *settings: str, duration_s: float) -> list[Moment]:
+def simulate(name: str, *settings: str, duration_s: float) -> list[Moment]:
     """Run a scenario and return the disturbances of every tick from the release on."""
-    twin = Twin(load(name, [f"run.duration_s={duration_s}", *LISTENS, *settings]))
+    twin = Twin(load(name, [f"run.duration_s={duration_s}", *PASSIVE_ESTIMATORS, *settings]))
     moments = []
     for record in twin.run():
         if record.tick < 0:
@@ -73,13 +73,15 @@ def filtered(values: Sequence[float], ticks: int) -> list[float]:
 
 def test_ankle_estimates_support_acceleration_and_no_contact_torque() -> None:
     """The accelerometer is in the trunk, two segments away."""
-    moments = played("translation", "board.2.sensors.imu_height_m=0.4", duration_s=2.0)
+    moments = simulate("translation", "board.2.sensors.imu_height_m=0.4", duration_s=2.0)
     truth = filtered([moment.support_m_s2 for moment in moments], ticks=11)
     largest_m_s2 = max(map(abs, truth))
     assert largest_m_s2 > 0.3
-    errors = [abs(moment.felt_m_s2[0] - true) for moment, true in zip(moments, truth, strict=True)]
+    errors = [
+        abs(moment.estimated_m_s2[0] - true) for moment, true in zip(moments, truth, strict=True)
+    ]
     assert max(errors) < 0.01 * largest_m_s2
-    assert max(abs(nm) for moment in moments for nm in moment.felt_nm) < 0.3
+    assert max(abs(nm) for moment in moments for nm in moment.estimated_nm) < 0.3
 
 
 @pytest.mark.parametrize(("segment", "boards_below"), [("shank", 1), ("thigh", 2), ("trunk", 3)])
@@ -89,19 +91,21 @@ def test_boards_below_a_push_estimate_its_torque(segment: str, boards_below: int
         f"event=[{{at_s=0.1, do='wrench', segment='{segment}', point_m=0.4, forward_n=20.0,"
         " stimulus={kind='ramp', out_s=0.3, hold_s=9.0}}]"
     )
-    moments = played("tilt", push, duration_s=0.8)
-    for board in ALL:
-        truth = filtered([moment.outside_nm[board] for moment in moments], ticks=11)
+    moments = simulate("tilt", push, duration_s=0.8)
+    for board in BOARDS:
+        truth = filtered([moment.external_nm[board] for moment in moments], ticks=11)
         assert (max(truth) > 5.0) is (board < boards_below)
-        errors = [abs(moment.felt_nm[board] - t) for moment, t in zip(moments, truth, strict=True)]
+        errors = [
+            abs(moment.estimated_nm[board] - t) for moment, t in zip(moments, truth, strict=True)
+        ]
         assert max(errors) < 0.03 * max(truth) + 0.1
 
 
 def test_estimates_stay_near_zero_without_disturbances() -> None:
     """The body rises from the paper's bow, driven only by its motors."""
-    moments = played("paper", UNDISTURBED, duration_s=1.0)
-    assert max(abs(moment.felt_m_s2[0]) for moment in moments) < 0.05
-    assert max(abs(nm) for moment in moments for nm in moment.felt_nm) < 1.5
+    moments = simulate("paper", NO_EVENTS, duration_s=1.0)
+    assert max(abs(moment.estimated_m_s2[0]) for moment in moments) < 0.05
+    assert max(abs(nm) for moment in moments for nm in moment.estimated_nm) < 1.5
 
 
 def test_estimate_is_held_while_frames_are_lost() -> None:
@@ -110,8 +114,8 @@ def test_estimate_is_held_while_frames_are_lost() -> None:
         "event=[{at_s=0.1, do='push', segment='trunk', force_n=20.0, duration_s=0.4},"
         " {at_s=0.4, do='cut', link='ankle-knee'}]"
     )
-    moments = played("tilt", events, duration_s=0.6)
-    held = {moment.felt_nm[0] for moment in moments[415:]}
+    moments = simulate("tilt", events, duration_s=0.6)
+    held = {moment.estimated_nm[0] for moment in moments[415:]}
     assert len(held) == 1
-    assert held.pop() == pytest.approx(moments[400].outside_nm[0], rel=0.02)
-    assert abs(moments[-1].felt_nm[2]) < 0.5, "the hip has its own accelerometer"
+    assert held.pop() == pytest.approx(moments[400].external_nm[0], rel=0.02)
+    assert abs(moments[-1].estimated_nm[2]) < 0.5, "the hip has its own accelerometer"

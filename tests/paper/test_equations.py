@@ -21,7 +21,7 @@ from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election import Gossip
 from protocol.wire.frames import TorqueFrame, decode
 from tests.decmesh import recordings
-from tests.module_agent.player import Player
+from tests.module_agent.player import ElectionDriver
 
 Floats = NDArray[np.float64]
 Graph = tuple[tuple[int, ...], ...]
@@ -56,21 +56,21 @@ def errors_rad(result: Trajectory) -> Floats:
 
 def consensus(urgencies: tuple[float, ...], graph: Graph, rounds: int) -> list[list[Candidate]]:
     """Run one epoch and return each node's best candidate for kappa = 0 ... rounds."""
-    nodes = [elect(board, urgency, rounds) for board, urgency in enumerate(urgencies)]
+    nodes = [start_election(board, urgency, rounds) for board, urgency in enumerate(urgencies)]
     history = [[node.best for node in nodes]]
     for _ in range(rounds):
         gossips = [node.gossip for node in nodes]
         for node, neighbours in zip(nodes, graph, strict=True):
             for neighbour in neighbours:
-                node.hear(gossips[neighbour])
+                node.receive(gossips[neighbour])
             node.advance()
         history.append([node.best for node in nodes])
     return history
 
 
-def elect(board: int, urgency: float, rounds: int) -> Player:
+def start_election(board: int, urgency: float, rounds: int) -> ElectionDriver:
     """Return one board's election state at the start of epoch 3."""
-    node = Player(board=board, period_ticks=PERIOD_TICKS, rounds=rounds)
+    node = ElectionDriver(board=board, period_ticks=PERIOD_TICKS, rounds=rounds)
     node.begin(3 * PERIOD_TICKS, urgency)
     return node
 
@@ -250,12 +250,12 @@ def test_exclusive_y_does_not_need_assumption_2() -> None:
 
 def test_gossip_of_another_epoch_is_ignored() -> None:
     """w^(k) belongs to epoch k (eq. 5's superscript), so late gossip has no effect."""
-    node = elect(0, 0.1, ROUNDS)
+    node = start_election(0, 0.1, ROUNDS)
     for epoch in (2, 4, -1):
-        node.hear(Gossip(epoch, 0, Candidate(9.9, 1)))
+        node.receive(Gossip(epoch, 0, Candidate(9.9, 1)))
     node.advance()
     assert node.best == Candidate(0.1, 0)
-    node.hear(Gossip(3, 0, Candidate(9.9, 1)))
+    node.receive(Gossip(3, 0, Candidate(9.9, 1)))
     node.advance()
     assert node.best == Candidate(9.9, 1)
 

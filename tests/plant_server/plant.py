@@ -26,7 +26,7 @@ from protocol.wire.frames import (
 RUN, OTHER_RUN = 0x8000_0001, 0x8000_0002
 JOINTS = ("ankle", "knee", "hip")
 ANKLE, KNEE, HIP = range(3)
-LINK = Segment(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
+SEGMENT = Segment(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
 LIMIT_NM = 50.0
 POSTURE_RAD = (0.1, -0.2, 0.3)
 LIMP = UnattendedJoint("limp", 0.0, 0.0)
@@ -41,8 +41,8 @@ def plant(
     seed: int = 0,
     unattended: UnattendedJoint = LIMP,
     events: Iterable[tuple[int, Command]] = (),
-    standing: dict[tuple[int, int], LinkParameters] | None = None,
-    here: Sequence[int] = (ANKLE, KNEE, HIP),
+    link_faults: dict[tuple[int, int], LinkParameters] | None = None,
+    present: Sequence[int] = (ANKLE, KNEE, HIP),
     **hardware: Any,
 ) -> Lockstep:
     """Return a plant whose boards have been admitted as incarnation 1.
@@ -51,25 +51,25 @@ def plant(
     """
     config = PlantConfig(
         joints=JOINTS,
-        segments=("shank", "thigh", "trunk"),
-        links=(LINK, LINK, LINK),
+        segment_names=("shank", "thigh", "trunk"),
+        segment_specs=(SEGMENT, SEGMENT, SEGMENT),
         initial_angles_rad=POSTURE_RAD,
         torque_limits_nm=(LIMIT_NM, LIMIT_NM, LIMIT_NM),
         references_rad=(0.0, 0.0, 0.0),
         unattended=(unattended, unattended, unattended),
-        standing_links=standing or {},
+        initial_link_faults=link_faults or {},
         events=tuple(events),
         run=RunSettings(seed=seed, ticks=ticks, tick_s=1e-3, substeps=1, fallen_below=0.5),
         warm_up_ticks=warm_up_ticks,
         structure=in_line(len(JOINTS)),
-        near=in_line(len(JOINTS)).near,
+        adjacency=in_line(len(JOINTS)).adjacency,
         sensors=tuple(
             sensors_of(EXACT, imu=board == HIP, force_plate=board == ANKLE)
             for board in (ANKLE, KNEE, HIP)
         ),
     )._replace(**hardware)
     lockstep = Lockstep(Plant(config, run_id=RUN))
-    for board in here:
+    for board in present:
         lockstep.plant.admit(board, 1)
     return lockstep
 
@@ -82,7 +82,7 @@ def torque_frame(
     incarnation: int = 1,
     state: State = State.RUNNING,
 ) -> TorqueFrame:
-    receipts = tuple(LinkUse(1, 0, 0) for _ in in_line(3).near[board])
+    receipts = tuple(LinkUse(1, 0, 0) for _ in in_line(3).adjacency[board])
     fields = (int(state), 1, 0.0, NO_EPOCH, 0, 0.0, board, 0, 0, receipts)
     return TorqueFrame(RUN, incarnation, tick, torque_nm, *fields)
 
@@ -98,7 +98,7 @@ def answer(
     return encode(torque_frame(tick, torque_nm, board=board, incarnation=incarnation, state=state))
 
 
-def opened(lockstep: Lockstep) -> dict[int, Observation]:
+def open_tick(lockstep: Lockstep) -> dict[int, Observation]:
     """Begin and open a tick; return the observation of each present board."""
     lockstep.plant.begin()
     return {board: decode(Observation, payload) for board, payload in lockstep.open()}
@@ -115,20 +115,20 @@ def reply(
     return lockstep.answer(board, payload)
 
 
-def finish(lockstep: Lockstep, *torques_nm: float) -> TickRecord:
+def finish_tick(lockstep: Lockstep, *torques_nm: float) -> TickRecord:
     """Reply for every board that has not yet done so, and close the tick."""
     for board in lockstep.waiting_for:
         assert reply(lockstep, board, torques_nm[board] if torques_nm else 0.0)
     return lockstep.close()
 
 
-def play(lockstep: Lockstep, *torques_nm: float) -> TickRecord:
+def run_tick(lockstep: Lockstep, *torques_nm: float) -> TickRecord:
     """Run one tick in which every present board replies at once."""
-    opened(lockstep)
-    return finish(lockstep, *torques_nm)
+    open_tick(lockstep)
+    return finish_tick(lockstep, *torques_nm)
 
 
-def happened(record: TickRecord, name: str) -> list[list[Any]]:
+def events_of(record: TickRecord, name: str) -> list[list[Any]]:
     """Return the fields of a tick's events of one kind."""
     values = json.loads(json.dumps([values_of(event) for event in record.events]))
     return [list(content) for kind, *content in values if kind == name]

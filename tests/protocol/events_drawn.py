@@ -22,13 +22,13 @@ from protocol.robot.hardware import BOARDS_MAX, Segment, ServoGains
 from protocol.robot.modules import Attach, Module, encode_module
 from protocol.robot.stimuli import AbsolutePoints, Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 
-WHOLE = st.integers(0, DELAY_TICKS_MAX).map(float)
+WHOLE_TICKS = st.integers(0, DELAY_TICKS_MAX).map(float)
 PROBABILITY = st.floats(0.0, 1.0)
 PARAMETERS: dict[str, st.SearchStrategy[float]] = {
-    name: WHOLE if name.endswith("_ticks") else PROBABILITY for name in LinkParameters._fields
+    name: WHOLE_TICKS if name.endswith("_ticks") else PROBABILITY for name in LinkParameters._fields
 } | {"cut": st.sampled_from([0.0, 1.0])}
 
-SOME_S, MORE_S = st.floats(0.001, 1.0), st.floats(2.0, 100.0)
+SHORT_S, LONG_S = st.floats(0.001, 1.0), st.floats(2.0, 100.0)
 HOLDS_S = st.none() | st.floats(0.0, 100.0)
 STIMULI: st.SearchStrategy[Stimulus] = st.one_of(
     st.builds(
@@ -36,23 +36,23 @@ STIMULI: st.SearchStrategy[Stimulus] = st.one_of(
         st.sampled_from([80, 242]),
         st.floats(0.01, 1.0),
         st.integers(1, 5),
-        SOME_S,
+        SHORT_S,
         st.integers(0, 300),
     ),
-    st.builds(RaisedCosine, MORE_S, HOLDS_S),
-    st.builds(Ramp, MORE_S, SOME_S, HOLDS_S),
+    st.builds(RaisedCosine, LONG_S, HOLDS_S),
+    st.builds(Ramp, LONG_S, SHORT_S, HOLDS_S),
     st.builds(
         Sines,
         st.lists(st.floats(0.01, 10.0), min_size=1, max_size=3).map(tuple),
         st.just(()),
-        MORE_S,
-        SOME_S,
+        LONG_S,
+        SHORT_S,
         st.integers(0, 300),
     ),
     st.builds(
-        AbsolutePoints, SOME_S, st.lists(st.floats(-1.0, 1.0), min_size=2, max_size=5).map(tuple)
+        AbsolutePoints, SHORT_S, st.lists(st.floats(-1.0, 1.0), min_size=2, max_size=5).map(tuple)
     ),
-    st.builds(Points, SOME_S, st.lists(st.floats(-1.0, 1.0), min_size=2, max_size=5).map(tuple)),
+    st.builds(Points, SHORT_S, st.lists(st.floats(-1.0, 1.0), min_size=2, max_size=5).map(tuple)),
 )
 MODULES = st.builds(
     Module,
@@ -60,7 +60,7 @@ MODULES = st.builds(
     controls=st.just("joint-angle"),
     reference_rad=st.floats(-1.0, 1.0),
     lumped_delay_ticks=st.integers(0, 20),
-    link=st.builds(Segment, MORE_S, SOME_S, SOME_S, SOME_S),
+    link=st.builds(Segment, LONG_S, SHORT_S, SHORT_S, SHORT_S),
     servo=st.just(ServoGains(1.0, 0.25, 0.0, 1.0, 0.0, 10.0)),
 ).map(encode_module)
 
@@ -71,7 +71,7 @@ def annotated_fields(kind: type[Event]) -> dict[str, Any]:
     return {name: hints[name] for name in kind.__struct_fields__}
 
 
-def of_type(hint: Any, boards: int = BOARDS_MAX) -> st.SearchStrategy[Any]:
+def values_of_type(hint: Any, boards: int = BOARDS_MAX) -> st.SearchStrategy[Any]:
     """Return a strategy for in-range values of an annotated type, given the board count."""
     ge, end = None, None
     for meta in getattr(hint, "__metadata__", ()):
@@ -87,15 +87,15 @@ def of_type(hint: Any, boards: int = BOARDS_MAX) -> st.SearchStrategy[Any]:
     if getattr(plain, "__origin__", None) is tuple:
         inner, *rest = get_args(plain)
         if rest == [Ellipsis]:
-            return st.lists(of_type(inner, boards), max_size=4).map(tuple)
-        return st.tuples(*(of_type(inner, boards) for inner in get_args(plain)))
+            return st.lists(values_of_type(inner, boards), max_size=4).map(tuple)
+        return st.tuples(*(values_of_type(inner, boards) for inner in get_args(plain)))
     return st.from_type(plain)
 
 
-def of_kind(kind: type[Event], boards: int = BOARDS_MAX) -> st.SearchStrategy[Event]:
+def events_of_kind(kind: type[Event], boards: int = BOARDS_MAX) -> st.SearchStrategy[Event]:
     """Return a strategy for one event type. Below `BOARDS_MAX`, links are those of a chain."""
     strategies = {
-        name: STIMULI if name == "stimulus" else of_type(hint, boards)
+        name: STIMULI if name == "stimulus" else values_of_type(hint, boards)
         for name, hint in annotated_fields(kind).items()
     }
     if "pairs" in strategies and boards < BOARDS_MAX:
@@ -113,19 +113,19 @@ def of_kind(kind: type[Event], boards: int = BOARDS_MAX) -> st.SearchStrategy[Ev
 def _sensor_fault(fault: sensors.FaultKind, boards: int) -> st.SearchStrategy[SensorFault]:
     fields = annotated_fields(SensorFault)
     amounts = [
-        amount for amount in (0.0, 0.25, 1.0, 30.0) if sensors.amount_trouble(fault, amount) is None
+        amount for amount in (0.0, 0.25, 1.0, 30.0) if sensors.amount_problem(fault, amount) is None
     ]
     return st.builds(
         SensorFault,
-        of_type(fields["board"], boards),
-        of_type(fields["sensor"]),
+        values_of_type(fields["board"], boards),
+        values_of_type(fields["sensor"]),
         st.just(fault),
         st.sampled_from(amounts),
-        of_type(fields["ticks"]),
+        values_of_type(fields["ticks"]),
     )
 
 
-ALL: st.SearchStrategy[Event] = st.one_of(*map(of_kind, EVENTS.values()))
+ALL: st.SearchStrategy[Event] = st.one_of(*map(events_of_kind, EVENTS.values()))
 BOARD_COMMANDS: st.SearchStrategy[BoardCommand] = st.one_of(
     st.builds(LinkOrder, st.integers(ANY, 20), st.builds(LinkParameters, **PARAMETERS)),
     st.builds(ReferenceOrder, st.floats(-RAD_MAX, RAD_MAX)),

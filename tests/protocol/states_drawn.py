@@ -18,8 +18,8 @@ def table() -> str:
 
 def diagram() -> str:
     """Return a Mermaid state diagram in which the driving states form one group."""
-    within = [line for arrow in _arrows() if (line := _drawn(arrow, inside=True))]
-    around = [line for arrow in _arrows() if (line := _drawn(arrow, inside=False))]
+    within = [line for arrow in _arrows() if (line := _format_arrow(arrow, inside=True))]
+    around = [line for arrow in _arrows() if (line := _format_arrow(arrow, inside=False))]
     return "\n".join(
         [
             "stateDiagram-v2",
@@ -46,7 +46,7 @@ def _arrows() -> Iterator[Arrow]:
             yield number, before, row.after
 
 
-def _drawn(arrow: Arrow, *, inside: bool) -> str:
+def _format_arrow(arrow: Arrow, *, inside: bool) -> str:
     """Format one arrow, or return "" if it belongs on the other side of the group's border."""
     number, before, after = arrow
     both = before in DRIVING and after in DRIVING

@@ -10,14 +10,14 @@ from heapq import heappop, heappush
 from random import Random
 from typing import Any
 
-from module_agent.assembly import assemble_on_own_time
+from module_agent.assembly import assemble_realtime
 from module_agent.firmware.config import board_config
-from module_agent.firmware.firmware import AnsweredError
+from module_agent.firmware.firmware import RepeatedObservationError
 from module_agent.firmware.realtime.cycle import Cycle
 from plant_server.session.config import plant_config
 from plant_server.session.pace import Pace
 from plant_server.session.plant import Plant
-from plant_server.session.realtime import FreeRunning
+from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes
 from plant_server.spool.spool import PLANT, Spool
 from protocol.robot.events import Plug, Unplug
@@ -35,7 +35,7 @@ class Host:
 
     seed: int = 1
     wake_ns: tuple[int, int] = (20 * US, 120 * US)
-    turn_ns: tuple[int, int] = (150 * US, 300 * US)
+    iteration_ns: tuple[int, int] = (150 * US, 300 * US)
     latency_ns: tuple[int, int] = (80 * US, 250 * US)
     plant_ns: tuple[int, int] = (60 * US, 120 * US)
     """Duration of a plant tick. Above the tick length, the host is too slow."""
@@ -51,17 +51,17 @@ class Host:
 
 
 @dataclass
-class Own:
+class SimulatedBoard:
     """One board of the simulated robot."""
 
     cycle: Cycle
     boot_ns: int
     ppm: float
     incarnation: int
-    lived: list[TickTrace] = field(default_factory=list)
+    iterations: list[TickTrace] = field(default_factory=list)
     dead: bool = False
 
-    def own_ns(self, now_ns: int) -> int:
+    def local_ns(self, now_ns: int) -> int:
         return self.boot_ns + now_ns + round(now_ns * self.ppm * 1e-6)
 
     def wall_ns(self, local_ns: int) -> int:
@@ -78,42 +78,42 @@ class RealtimeRobot:
         self.run_id = run_id(scenario.digest)
         config = plant_config(scenario)
         self.tick_ns = round(config.run.tick_s * 1e9)
-        self.running = FreeRunning(Plant(config, run_id=self.run_id))
+        self.running = RealtimeDriver(Plant(config, run_id=self.run_id))
         self.records: list[TickRecord] = []
         self.traces: list[tuple[int, bytes]] = []
-        self.complaints: list[tuple[int, str]] = []
+        self.warnings: list[tuple[int, str]] = []
         self.now_ns = 0
-        self._agenda: list[tuple[int, int, Callable[[], None]]] = []
-        self._number = 0
+        self._queue: list[tuple[int, int, Callable[[], None]]] = []
+        self._sequence = 0
         self._release_ns = config.warm_up_ticks * self.tick_ns
-        self.boards: list[Own | None] = [None] * len(scenario.joints)
-        self.ever: list[Own] = []
+        self.boards: list[SimulatedBoard | None] = [None] * len(scenario.joints)
+        self.all_boards: list[SimulatedBoard] = []
         self.plugged = [0] * len(scenario.joints)
         for board in range(len(scenario.joints)):
             self.plug(board)
         self.pace = Pace(tick_s=config.run.tick_s)
         self.pace.wait_s(self.running.plant.tick, 0.0)
-        self._at(0, self._tick)
+        self._schedule(0, self._tick)
 
     def run(self) -> tuple[list[TickRecord], Outcome]:
         while not self.running.plant.over:
-            self.now_ns, _, action = heappop(self._agenda)
+            self.now_ns, _, action = heappop(self._queue)
             action()
         for board, node in enumerate(self.boards):
             if node is not None:
-                self._trace(board, node, node.cycle.rest())
+                self._trace(board, node, node.cycle.flush_trace())
         return self.records, self.running.plant.outcome((self.now_ns - self._release_ns) * 1e-9)
 
     def plug(self, board: int) -> None:
         self.plugged[board] += 1
         incarnation = self.plugged[board]
         config = board_config(self.scenario, self.scenario.joints[board])
-        firmware = assemble_on_own_time(config, run_id=self.run_id, incarnation=incarnation)
+        firmware = assemble_realtime(config, run_id=self.run_id, incarnation=incarnation)
         cycle = Cycle(firmware, config)
         boot_ns = self.random.randrange(10**12)
-        node = Own(cycle, boot_ns, self.host.ppm.get(board, 0.0), incarnation)
+        node = SimulatedBoard(cycle, boot_ns, self.host.ppm.get(board, 0.0), incarnation)
         self.boards[board] = node
-        self.ever.append(node)
+        self.all_boards.append(node)
         self.running.plant.admit(board, incarnation)
 
     def unplug(self, board: int) -> None:
@@ -142,16 +142,16 @@ class RealtimeRobot:
             realtime=tuple(realtime),
         )
 
-    def lived(self, board: int) -> list[TickTrace]:
+    def iterations(self, board: int) -> list[TickTrace]:
         node = self.boards[board]
         assert node is not None
-        return node.lived
+        return node.iterations
 
-    def _at(self, when_ns: int, action: Callable[[], None]) -> None:
-        heappush(self._agenda, (when_ns, self._number, action))
-        self._number += 1
+    def _schedule(self, when_ns: int, action: Callable[[], None]) -> None:
+        heappush(self._queue, (when_ns, self._sequence, action))
+        self._sequence += 1
 
-    def _any(self, bounds_ns: tuple[int, int]) -> int:
+    def _draw_ns(self, bounds_ns: tuple[int, int]) -> int:
         return self.random.randrange(*bounds_ns)
 
     def _tick(self) -> None:
@@ -163,18 +163,18 @@ class RealtimeRobot:
                 self.plug(board)
         for board, payload in running.open():
             if self.random.random() >= self.host.loss:
-                self._send(self._any(self.host.latency_ns), self._observe, board, payload)
+                self._send(self._draw_ns(self.host.latency_ns), self._observe, board, payload)
         self.records.append(running.close())
-        spent_ns = self._any(self.host.plant_ns)
+        spent_ns = self._draw_ns(self.host.plant_ns)
         if self.random.random() < self.host.stall:
             spent_ns += self.random.randrange(self.host.busy_ns)
         now_ns = self.now_ns + spent_ns
-        self._at(
+        self._schedule(
             now_ns + round(self.pace.wait_s(running.plant.tick, now_ns * 1e-9) * 1e9), self._tick
         )
 
     def _send(self, after_ns: int, handler: Any, *arguments: Any) -> None:
-        self._at(self.now_ns + after_ns, lambda: handler(*arguments))
+        self._schedule(self.now_ns + after_ns, lambda: handler(*arguments))
 
     def _observe(self, board: int, payload: bytes) -> None:
         node = self.boards[board]
@@ -182,63 +182,67 @@ class RealtimeRobot:
             return
         starts = node.cycle.next_ns is None
         try:
-            node.cycle.observed(payload, node.own_ns(self.now_ns))
-        except (AnsweredError, ProtocolError):
+            node.cycle.observe(payload, node.local_ns(self.now_ns))
+        except (RepeatedObservationError, ProtocolError):
             return
         if starts:
             self._sleep(board, node)
 
-    def _sleep(self, board: int, node: Own) -> None:
+    def _sleep(self, board: int, node: SimulatedBoard) -> None:
         assert node.cycle.next_ns is not None
-        wake_ns = max(self.now_ns, node.wall_ns(node.cycle.next_ns) + 1) + self._any(
+        wake_ns = max(self.now_ns, node.wall_ns(node.cycle.next_ns) + 1) + self._draw_ns(
             self.host.wake_ns
         )
         if self.random.random() < self.host.busy:
             wake_ns += self.random.randrange(self.host.busy_ns)
-        self._at(wake_ns, lambda: self._wake(board, node))
+        self._schedule(wake_ns, lambda: self._wake(board, node))
 
-    def _wake(self, board: int, node: Own) -> None:
+    def _wake(self, board: int, node: SimulatedBoard) -> None:
         if node.dead:
             return
-        iteration = node.cycle.wake(node.own_ns(self.now_ns))
+        iteration = node.cycle.wake(node.local_ns(self.now_ns))
         assert iteration is not None
         spent_ns = 0
         for slot in iteration.slots:
-            spent_ns += self._any(self.host.turn_ns)
-            actuation = node.cycle.board.play(slot)
+            spent_ns += self._draw_ns(self.host.iteration_ns)
+            actuation = node.cycle.board.step(slot)
             for neighbour, payload in zip(
                 node.cycle.board.board.config.neighbours, actuation.links, strict=True
             ):
                 self._send(
-                    spent_ns + self._any(self.host.latency_ns),
-                    self._hear,
+                    spent_ns + self._draw_ns(self.host.latency_ns),
+                    self._receive,
                     board,
                     neighbour,
                     payload,
                 )
             self._send(
-                spent_ns + self._any(self.host.latency_ns),
+                spent_ns + self._draw_ns(self.host.latency_ns),
                 self._answer, board, node.incarnation, actuation.torque,
             )  # fmt: skip
-            self._trace(board, node, node.cycle.said(slot, node.own_ns(self.now_ns + spent_ns)))
-        self.traces += ((board, frame) for frame in node.cycle.heard_frames())
-        warning = node.cycle.turned(node.own_ns(self.now_ns + spent_ns), spent_ns)
+            self._trace(
+                board, node, node.cycle.record_slot(slot, node.local_ns(self.now_ns + spent_ns))
+            )
+        self.traces += ((board, frame) for frame in node.cycle.received_frames())
+        warning = node.cycle.end_iteration(node.local_ns(self.now_ns + spent_ns), spent_ns)
         if warning is not None:
-            self.complaints.append((board, warning))
+            self.warnings.append((board, warning))
         self.now_ns += spent_ns
         self._sleep(board, node)
         self.now_ns -= spent_ns
 
-    def _hear(self, sender: int, receiver: int, payload: bytes) -> None:
+    def _receive(self, sender: int, receiver: int, payload: bytes) -> None:
         node = self.boards[receiver]
         if node is not None:
-            node.cycle.board.hear(node.cycle.board.board.config.neighbours.index(sender), payload)
+            node.cycle.board.receive(
+                node.cycle.board.board.config.neighbours.index(sender), payload
+            )
 
     def _answer(self, board: int, incarnation: int, payload: bytes) -> None:
         if self.running.plant.roster.incarnations[board] == incarnation:
             self.running.answer(board, payload)
 
-    def _trace(self, board: int, node: Own, payload: bytes | None) -> None:
+    def _trace(self, board: int, node: SimulatedBoard, payload: bytes | None) -> None:
         if payload is not None:
             self.traces.append((board, payload))
-            node.lived += decode_trace(payload).lived
+            node.iterations += decode_trace(payload).lived

@@ -22,7 +22,7 @@ from protocol.robot.events import Ready, tag_of
 from protocol.robot.states import State
 from tests.decmesh.recordings import run
 from tests.realtime.robot import MS, Host, RealtimeRobot
-from tests.recorded import realtime_times, replay, turns
+from tests.recorded import loop_iterations, realtime_times, replay
 
 pytestmark = pytest.mark.slow
 
@@ -34,7 +34,7 @@ HOSTS = {"quiet": QUIET, "busy": BUSY, "drifting": DRIFTING}
 
 
 @cache
-def played(host: str, *settings: str) -> Spool:
+def simulate(host: str, *settings: str) -> Spool:
     return RealtimeRobot(load("paper", [*SECOND, *settings]), HOSTS[host]).spool()
 
 
@@ -43,7 +43,7 @@ def arrays(spool: Spool) -> Trajectory:
     return trajectory(spool.scenario, spool.ticks, spool.outcome)
 
 
-def summed_up(spool: Spool) -> dict[str, Any]:
+def summarise(spool: Spool) -> dict[str, Any]:
     times = realtime_times(spool)
     assert times is not None
     return {**realtime_summary(times, arrays(spool).joints)}
@@ -51,7 +51,7 @@ def summed_up(spool: Spool) -> dict[str, Any]:
 
 def test_motion_on_a_quiet_host_matches_lockstep() -> None:
     """The samples differ, but the motion matches within 0.5 degrees of a 33 degree movement."""
-    actual = arrays(played("quiet"))
+    actual = arrays(simulate("quiet"))
     twin = run("paper", "run.duration_s=1")
     apart_rad = np.abs(actual.orientations_rad - twin.orientations_rad).max()
     assert np.degrees(apart_rad) < 0.5
@@ -60,27 +60,27 @@ def test_motion_on_a_quiet_host_matches_lockstep() -> None:
 
 @pytest.mark.parametrize("rate_hz", [1000, 250, 200])
 def test_robot_stands_at_other_rates(rate_hz: int) -> None:
-    motion = arrays(played("quiet", f"realtime.rate_hz={rate_hz}"))
+    motion = arrays(simulate("quiet", f"realtime.rate_hz={rate_hz}"))
     assert np.degrees(np.abs(motion.orientations_rad[-1])).max() < 10.0
 
 
 def test_boards_may_differ_in_their_rates() -> None:
-    spool = played("quiet", "board.0.rate_hz=250", "board.2.rate_hz=1000")
+    spool = simulate("quiet", "board.0.rate_hz=250", "board.2.rate_hz=1000")
     motion = arrays(spool)
     assert np.degrees(np.abs(motion.orientations_rad[-1])).max() < 10.0
     assert (motion.state == State.RUNNING).mean() > 0.95, "a slower board is no gap"
-    rates = [board["rate_hz"] for board in summed_up(spool)["boards"].values()]
+    rates = [board["rate_hz"] for board in summarise(spool)["boards"].values()]
     assert rates == [250.0, 500.0, 1000.0]
 
 
 @pytest.mark.parametrize("host", ["quiet", "drifting"])
 def test_every_epoch_elects_exactly_one(host: str) -> None:
     """This holds with clocks that drift apart by 0.1 %, because epochs follow the plant's ticks."""
-    statistics = elections(arrays(played(host)))
+    statistics = elections(arrays(simulate(host)))
     assert statistics is not None
     assert (statistics.epochs, statistics.enabled_1) == (10, 10)
     assert statistics.rounds_to_agreement["never"] == 0
-    for board in summed_up(played(host))["boards"].values():
+    for board in summarise(simulate(host))["boards"].values():
         assert (board["epochs_decided"], board["epochs_missed"]) == (10, 0)
         assert 8.0 <= board["decision_ms"]["p50"] <= 12.0, "two rounds of 4 ms and a period"
 
@@ -101,8 +101,8 @@ def test_boards_stay_in_the_right_epoch_under_drift_and_loss(
 @pytest.mark.parametrize("missed", ["skip", "catch-up"])
 def test_every_deadline_is_accounted_for(missed: str) -> None:
     """Each period counts as in time, late or skipped, and their total matches the duration."""
-    spool = played("busy", f"realtime.missed={missed}")
-    summary = summed_up(spool)
+    spool = simulate("busy", f"realtime.missed={missed}")
+    summary = summarise(spool)
     assert summary["missed"] == missed
     for board in summary["boards"].values():
         assert board["in_time"] + board["late"] + board["skipped"] == board["periods"]
@@ -110,7 +110,7 @@ def test_every_deadline_is_accounted_for(missed: str) -> None:
         assert 0.0 < board["missed_share"] < 0.5
         assert (board["skipped"] == 0) == (missed == "catch-up")
         assert board["late"] > 0
-    for (ticks,) in turns(spool):
+    for (ticks,) in loop_iterations(spool):
         slots = [tick.slot for tick in ticks]
         assert all(b > a for a, b in pairwise(slots))
         assert (slots == list(range(slots[0], slots[-1] + 1))) == (missed == "catch-up")
@@ -118,7 +118,7 @@ def test_every_deadline_is_accounted_for(missed: str) -> None:
 
 def test_ages_match_the_simulated_network() -> None:
     """Latency is 0.08 to 0.25 ms, an iteration 0.15 to 0.3 ms, and boards are staggered."""
-    boards = summed_up(played("quiet"))["boards"]
+    boards = summarise(simulate("quiet"))["boards"]
     for joint, phase_ms in (("hip", 0.5), ("knee", 1.0), ("ankle", 1.5)):
         board = boards[joint]
         assert phase_ms <= board["observation_age_ms"]["p50"] <= phase_ms + 0.3
@@ -134,7 +134,7 @@ def test_ages_match_the_simulated_network() -> None:
 def test_stalled_plant_catches_up() -> None:
     host = Host(stall=0.01, busy_ns=40 * MS)
     spool = RealtimeRobot(load("paper", [*SECOND]), host).spool()
-    summary = summed_up(spool)
+    summary = summarise(spool)
     assert summary["behind_ms_max"] > 20.0
     assert summary["slipped_s"] == 0.0
     assert np.degrees(np.abs(arrays(spool).orientations_rad[-1])).max() < 10.0
@@ -147,7 +147,7 @@ def test_slow_host_reports_its_slip_and_the_body_stands(slowdown: float) -> None
     tick_ns = round(slowdown * MS)
     host = Host(plant_ns=(tick_ns, tick_ns + 1))
     spool = RealtimeRobot(load("paper", [*SECOND]), host).spool()
-    summary = summed_up(spool)
+    summary = summarise(spool)
     assert summary["slipped_s"] == pytest.approx(
         (slowdown - 1.0) * len(spool.ticks) / 1e3, abs=0.11
     )
@@ -159,17 +159,17 @@ def test_slow_host_reports_its_slip_and_the_body_stands(slowdown: float) -> None
 def test_replay_is_bit_identical() -> None:
     """Replaying the recording gives bit-identical torques and link frames (S24)."""
     for host in HOSTS:
-        spool = played(host)
+        spool = simulate(host)
         result = replay(spool)
         assert result.differences == ()
-        assert result.unplayed == 0
+        assert result.unreplayed == 0
         assert result.ticks == len(spool.ticks)
-        assert result.periods == sum(len(life) for (life,) in turns(spool))
+        assert result.periods == sum(len(life) for (life,) in loop_iterations(spool))
         assert result.torques > 1000
 
 
 def test_replay_detects_an_altered_recording() -> None:
-    spool = played("quiet")
+    spool = simulate("quiet")
     ticks = list(spool.ticks)
     record = ticks[800]
     ticks[800] = record._replace(torques_nm=(record.torques_nm[0] + 1e-9, *record.torques_nm[1:]))
@@ -177,7 +177,7 @@ def test_replay_detects_an_altered_recording() -> None:
     traces = list(spool.realtime)
     del traces[20]
     gap = replay(spool._replace(realtime=tuple(traces)))
-    assert gap.differences or gap.unplayed
+    assert gap.differences or gap.unreplayed
 
 
 def _differences(spool: Spool) -> tuple[str, ...]:
@@ -230,11 +230,11 @@ def test_link_faults_and_hot_plug_replay_exactly(tmp_path: Path) -> None:
     )
     spool = RealtimeRobot(load(str(path)), DRIFTING).spool()
     result, boards = replay(spool), arrays(spool)
-    assert summed_up(spool)["boards"]["hip"]["period_ms"]["max"] < 100.0, (
+    assert summarise(spool)["boards"]["hip"]["period_ms"]["max"] < 100.0, (
         "the outage is not counted as a period"
     )
-    assert summed_up(spool)["boards"]["knee"]["neighbour_age_ms"]["hip"]["max"] < 100.0
-    assert (result.differences, result.unplayed) == ((), 0)
+    assert summarise(spool)["boards"]["knee"]["neighbour_age_ms"]["hip"]["max"] < 100.0
+    assert (result.differences, result.unreplayed) == ((), 0)
     assert not boards.state[520:690, 2].any(), "the hip is undriven"
     assert (boards.state[800:, 2] > State.SYNCING).all(), "the hip is driven again"
     assert State.RECKONING in boards.state[250:400, 0], "the ankle is cut off"
@@ -247,7 +247,7 @@ def test_neighbour_age_does_not_span_incarnations(seed: int) -> None:
     events = ["event.0.at_s=0.2", "event.1.at_s=0.5", "run.duration_s=0.7"]
     scenario = load("hotplug", ["run.mode=realtime", "unattended.how=braked", *events])
     spool = RealtimeRobot(scenario, Host(seed=seed, loss=0.3)).spool()
-    assert summed_up(spool)["boards"]["knee"]["neighbour_age_ms"]["hip"]["max"] < 20.0
+    assert summarise(spool)["boards"]["knee"]["neighbour_age_ms"]["hip"]["max"] < 20.0
 
 
 def test_hardware_effects_replay_exactly(tmp_path: Path) -> None:
@@ -292,4 +292,4 @@ def test_hardware_effects_replay_exactly(tmp_path: Path) -> None:
     (ready,) = [tick for tick, event in events if isinstance(event, Ready)]
     assert ready == 900
     result = replay(spool)
-    assert (result.differences, result.unplayed) == ((), 0)
+    assert (result.differences, result.unreplayed) == ((), 0)

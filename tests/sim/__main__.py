@@ -15,14 +15,14 @@ from multiprocessing import cpu_count
 
 from rich.progress import MofNCompleteColumn, Progress, TimeElapsedColumn, TimeRemainingColumn
 
-from tests.sim.campaign import Found, Game, find
-from tests.sim.mutants.detection import BUGS, FOUND_WITHIN, Caught, catch
+from tests.sim.campaign import SeedResult, Simulation, run_seed
+from tests.sim.mutants.detection import DETECTED_WITHIN, MUTANTS, Detection, detect
 from tests.sim.plans import plan
-from tests.sim.workers import find_in_time, hunters
+from tests.sim.workers import run_seed_with_timeout, worker_pool
 
-DETAIL_SHOWN = 160
+DETAIL_CHARS_MAX = 160
 CHUNK = 8
-TELL_EVERY = 5000
+REPORT_EVERY = 5000
 """Seeds between summary lines when there is no progress bar."""
 
 
@@ -43,22 +43,22 @@ def main() -> int:
     parser.add_argument(
         "--planted", action="store_true", help="check that every mutant is detected"
     )
-    parser.add_argument("--bug", choices=sorted(BUGS), help="with --seed: apply this mutant")
+    parser.add_argument("--bug", choices=sorted(MUTANTS), help="with --seed: apply this mutant")
     arguments = parser.parse_args()
     if arguments.seed is not None:
         return replay(arguments.seed, arguments.bug)
     if arguments.planted:
-        return hunt_planted(arguments.jobs)
-    return Hunt(arguments.first, arguments.seeds).run(arguments.jobs)
+        return detect_mutants(arguments.jobs)
+    return SeedCampaign(arguments.first, arguments.seeds).run(arguments.jobs)
 
 
-class Hunt:
+class SeedCampaign:
     """A range of seeds that run in any order, and their results."""
 
     def __init__(self, first: int, seeds: int) -> None:
         self.seeds = range(first, first + seeds)
         self.ticks = self.claimed_epochs = self.falls = 0
-        self.broken: list[Found] = []
+        self.violations: list[SeedResult] = []
         self._next = first
         """All lower seeds have finished."""
         self._ahead: set[int] = set()
@@ -67,32 +67,34 @@ class Hunt:
     def run(self, jobs: int) -> int:
         """Run all seeds, print the results and return the exit code."""
         interrupted = False
-        with hunters(jobs) as pool, _progress() as progress:
+        with worker_pool(jobs) as pool, _progress() as progress:
             task = progress.add_task("seeds", total=len(self.seeds))
             try:
-                for result in pool.imap_unordered(find_in_time, self.seeds, chunksize=CHUNK):
-                    self._take(result)
+                for result in pool.imap_unordered(
+                    run_seed_with_timeout, self.seeds, chunksize=CHUNK
+                ):
+                    self._record(result)
                     progress.advance(task)
-                    if result.broken:
+                    if result.violation:
                         progress.console.print(
                             _line(result), markup=False, highlight=False, soft_wrap=True
                         )
-                    if progress.disable and self.played % TELL_EVERY == 0:
+                    if progress.disable and self.finished % REPORT_EVERY == 0:
                         print(self._summary(), flush=True)
             except KeyboardInterrupt:
                 interrupted = True
                 pool.terminate()
-        self._tell(interrupted=interrupted)
-        if self.broken:
+        self._print_results(interrupted=interrupted)
+        if self.violations:
             return 1
         return 130 if interrupted else 0
 
     @property
-    def played(self) -> int:
+    def finished(self) -> int:
         """The number of finished seeds."""
         return self._next - self.seeds.start + len(self._ahead)
 
-    def _take(self, result: Found) -> None:
+    def _record(self, result: SeedResult) -> None:
         self._ahead.add(result.seed)
         while self._next in self._ahead:
             self._ahead.remove(self._next)
@@ -100,40 +102,44 @@ class Hunt:
         self.ticks += result.ticks
         self.claimed_epochs += result.claimed_epochs
         self.falls += result.fell
-        if result.broken:
-            self.broken.append(result)
+        if result.violation:
+            self.violations.append(result)
 
     def _summary(self) -> str:
         return (
-            f"{self.played} seeds, {self.ticks} ticks, {self.claimed_epochs} epochs in which S13 is"
-            f" claimed, {self.falls} falls, {len(self.broken)} violations"
+            f"{self.finished} seeds, {self.ticks} ticks, {self.claimed_epochs} epochs in which S13"
+            f" is claimed, {self.falls} falls, {len(self.violations)} violations"
         )
 
-    def _tell(self, *, interrupted: bool) -> None:
+    def _print_results(self, *, interrupted: bool) -> None:
         print(self._summary())
-        for invariant_name, count in Counter(result.law for result in self.broken).most_common():
-            seeds = sorted(result.seed for result in self.broken if result.law == invariant_name)
+        for invariant_name, count in Counter(
+            result.invariant_name for result in self.violations
+        ).most_common():
+            seeds = sorted(
+                result.seed for result in self.violations if result.invariant_name == invariant_name
+            )
             print(f"  {count} times: {invariant_name}; first by seed {seeds[0]}")
         if interrupted:
             remaining = self.seeds.stop - self._next
             print(f"interrupted; resume with --first {self._next} --seeds {remaining}")
 
 
-def hunt_planted(jobs: int) -> int:
+def detect_mutants(jobs: int) -> int:
     """Run every mutant, and print the seed and the invariant that detect it."""
-    detections: list[Caught] = []
-    with hunters(jobs) as pool, _progress() as progress:
-        task = progress.add_task("mutants", total=len(BUGS))
+    detections: list[Detection] = []
+    with worker_pool(jobs) as pool, _progress() as progress:
+        task = progress.add_task("mutants", total=len(MUTANTS))
         try:
-            for result in pool.imap_unordered(catch, BUGS):
+            for result in pool.imap_unordered(detect, MUTANTS):
                 detections.append(result)
                 progress.advance(task)
         except KeyboardInterrupt:
             pool.terminate()
             print("interrupted")
             return 130
-    order = list(BUGS)
-    width = max(map(len, BUGS))
+    order = list(MUTANTS)
+    width = max(map(len, MUTANTS))
     print(f"{'mutant':{width}}  seed  violated invariant")
     for name, seed, invariant_name in sorted(
         detections, key=lambda result: order.index(result.name)
@@ -142,7 +148,7 @@ def hunt_planted(jobs: int) -> int:
             f"{name:{width}}  {'-' if seed is None else seed:>4}  {invariant_name or 'NOT FOUND'}"
         )
     missed = sum(result.seed is None for result in detections)
-    print(f"{len(BUGS) - missed} of {len(BUGS)} found within {FOUND_WITHIN} seeds")
+    print(f"{len(MUTANTS) - missed} of {len(MUTANTS)} found within {DETECTED_WITHIN} seeds")
     return int(missed > 0)
 
 
@@ -153,24 +159,24 @@ def _progress() -> Progress:
 
 def replay(seed: int, mutant_name: str | None = None) -> int:
     """Run one seed, and print the traceback of any violation."""
-    mutant = BUGS[mutant_name] if mutant_name else None
-    result = find(seed, mutant)
-    if not result.broken:
+    mutant = MUTANTS[mutant_name] if mutant_name else None
+    result = run_seed(seed, mutant)
+    if not result.violation:
         print(f"seed {seed}: {result.ticks} ticks, no violation")
         return 0
-    print(f"seed {seed}, {result.broken}")
+    print(f"seed {seed}, {result.violation}")
     try:
-        Game(plan(seed), bug=mutant).play()
+        Simulation(plan(seed), mutant=mutant).run()
     except Exception:  # noqa: BLE001 - print any failure for debugging.
         traceback.print_exc()
     return 1
 
 
-def _line(result: Found) -> str:
+def _line(result: SeedResult) -> str:
     shown = (
-        result.broken
-        if len(result.broken) <= DETAIL_SHOWN
-        else f"{result.broken[:DETAIL_SHOWN]}..."
+        result.violation
+        if len(result.violation) <= DETAIL_CHARS_MAX
+        else f"{result.violation[:DETAIL_CHARS_MAX]}..."
     )
     return f"seed {result.seed}, {shown}"
 

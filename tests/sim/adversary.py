@@ -21,18 +21,18 @@ from protocol.robot.events import (
     Unplug,
     values_of,
 )
-from protocol.wire.control_requests import STATUS, encode_terminal_request
+from protocol.wire.control_requests import STATUS, encode_control_request
 from protocol.wire.frames import Observation, decode, encode
 from tests.sim.plans import Plan, link_changes
 
 
-class Fate(Enum):
+class BoardOutcome(Enum):
     """The outcome of a tick for one board."""
 
-    LIVES = auto()
+    SURVIVES = auto()
     DIES_BEFORE = auto()
     """The board sends nothing in this tick."""
-    DIES_SPEAKING = auto()
+    DIES_WHILE_SENDING = auto()
     """The board has sent link frames but not its torque."""
     DIES_AFTER = auto()
     """The plant has the board's torque and is still waiting for other boards."""
@@ -47,76 +47,78 @@ class Adversary:
         self.rates = plan.rates
         self.size = len(plan.scenario.joints)
         self.joints = plan.scenario.joints
-        self.near = plan.scenario.near
-        self.chance = Random(f"faults {plan.seed}")
+        self.adjacency = plan.scenario.adjacency
+        self.rng = Random(f"faults {plan.seed}")
         self.until = plan.faulty_ticks
         self.healed = False
-        self._blind: dict[int, tuple[int, float]] = {}
+        self._bad_readings: dict[int, tuple[int, float]] = {}
 
-    def command(self, lockstep: Lockstep) -> None:
+    def maybe_queue_command(self, lockstep: Lockstep) -> None:
         """Randomly queue a command, as a scenario or a control client would."""
-        rng = self.chance
+        rng = self.rng
         if self.healed or rng.random() >= self.rates.command:
             return
-        command, undo = self._drawn()
+        command, undo = self._draw_command()
         tick = lockstep.plant.tick
         if rng.random() < 0.5:
             control = Control(lockstep, PlantWatch(self.joints))
-            control.answer(encode_terminal_request(json.dumps(values_of(command)), abs(tick)))
-            control.answer(encode_terminal_request(STATUS, abs(tick)))
+            control.answer(encode_control_request(json.dumps(values_of(command)), abs(tick)))
+            control.answer(encode_control_request(STATUS, abs(tick)))
         else:
-            lockstep.plant.agenda.add(min(tick + rng.randint(0, 5), self.until), command)
+            lockstep.plant.command_queue.add(min(tick + rng.randint(0, 5), self.until), command)
         if undo:
-            lockstep.plant.agenda.add(min(tick + rng.randint(2, 30), self.until), undo)
+            lockstep.plant.command_queue.add(min(tick + rng.randint(2, 30), self.until), undo)
 
-    def fate(self) -> Fate:
+    def draw_outcome(self) -> BoardOutcome:
         """Draw the outcome of this tick for one board."""
         if self.healed:
-            return Fate.LIVES
-        draw = self.chance.random()
-        if draw < self.rates.silence:
-            return Fate.FREEZES
-        if draw < self.rates.silence + self.rates.death:
-            return self.chance.choice((Fate.DIES_BEFORE, Fate.DIES_SPEAKING, Fate.DIES_AFTER))
-        return Fate.LIVES
+            return BoardOutcome.SURVIVES
+        draw = self.rng.random()
+        if draw < self.rates.freeze:
+            return BoardOutcome.FREEZES
+        if draw < self.rates.freeze + self.rates.death:
+            return self.rng.choice(
+                (BoardOutcome.DIES_BEFORE, BoardOutcome.DIES_WHILE_SENDING, BoardOutcome.DIES_AFTER)
+            )
+        return BoardOutcome.SURVIVES
 
-    def excuses(self, senders: tuple[int, ...]) -> int | None:
+    def draw_waived_sender(self, senders: tuple[int, ...]) -> int | None:
         """Randomly return a neighbour whose frame the plant stops waiting for, or else None."""
-        if self.healed or not senders or self.rates.blindness:
+        if self.healed or not senders or self.rates.bad_readings:
             return None
-        return self.chance.choice(senders) if self.chance.random() < self.rates.silence else None
+        return self.rng.choice(senders) if self.rng.random() < self.rates.freeze else None
 
     def wakes(self) -> bool:
         """Return whether a frozen board resumes now."""
-        return self.healed or self.chance.random() < self.rates.wake
+        return self.healed or self.rng.random() < self.rates.wake
 
-    def enrols(self) -> int | None:
+    def draw_enrolment(self) -> int | None:
         """Return the ticks until a newly enrolled board has its links up; None if none enrols."""
-        if self.chance.random() < self.rates.enrol:
-            return self.chance.choice((0, 0, 1, 3, 9))
+        if self.rng.random() < self.rates.enrol:
+            return self.rng.choice((0, 0, 1, 3, 9))
         return None
 
-    def sensed(self, board: int, payload: bytes) -> bytes:
+    def corrupt_readings(self, board: int, payload: bytes) -> bytes:
         """Return a board's observation, randomly with implausible readings."""
-        if self.healed or not self.rates.blindness:
+        if self.healed or not self.rates.bad_readings:
             return payload
         observation = decode(Observation, payload)
-        until, value = self._blind.get(board, (observation.tick, 0.0))
+        until, value = self._bad_readings.get(board, (observation.tick, 0.0))
         if until > observation.tick:
             readings = observation.readings
-            corrupted = self.chance.choice(
+            corrupted = self.rng.choice(
                 (readings._replace(imu_rad_s=value), readings._replace(joint_rad=value))
             )
             return encode(observation._replace(readings=corrupted))
-        if self.chance.random() < self.rates.blindness:
-            ticks = self.chance.randint(1, 25)
-            value = self.chance.choice((nan, inf, -inf, 1e9, -1e300))
-            self._blind[board] = observation.tick + ticks, value
+        if self.rng.random() < self.rates.bad_readings:
+            ticks = self.rng.randint(1, 25)
+            value = self.rng.choice((nan, inf, -inf, 1e9, -1e300))
+            self._bad_readings[board] = observation.tick + ticks, value
         return payload
 
-    def _drawn(self) -> tuple[Command, Command | None]:
+    def _draw_command(self) -> tuple[Command, Command | None]:
         """Draw a command, and optionally one that undoes it later."""
-        rng, board = self.chance, self.chance.randrange(self.size)
+        rng, board = self.rng, self.rng.randrange(self.size)
         match rng.randrange(10):
             case 0 | 1 | 2:
                 pairs = self._pairs(board)
@@ -139,7 +141,7 @@ class Adversary:
 
     def _sensor_fault(self, board: int) -> Command:
         """Draw a fault of a sensor that every board has."""
-        rng = self.chance
+        rng = self.rng
         sensor: sensors.Faultable = rng.choice(("encoder", "gyroscope", "torque", sensors.ALL))
         fault = rng.choice(sensors.FAULTS)
         amount = 0.0
@@ -150,9 +152,9 @@ class Adversary:
         return SensorFault(board, sensor, fault, amount, rng.choice((0, 1, 15, 60)))
 
     def _pairs(self, board: int) -> Pairs:
-        neighbours = self.near[board]
-        if not neighbours or self.chance.random() < 0.3:
+        neighbours = self.adjacency[board]
+        if not neighbours or self.rng.random() < 0.3:
             return ()
-        other = self.chance.choice(neighbours)
+        other = self.rng.choice(neighbours)
         forward, backward = (board, other), (other, board)
-        return self.chance.choice(((forward,), (forward, backward)))
+        return self.rng.choice(((forward,), (forward, backward)))

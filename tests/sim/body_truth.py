@@ -8,17 +8,17 @@ from collections.abc import Sequence
 from math import atan2, cos, fabs, hypot, pi, sin
 from typing import NamedTuple
 
-from tests.sim.observer import SAME, Observer
+from tests.sim.observer import TOLERANCE, Observer
 
 
-class Turn(NamedTuple):
+class AngleState(NamedTuple):
     """An angle and its rate."""
 
     rad: float
     rad_s: float
 
 
-class Carried(NamedTuple):
+class SupportedMass(NamedTuple):
     """A supported mass, with position and velocity relative to its joint, in world axes."""
 
     mass_kg: float
@@ -28,43 +28,47 @@ class Carried(NamedTuple):
     y_m_s: float
 
 
-class Belief(NamedTuple):
+class ExpectedSample(NamedTuple):
     """The sample from which a board computes its torque."""
 
-    joint: Turn
-    link: Turn
-    carried: Carried
+    joint: AngleState
+    link: AngleState
+    supported: SupportedMass
 
     @property
-    def sway(self) -> Turn:
+    def sway(self) -> AngleState:
         """The angle and rate of the supported centre of mass about the joint."""
-        _, x, y, x_m_s, y_m_s = self.carried
-        return Turn(atan2(x, y), (x_m_s * y - x * y_m_s) / (x * x + y * y))
+        _, x, y, x_m_s, y_m_s = self.supported
+        return AngleState(atan2(x, y), (x_m_s * y - x * y_m_s) / (x * x + y * y))
 
     @property
-    def sway_slack_rad(self) -> float:
+    def sway_tolerance_rad(self) -> float:
         """The tolerance for the sway, which grows as the centre of mass approaches the joint."""
-        return SAME * (1.0 + 1.0 / max(1e-12, hypot(self.carried.x_m, self.carried.y_m)))
+        return TOLERANCE * (1.0 + 1.0 / max(1e-12, hypot(self.supported.x_m, self.supported.y_m)))
 
 
-def joint_at(observer: Observer, board: int, tick: int) -> Turn:
+def joint_at(observer: Observer, board: int, tick: int) -> AngleState:
     """Return the angle and rate of a board's joint."""
     motion = observer.motions[tick]
-    return Turn(motion.joints_rad[board], motion.joint_rates_rad_s[board])
+    return AngleState(motion.joints_rad[board], motion.joint_rates_rad_s[board])
 
 
-def link_at(observer: Observer, board: int, tick: int) -> Turn:
+def link_at(observer: Observer, board: int, tick: int) -> AngleState:
     """Return the orientation in space of a board's segment. Index -1 is the ground."""
     motion = observer.motions[tick]
-    return Turn(motion.links_rad[board], motion.link_rates_rad_s[board]) if board >= 0 else GROUND
+    return (
+        AngleState(motion.links_rad[board], motion.link_rates_rad_s[board])
+        if board >= 0
+        else GROUND
+    )
 
 
-def carried_at(observer: Observer, board: int, tick: int) -> Carried:
+def supported_at(observer: Observer, board: int, tick: int) -> SupportedMass:
     """Return the mass that a board's joint supports."""
-    return standing_at(observer, [board], tick)
+    return supported_by_joints(observer, [board], tick)
 
 
-def standing_at(observer: Observer, joints: Sequence[int], tick: int) -> Carried:
+def supported_by_joints(observer: Observer, joints: Sequence[int], tick: int) -> SupportedMass:
     """Return the mass supported by several joints at the same point, relative to that point."""
     motion, structure = observer.motions[tick], observer.structure
     mass = x = y = x_m_s = y_m_s = 0.0
@@ -89,50 +93,50 @@ def standing_at(observer: Observer, joints: Sequence[int], tick: int) -> Carried
             at_y_m_s - link.length_m * sine * rad_s,
         )
     if mass == 0.0:
-        return NOTHING
-    return Carried(mass, x / mass, y / mass, x_m_s / mass, y_m_s / mass)
+        return NO_MASS
+    return SupportedMass(mass, x / mass, y / mass, x_m_s / mass, y_m_s / mass)
 
 
-def sampled(observer: Observer, board: int, tick: int, *, joint_tick: int) -> Belief:
+def sampled(observer: Observer, board: int, tick: int, *, joint_tick: int) -> ExpectedSample:
     """Return the sample of `tick`, with the joint state of the newer `joint_tick`."""
-    link, carried = link_at(observer, board, tick), carried_at(observer, board, tick)
-    return Belief(joint_at(observer, board, joint_tick), link, carried)
+    link, carried = link_at(observer, board, tick), supported_at(observer, board, tick)
+    return ExpectedSample(joint_at(observer, board, joint_tick), link, carried)
 
 
-def extrapolated(sample: Belief, ahead_s: float) -> Belief:
+def extrapolated(sample: ExpectedSample, ahead_s: float) -> ExpectedSample:
     """Return a sample extrapolated linearly by `ahead_s`."""
-    mass, x, y, x_m_s, y_m_s = sample.carried
-    return Belief(
+    mass, x, y, x_m_s, y_m_s = sample.supported
+    return ExpectedSample(
         sample.joint,
-        Turn(sample.link.rad + ahead_s * sample.link.rad_s, sample.link.rad_s),
-        Carried(mass, x + ahead_s * x_m_s, y + ahead_s * y_m_s, x_m_s, y_m_s),
+        AngleState(sample.link.rad + ahead_s * sample.link.rad_s, sample.link.rad_s),
+        SupportedMass(mass, x + ahead_s * x_m_s, y + ahead_s * y_m_s, x_m_s, y_m_s),
     )
 
 
 def reckoned(
-    observer: Observer, board: int, joint: Turn, link: Turn, shape_tick: int | None
-) -> Belief:
+    observer: Observer, board: int, joint: AngleState, link: AngleState, shape_tick: int | None
+) -> ExpectedSample:
     """Return the dead-reckoning sample, in which all supported segments are rigid.
 
     They keep the shape that they had in `shape_tick`. With None, only the board's own segment
     counts.
     """
     segment = observer.links[board]
-    above = NOTHING
+    above = NO_MASS
     children = observer.structure.children[board]
     if shape_tick is not None and children:
-        mass, x, y, _, _ = standing_at(observer, children, shape_tick)
+        mass, x, y, _, _ = supported_by_joints(observer, children, shape_tick)
         turned = link.rad - link_at(observer, board, shape_tick).rad
         x, y = x * cos(turned) + y * sin(turned), y * cos(turned) - x * sin(turned)
-        above = Carried(mass, x, y, y * link.rad_s, -x * link.rad_s)
+        above = SupportedMass(mass, x, y, y * link.rad_s, -x * link.rad_s)
     sine, cosine = sin(link.rad), cos(link.rad)
     total = segment.mass_kg + above.mass_kg
     lever = (segment.mass_kg * segment.com_m + above.mass_kg * segment.length_m) / total
     share = above.mass_kg / total
-    return Belief(
+    return ExpectedSample(
         joint,
         link,
-        Carried(
+        SupportedMass(
             total,
             lever * sine + share * above.x_m,
             lever * cosine + share * above.y_m,
@@ -142,10 +146,10 @@ def reckoned(
     )
 
 
-def apart_rad(first: float, second: float) -> float:
+def angle_between_rad(first: float, second: float) -> float:
     """Return the absolute angle between two directions."""
     return fabs((first - second + pi) % (2.0 * pi) - pi)
 
 
-GROUND = Turn(0.0, 0.0)
-NOTHING = Carried(0.0, 0.0, 0.0, 0.0, 0.0)
+GROUND = AngleState(0.0, 0.0)
+NO_MASS = SupportedMass(0.0, 0.0, 0.0, 0.0, 0.0)

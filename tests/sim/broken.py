@@ -6,11 +6,11 @@ class InvariantError(Exception):
 
     def __init__(self, name: str, detail: str) -> None:
         super().__init__(f"{name}: {detail}")
-        self.law = name
+        self.name = name
         self.detail = detail
 
 
-def law(holds: bool, name: str, detail: object = "") -> None:
+def invariant(holds: bool, name: str, detail: object = "") -> None:
     """Raise `InvariantError` for the invariant `name` unless `holds` is true."""
     if not holds:
         raise InvariantError(name, str(detail))

@@ -83,7 +83,7 @@ class Search:
 
     def __init__(self, case: Case, mutate: Callable[[Board], None] | None = None) -> None:
         scenario = scenario_of(case)
-        self.case, self.near = case, scenario.near
+        self.case, self.adjacency = case, scenario.adjacency
         self.models = [BoardModel(scenario, i, mutate) for i in range(len(scenario.boards))]
         self._choices: dict[tuple[object, ...], frozenset[int]] = {}
 
@@ -117,7 +117,7 @@ class Search:
                 frozenset(
                     (state, sent[i] if self.case.delays else None)
                     for state in self._next(
-                        i, nodes[i][0], tick, ranks[i], tuple(frames[j] for j in self.near[i])
+                        i, nodes[i][0], tick, ranks[i], tuple(frames[j] for j in self.adjacency[i])
                     )
                 )
                 for i in boards

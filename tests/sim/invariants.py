@@ -8,7 +8,7 @@ from math import copysign, fabs, isfinite
 from typing import get_args
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.body_view import FORGET_EVERY_TICKS
+from module_agent.firmware.body_view import CLEANUP_INTERVAL_TICKS
 from module_agent.firmware.link_receiver import EARLY_FRAMES_MAX, LinkEnd, LinkReceiver
 from plant_server.session.record import TickRecord
 from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command
@@ -16,15 +16,15 @@ from protocol.robot.hardware import IDEAL
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame, TorqueFrame, decode
 from tests.sim.agreement import Agreement
-from tests.sim.believing import Believing
-from tests.sim.broken import law
+from tests.sim.believing import SensorInvariants
+from tests.sim.broken import invariant
 from tests.sim.bus import BusInvariants
-from tests.sim.driving import Driving
+from tests.sim.driving import ServoInvariants
 from tests.sim.observer import Observer
 from tests.sim.quorum import QuorumAgreement
-from tests.sim.receipts import Receipts
+from tests.sim.receipts import LinkInvariants
 from tests.sim.robot import Robot
-from tests.sim.samples import Samples
+from tests.sim.samples import SampleInvariants
 
 LATE_FRAMES_MAX = 2 * (2 * DELAY_TICKS_MAX + 2)
 """Two copies of every frame of the last 64 ticks."""
@@ -39,14 +39,14 @@ class InvariantChecker:
     def __init__(self, robot: Robot) -> None:
         self.robot = robot
         self.lockstep = robot.twin.lockstep
-        self.witness = Observer(robot)
+        self.observer = Observer(robot)
         has_quorum = robot.twin.scenario.election.has_quorum
-        self.agreement = (QuorumAgreement if has_quorum else Agreement)(self.witness)
-        self.believing = Believing(self.witness)
-        self.samples = Samples(self.witness)
-        self.driving = Driving(self.witness)
-        self.receipts = Receipts(self.witness)
-        self.bus = BusInvariants(self.witness)
+        self.agreement = (QuorumAgreement if has_quorum else Agreement)(self.observer)
+        self.sensors = SensorInvariants(self.observer)
+        self.samples = SampleInvariants(self.observer)
+        self.servos = ServoInvariants(self.observer)
+        self.receipts = LinkInvariants(self.observer)
+        self.bus = BusInvariants(self.observer)
         self.limits_nm = robot.twin.lockstep.plant.config.torque_limits_nm
         self.next_tick = robot.twin.lockstep.plant.tick
         self.completed: dict[tuple[int, int], int] = {}
@@ -57,50 +57,52 @@ class InvariantChecker:
 
     def check(self, record: TickRecord) -> dict[int, TorqueFrame]:
         """Check one tick and return its torque frames."""
-        law(record.tick == self.next_tick, "ticks are gap-free", record.tick)
+        invariant(record.tick == self.next_tick, "ticks are gap-free", record.tick)
         self.next_tick += 1
-        frames = self._answers(record)
+        frames = self._check_replies(record)
         for board, applied_nm in enumerate(record.torques_nm):
-            self._torque(board, applied_nm, frames.get(board))
+            self._check_torque(board, applied_nm, frames.get(board))
         if not self.lockstep.plant.body.ended:
             numbers = (*record.angles_rad, *record.rates_rad_s, *record.torques_nm)
-            law(all(map(isfinite, numbers)), "no NaN in state or torques", numbers)
+            invariant(all(map(isfinite, numbers)), "no NaN in state or torques", numbers)
         for board, frame in frames.items():
-            self._board(self.robot.ticked[board], frame)
-            self._heard(self.robot.ticked[board], frame)
+            self._check_board(self.robot.ticked[board], frame)
+            self._check_consumed(self.robot.ticked[board], frame)
             self.completed[board, record.tick] = frame.incarnation
         for board, frame in frames.items():
             self.last_incarnation[board] = frame.incarnation
-        self._plant(record)
-        self.witness.see(record, frames)
+        self._check_plant(record)
+        self.observer.record_tick(record, frames)
         self.agreement.check(record.tick, frames)
         if not self.lockstep.plant.body.ended:
             self.bus.check()
             self.receipts.check()
-            self.believing.check()
+            self.sensors.check()
             self.samples.check()
-            self.driving.check(record, self.samples.beliefs)
+            self.servos.check(record, self.samples.expected)
         return frames
 
-    def _answers(self, record: TickRecord) -> dict[int, TorqueFrame]:
+    def _check_replies(self, record: TickRecord) -> dict[int, TorqueFrame]:
         """S2, S5: the record contains exactly the replies that live boards sent in this tick."""
         frames = {}
         for board, payload in enumerate(record.answers):
             sent = self.robot.answered.get(board, b"")
-            law(payload == sent, "S5 the recorded reply is the one that was sent", board)
+            invariant(payload == sent, "S5 the recorded reply is the one that was sent", board)
             if payload:
                 frame = decode(TorqueFrame, payload)
                 living = self.robot.ticked[board].incarnation
-                law(frame.tick == record.tick, "a reply belongs to its tick", frame)
-                law(frame.incarnation == living, "a reply is from the live incarnation", frame)
+                invariant(frame.tick == record.tick, "a reply belongs to its tick", frame)
+                invariant(
+                    frame.incarnation == living, "a reply is from the live incarnation", frame
+                )
                 frames[board] = frame
         return frames
 
-    def _torque(self, board: int, applied_nm: float, frame: TorqueFrame | None) -> None:
+    def _check_torque(self, board: int, applied_nm: float, frame: TorqueFrame | None) -> None:
         """Check that the applied torque is the one that a live board sent, within its limit."""
         if frame is None:
             self.held_nm[board] = 0.0
-            law(applied_nm == 0.0, "a joint without an answer gets no torque", board)
+            invariant(applied_nm == 0.0, "a joint without an answer gets no torque", board)
             return
         if isfinite(frame.torque_nm):
             self.nan_ticks[board] = 0
@@ -113,75 +115,89 @@ class InvariantChecker:
                 self.held_nm[board] = 0.0
         expected = self.held_nm[board] if frame.tick >= 0 else 0.0
         syncing = frame.state == State.SYNCING
-        law(not syncing or frame.torque_nm == 0.0, "S17 a syncing board sends 0 N m", frame)
-        law(applied_nm == expected, "the torque applied is the torque sent", (board, applied_nm))
+        invariant(not syncing or frame.torque_nm == 0.0, "S17 a syncing board sends 0 N m", frame)
+        invariant(
+            applied_nm == expected, "the torque applied is the torque sent", (board, applied_nm)
+        )
 
-    def _board(self, firmware: Board, frame: TorqueFrame) -> None:
+    def _check_board(self, firmware: Board, frame: TorqueFrame) -> None:
         """Check a board's torque frame and internal state."""
         numbers = (frame.controlled_rad, frame.urgency)
         if not self.lockstep.plant.body.ended:
-            law(all(map(isfinite, (frame.torque_nm, *numbers))), "no NaN in torque frames", frame)
+            invariant(
+                all(map(isfinite, (frame.torque_nm, *numbers))), "no NaN in torque frames", frame
+            )
         driving = frame.state not in (State.SYNCING, State.SAFE)
         may_be_enabled = driving or frame.tick < 0
-        law(not frame.enabled or may_be_enabled, "enabled only when running", frame)
+        invariant(not frame.enabled or may_be_enabled, "enabled only when running", frame)
         view = firmware.view
-        bound = view._kept_ticks + FORGET_EVERY_TICKS
+        bound = view._kept_ticks + CLEANUP_INTERVAL_TICKS
         for stored in (view._joint, view._imu, view._lower, view._complete):
-            law(len(stored) <= bound, "S9 stores are bounded", len(stored))
+            invariant(len(stored) <= bound, "S9 stores are bounded", len(stored))
         index = firmware.config.index
         roster = self.lockstep.plant.roster
         if roster.incarnations[index] == firmware.incarnation and not roster._outboxes[index]:
             same = firmware.reference_rad == roster.references_rad[index]
-            law(same, "S15 a board has the reference that the plant knows", frame)
-            for sender, link_end in zip(firmware.config.neighbours, firmware.hearings, strict=True):
+            invariant(same, "S15 a board has the reference that the plant knows", frame)
+            for sender, link_end in zip(
+                firmware.config.neighbours, firmware.receivers, strict=True
+            ):
                 same = link_end.link.parameters == roster.links[sender, index]
-                law(same, "S15 a link is as the plant knows it", (sender, index))
+                invariant(same, "S15 a link is as the plant knows it", (sender, index))
 
-    def _heard(self, firmware: Board, frame: TorqueFrame) -> None:
+    def _check_consumed(self, firmware: Board, frame: TorqueFrame) -> None:
         """S4, S5, S14: consumed frames are from completed ticks of the latest incarnation.
 
         A perfect link must also deliver every frame.
         """
         index, tick, ideal = firmware.config.index, frame.tick, not firmware.config.on_bus
-        law(len(frame.links) == len(firmware.hearings), "a receipt for every link", frame)
-        ends = zip(firmware.config.neighbours, firmware.hearings, frame.links, strict=True)
+        invariant(len(frame.links) == len(firmware.receivers), "a receipt for every link", frame)
+        ends = zip(firmware.config.neighbours, firmware.receivers, frame.links, strict=True)
         for sender, link_end, use in ends:
             for age in range(use.heard_mask.bit_length()):
                 if use.heard_mask >> age & 1:
                     incarnation = self.completed.get((sender, tick - 1 - age))
                     used = incarnation is not None and incarnation == self.last_incarnation[sender]
-                    law(used, "S5 only frames of completed ticks are used", (sender, index, age))
+                    invariant(
+                        used, "S5 only frames of completed ticks are used", (sender, index, age)
+                    )
             completed = self.completed.get((sender, tick - 1))
             sender_present = completed is not None and completed == self.robot.rostered[sender]
             receiver_present = self.completed.get((index, tick - 1)) == frame.incarnation
-            if (sender, index) in self.robot.excused:
-                law(not use.heard_mask & 1, "S6 a waived frame is not used", (sender, index))
+            if (sender, index) in self.robot.waived:
+                invariant(not use.heard_mask & 1, "S6 a waived frame is not used", (sender, index))
             elif (
                 sender_present
                 and receiver_present
                 and ideal
                 and link_end.link.parameters == PERFECT
             ):
-                law(bool(use.heard_mask & 1), "S14 a good link loses nothing", (sender, index))
-            self._bounded(link_end)
+                invariant(
+                    bool(use.heard_mask & 1), "S14 a good link loses nothing", (sender, index)
+                )
+            self._check_buffers(link_end)
 
-    def _bounded(self, link_end: LinkEnd) -> None:
+    def _check_buffers(self, link_end: LinkEnd) -> None:
         assert isinstance(link_end, LinkReceiver), "the robot runs in lockstep"
-        law(len(link_end._waiting) <= EARLY_FRAMES_MAX, "mailboxes are bounded", link_end._waiting)
+        invariant(
+            len(link_end._waiting) <= EARLY_FRAMES_MAX, "mailboxes are bounded", link_end._waiting
+        )
         late = sum(map(len, link_end._late.values()))
-        law(late <= LATE_FRAMES_MAX, "frames on the way are bounded", late)
+        invariant(late <= LATE_FRAMES_MAX, "frames on the way are bounded", late)
 
-    def _plant(self, record: TickRecord) -> None:
+    def _check_plant(self, record: TickRecord) -> None:
         commands = [event for event in record.events if isinstance(event, COMMANDS)]
-        law(len(commands) <= 1, "S15 at most one command is applied in a tick", commands)
+        invariant(len(commands) <= 1, "S15 at most one command is applied in a tick", commands)
         if record.tick <= 0:
             initial = self.lockstep.plant.config.initial_angles_rad
-            law(record.angles_rad == tuple(initial), "S8 the body stays as it is in warm-up")
+            invariant(record.angles_rad == tuple(initial), "S8 the body stays as it is in warm-up")
         longest = max(map(len, self.lockstep.plant.roster._outboxes))
-        law(longest <= OUTBOX_MAX, "outboxes are bounded", longest)
-        for *_, payload in self.robot.said if record.tick % 8 == 0 else ():
+        invariant(longest <= OUTBOX_MAX, "outboxes are bounded", longest)
+        for *_, payload in self.robot.sent if record.tick % 8 == 0 else ():
             frame = decode(LinkFrame, payload)
             finite = all(map(isfinite, (frame.urgency, *frame[10:23])))
-            law(finite or self.lockstep.plant.body.ended, "no NaN in link frames", frame)
-            law(frame.sample_tick == NO_TICK or frame.sample_tick <= frame.tick, "S9 no future")
-            law(frame.epoch >= NO_EPOCH, "epochs are counted from 0", frame)
+            invariant(finite or self.lockstep.plant.body.ended, "no NaN in link frames", frame)
+            invariant(
+                frame.sample_tick == NO_TICK or frame.sample_tick <= frame.tick, "S9 no future"
+            )
+            invariant(frame.epoch >= NO_EPOCH, "epochs are counted from 0", frame)

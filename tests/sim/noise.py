@@ -31,7 +31,7 @@ class Noise:
     """A source of harmless network disturbances. If `quiet`, it does nothing."""
 
     def __init__(self, seed: int, rate: float, *, quiet: bool) -> None:
-        self.chance = Random(f"noise {seed}")
+        self.rng = Random(f"noise {seed}")
         self.quiet = quiet
         self._rate = 0.0 if quiet else rate
         self._past: dict[tuple[int, int], deque[bytes]] = defaultdict(
@@ -41,11 +41,11 @@ class Noise:
 
     def shuffled(self, items: list[Item]) -> list[Item]:
         """Return the items in random order."""
-        return items if self.quiet else self.chance.sample(items, len(items))
+        return items if self.quiet else self.rng.sample(items, len(items))
 
-    def happens(self) -> bool:
+    def coin_flip(self) -> bool:
         """Return True with probability 0.5, or always False if quiet."""
-        return not self.quiet and self.chance.random() < 0.5
+        return not self.quiet and self.rng.random() < 0.5
 
     def remember(self, sender: int, receiver: int, payload: bytes) -> None:
         """Keep a frame, to send it again when it is stale."""
@@ -55,22 +55,22 @@ class Noise:
     def disturb_board(self, board: Board) -> None:
         """Randomly send stale or invalid frames to a board's links."""
         for link, sender in enumerate(board.config.neighbours):
-            if self._rate and self.chance.random() < self._rate:
+            if self._rate and self.rng.random() < self._rate:
                 past = self._past[sender, board.config.index]
-                for _ in range(self.chance.choice((1, 1, 2, 6))):
-                    board.hear(link, self._garbage(past, self._forged_link))
+                for _ in range(self.rng.choice((1, 1, 2, 6))):
+                    board.receive(link, self._garbage(past, self._forged_link))
 
     def disturb_plant(self, lockstep: Lockstep) -> None:
         """Randomly send stale or invalid frames to the plant."""
         for board in range(lockstep.plant.size):
-            if self._rate and self.chance.random() < self._rate:
+            if self._rate and self.rng.random() < self._rate:
                 past = self._past[board, PLANT]
                 lockstep.answer(board, self._garbage(past, self._forged_torque))
 
     def _garbage(
         self, past: deque[bytes], forged: Callable[[LinkFrame | TorqueFrame], AnyFrame]
     ) -> bytes:
-        rng = self.chance
+        rng = self.rng
         if not past or rng.random() < 0.1:
             return rng.randbytes(rng.choice((0, 1, 4, 40, 256, 257)))
         payload = rng.choice(past)
@@ -90,14 +90,14 @@ class Noise:
         """Return a well-formed frame with one error that a receiver can detect."""
         if not isinstance(frame, LinkFrame):
             return frame
-        return self.chance.choice(
+        return self.rng.choice(
             (
                 frame._replace(run_id=frame.run_id ^ 1),
                 frame._replace(incarnation=frame.incarnation + 1000, urgency=1e5),
                 frame._replace(incarnation=0, urgency=1e5),
                 frame._replace(tick=self._wrong_tick(frame.tick), urgency=1e5),
-                frame._replace(urgency=self.chance.choice((nan, inf, -1.0, 1e300))),
-                frame._replace(candidate=self.chance.choice((-1, 99))),
+                frame._replace(urgency=self.rng.choice((nan, inf, -1.0, 1e300))),
+                frame._replace(candidate=self.rng.choice((-1, 99))),
                 frame._replace(com_x_m=nan),
                 frame._replace(mass_kg=-1.0),
             )
@@ -106,7 +106,7 @@ class Noise:
     def _forged_torque(self, frame: LinkFrame | TorqueFrame) -> AnyFrame:
         if not isinstance(frame, TorqueFrame):
             return frame
-        return self.chance.choice(
+        return self.rng.choice(
             (
                 frame._replace(run_id=frame.run_id ^ 1),
                 frame._replace(incarnation=frame.incarnation + 1000),
@@ -119,7 +119,7 @@ class Noise:
         )
 
     def _wrong_tick(self, tick: int) -> int:
-        return min(tick + KEPT_FRAMES + self.chance.choice(FORGED_AHEAD_TICKS), 2**31 - 1)
+        return min(tick + KEPT_FRAMES + self.rng.choice(FORGED_AHEAD_TICKS), 2**31 - 1)
 
 
 def _decoded(payload: bytes) -> LinkFrame | TorqueFrame:

@@ -20,11 +20,11 @@ from tests.sim.robot import Robot
 
 REMEMBERED_TICKS = 400
 """Within this time a sample has crossed the whole chain under any link faults, or is useless."""
-TRUSTED_TICKS = 10 + 1 + 50
+TRUSTED_AFTER_TICKS = 10 + 1 + 50
 """Faulty sensors are bridged for 10 ticks, then rejected, and recover after 50 good readings."""
-FLAILS_RAD_S, FLAILS_WHEN_BRAKED_RAD_S = 40.0, 10.0
+TRACKABLE_RAD_S_MAX, TRACKABLE_WHEN_BRAKED_RAD_S_MAX = 40.0, 10.0
 """Joint rates up to which no working sensor is rejected: normally, and when a brake engages."""
-SAME = 1e-9
+TOLERANCE = 1e-9
 """Tolerance for sums of a few numbers of order 1 to 100, whose rounding error is about 1e-13."""
 
 
@@ -37,35 +37,35 @@ class Motion(NamedTuple):
     link_rates_rad_s: tuple[float, ...]
 
 
-class HeardFrame(NamedTuple):
+class ConsumedFrame(NamedTuple):
     """A link frame that a board has consumed."""
 
     sender: int
     frame: LinkFrame
 
 
-class Life:
+class BoardInstance:
     """One incarnation of a board, since its first tick."""
 
     def __init__(self, firmware: Board, tick: int) -> None:
         self.firmware = firmware
         self.began_tick = tick
-        self.true_ticks = 0
+        self.correct_ticks = 0
         """Consecutive ticks with correct readings, at rates that the sensor checks accept."""
-        self.never_lied = True
-        self.excused_ticks = 0
+        self.always_correct = True
+        self.maybe_stuck_ticks = 0
         """Remaining ticks for which an unchanged angle may still be rejected as stuck."""
         self.trusted_since = tick
         """The tick from which the board must trust its sensors."""
 
     def trusts_since(self, tick: int) -> bool:
         """Return whether the board has trusted its sensors since `tick` or earlier."""
-        return self.never_lied or (self.trusted and self.trusted_since <= tick)
+        return self.always_correct or (self.trusted and self.trusted_since <= tick)
 
     @property
     def trusted(self) -> bool:
         """Whether the sensors are correct and the board must trust them."""
-        return self.never_lied or self.true_ticks > TRUSTED_TICKS
+        return self.always_correct or self.correct_ticks > TRUSTED_AFTER_TICKS
 
 
 class Observer:
@@ -76,9 +76,9 @@ class Observer:
         self.links: list[Segment] = [board.link for board in robot.twin.scenario.boards]
         self.structure = robot.twin.scenario.structure
         self.tick = 0
-        self.said: dict[int, TorqueFrame] = {}
+        self.torque_frames: dict[int, TorqueFrame] = {}
         """The boards' torque frames of the last tick."""
-        self.lives: dict[int, Life] = {}
+        self.instances: dict[int, BoardInstance] = {}
         """The incarnations that sent them."""
         self._braked = False
         """Whether a brake stopped a joint in the last tick."""
@@ -86,9 +86,9 @@ class Observer:
         self._frames: dict[int, dict[tuple[int, int], LinkFrame]] = {}
         """The link frames of boards that completed their tick, by tick, sender and receiver."""
 
-    def see(self, record: TickRecord, torque_frames: dict[int, TorqueFrame]) -> None:
+    def record_tick(self, record: TickRecord, torque_frames: dict[int, TorqueFrame]) -> None:
         """Record one tick."""
-        self.tick, self.said = record.tick, torque_frames
+        self.tick, self.torque_frames = record.tick, torque_frames
         self._braked = any(isinstance(event, EnergyLoss) for event in record.events)
         links = self.structure.in_space(record.angles_rad)
         rates = self.structure.in_space(record.rates_rad_s)
@@ -97,75 +97,75 @@ class Observer:
         self.motions.pop(record.tick - REMEMBERED_TICKS, None)
         frames = self._frames[record.tick] = {}
         self._frames.pop(record.tick - REMEMBERED_TICKS, None)
-        for sender, receiver, _, payload in self.robot.said:
+        for sender, receiver, _, payload in self.robot.sent:
             frame = decode(LinkFrame, payload)
             reply = torque_frames.get(sender)
             same = reply is not None and frame[:3] == reply[:3]
             if same:
                 frames[sender, receiver] = frame
-        before, self.lives = self.lives, {}
+        before, self.instances = self.instances, {}
         for board in torque_frames:
             instance, firmware = before.get(board), self.robot.ticked[board]
             if instance is None or instance.firmware is not firmware:
-                instance = Life(firmware, record.tick)
-            self.lives[board] = instance
-            self._sensed(instance, board)
+                instance = BoardInstance(firmware, record.tick)
+            self.instances[board] = instance
+            self._update_trust(instance, board)
 
     def frame(self, sender: int, receiver: int, tick: int) -> LinkFrame | None:
         """Return the link frame that a board sent in a tick that it completed, or None."""
         return self._frames.get(tick, {}).get((sender, receiver))
 
-    def heard(self, board: int) -> Iterator[HeardFrame]:
+    def consumed(self, board: int) -> Iterator[ConsumedFrame]:
         """Yield the frames that a board consumed in the last tick, according to its receipts."""
-        neighbours = self.lives[board].firmware.config.neighbours
-        for sender, use in zip(neighbours, self.said[board].links, strict=True):
+        neighbours = self.instances[board].firmware.config.neighbours
+        for sender, use in zip(neighbours, self.torque_frames[board].links, strict=True):
             for age in range(use.heard_mask.bit_length()):
                 if use.heard_mask >> age & 1:
                     frame = self.frame(sender, board, self.tick - 1 - age)
                     if frame is not None:
-                        yield HeardFrame(sender, frame)
+                        yield ConsumedFrame(sender, frame)
 
-    def may_lie(self, board: int) -> bool:
+    def may_misread(self, board: int) -> bool:
         """Return whether a board has an injected sensor fault or inexact sensors."""
         if self.robot.twin.scenario.boards[board].sensors != EXACT:
             return True
         faults = self.robot.twin.lockstep.plant.sensors.faults(board, self.tick)
-        return bool(faults) or board in self.robot.blinded
+        return bool(faults) or board in self.robot.corrupted
 
-    def sees_truly(self, board: int) -> bool:
+    def reads_correctly(self, board: int) -> bool:
         """Return whether a board's readings match the true joint and segment state."""
         readings, motion = self.robot.readings[board], self.motions[self.tick]
         correct = readings.joint_rad == motion.joints_rad[board]
         correct = correct and readings.joint_rad_s == motion.joint_rates_rad_s[board]
-        if self.lives[board].firmware.config.has_imu:
-            correct = correct and close(readings.imu_rad, motion.links_rad[board])
-            correct = correct and close(readings.imu_rad_s, motion.link_rates_rad_s[board])
+        if self.instances[board].firmware.config.has_imu:
+            correct = correct and is_close(readings.imu_rad, motion.links_rad[board])
+            correct = correct and is_close(readings.imu_rad_s, motion.link_rates_rad_s[board])
         return correct
 
-    def _sensed(self, instance: Life, board: int) -> None:
+    def _update_trust(self, instance: BoardInstance, board: int) -> None:
         rates_rad_s = self.motions[self.tick].joint_rates_rad_s
-        faulty = self.may_lie(board) or not self.sees_truly(board)
-        if faulty or self._flails(rates_rad_s):
-            instance.true_ticks, instance.never_lied = 0, False
-            instance.trusted_since = self.tick + TRUSTED_TICKS + 1
-            instance.excused_ticks = 2 * WINDOW_TICKS
-        elif instance.never_lied or instance.excused_ticks == 0 or self._turns(board):
-            instance.true_ticks += 1
+        faulty = self.may_misread(board) or not self.reads_correctly(board)
+        if faulty or self._moves_too_fast(rates_rad_s):
+            instance.correct_ticks, instance.always_correct = 0, False
+            instance.trusted_since = self.tick + TRUSTED_AFTER_TICKS + 1
+            instance.maybe_stuck_ticks = 2 * WINDOW_TICKS
+        elif instance.always_correct or instance.maybe_stuck_ticks == 0 or self._has_moved(board):
+            instance.correct_ticks += 1
         else:  # A faulty rate made the angle appear stuck, and that takes time to expire.
-            instance.excused_ticks -= 1
+            instance.maybe_stuck_ticks -= 1
             instance.trusted_since += 1
 
-    def _flails(self, rates_rad_s: Sequence[float]) -> bool:
+    def _moves_too_fast(self, rates_rad_s: Sequence[float]) -> bool:
         """Return whether the body moves so fast that working sensors may be rejected."""
         before = self.motions.get(self.tick - 1)
         fastest_rad_s = max(map(fabs, rates_rad_s))
         if self._braked and before is not None:
             fastest_before_rad_s = max(map(fabs, before.joint_rates_rad_s))
-            if max(fastest_rad_s, fastest_before_rad_s) > FLAILS_WHEN_BRAKED_RAD_S:
+            if max(fastest_rad_s, fastest_before_rad_s) > TRACKABLE_WHEN_BRAKED_RAD_S_MAX:
                 return True
-        return fastest_rad_s > FLAILS_RAD_S
+        return fastest_rad_s > TRACKABLE_RAD_S_MAX
 
-    def _turns(self, board: int) -> bool:
+    def _has_moved(self, board: int) -> bool:
         """Return whether a board's joint and segment angles both changed in the last tick."""
         before, now = self.motions.get(self.tick - 1), self.motions[self.tick]
         if before is None or before.joints_rad[board] == now.joints_rad[board]:
@@ -173,6 +173,6 @@ class Observer:
         return before.links_rad[board] != now.links_rad[board]
 
 
-def close(actual: float, expected: float) -> bool:
+def is_close(actual: float, expected: float) -> bool:
     """Return whether two numbers are equal except for rounding."""
-    return fabs(actual - expected) <= SAME * (1.0 + fabs(expected))
+    return fabs(actual - expected) <= TOLERANCE * (1.0 + fabs(expected))

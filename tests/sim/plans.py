@@ -45,12 +45,12 @@ class Rates(NamedTuple):
 
     command: float
     death: float
-    silence: float
+    freeze: float
     """A board freezes and the plant evicts it."""
     wake: float
     enrol: float
     """A new board enrols at a joint that has none."""
-    blindness: float
+    bad_readings: float
     """A board's readings become implausible for some ticks."""
     garbage: float
     """A board receives stale or invalid frames."""
@@ -132,7 +132,7 @@ def plan(seed: int) -> Plan:
         link_faults=tuple(
             LinkFaults(sender, receiver, link_changes(rng))
             for sender in range(size)
-            for receiver in structure.near[sender]
+            for receiver in structure.adjacency[sender]
             if rng.random() < 0.1
         ),
     )
@@ -154,7 +154,7 @@ def _on_bus(scenario: Scenario, rng: Random) -> Scenario:
     if bus_forecast(scenario).overloaded:
         return scenario
     healed = without_bus(replace(scenario, link_faults=()))
-    extra = max(rounds_needed(healed, healed.standing_links) - scenario.election.rounds, 0)
+    extra = max(rounds_needed(healed, healed.initial_link_faults) - scenario.election.rounds, 0)
     rounds, period_ticks = scenario.election.rounds + extra, scenario.election.period_ticks + extra
     election = replace(
         scenario.election, rounds=rounds, period_ticks=period_ticks, incomplete="each-side"
@@ -168,18 +168,18 @@ def _structure(seed: int, size: int) -> Structure:
     if rng.random() < 2.0 / 3.0:
         return in_line(size)
     drawn = Structure((GROUND, *(rng.randrange(joint) for joint in range(1, size))))
-    crowded = max(map(len, drawn.near)) > NEIGHBOURS_MAX
+    crowded = max(map(len, drawn.adjacency)) > NEIGHBOURS_MAX
     return in_line(size) if crowded else drawn
 
 
-class Leaning(NamedTuple):
+class InitialPose(NamedTuple):
     """The initial angle of a board's segment, and the reference of its controlled variable."""
 
     initial_rad: float
     reference_rad: float
 
 
-def _posture(size: int, rng: Random) -> list[Leaning]:
+def _posture(size: int, rng: Random) -> list[InitialPose]:
     """Draw the initial posture: random, or upright with equal urgencies, which causes ties.
 
     An upright body with all references 0 stays exactly upright, with all urgencies 0, until it is
@@ -189,13 +189,13 @@ def _posture(size: int, rng: Random) -> list[Leaning]:
     kind = rng.choice(("leaning", "leaning", "leaning", "upright", "equal needs"))
     if kind == "leaning":
         uniform = rng.uniform
-        return [Leaning(uniform(-0.3, 0.3), uniform(-0.1, 0.1)) for _ in range(size)]
+        return [InitialPose(uniform(-0.3, 0.3), uniform(-0.1, 0.1)) for _ in range(size)]
     urgency_rad = 0.0 if kind == "upright" else rng.uniform(0.0, 0.1)
-    return [Leaning(0.0, rng.choice((-urgency_rad, urgency_rad))) for _ in range(size)]
+    return [InitialPose(0.0, rng.choice((-urgency_rad, urgency_rad))) for _ in range(size)]
 
 
 def _board(
-    paper: Scenario, index: int, structure: Structure, *, pose: Leaning, rng: Random
+    paper: Scenario, index: int, structure: Structure, *, pose: InitialPose, rng: Random
 ) -> BoardSettings:
     size, parent = len(structure.parents), structure.parents[index]
     is_leaf = not structure.children[index]
@@ -235,9 +235,9 @@ def _rates(rng: Random) -> Rates:
     return Rates(
         command=rng.choice((0.0, 0.03, 0.1, 0.5)),
         death=rng.choice((0.0, 0.0, 0.003, 0.02)),
-        silence=rng.choice((0.0, 0.0, 0.003, 0.02)),
+        freeze=rng.choice((0.0, 0.0, 0.003, 0.02)),
         wake=rng.choice((0.05, 0.5)),
         enrol=rng.choice((0.05, 0.3, 1.0)),
-        blindness=rng.choice((0.0, 0.0, 0.005)),
+        bad_readings=rng.choice((0.0, 0.0, 0.005)),
         garbage=rng.choice((0.0, 0.1, 0.5)),
     )

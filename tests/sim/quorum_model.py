@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from module_agent.assembly import assemble
 from module_agent.firmware.board import Board
-from module_agent.firmware.board_in_c import THERE, BoardInC
+from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.overrun import OverrunRule
@@ -91,7 +91,7 @@ class BoardModel:
         if self._mutate is not None:
             self._mutate(board)
         outputs = list(_outputs(board, inputs))
-        if THERE and self._mutate is None:
+        if C_AVAILABLE and self._mutate is None:
             assert list(_outputs(BoardInC(config, RUN_ID, 1), inputs)) == outputs, inputs
             assert list(self._with_host_overruns(inputs)) == outputs, inputs
         frame = decode(LinkFrame, outputs[-1].links[0])
@@ -124,7 +124,7 @@ def _variables(board: Board) -> tuple[Any, ...]:
         election.gossip,
         election.enabled,
         election.lease_end,
-        election._playing,
+        election._epoch_open,
         rule.best,
         rule.votes,
     )
@@ -135,7 +135,7 @@ def _outputs(board: Firmware, inputs: tuple[Input, ...]) -> Iterator[Actuation]:
         observation, frames = _encoded(event)
         for link, frame in enumerate(frames):
             if frame:
-                board.hear(link, frame)
+                board.receive(link, frame)
         board.observe(observation)
         yield board.play()
 

@@ -14,20 +14,20 @@ from protocol.robot.scenario import Controls
 from protocol.robot.states import COUNTERS, DRIVING, State
 from protocol.wire.frames import NO_TICK, LinkFrame, TorqueFrame
 from tests.sim.body_truth import (
-    Belief,
-    Turn,
-    apart_rad,
-    carried_at,
+    AngleState,
+    ExpectedSample,
+    angle_between_rad,
     extrapolated,
     joint_at,
     link_at,
     reckoned,
     sampled,
+    supported_at,
 )
-from tests.sim.broken import law
-from tests.sim.observer import REMEMBERED_TICKS, Life, Observer, close
+from tests.sim.broken import invariant
+from tests.sim.observer import REMEMBERED_TICKS, BoardInstance, Observer, is_close
 
-FIRST_SEEN = LinkFrame._fields.index("lower_link_rad")
+FIRST_BODY_FIELD = LinkFrame._fields.index("lower_link_rad")
 HELD_TICKS = 5
 EXTRAPOLATED_TICKS = 20
 STORED_TICKS = HELD_TICKS + EXTRAPOLATED_TICKS + 64
@@ -41,16 +41,16 @@ COUNTED = {
 """The counter in which a board reports each stage."""
 
 
-class Knowledge:
+class SampleModel:
     """The samples that one incarnation must have, each with whether its values must be correct."""
 
-    def __init__(self, instance: Life) -> None:
-        self.life = instance
+    def __init__(self, instance: BoardInstance) -> None:
+        self.instance = instance
         config = instance.firmware.config
         self.delay_ticks = config.lumped_delay_ticks
         self.drives_tick = max(0, instance.began_tick + self.delay_ticks)
         self.own: dict[int, bool] = {}
-        self.standing = config.standing
+        self.children = config.standing
         self.above: dict[int, dict[int, bool]] = {}
         """By tick: the child boards whose sample has arrived, and whether it must be correct."""
         self.complete: dict[int, bool] = {}
@@ -61,26 +61,26 @@ class Knowledge:
 
     def sense(self, tick: int) -> None:
         """Store the board's own sample of a tick, if it accepts its sensors."""
-        firmware, trusted = self.life.firmware, self.life.trusted
+        firmware, trusted = self.instance.firmware, self.instance.trusted
         for stored in (self.own, self.above, self.complete, self.lower):
             stored.pop(tick - REMEMBERED_TICKS, None)
         if not firmware.sensing.safe:
             return
         self.own[tick] = trusted
-        if firmware.config.has_imu and not self.standing:
+        if firmware.config.has_imu and not self.children:
             self._complete(tick, trusted=trusted)
         if firmware.config.index == 0:
             self.lower[tick], self.newest_lower = True, tick
 
-    def hear(self, frame: LinkFrame, *, sender: int, trusted: bool) -> None:
+    def receive(self, frame: LinkFrame, *, sender: int, trusted: bool) -> None:
         """Combine a neighbour's sample with the board's own sample of the same tick."""
         tick = frame.sample_tick
         if tick not in self.own:
             return
-        if sender in self.standing:
+        if sender in self.children:
             arrived = self.above.setdefault(tick, {})
             arrived[sender] = trusted
-            if len(arrived) == len(self.standing):
+            if len(arrived) == len(self.children):
                 self._complete(tick, trusted=all(arrived.values()) and self.own[tick])
         elif self.newest_lower is None or tick >= self.newest_lower:
             self.lower[tick], self.newest_lower = trusted, tick
@@ -97,7 +97,7 @@ class Knowledge:
         """Return the state that the board must be in, unless its controller has failed."""
         if tick < self.drives_tick:
             return State.SYNCING
-        if not self.life.firmware.sensing.safe or tick - self.delay_ticks not in self.own:
+        if not self.instance.firmware.sensing.safe or tick - self.delay_ticks not in self.own:
             return State.SAFE
         age = self.age_ticks(tick)
         if age is None:
@@ -119,60 +119,62 @@ class Knowledge:
             self.newest_complete = tick
 
 
-class Samples:
+class SampleInvariants:
     """The checker of the sample invariants for all boards."""
 
     def __init__(self, observer: Observer) -> None:
-        self.witness = observer
-        self.beliefs: dict[int, Belief] = {}
+        self.observer = observer
+        self.expected: dict[int, ExpectedSample] = {}
         """The samples that the boards used in the last tick, where they are certain."""
-        self._known: dict[int, Knowledge] = {}
+        self._models: dict[int, SampleModel] = {}
         self._trusted: dict[int, dict[tuple[int, int], bool]] = {}
         """Whether a link frame's body data must be correct, by tick, sender and receiver."""
         self._tick_s = observer.robot.twin.scenario.run.tick_s
 
     def check(self) -> None:
         """Check the frames of the last tick."""
-        observer, tick = self.witness, self.witness.tick
-        self.beliefs = {}
+        observer, tick = self.observer, self.observer.tick
+        self.expected = {}
         self._trusted[tick] = {}
         self._trusted.pop(tick - REMEMBERED_TICKS, None)
-        for board, frame in observer.said.items():
-            model = self._known.get(board)
-            if model is None or model.life is not observer.lives[board]:
-                model = self._known[board] = Knowledge(observer.lives[board])
+        for board, frame in observer.torque_frames.items():
+            model = self._models.get(board)
+            if model is None or model.instance is not observer.instances[board]:
+                model = self._models[board] = SampleModel(observer.instances[board])
             model.sense(tick)
-            for sender, link_frame in observer.heard(board):
+            for sender, link_frame in observer.consumed(board):
                 trusted = self._trusted[link_frame.tick][sender, board]
-                model.hear(link_frame, sender=sender, trusted=trusted)
-            self._stage(model, frame)
-            self._counted(model, frame)
-            sample = self._belief(board, model, State(frame.state))
+                model.receive(link_frame, sender=sender, trusted=trusted)
+            self._check_stage(model, frame)
+            self._check_counters(model, frame)
+            sample = self._expected_sample(board, model, State(frame.state))
             if sample is not None:
-                self.beliefs[board] = sample
-                self._controlled(model.life.firmware, frame, sample)
-        for board in observer.said:
-            self._statements(board, self._known[board])
+                self.expected[board] = sample
+                self._check_controlled(model.instance.firmware, frame, sample)
+        for board in observer.torque_frames:
+            self._check_link_frames(board, self._models[board])
 
-    def _stage(self, model: Knowledge, frame: TorqueFrame) -> None:
+    def _check_stage(self, model: SampleModel, frame: TorqueFrame) -> None:
         expected = model.stage(frame.tick)
         model.stage_ticks[expected] += 1
         context = model.age_ticks(frame.tick), expected.name, frame
-        law(
+        invariant(
             frame.state == expected,
             "S9 hold for 5 ticks, extrapolate for 20, then reckon",
             context,
         )
 
-    def _counted(self, model: Knowledge, frame: TorqueFrame) -> None:
+    def _check_counters(self, model: SampleModel, frame: TorqueFrame) -> None:
         name = COUNTERS[frame.counter]
         if name in COUNTED:
             same = frame.counted == model.stage_ticks[COUNTED[name]]
-            law(same, "S9 each stage is counted", (name, model.stage_ticks, frame))
+            invariant(same, "S9 each stage is counted", (name, model.stage_ticks, frame))
 
-    def _belief(self, board: int, model: Knowledge, state: State) -> Belief | None:
+    def _expected_sample(
+        self, board: int, model: SampleModel, state: State
+    ) -> ExpectedSample | None:
         """Return the sample that the board must use, or None if it has none or it is uncertain."""
-        observer, due_tick = self.witness, self.witness.tick - model.delay_ticks
+        observer, due_tick = self.observer, self.observer.tick - model.delay_ticks
         if state not in DRIVING or not model.own[due_tick]:
             return None
         if state is State.RECKONING:
@@ -185,60 +187,62 @@ class Samples:
             return extrapolated(sample, age * self._tick_s)
         return sample
 
-    def _reckoned(self, board: int, model: Knowledge, due_tick: int) -> Belief | None:
-        observer, shape_tick = self.witness, model.newest_complete
+    def _reckoned(self, board: int, model: SampleModel, due_tick: int) -> ExpectedSample | None:
+        observer, shape_tick = self.observer, model.newest_complete
         if shape_tick is not None and not model.complete.get(shape_tick, False):
             return None
         joint = joint_at(observer, board, due_tick)
-        if model.life.firmware.config.has_imu:
+        if model.instance.firmware.config.has_imu:
             link = link_at(observer, board, due_tick)
         else:
             lower_tick = due_tick if due_tick in model.lower else model.newest_lower
             if lower_tick is None or not model.lower.get(lower_tick, False):
                 return None
             lower = link_at(observer, observer.structure.parents[board], lower_tick)
-            link = Turn(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
+            link = AngleState(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
         return reckoned(observer, board, joint, link, shape_tick)
 
-    def _controlled(self, firmware: Board, frame: TorqueFrame, sample: Belief) -> None:
+    def _check_controlled(
+        self, firmware: Board, frame: TorqueFrame, sample: ExpectedSample
+    ) -> None:
         match firmware.config.controls:
             case Controls.BODY_SWAY:
-                off_rad = apart_rad(frame.controlled_rad, sample.sway.rad)
-                same = off_rad <= sample.sway_slack_rad
+                off_rad = angle_between_rad(frame.controlled_rad, sample.sway.rad)
+                same = off_rad <= sample.sway_tolerance_rad
             case Controls.JOINT_ANGLE:
-                same = close(frame.controlled_rad, sample.joint.rad)
+                same = is_close(frame.controlled_rad, sample.joint.rad)
             case Controls.LINK_ORIENTATION:
-                same = close(frame.controlled_rad, sample.link.rad)
-        law(same, "S9 a board drives on the sample of one lumped delay ago", (frame, sample))
+                same = is_close(frame.controlled_rad, sample.link.rad)
+        invariant(same, "S9 a board drives on the sample of one lumped delay ago", (frame, sample))
 
-    def _statements(self, board: int, model: Knowledge) -> None:
+    def _check_link_frames(self, board: int, model: SampleModel) -> None:
         """Check the body data that a board sends to its neighbours."""
-        tick, state = self.witness.tick, self.witness.said[board].state
-        for other in model.life.firmware.config.neighbours:
-            frame = self.witness.frame(board, other, tick)
+        tick, state = self.observer.tick, self.observer.torque_frames[board].state
+        for other in model.instance.firmware.config.neighbours:
+            frame = self.observer.frame(board, other, tick)
             assert frame is not None, "each neighbour gets a frame in every tick"
-            down, reckons = other not in model.standing, state == State.RECKONING
+            down, reckons = other not in model.children, state == State.RECKONING
             stored = model.complete if down and not reckons else model.lower
             newest = model.newest_complete if down and not reckons else model.newest_lower
-            self._named(model, frame, newest)
+            self._check_sample_tick(model, frame, newest)
             trusted = stored.get(frame.sample_tick, False) and not (down and reckons)
             trusted = trusted and model.own.get(frame.sample_tick, False)
             self._trusted[tick][board, other] = trusted
             if trusted:
-                self._true(board, frame, down=down)
+                self._check_values(board, frame, down=down)
 
-    def _named(self, model: Knowledge, frame: LinkFrame, newest: int | None) -> None:
+    def _check_sample_tick(self, model: SampleModel, frame: LinkFrame, newest: int | None) -> None:
         sent_tick = None if frame.sample_tick == NO_TICK else frame.sample_tick
         stores = False if newest is None else model.stores(newest, frame.tick)
         expected = {newest} if stores else {None} if stores is False else {newest, None}
-        law(sent_tick in expected, "S9 the newest sample is passed on", (expected, frame))
+        invariant(sent_tick in expected, "S9 the newest sample is passed on", (expected, frame))
 
-    def _true(self, board: int, frame: LinkFrame, *, down: bool) -> None:
-        observer, tick = self.witness, frame.sample_tick
+    def _check_values(self, board: int, frame: LinkFrame, *, down: bool) -> None:
+        observer, tick = self.observer, frame.sample_tick
         below = observer.structure.parents[board]
         truth: tuple[float, ...] = link_at(observer, below if down else board, tick)
         if down:
-            truth += carried_at(observer, board, tick)
-        sent = frame[FIRST_SEEN : FIRST_SEEN + len(truth)]
-        same = all(map(close, sent, truth))
-        law(same, "S9 body data is correct for its sample tick", (frame, truth))
+            truth += supported_at(observer, board, tick)
+        sent = frame[FIRST_BODY_FIELD : FIRST_BODY_FIELD + len(truth)]
+        same = all(map(is_close, sent, truth))
+        invariant(same, "S9 body data is correct for its sample tick", (frame, truth))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.sim.campaign import find
+from tests.sim.campaign import run_seed
 from tests.sim.plans import plan
 
 pytestmark = pytest.mark.sampling
@@ -13,25 +13,25 @@ SEEDS = 32
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_safety_under_faults_and_liveness_after_healing(seed: int) -> None:
     """Replay a failure with `python -m tests.sim --seed N`."""
-    assert find(seed).broken == ""
+    assert run_seed(seed).violation == ""
 
 
 @pytest.mark.parametrize("seed", [1_049_983, 1_080_404])
 def test_encoder_is_not_rejected_as_stuck_when_its_joint_reverses(seed: int) -> None:
     """The readings just before and after the reversal are equal, although the rate is high."""
-    assert find(seed).broken == ""
+    assert run_seed(seed).violation == ""
 
 
 @pytest.mark.parametrize("seed", [1_041_566, 1_043_318])
 def test_garbage_from_one_sensor_does_not_make_another_appear_stuck(seed: int) -> None:
     """The body is exactly at rest, and the garbage happens to end near the true value."""
-    assert find(seed).broken == ""
+    assert run_seed(seed).violation == ""
 
 
 def test_a_seed_replays_to_the_same_bytes() -> None:
     """S19: the whole recording is identical, including faults and crashes."""
-    assert find(3) == find(3)
-    assert find(3).digest != find(4).digest
+    assert run_seed(3) == run_seed(3)
+    assert run_seed(3).digest != run_seed(4).digest
 
 
 def test_plans_differ_in_kind() -> None:

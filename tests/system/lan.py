@@ -28,7 +28,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
 from protocol.wire.wiring import LEASE_LOCKSTEP_MS, rig_of
 from tests.commands import decmesh
-from tests.system.rig import Process, Rig, eventually, said
+from tests.system.rig import Process, Rig, eventually, output_of
 
 JOINTS = "ankle", "knee", "hip"
 UNSHARE = "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"
@@ -89,7 +89,7 @@ class Lan(Rig):
         self.spool = folder / "run.spool"
         self.boards: dict[str, Process] = {}
         self.hosts: set[str] = set()
-        self.terminal = ControlClient(rig_of(self.scenario)._replace(lease_ms=LEASE_LOCKSTEP_MS))
+        self.client = ControlClient(rig_of(self.scenario)._replace(lease_ms=LEASE_LOCKSTEP_MS))
 
     def start_plant(self, *options: str) -> None:
         self.plant_process = self.plant("--spool", str(self.spool), *options)
@@ -139,7 +139,7 @@ class Lan(Rig):
         for joint in JOINTS:
             self.power_on(joint)
             self.boot(joint)
-        self.wait_until_whole()
+        self.wait_until_healthy()
 
     def cable(self, host: str, *, plugged: bool) -> None:
         ip(f"link set {host} {'up' if plugged else 'down'}")
@@ -156,14 +156,14 @@ class Lan(Rig):
     def status(self) -> dict[str, Any] | None:
         assert self.plant_process.poll() is None, "the plant has exited"
         with suppress(LiveError):
-            return self.terminal.status()
+            return self.client.status()
         return None
 
     def incarnation(self, joint: str) -> int:
         status = self.status()
         return 0 if status is None else status["boards"][JOINTS.index(joint)]["incarnation"]
 
-    def wait_until_whole(self, timeout_s: float = 60.0) -> None:
+    def wait_until_healthy(self, timeout_s: float = 60.0) -> None:
         """Wait until the same boards have received five frames on every link."""
         since: dict[tuple[int, ...], list[int]] = {}
 
@@ -171,7 +171,7 @@ class Lan(Rig):
             assert all(board.poll() is None for board in self.boards.values()), "a board has exited"
             time.sleep(0.1)
             status = self.status()
-            if status is None or not _is_whole(status):
+            if status is None or not _is_healthy(status):
                 since.clear()
                 return False
             boards = tuple(board["incarnation"] for board in status["boards"])
@@ -198,7 +198,7 @@ class Lan(Rig):
             yield self
         except Exception as error:
             for process in self.processes:
-                error.add_note(f"--- {process.log.name}\n{said(process)}")  # type: ignore[attr-defined]
+                error.add_note(f"--- {process.log.name}\n{output_of(process)}")  # type: ignore[attr-defined]
             raise
         finally:
             for process in self.processes:
@@ -206,10 +206,10 @@ class Lan(Rig):
                 process.wait()
             for host in list(self.hosts):
                 self.power_off(host)
-            self.terminal.session.close()  # type: ignore[no-untyped-call]
+            self.client.session.close()  # type: ignore[no-untyped-call]
 
 
-def _is_whole(status: dict[str, Any]) -> bool:
+def _is_healthy(status: dict[str, Any]) -> bool:
     ages = [board["torque_age_ticks"] for board in status.get("realtime", ())]
     return (
         all(board["incarnation"] for board in status["boards"])

@@ -20,7 +20,7 @@ from protocol.robot.scenario import Scenario, canonical
 from tests.commands import decmesh
 from tests.decmesh.recordings import run
 
-PATIENCE_S = 120.0
+TIMEOUT_S = 120.0
 """Timeout for events that must happen, generous enough for a slow machine."""
 CRAWL = "--pace", "0.005"
 """Five ticks a second, so that a short run does not end before its test calls `full_speed`."""
@@ -65,27 +65,27 @@ class Rig:
         """The value of `--rig` for this robot."""
         return f"127.0.0.1:{self.scenario.rig.base_port}"
 
-    def free(self) -> bool:
+    def ports_are_free(self) -> bool:
         """Return whether every port of the rig can be bound again."""
         rig = self.scenario.rig
         ports = range(rig.base_port, rig.base_port + 1 + len(self.scenario.joints))
         return all(_can_listen(rig.host, port) for port in ports)
 
 
-def said(process: Process) -> str:
+def output_of(process: Process) -> str:
     """Return a process's output so far."""
     path: Path = process.log  # type: ignore[attr-defined]
     return path.read_text()
 
 
-def moves(plant: Process) -> bool:
+def has_started(plant: Process) -> bool:
     """Return whether a plant with `--progress` has reported a tick, so all boards have joined."""
-    return any(line[0].isdigit() for line in said(plant).splitlines() if line)
+    return any(line[0].isdigit() for line in output_of(plant).splitlines() if line)
 
 
-def eventually(condition: Callable[[], object], patience_s: float = PATIENCE_S) -> None:
+def eventually(condition: Callable[[], object], timeout_s: float = TIMEOUT_S) -> None:
     """Wait until `condition` is true; fail after the timeout."""
-    deadline = time.monotonic() + patience_s
+    deadline = time.monotonic() + timeout_s
     while not condition():
         assert time.monotonic() < deadline, "timed out"
         time.sleep(0.01)
@@ -93,7 +93,7 @@ def eventually(condition: Callable[[], object], patience_s: float = PATIENCE_S) 
 
 def status_of(rig: str | Path) -> dict[str, Any]:
     """Return a running robot's status, retrying requests that time out under load."""
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + TIMEOUT_S
     while (result := decmesh("status", "--json", "--rig", str(rig))).returncode != 0:
         assert time.monotonic() < deadline, result.stderr
         time.sleep(0.05)
@@ -158,25 +158,25 @@ class Launched:
         self.launcher = subprocess.Popen(
             [*command, *settings], stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True
         )
-        self._terminal: ControlClient | None = None
+        self._client: ControlClient | None = None
         try:
-            eventually(self._is_found)
+            eventually(self._is_reachable)
             eventually(lambda: self.status()["tick"] > 0)
         except BaseException:
             self.kill()
             raise
 
-    def ask(self, *argv: str) -> subprocess.CompletedProcess[str]:
+    def command(self, *argv: str) -> subprocess.CompletedProcess[str]:
         """Run a `decmesh` command against this robot."""
         return decmesh(*argv, "--rig", str(self.folder.resolve()))
 
     def status(self) -> dict[str, Any]:
         """Return the robot's status, reusing one connection."""
-        if self._terminal is None:
-            self._terminal = ControlClient(find_rig(str(self.folder.resolve())))
-        return self._terminal.status()
+        if self._client is None:
+            self._client = ControlClient(find_rig(str(self.folder.resolve())))
+        return self._client.status()
 
-    def _is_found(self) -> bool:
+    def _is_reachable(self) -> bool:
         assert self.launcher.poll() is None, self.launcher.communicate()[1]
         with contextlib.suppress(LiveError):
             return self.status() is not None
@@ -198,5 +198,5 @@ class Launched:
                 os.kill(pid, signal.SIGCONT)
         self.launcher.kill()
         self.launcher.communicate()
-        if self._terminal is not None:
-            self._terminal.session.close()  # type: ignore[no-untyped-call]
+        if self._client is not None:
+            self._client.session.close()  # type: ignore[no-untyped-call]

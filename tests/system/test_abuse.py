@@ -18,21 +18,21 @@ from plant_server.spool.spool import read_spool
 from protocol.process.credentials import with_credentials
 from protocol.robot.states import COUNTERS
 from protocol.wire import keys
-from protocol.wire.access import OPERATOR, terminal_access
+from protocol.wire.access import OPERATOR, client_access
 from protocol.wire.frames import NO_TICK, LinkFrame, TorqueFrame, decode, encode, seal
 from protocol.wire.timing import Timing
 from protocol.wire.wiring import Rig as Address
-from protocol.wire.wiring import rig_of, terminal_session
+from protocol.wire.wiring import client_session, rig_of
 from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
-    PATIENCE_S,
+    TIMEOUT_S,
     Process,
     Rig,
     eventually,
     full_speed,
-    moves,
-    said,
+    has_started,
+    output_of,
     status_of,
     twin_digest,
 )
@@ -43,7 +43,7 @@ GROWTH_MB_MAX = 30.0
 """Far below the size of 100,000 retained payloads, and far above the allocator's slack."""
 
 
-def rubbish(rng: random.Random) -> Iterator[bytes]:
+def garbage(rng: random.Random) -> Iterator[bytes]:
     """Yield an endless stream of invalid payloads of every kind."""
     real = encode(LinkFrame(1, 1, 5, 4, 0, 0, 0.5, 1, 3, 1, *(0.1,) * 13))
     while True:
@@ -77,15 +77,15 @@ def every_key(rig: Rig) -> list[str]:
 
 def attacker(address: Address) -> zenoh.Session:
     """Open a session to the plant and all boards, with the credentials of the same user."""
-    config = terminal_session(address)
+    config = client_session(address)
     config["connect"]["endpoints"] = [address.endpoint(i) for i in range(1 + address.boards)]
     config["transport"]["unicast"]["max_sessions"] = 10
     del config["low_pass_filter"]
-    authenticated = with_credentials(config, address, terminal_access(address.name, OPERATOR))
+    authenticated = with_credentials(config, address, client_access(address.name, OPERATOR))
     return zenoh.open(zenoh.Config.from_json5(json.dumps(authenticated)))
 
 
-def wait_until_heard(session: zenoh.Session, key_names: list[str]) -> None:
+def wait_for_subscribers(session: zenoh.Session, key_names: list[str]) -> None:
     """Wait until the session reaches a subscriber for each of the keys."""
     for key in key_names:
         publisher = session.declare_publisher(key)
@@ -100,7 +100,7 @@ def resident_mb(process: Process) -> float:
     return psutil.Process(process.pid).memory_info().rss / 2**20
 
 
-def counted(answers: list[bytes]) -> dict[str, int]:
+def last_counters(answers: list[bytes]) -> dict[str, int]:
     """Return the last value of each counter in a board's torque frames."""
     frames = [decode(TorqueFrame, answer) for answer in answers]
     return {COUNTERS[frame.counter]: frame.counted for frame in frames}
@@ -110,14 +110,16 @@ def test_garbage_on_every_key_changes_nothing(make_rig: Callable[..., Rig]) -> N
     rig = make_rig(*SETTINGS)
     plant = rig.plant("--progress", *CRAWL, "--spool", str(rig.folder / "run.spool"))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     processes = [plant, *boards]
     before = [resident_mb(process) for process in processes]
-    payloads, all_keys = rubbish(random.Random(1)), every_key(rig)
+    payloads, all_keys = garbage(random.Random(1)), every_key(rig)
     with attacker(rig_of(rig.scenario)) as session:
         name = rig.scenario.rig.name
-        wait_until_heard(session, [keys.observation(name, joint) for joint in rig.scenario.joints])
-        wait_until_heard(session, list(map(partial(keys.torque, name), rig.scenario.joints)))
+        wait_for_subscribers(
+            session, [keys.observation(name, joint) for joint in rig.scenario.joints]
+        )
+        wait_for_subscribers(session, list(map(partial(keys.torque, name), rig.scenario.joints)))
         full_speed(rig.address, plant)
         for i in range(PAYLOADS):
             session.put(all_keys[i % len(all_keys)], next(payloads))
@@ -125,8 +127,8 @@ def test_garbage_on_every_key_changes_nothing(make_rig: Callable[..., Rig]) -> N
                 for key in (keys.ENROL, keys.control(name)):
                     session.get(key, payload=next(payloads), timeout=0.5)
         after = [resident_mb(process) for process in processes if process.poll() is None]
-    assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0], said(plant)
-    assert not any("Traceback" in said(process) for process in processes)
+    assert [process.wait(TIMEOUT_S) for process in processes] == [0, 0, 0, 0], output_of(plant)
+    assert not any("Traceback" in output_of(process) for process in processes)
     for before_mb, after_mb in zip(before, after, strict=False):
         assert after_mb - before_mb < GROWTH_MB_MAX
     run = read_run(rig.folder)
@@ -141,7 +143,7 @@ def test_idle_and_noisy_connections_do_not_block_enrolment(
     rig = make_rig("run.duration_s=0.3")
     address = rig.scenario.rig
     plant = rig.plant("--progress", "--spool", str(rig.folder / "run.spool"))
-    eventually(lambda: "waiting for" in said(plant))
+    eventually(lambda: "waiting for" in output_of(plant))
     rng = random.Random(2)
     silent = [socket.create_connection((address.host, address.base_port)) for _ in range(300)]
     stop = threading.Event()
@@ -159,7 +161,7 @@ def test_idle_and_noisy_connections_do_not_block_enrolment(
     thread.start()
     try:
         boards = [rig.board(joint) for joint in rig.scenario.joints]
-        assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
+        assert [process.wait(TIMEOUT_S) for process in (plant, *boards)] == [0, 0, 0, 0]
     finally:
         stop.set()
         thread.join()
@@ -177,18 +179,18 @@ def test_boards_count_rejected_frames_by_reason(make_rig: Callable[..., Rig], jo
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
     boards = [rig.board(name) for name in rig.scenario.joints]
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     name = rig.scenario.rig.name
     with attacker(rig_of(rig.scenario)) as session:
-        wait_until_heard(session, [keys.link(name, "hip", joint)])
+        wait_for_subscribers(session, [keys.link(name, "hip", joint)])
         for _ in range(50):
             session.put(keys.link(name, "hip", joint), b"rubbish")
             session.put(keys.link(name, "hip", joint), seal(b"\xc0"))
             session.put(keys.link(name, "hip", joint), b"")
     full_speed(rig.address, plant)
-    assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (plant, *boards)] == [0, 0, 0, 0]
     answers = [record.answers[1] for record in read_spool(spool).ticks]
-    counts = counted(answers)
+    counts = last_counters(answers)
     assert counts["refused_corrupt"] > 0
     assert counts["refused_malformed"] > 0
     assert counts["refused_size"] > 0
@@ -202,7 +204,7 @@ def test_flood_is_reported_by_each_process_that_receives_it(make_rig: Callable[.
     rig = make_rig("run.duration_s=600")
     plant = rig.plant("--progress", "--pace", "0.2")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     name = rig.scenario.rig.name
     to_knee, to_plant = keys.link(name, "hip", "knee"), keys.torque(name, "hip")
     stop = threading.Event()
@@ -217,19 +219,19 @@ def test_flood_is_reported_by_each_process_that_receives_it(make_rig: Callable[.
         return {entry["origin"]: entry["reason"] for entry in status_of(rig.address)["storms"]}
 
     with attacker(rig_of(rig.scenario)) as session:
-        wait_until_heard(session, [to_knee, to_plant])
+        wait_for_subscribers(session, [to_knee, to_plant])
         boards["hip"].send_signal(signal.SIGSTOP)
         flooder = threading.Thread(target=flood, args=(session,))
         flooder.start()
         try:
-            eventually(lambda: "knee: flood: " in said(boards["knee"]))
-            eventually(lambda: "plant: flood: " in said(plant))
-            assert re.search(r"[\d,]+ frames of hip per second", said(boards["knee"]))
-            assert re.search(r"[\d,]+ frames of hip per second", said(plant))
+            eventually(lambda: "knee: flood: " in output_of(boards["knee"]))
+            eventually(lambda: "plant: flood: " in output_of(plant))
+            assert re.search(r"[\d,]+ frames of hip per second", output_of(boards["knee"]))
+            assert re.search(r"[\d,]+ frames of hip per second", output_of(plant))
             eventually(lambda: reported_floods().get("frames of hip") == "corrupt")
         finally:
             stop.set()
             flooder.join()
             boards["hip"].send_signal(signal.SIGCONT)
-    assert said(boards["ankle"]).count("flood") == 0
-    eventually(lambda: reported_floods() == {}, patience_s=60.0)
+    assert output_of(boards["ankle"]).count("flood") == 0
+    eventually(lambda: reported_floods() == {}, timeout_s=60.0)

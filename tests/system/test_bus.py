@@ -12,21 +12,21 @@ from decmesh.metrics.summary import summary as summary_of
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.trajectory import simulated
 from decmesh.report.compose import compose
-from decmesh.report.runs import look_at
+from decmesh.report.runs import analyse_recording
 from decmesh.scenario.load import load
-from decmesh.studies.study.measures import bus_measures, names_for
+from decmesh.studies.study.measures import bus_measures, measure_names
 from module_agent.assembly import build_board
-from module_agent.firmware.board_in_c import THERE, BoardInC
+from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
 from tests import commands
 from tests.decmesh.emulation import needs_emulator
-from tests.decmesh.recording.test_deliveries import follow
+from tests.decmesh.recording.test_deliveries import track_frames
 from tests.decmesh.recordings import read_back
-from tests.decmesh.spools import SHORT, played
+from tests.decmesh.spools import SHORT, run_to_spool
 
 BRIEF = "run.duration_s=0.3"
-STORM = [*SHORT["storm"], "run.link_frame=compact", "bus.kind=can", "bus.every_ticks=2"]
+FAULTY_CAN = [*SHORT["storm"], "run.link_frame=compact", "bus.kind=can", "bus.every_ticks=2"]
 MODULES = [*(f"event.{i}.at_s={0.1 * (i + 1):.1f}" for i in range(3)), "run.duration_s=0.4"]
 
 
@@ -64,7 +64,7 @@ def test_a_bus_that_takes_a_tick_longer_adds_one_tick_to_the_link_faults():
     assert on_bus == motion("lossy", *faults, "link.delay_ms=1") != motion("lossy", *faults)
 
 
-@pytest.mark.skipif(not THERE, reason="there was no C compiler")
+@pytest.mark.skipif(not C_AVAILABLE, reason="there was no C compiler")
 @pytest.mark.parametrize("seed", range(8))
 def test_c_and_python_boards_agree_on_any_bus(seed):
     rng = random.Random(seed)
@@ -87,11 +87,11 @@ def test_c_and_python_boards_agree_on_any_bus(seed):
 
 
 def test_each_frame_has_the_status_that_the_bus_and_the_link_faults_gave_it():
-    spool = played(load("storm", STORM))
-    frames, recording = follow(spool), read_back(spool)
+    spool = run_to_spool(load("storm", FAULTY_CAN))
+    frames, recording = track_frames(spool), read_back(spool)
     assert len(frames) == 4 * len(spool.ticks)
     for link, tally in recording.trajectory.bus.tallies.items():
-        deliveries = recording.links[link].fate
+        deliveries = recording.links[link].delivery
         assert (deliveries == DeliveryStatus.DROPPED).sum() == tally.dropped
         assert not (deliveries[::2] == DeliveryStatus.SKIPPED).any()
         assert set(deliveries[1::2].tolist()) <= {
@@ -100,7 +100,7 @@ def test_each_frame_has_the_status_that_the_bus_and_the_link_faults_gave_it():
             DeliveryStatus.NOBODY,
             DeliveryStatus.PENDING,
         }
-    counts = Counter(frame.fate for frame in frames.values())
+    counts = Counter(frame.delivery for frame in frames.values())
     assert all(
         counts[delivery]
         for delivery in (DeliveryStatus.LATE, DeliveryStatus.LOST, DeliveryStatus.DROPPED)
@@ -138,7 +138,7 @@ def test_full_frames_overload_can_fd_and_starve_the_lowest_priority():
 def test_studies_measure_the_bus():
     scenario = load("can-fd", [BRIEF, "bus.background_load=0.2"])
     measures = bus_measures(simulated(scenario))
-    assert set(measures) <= set(names_for(scenario))
+    assert set(measures) <= set(measure_names(scenario))
     assert measures["bus_load"] == pytest.approx(
         summary("can-fd", BRIEF)["bus"]["load"] + 0.2, abs=0.01
     )
@@ -163,10 +163,12 @@ def test_invalid_combinations_are_rejected_by_name(settings, key):
 
 @pytest.mark.slow
 def test_the_report_draws_the_load_and_an_election():
-    recording = read_back(played(load("storm", [*STORM, "bus.background_load=0.1"])))
-    page, pictures = compose([look_at(recording, "storm")])
+    recording = read_back(run_to_spool(load("storm", [*FAULTY_CAN, "bus.background_load=0.1"])))
+    page, pictures = compose([analyse_recording(recording, "storm")])
     assert 'id="bus"' in page.html()
-    makes = {image.name: make for image, make in zip(pictures.images, pictures.makes, strict=True)}
+    makes = {
+        image.name: make for image, make in zip(pictures.images, pictures.factories, strict=True)
+    }
     assert makes["bus-load"]().axes[0].patches
     assert len(makes["bus-election"]().axes[0].get_yticklabels()) == 5
 
@@ -184,7 +186,7 @@ def test_emulated_boards_move_like_native_ones(settings):
 
 @pytest.mark.processes
 def test_processes_twin_and_replay_agree(tmp_path):
-    options = [part for setting in STORM for part in ("--set", setting)]
+    options = [part for setting in FAULTY_CAN for part in ("--set", setting)]
     for mode in ([], ["--twin"]):
         commands.decmesh("run", "storm", *options, *mode, "--out", str(tmp_path / str(len(mode))))
     separate, in_process = (json.loads((tmp_path / n / "summary.json").read_text()) for n in "01")

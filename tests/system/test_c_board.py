@@ -10,11 +10,11 @@ import pytest
 from decmesh.conformance.clauses import CLAUSES
 from decmesh.conformance.comparison import ClauseResult
 from decmesh.launch.programs import board_command
-from protocol.process.exit_codes import ExitCode, refused
+from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
-from tests.system.rig import CRAWL, PATIENCE_S, eventually, full_speed, moves, status_of
-from tests.system.test_conform import tried
+from tests.system.rig import CRAWL, TIMEOUT_S, eventually, full_speed, has_started, status_of
+from tests.system.test_conform import run_one_clause
 from tests.system.test_external_boards import replayed, run
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
@@ -77,8 +77,8 @@ def test_realtime_statistics_come_from_its_traces(program, tmp_path):
 @pytest.mark.parametrize("name", ["storm", "given up", "another plant"])
 def test_c_board_conforms_at_the_knee(name, program, tmp_path):
     (clause,) = (clause for clause in CLAUSES if clause.name == name)
-    verdict = tried([str(program), "{board}"], clause, "knee", tmp_path)
-    assert verdict.result is ClauseResult.PASSED, verdict.why
+    verdict = run_one_clause([str(program), "{board}"], clause, "knee", tmp_path)
+    assert verdict.result is ClauseResult.PASSED, verdict.detail
 
 
 def test_a_live_board_keeps_its_joint_and_a_killed_one_is_replaced(program, make_rig):
@@ -93,16 +93,16 @@ def test_a_live_board_keeps_its_joint_and_a_killed_one_is_replaced(program, make
     plant, first = rig.plant("--progress", *CRAWL), start_knee()
     rig.board("ankle")
     rig.board("hip")
-    eventually(lambda: moves(plant))
-    assert rig.board("knee").wait(PATIENCE_S) == refused(EnrolmentVerdict.JOINT_TAKEN)
+    eventually(lambda: has_started(plant))
+    assert rig.board("knee").wait(TIMEOUT_S) == rejection_code(EnrolmentVerdict.JOINT_TAKEN)
     assert first.poll() is None
     first.kill()
     first.wait()
     second = start_knee()
     eventually(lambda: status_of(rig.address)["boards"][1]["incarnation"] == 2)
     full_speed(rig.address, plant)
-    assert second.wait(PATIENCE_S) == ExitCode.OK
-    assert plant.wait(PATIENCE_S) == ExitCode.PEER_LOST, "a board died during the run"
+    assert second.wait(TIMEOUT_S) == ExitCode.OK
+    assert plant.wait(TIMEOUT_S) == ExitCode.PEER_LOST, "a board died during the run"
 
 
 def test_zenoh_pico_rejects_an_authenticated_run_before_it_starts(program, tmp_path):

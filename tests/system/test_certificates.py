@@ -8,7 +8,7 @@ from pathlib import Path
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.recorded import read_run
-from tests.system.rig import PATIENCE_S, Rig, said, twin_digest
+from tests.system.rig import TIMEOUT_S, Rig, output_of, twin_digest
 
 SHORT = ("--set", "run.duration_s=0.3")
 
@@ -48,9 +48,9 @@ def test_board_with_another_robots_certificates_reports_the_failure(
     file = tmp_path / "others.json"
     file.write_text(json.dumps(scenario))
     knee = rig.start("module_agent", "knee", "--scenario", str(file))
-    assert knee.wait(PATIENCE_S) == ExitCode.NO_NETWORK
-    assert "failed verification" in said(knee)
-    assert f"127.0.0.1:{rig.scenario.rig.base_port}" in said(knee)
+    assert knee.wait(TIMEOUT_S) == ExitCode.NO_NETWORK
+    assert "failed verification" in output_of(knee)
+    assert f"127.0.0.1:{rig.scenario.rig.base_port}" in output_of(knee)
 
 
 def test_read_only_client_cannot_send_commands(
@@ -66,6 +66,6 @@ def test_read_only_client_cannot_send_commands(
     rig.plant()
     assert decmesh("status", "--rig", str(read_only)).returncode == ExitCode.OK
     rejected = decmesh("heal", "--rig", str(read_only))
-    assert rejected.returncode == ExitCode.REFUSED
+    assert rejected.returncode == ExitCode.REJECTED
     assert "operator.pem" in rejected.stderr
     assert decmesh("heal", "--rig", str(keys)).returncode == ExitCode.OK

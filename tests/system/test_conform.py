@@ -10,12 +10,12 @@ import pytest
 
 from decmesh.conformance import script_builders
 from decmesh.conformance.clauses import CLAUSES, Clause, run_clause
-from decmesh.conformance.comparison import ClauseResult, Verdict, judged
-from decmesh.conformance.harness import perform
+from decmesh.conformance.comparison import ClauseResult, Verdict, check_clause
+from decmesh.conformance.harness import run_script
 from decmesh.conformance.script_builders import ScriptedRobot
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.system.test_external_boards import OURS, SMALLEST
+from tests.system.test_external_boards import BUILT_IN, SMALLEST
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
@@ -30,16 +30,16 @@ def results(facts: dict[str, Any]) -> dict[str, str]:
     return {entry["clause"]: entry["result"] for entry in facts["clauses"]}
 
 
-def tried(command: list[str], clause: Clause, joint: str, folder: Path) -> Verdict:
-    script = clause.recipe(ScriptedRobot("paper", (), joint))
+def run_one_clause(command: list[str], clause: Clause, joint: str, folder: Path) -> Verdict:
+    script = clause.builder(ScriptedRobot("paper", (), joint))
     assert script is not None
-    return judged(clause, script, perform(script, command, folder))
+    return check_clause(clause, script, run_script(script, command, folder))
 
 
 def test_built_in_board_passes_every_clause(tmp_path: Path) -> None:
     report = tmp_path / "report.xml"
     argv = "--joint", "knee", "--ticks", "0", "--within", "1s", "--junit", str(report)
-    code, facts = conform(" ".join(OURS), *argv)
+    code, facts = conform(" ".join(BUILT_IN), *argv)
     assert set(results(facts).values()) == {ClauseResult.PASSED}, facts
     assert len(facts["clauses"]) == len(CLAUSES) + 1
     assert code == ExitCode.OK
@@ -48,7 +48,10 @@ def test_built_in_board_passes_every_clause(tmp_path: Path) -> None:
 
 
 def test_built_in_board_passes_a_whole_scenario(tmp_path: Path) -> None:
-    assert tried(OURS, run_clause("storm", 1000), "hip", tmp_path).result is ClauseResult.PASSED
+    assert (
+        run_one_clause(BUILT_IN, run_clause("storm", 1000), "hip", tmp_path).result
+        is ClauseResult.PASSED
+    )
 
 
 def test_smallest_board_passes_the_clauses_of_its_role() -> None:
@@ -61,16 +64,16 @@ def test_smallest_board_passes_the_clauses_of_its_role() -> None:
     ("recipe", "reason"),
     [
         (script_builders.missing_frame, "tick 3:.*torque.*expected.*stall"),
-        (script_builders.said_again, "tick 4:.*6.*expected 4"),
+        (script_builders.repeated_observation, "tick 4:.*6.*expected 4"),
     ],
 )
 def test_smallest_board_fails_clauses_beyond_its_role(
-    recipe: script_builders.Recipe, reason: str, tmp_path: Path
+    recipe: script_builders.ScriptBuilder, reason: str, tmp_path: Path
 ) -> None:
-    clause = next(clause for clause in CLAUSES if clause.recipe is recipe)
-    verdict = tried(SMALLEST, clause, "hip", tmp_path)
+    clause = next(clause for clause in CLAUSES if clause.builder is recipe)
+    verdict = run_one_clause(SMALLEST, clause, "hip", tmp_path)
     assert verdict.result is ClauseResult.FAILED
-    assert re.search(reason, verdict.why)
+    assert re.search(reason, verdict.detail)
 
 
 def test_error_output_of_a_failing_program_is_quoted() -> None:

@@ -13,17 +13,17 @@ import pytest
 from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
-from protocol.process.exit_codes import ExitCode, refused
+from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
 from tests.module_agent.custom_parts import SERVO
 from tests.recorded import read_run
-from tests.system.rig import PATIENCE_S, Rig, eventually, said, status_of
+from tests.system.rig import TIMEOUT_S, Rig, eventually, output_of, status_of
 
 SHORT = "run.duration_s=0.4"
 
 
-def named(folder: Path, body: str, lines: str = "") -> str:
+def scenario_with_servo(folder: Path, body: str, lines: str = "") -> str:
     """Write a scenario whose knee has a servo with this body, and return its path."""
     (folder / "my_servo.py").write_text(SERVO.format(body=body), encoding="utf-8")
     file = folder / "mine.toml"
@@ -33,7 +33,7 @@ def named(folder: Path, body: str, lines: str = "") -> str:
 
 def test_report_and_export_do_not_need_the_controller_file(tmp_path: Path) -> None:
     """Reading a recording runs no user code, so the controller's file need not exist."""
-    file = named(tmp_path, "return 1.0")
+    file = scenario_with_servo(tmp_path, "return 1.0")
     folder = tmp_path / "run"
     result = decmesh("run", file, "--set", SHORT, "--twin", "--json", "--out", str(folder))
     assert result.returncode == ExitCode.OK, result.stderr
@@ -50,7 +50,7 @@ def test_report_and_export_do_not_need_the_controller_file(tmp_path: Path) -> No
 def test_processes_and_twin_have_identical_motion_and_faults(tmp_path: Path) -> None:
     """All boards use a custom election rule, and the knee's servo prints and then fails."""
     body = "print('tick', seen.tick)\n        return 20.0 / (seen.tick - 222)"
-    file = named(tmp_path, body, lines='election = "hysteresis:Hysteresis"')
+    file = scenario_with_servo(tmp_path, body, lines='election = "hysteresis:Hysteresis"')
     (tmp_path / "hysteresis.py").write_bytes(
         Path("deploy/decmesh/scenarios/hysteresis.py").read_bytes()
     )
@@ -73,24 +73,24 @@ def test_boards_with_a_changed_controller_file_are_rejected(
     make_rig: Callable[..., Rig], tmp_path: Path
 ) -> None:
     """This holds whether the board resolves the scenario itself or gets a resolved one."""
-    rig = make_rig(SHORT, source=named(tmp_path, "return 0.0"))
+    rig = make_rig(SHORT, source=scenario_with_servo(tmp_path, "return 0.0"))
     plant = rig.plant()
-    eventually(lambda: "waiting for" in said(plant))
-    file = named(tmp_path, "return 1.0")
+    eventually(lambda: "waiting for" in output_of(plant))
+    file = scenario_with_servo(tmp_path, "return 1.0")
     port = rig.scenario.rig.base_port
     settings = ["--set", SHORT, "--set", f"rig.base_port={port}"]
     unresolved = rig.start("module_agent", "knee", "--scenario", file, *settings)
-    assert unresolved.wait(PATIENCE_S) == refused(EnrolmentVerdict.OTHER_SCENARIO)
+    assert unresolved.wait(TIMEOUT_S) == rejection_code(EnrolmentVerdict.OTHER_SCENARIO)
     resolved = rig.board("knee")
-    assert resolved.wait(PATIENCE_S) == ExitCode.BAD_INPUT
-    assert "my_servo.py: has changed" in said(resolved)
+    assert resolved.wait(TIMEOUT_S) == ExitCode.BAD_INPUT
+    assert "my_servo.py: has changed" in output_of(resolved)
     hip = rig.board("hip")
-    eventually(lambda: "waiting for ankle, knee" in said(plant))
+    eventually(lambda: "waiting for ankle, knee" in output_of(plant))
     assert hip.poll() is None, "the hip has the built-in controller and ignores the file"
 
 
 def test_invalid_controller_class_starts_no_process(tmp_path: Path) -> None:
-    file = named(tmp_path, "return 0.0")
+    file = scenario_with_servo(tmp_path, "return 0.0")
     (tmp_path / "my_servo.py").write_text("class Mine: pass\n")
     line = f"{file}: controller.knee: my_servo:Mine: has no method torque_nm(seen)\n"
     for command in (["run", file, "--out", str(tmp_path / "run")], ["check", file]):
@@ -107,12 +107,12 @@ def test_manually_started_processes_check_the_controller_first(
     make_rig: Callable[..., Rig], tmp_path: Path, module: str
 ) -> None:
     rig = make_rig()
-    file = named(tmp_path, "return 0.0")
+    file = scenario_with_servo(tmp_path, "return 0.0")
     (tmp_path / "my_servo.py").write_text("import no_such_library\n")
     joint = ["knee"] if module == "module_agent" else []
     process = rig.start(module, *joint, "--scenario", file)
-    assert process.wait(PATIENCE_S) == ExitCode.BAD_INPUT
-    assert "ModuleNotFoundError: No module named 'no_such_library'" in said(process)
+    assert process.wait(TIMEOUT_S) == ExitCode.BAD_INPUT
+    assert "ModuleNotFoundError: No module named 'no_such_library'" in output_of(process)
 
 
 WAITS = """import pathlib
@@ -126,16 +126,16 @@ def test_hanging_controller_is_reported_and_waited_for(
 ) -> None:
     """Lockstep has no timeout, since the board may be in a debugger. Waiting changes nothing."""
     go = tmp_path / "go"
-    rig = make_rig(SHORT, source=named(tmp_path, WAITS.format(go=str(go))))
+    rig = make_rig(SHORT, source=scenario_with_servo(tmp_path, WAITS.format(go=str(go))))
     plant = rig.plant("--progress", "--spool", str(rig.folder / "run.spool"))
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
-    eventually(lambda: "knee: stuck in tick 100, in " in said(boards["knee"]))
-    assert "my_servo.py:" in said(boards["knee"])
-    eventually(lambda: "knee is stuck in tick 100" in said(plant))
+    eventually(lambda: "knee: stuck in tick 100, in " in output_of(boards["knee"]))
+    assert "my_servo.py:" in output_of(boards["knee"])
+    eventually(lambda: "knee is stuck in tick 100" in output_of(plant))
     assert [board["stuck"] for board in status_of(rig.address)["boards"]] == [0, 1, 0]
     go.touch()
     processes = [plant, *boards.values()]
-    assert [process.wait(PATIENCE_S) for process in processes] == [ExitCode.OK] * 4
+    assert [process.wait(TIMEOUT_S) for process in processes] == [ExitCode.OK] * 4
     run = read_run(rig.folder)
     assert run is not None
     twin = trajectory(rig.scenario, *run_twin(rig.scenario))
@@ -146,12 +146,12 @@ def test_hanging_controller_is_reported_and_waited_for(
 def test_hanging_controller_can_be_stopped(make_rig: Callable[..., Rig], tmp_path: Path) -> None:
     """This also holds if the controller catches every `Exception`."""
     body = "while seen.tick == 100:\n            try: pass\n            except Exception: pass"
-    rig = make_rig(SHORT, source=named(tmp_path, f"{body}\n        return 0.0"))
+    rig = make_rig(SHORT, source=scenario_with_servo(tmp_path, f"{body}\n        return 0.0"))
     rig.plant()
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
-    eventually(lambda: "stuck in tick 100" in said(boards["knee"]))
+    eventually(lambda: "stuck in tick 100" in output_of(boards["knee"]))
     boards["knee"].send_signal(signal.SIGINT)
-    assert boards["knee"].wait(PATIENCE_S) == ExitCode.STOPPED
+    assert boards["knee"].wait(TIMEOUT_S) == ExitCode.STOPPED
 
 
 def test_failed_board_is_shown_and_can_be_replaced(
@@ -164,9 +164,9 @@ def test_failed_board_is_shown_and_can_be_replaced(
     body += "            raise ValueError('just once')\n        return -200.0 * seen.error_rad"
     # It then stands even with a limp knee.
     upright = [f"board.{i}.initial_deg=0" for i in range(3)]
-    rig = make_rig("run.duration_s=600", *upright, source=named(tmp_path, body))
+    rig = make_rig("run.duration_s=600", *upright, source=scenario_with_servo(tmp_path, body))
     plant = rig.plant("--pace", "0.2")
-    eventually(lambda: "waiting for" in said(plant))
+    eventually(lambda: "waiting for" in output_of(plant))
     assert [board["state"] for board in status_of(rig.address)["boards"]] == ["absent"] * 3
     knee = rig.board("knee")
     eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "enrolling")
@@ -186,7 +186,7 @@ def test_failed_board_is_shown_and_can_be_replaced(
     eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "running")
     assert status_of(rig.address)["boards"][1]["fault"] is None
     plant.send_signal(signal.SIGINT)
-    plant.wait(PATIENCE_S)
+    plant.wait(TIMEOUT_S)
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
@@ -194,7 +194,9 @@ def test_a_twin_in_which_a_controller_hangs_can_be_stopped(
     tmp_path: Path, number: signal.Signals
 ) -> None:
     """The interrupted tick is discarded, and all earlier ticks are recorded."""
-    file = named(tmp_path, "while seen.tick == 300:\n            pass\n        return 0.0")
+    file = scenario_with_servo(
+        tmp_path, "while seen.tick == 300:\n            pass\n        return 0.0"
+    )
     run = tmp_path / "run"
     command = [sys.executable, "-m", "decmesh", "run", file, "--twin", "--out", str(run)]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
@@ -202,13 +204,13 @@ def test_a_twin_in_which_a_controller_hangs_can_be_stopped(
         line = process.stderr.readline()
         assert line.startswith("knee: stuck in tick 300, in my_servo.py:")
         process.send_signal(number)
-        assert process.wait(PATIENCE_S) == ExitCode.STOPPED
+        assert process.wait(TIMEOUT_S) == ExitCode.STOPPED
     assert json.loads((run / "summary.json").read_text())["ticks"] == 300
     replayed = decmesh("replay", str(run), "--controllers", str(tmp_path))
     assert replayed.stdout == "identical: 300 ticks\n"
 
 
-RUDE = """import atexit, os, subprocess, sys, threading, time
+MISBEHAVES = """import atexit, os, subprocess, sys, threading, time
         if seen.tick == 1:
             subprocess.Popen(['sleep', '600'])
             threading.Thread(target=time.sleep, args=(600,)).start()
@@ -226,7 +228,7 @@ def test_controller_that_tampers_with_its_process_does_not_affect_the_run(
     """It changes directory, closes its output, and leaves a thread and a child process running."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[2]))
-    file = named(tmp_path, RUDE)
+    file = scenario_with_servo(tmp_path, MISBEHAVES)
     result = decmesh("run", file, *mode, "--set", "run.duration_s=0.05", "--out", "run")
     assert result.returncode == ExitCode.OK, result.stderr
     assert sorted(path.name for path in (tmp_path / "run").iterdir()) == [
@@ -246,7 +248,7 @@ DIES = "import os\n        if seen.tick == 150: os.kill(os.getpid(), 9)\n       
 
 def test_boards_that_kill_themselves_are_recorded_as_deaths(tmp_path: Path) -> None:
     """All die in one tick. The run completes and replays, and the exit code shows the deaths."""
-    file = named(tmp_path, DIES).replace("mine.toml", "all.toml")
+    file = scenario_with_servo(tmp_path, DIES).replace("mine.toml", "all.toml")
     Path(file).write_text('extends = "paper"\ncontroller = "my_servo:Mine"\n')
     folder = tmp_path / "run"
     result = decmesh("run", file, "--set", SHORT, "--json", "--out", str(folder))

@@ -7,11 +7,11 @@ import time
 
 import pytest
 
-from module_agent.firmware.enrolment import UNANSWERED_S
+from module_agent.firmware.enrolment import REPLY_TIMEOUT_S
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.datagrams import HANDSHAKE_MS
 from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, eventually, said
+from tests.system.rig import TIMEOUT_S, eventually, output_of
 from tests.system.test_namespaces import rig, running, tick  # noqa: F401 - rig is a fixture
 from tests.system.test_realtime import HEAVY
 
@@ -42,7 +42,7 @@ def test_a_lossy_robot_starts_takes_commands_reports_an_outage_and_replays(tmp_p
         assert any("ankle-knee recovered" in line for line in launcher.stderr)
         wait_ticks(folder, 100)
         launcher.send_signal(signal.SIGINT)
-        launcher.communicate(timeout=PATIENCE_S)
+        launcher.communicate(timeout=TIMEOUT_S)
     summary = json.loads((folder / "summary.json").read_bytes())
     outages = summary["realtime"]["silent_links"]
     assert any(outage["link"] == "ankle-knee" and outage["recovered"] for outage in outages)
@@ -56,17 +56,17 @@ def test_processes_started_by_hand_complete_a_run(make_rig):
     robot = make_rig(*SETTINGS, "run.duration_s=0.5")
     boards = [robot.board(joint) for joint in reversed(robot.scenario.joints)]
     processes = [*boards, robot.plant()]
-    assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in processes] == [0, 0, 0, 0]
 
 
 def test_boards_that_wait_long_for_the_plant_keep_their_ports(make_rig):
     """They reopen their sessions meanwhile, and QUIC releases a port only after draining."""
     robot = make_rig(*SETTINGS, "run.duration_s=0.2")
     boards = [robot.board(joint) for joint in robot.scenario.joints]
-    eventually(lambda: all("waiting for the plant" in said(board) for board in boards))
-    time.sleep(UNANSWERED_S + 1e-3 * HANDSHAKE_MS)
+    eventually(lambda: all("waiting for the plant" in output_of(board) for board in boards))
+    time.sleep(REPLY_TIMEOUT_S + 1e-3 * HANDSHAKE_MS)
     for process in (robot.plant(), *boards):
-        assert process.wait(PATIENCE_S) == 0, said(process)
+        assert process.wait(TIMEOUT_S) == 0, output_of(process)
 
 
 @pytest.mark.parametrize("setting", ["run.mode=lockstep", 'board.knee.command=["true"]'])

@@ -6,11 +6,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-from decmesh.hosts.parts import parts, placed
+from decmesh.hosts.parts import parts, with_named_hosts
 from decmesh.launch.rigs import claim
 from decmesh.scenario.load import load
 from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, twin_digest
+from tests.system.rig import TIMEOUT_S, twin_digest
 
 SHORT = "run.duration_s=0.3"
 
@@ -33,10 +33,10 @@ def test_deployed_robot_started_in_reverse_order_matches_the_twin(tmp_path: Path
                 cwd=robot / part.name,
                 env={**os.environ, "XDG_RUNTIME_DIR": str(runtime_dir)},
             )
-            for part in reversed(parts(placed(load("paper", settings)), {}))
+            for part in reversed(parts(with_named_hosts(load("paper", settings)), {}))
         ]
         try:
-            codes = [process.wait(PATIENCE_S) for process in processes]
+            codes = [process.wait(TIMEOUT_S) for process in processes]
         finally:
             for process in processes:
                 process.kill()

@@ -14,7 +14,7 @@ from tests.system.rig import twin_digest
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 SMALLEST = ["{python}", "deploy/boards/smallest_board.py", "{board}"]
-OURS = ["{python}", "-m", "module_agent", "{joint}", "--scenario", "{scenario}"]
+BUILT_IN = ["{python}", "-m", "module_agent", "{joint}", "--scenario", "{scenario}"]
 
 
 def run(folder: Path, scenario: str, commands: dict[int, list[str]], *settings: str) -> str:
@@ -52,7 +52,7 @@ def test_external_board_with_identical_output_is_fully_verified(tmp_path: Path) 
     folder = tmp_path / "run"
     replug = '[{do="unplug", joint="knee", at_s=0.1}, {do="plug", joint="knee", at_s=0.2}]'
     settings = ["run.duration_s=0.4", f"event={replug}"]
-    run(folder, "lossy", {1: OURS}, *settings)
+    run(folder, "lossy", {1: BUILT_IN}, *settings)
     code, facts = replayed(folder)
     assert (code, facts["identical"]) == (ExitCode.OK, True), facts
     summary = json.loads((folder / "summary.json").read_text())
@@ -61,7 +61,7 @@ def test_external_board_with_identical_output_is_fully_verified(tmp_path: Path) 
 
 def test_external_board_in_realtime_replays_from_its_recorded_output(tmp_path: Path) -> None:
     folder = tmp_path / "run"
-    run(folder, "paper", {2: OURS}, "run.duration_s=0.5", "run.mode=realtime")
+    run(folder, "paper", {2: BUILT_IN}, "run.duration_s=0.5", "run.mode=realtime")
     spool = read_spool_of(folder)
     assert spool.realtime
     code, facts = replayed(folder)

@@ -15,9 +15,9 @@ from protocol.wire import keys
 from protocol.wire.enrolment import EnrolmentRequest, encode_enrolment
 from protocol.wire.frames import VERSION
 from protocol.wire.wiring import rig_of
-from tests.system.rig import PATIENCE_S, Process, Rig, eventually, said
-from tests.system.test_abuse import attacker, wait_until_heard
-from tests.system.test_controllers import named
+from tests.system.rig import TIMEOUT_S, Process, Rig, eventually, output_of
+from tests.system.test_abuse import attacker, wait_for_subscribers
+from tests.system.test_controllers import scenario_with_servo
 
 GROWTH_MB_MAX = 60.0
 """Allows for the data that arrives between two queue checks. A whole flood is over 300 MB."""
@@ -26,8 +26,8 @@ WINDOWS_MIN, WINDOWS, WINDOW_S = 3, 12, 1.0
 
 Other load may slow any window, so the test adds windows until one shows the required rate.
 """
-REQUESTS_A_S, FRAMES_A_S = 300, 2000
-STANDS = [f"board.{i}.initial_deg=0" for i in range(3)]
+REQUESTS_PER_S, FRAMES_PER_S = 300, 2000
+UPRIGHT = [f"board.{i}.initial_deg=0" for i in range(3)]
 
 
 def resident_mb(process: Process) -> float:
@@ -36,11 +36,13 @@ def resident_mb(process: Process) -> float:
 
 def tick_of(plant: Process) -> int:
     """Return the last tick in the plant's progress output."""
-    return int([line for line in said(plant).splitlines() if line[:1].isdigit()][-1].split()[0])
+    return int(
+        [line for line in output_of(plant).splitlines() if line[:1].isdigit()][-1].split()[0]
+    )
 
 
 @contextmanager
-def storm(send: Callable[[], None], rate_hz: float | None) -> Iterator[None]:
+def flood(send: Callable[[], None], rate_hz: float | None) -> Iterator[None]:
     """Call `send` repeatedly in a thread: `rate_hz` times per second, or at full speed if None."""
     stop = threading.Event()
 
@@ -61,7 +63,7 @@ def storm(send: Callable[[], None], rate_hz: float | None) -> Iterator[None]:
         thread.join()
 
 
-def ticks_a_second(plant: Process) -> float:
+def ticks_per_s(plant: Process) -> float:
     before, started_s = tick_of(plant), time.monotonic()
     time.sleep(WINDOW_S)
     return (tick_of(plant) - before) / (time.monotonic() - started_s)
@@ -71,16 +73,16 @@ def test_robot_keeps_running_under_floods_of_requests_and_garbage(
     make_rig: Callable[..., Rig],
 ) -> None:
     """The plant is flooded with invalid enrolment requests and garbage torque frames."""
-    rig = make_rig("run.duration_s=600", *STANDS)
+    rig = make_rig("run.duration_s=600", *UPRIGHT)
     plant = rig.plant("--progress")
     for joint in rig.scenario.joints:
         rig.board(joint)
-    eventually(lambda: len(said(plant).splitlines()) > 5)
+    eventually(lambda: len(output_of(plant).splitlines()) > 5)
     name, rng = rig.scenario.rig.name, random.Random(1)
     shares, sent = list[float](), 0
     with attacker(rig_of(rig.scenario)) as session:
         torques = [keys.torque(name, joint) for joint in rig.scenario.joints]
-        wait_until_heard(session, torques)
+        wait_for_subscribers(session, torques)
 
         def request_enrolment() -> None:
             nonlocal sent
@@ -94,13 +96,13 @@ def test_robot_keeps_running_under_floods_of_requests_and_garbage(
 
         before_mb = resident_mb(plant)
         while len(shares) < WINDOWS and (len(shares) < WINDOWS_MIN or max(shares) <= 0.5):
-            quiet_rate = ticks_a_second(plant)
-            with storm(request_enrolment, REQUESTS_A_S), storm(send_garbage, FRAMES_A_S):
-                shares.append(ticks_a_second(plant) / quiet_rate)
+            quiet_rate = ticks_per_s(plant)
+            with flood(request_enrolment, REQUESTS_PER_S), flood(send_garbage, FRAMES_PER_S):
+                shares.append(ticks_per_s(plant) / quiet_rate)
         grown_mb = resident_mb(plant) - before_mb
     assert max(shares) > 0.5
     assert grown_mb < GROWTH_MB_MAX
-    lines = [line for line in said(plant).splitlines() if "rejected a board for knee" in line]
+    lines = [line for line in output_of(plant).splitlines() if "rejected a board for knee" in line]
     assert 0 < len(lines) <= 3 * len(shares) < sent / 10
 
 
@@ -115,17 +117,17 @@ def test_receive_queue_stays_bounded_while_a_controller_hangs(
 ) -> None:
     """The board's observation and link keys are flooded, and the run then completes."""
     go = tmp_path / "go"
-    settings = ["run.duration_s=0.3", *STANDS]
-    rig = make_rig(*settings, source=named(tmp_path, HANGS.format(go=str(go))))
+    settings = ["run.duration_s=0.3", *UPRIGHT]
+    rig = make_rig(*settings, source=scenario_with_servo(tmp_path, HANGS.format(go=str(go))))
     plant = rig.plant()
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     knee, name = boards["knee"], rig.scenario.rig.name
-    eventually(lambda: "stuck in tick 50" in said(knee))
+    eventually(lambda: "stuck in tick 50" in output_of(knee))
     before_mb, rng, sent = resident_mb(knee), random.Random(1), 0
     payloads = [rng.randbytes(200) for _ in range(100)]
     with attacker(rig_of(rig.scenario)) as session:
         targets = [keys.observation(name, "knee"), keys.link(name, "hip", "knee")]
-        wait_until_heard(session, targets)
+        wait_for_subscribers(session, targets)
         publishers = [session.declare_publisher(target) for target in targets]
 
         def send_garbage() -> None:
@@ -134,9 +136,9 @@ def test_receive_queue_stays_bounded_while_a_controller_hangs(
                 publisher.put(payloads[sent % len(payloads)])
             sent += 1
 
-        with storm(send_garbage, None):
-            eventually(lambda: sent > 200_000, patience_s=120.0)
+        with flood(send_garbage, None):
+            eventually(lambda: sent > 200_000, timeout_s=120.0)
         assert resident_mb(knee) - before_mb < GROWTH_MB_MAX
         go.touch()
-        codes = [process.wait(PATIENCE_S) for process in (plant, *boards.values())]
+        codes = [process.wait(TIMEOUT_S) for process in (plant, *boards.values())]
     assert codes == [ExitCode.OK] * 4

@@ -32,14 +32,14 @@ from tests.commands import decmesh
 from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
-    PATIENCE_S,
+    TIMEOUT_S,
     Launched,
     Process,
     Rig,
     eventually,
     full_speed,
-    moves,
-    said,
+    has_started,
+    output_of,
     status_of,
     twin_digest,
 )
@@ -73,10 +73,10 @@ def test_scheduled_deaths_of_real_processes_equal_the_twin(tmp_path: Path, scena
     assert run.state_sha256 == twin_digest(*SHORT[scenario], source=scenario)
 
 
-def ended(run: Launched) -> tuple[Trajectory, str]:
+def stop_run(run: Launched) -> tuple[Trajectory, str]:
     """Stop the run; return its trajectory and its standard error."""
     run.launcher.send_signal(signal.SIGINT)
-    _, errors = run.launcher.communicate(timeout=PATIENCE_S)
+    _, errors = run.launcher.communicate(timeout=TIMEOUT_S)
     assert "Traceback" not in errors
     recorded = read_run(run.folder)
     assert recorded is not None
@@ -96,7 +96,7 @@ def launch(tmp_path: Path) -> Iterator[Callable[..., Launched]]:
         run.kill()
 
 
-def happened(run: Trajectory, tag: str) -> list[tuple[int, Any]]:
+def events_tagged(run: Trajectory, tag: str) -> list[tuple[int, Any]]:
     return [(tick, event) for tick, event in run.events if tag_of(event) == tag]
 
 
@@ -106,25 +106,25 @@ def test_killed_board_is_named_and_the_run_continues(launch: Callable[..., Launc
     eventually(lambda: run.board("knee")["state"] == "absent")
     tick = run.status()["tick"]
     eventually(lambda: run.status()["tick"] > tick + 100)
-    recorded, errors = ended(run)
-    ((died, event),) = happened(recorded, "gone") + happened(recorded, "gone_midway")
+    recorded, errors = stop_run(run)
+    ((died, event),) = events_tagged(recorded, "gone") + events_tagged(recorded, "gone_midway")
     assert (event.board, event.why) == (1, "died")
     assert "knee died at tick" in errors
     assert not recorded.state[died + 1 :, 1].any(), "no board drives the knee any more"
-    assert happened(recorded, "sides")[0][1] == Sides(((0,), (2,)))
+    assert events_tagged(recorded, "sides")[0][1] == Sides(((0,), (2,)))
 
 
 def test_boards_are_unplugged_and_plugged_in_by_command(launch: Callable[..., Launched]) -> None:
     run = launch()
-    assert run.ask("unplug", "hip").returncode == ExitCode.OK
+    assert run.command("unplug", "hip").returncode == ExitCode.OK
     eventually(lambda: run.board("hip")["state"] == "absent")
-    again = run.ask("unplug", "hip")
-    assert again.returncode == ExitCode.REFUSED
+    again = run.command("unplug", "hip")
+    assert again.returncode == ExitCode.REJECTED
     assert again.stderr == "hip is not plugged in\n"
-    assert run.ask("plug", "hip").returncode == ExitCode.OK
+    assert run.command("plug", "hip").returncode == ExitCode.OK
     eventually(lambda: run.board("hip")["state"] == "running")
-    recorded, _ = ended(run)
-    assert [event for _, event in happened(recorded, "admitted")][-1] == Admission(2, 2)
+    recorded, _ = stop_run(run)
+    assert [event for _, event in events_tagged(recorded, "admitted")][-1] == Admission(2, 2)
 
 
 def test_a_board_started_by_hand_takes_the_place_of_a_dead_one(
@@ -137,38 +137,38 @@ def test_a_board_started_by_hand_takes_the_place_of_a_dead_one(
     command = [sys.executable, "-m", "module_agent", "knee", "--scenario", scenario]
     board = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
     eventually(lambda: run.board("knee")["state"] == "running")
-    ended(run)
-    _, errors = board.communicate(timeout=PATIENCE_S)
+    stop_run(run)
+    _, errors = board.communicate(timeout=TIMEOUT_S)
     assert board.returncode == ExitCode.OK
     assert "Traceback" not in errors
 
 
 def test_links_are_cut_and_healed_by_command(launch: Callable[..., Launched]) -> None:
     run = launch()
-    assert run.ask("cut", "ankle-knee").returncode == ExitCode.OK
+    assert run.command("cut", "ankle-knee").returncode == ExitCode.OK
     eventually(lambda: run.board("ankle")["state"] == "reckoning")
-    assert run.ask("heal").returncode == ExitCode.OK
+    assert run.command("heal").returncode == ExitCode.OK
     eventually(lambda: run.board("ankle")["state"] == "running")
-    assert run.ask("cut", "--one-way", "knee-ankle").returncode == ExitCode.OK
+    assert run.command("cut", "--one-way", "knee-ankle").returncode == ExitCode.OK
 
     def one_way_links() -> list[tuple[str, str]]:
         return [(link["from"], link["to"]) for link in run.status()["links"] if link["one_way"]]
 
     eventually(lambda: one_way_links() == [("knee", "ankle")])
-    assert run.ask("loss", "0.2", "knee-hip").returncode == ExitCode.OK
-    assert run.ask("delay", "3ms", "knee-hip").returncode == ExitCode.OK
-    pushed = json.loads(run.ask("push", "5N", "--for", "20ms", "--json").stdout)
+    assert run.command("loss", "0.2", "knee-hip").returncode == ExitCode.OK
+    assert run.command("delay", "3ms", "knee-hip").returncode == ExitCode.OK
+    pushed = json.loads(run.command("push", "5N", "--for", "20ms", "--json").stdout)
     assert set(pushed) == {"tick", "at_s"}
-    assert run.ask("reference", "hip", "1deg").returncode == ExitCode.OK
-    assert run.ask("cut", "ankle-hip").returncode == ExitCode.BAD_INPUT
-    recorded, _ = ended(run)
+    assert run.command("reference", "hip", "1deg").returncode == ExitCode.OK
+    assert run.command("cut", "ankle-hip").returncode == ExitCode.BAD_INPUT
+    recorded, _ = stop_run(run)
     commands = [
         event for _, event in recorded.events if isinstance(event, LinkChange | LinkRepair | Push)
     ]
     assert commands[0] == LinkChange(((0, 1), (1, 0)), {"cut": 1.0})
-    ((tick, _),) = happened(recorded, "push")
+    ((tick, _),) = events_tagged(recorded, "push")
     assert tick >= pushed["tick"] == round(pushed["at_s"] * 1000)
-    assert happened(recorded, "sides")[0][1] == Sides(((0,), (1, 2)))
+    assert events_tagged(recorded, "sides")[0][1] == Sides(((0,), (1, 2)))
 
 
 def test_a_frozen_board_is_waited_for_by_name(make_rig: Callable[..., Rig]) -> None:
@@ -176,13 +176,13 @@ def test_a_frozen_board_is_waited_for_by_name(make_rig: Callable[..., Rig]) -> N
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     boards["knee"].send_signal(signal.SIGSTOP)
-    eventually(lambda: "waits for knee" in said(plant))
+    eventually(lambda: "waits for knee" in output_of(plant))
     boards["knee"].send_signal(signal.SIGCONT)
     full_speed(rig.address, plant)
     processes: list[Process] = [plant, *boards.values()]
-    assert [process.wait(PATIENCE_S) for process in processes] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in processes] == [0, 0, 0, 0]
     run = read_run(rig.folder)
     assert run is not None
     assert run.state_sha256 == twin_digest("run.duration_s=0.4"), "waiting changes nothing"
@@ -194,13 +194,13 @@ def test_a_plant_that_is_paused_in_a_debugger_is_waited_for(make_rig: Callable[.
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     plant.send_signal(signal.SIGSTOP)
     time.sleep(2.0)
     assert all(board.poll() is None for board in boards)
     plant.send_signal(signal.SIGCONT)
     full_speed(rig.address, plant)
-    assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (plant, *boards)] == [0, 0, 0, 0]
     run = read_run(rig.folder)
     assert run is not None
     assert run.state_sha256 == twin_digest("run.duration_s=0.4")
@@ -212,17 +212,17 @@ def test_with_a_timeout_a_frozen_board_is_evicted_and_enrols_again(
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
     plant = rig.plant("--progress", "--patience", "200ms")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     boards["knee"].send_signal(signal.SIGSTOP)
-    eventually(lambda: "knee was silent for too long; continuing without it" in said(plant))
-    lines = len(said(plant).splitlines())
-    eventually(lambda: len(said(plant).splitlines()) > lines)
+    eventually(lambda: "knee was silent for too long; continuing without it" in output_of(plant))
+    lines = len(output_of(plant).splitlines())
+    eventually(lambda: len(output_of(plant).splitlines()) > lines)
     time.sleep(0.2)
     boards["knee"].send_signal(signal.SIGCONT)
-    eventually(lambda: "enrolling again" in said(boards["knee"]))
+    eventually(lambda: "enrolling again" in output_of(boards["knee"]))
     eventually(lambda: status_of(rig.address)["boards"][1]["state"] == State.RUNNING.name.lower())
     plant.send_signal(signal.SIGINT)
-    assert [board.wait(PATIENCE_S) for board in boards.values()] == [ExitCode.OK] * 3
+    assert [board.wait(TIMEOUT_S) for board in boards.values()] == [ExitCode.OK] * 3
 
 
 def test_processes_equal_the_twin_on_hardware_that_fails(tmp_path: Path) -> None:
@@ -249,30 +249,30 @@ def test_constant_status_queries_do_not_postpone_an_eviction(make_rig: Callable[
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
     plant = rig.plant("--progress", "--patience", "1500ms")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     with ControlClient(rig_of(rig.scenario)) as client:
         boards["knee"].send_signal(signal.SIGSTOP)
         waits = []
 
         def evicted() -> bool:
             waits.extend(client.status()["waits_for"])
-            return "knee was silent for too long" in said(plant)
+            return "knee was silent for too long" in output_of(plant)
 
         eventually(evicted)
     assert "knee" in waits
-    assert "waits for knee" in said(plant)
+    assert "waits for knee" in output_of(plant)
 
 
 def test_failed_plug_is_reported_and_the_run_continues(tmp_path: Path) -> None:
     """The scenario file is missing. Both the plug command and the status report the failure."""
     run = Launched(tmp_path / "run", *SLOWLY)
     try:
-        assert run.ask("unplug", "knee").returncode == ExitCode.OK
+        assert run.command("unplug", "knee").returncode == ExitCode.OK
         file = run.folder / "scenario.json"
         content = file.read_bytes()
         file.unlink()
-        result = run.ask("plug", "knee")
-        assert result.returncode == ExitCode.REFUSED
+        result = run.command("plug", "knee")
+        assert result.returncode == ExitCode.REJECTED
         start = "knee could not be plugged in: its process ended with code 2: "
         assert result.stderr.startswith(start)
         tick = run.status()["tick"]
@@ -282,7 +282,7 @@ def test_failed_plug_is_reported_and_the_run_continues(tmp_path: Path) -> None:
         os.kill(run.pid("hip"), signal.SIGSTOP)
         eventually(lambda: run.status()["waits_for"] == ["hip"])
         os.kill(run.pid("hip"), signal.SIGCONT)
-        assert run.ask("plug", "knee").returncode == ExitCode.OK
+        assert run.command("plug", "knee").returncode == ExitCode.OK
         assert run.board("knee")["plug_failure"] is None
     finally:
         run.kill()
@@ -294,24 +294,24 @@ def test_frozen_board_can_be_unplugged_and_delayed_commands_name_it(
     """A `plug` while another process is frozen returns in bounded time and names the cause."""
     run = Launched(tmp_path / "run", *SLOWLY)
     try:
-        assert run.ask("unplug", "hip").returncode == ExitCode.OK
+        assert run.command("unplug", "hip").returncode == ExitCode.OK
         eventually(lambda: run.board("hip")["state"] == "absent")
         os.kill(run.pid("knee"), signal.SIGSTOP)
         eventually(lambda: run.status()["late"] == ["knee"])
         tick = run.status()["tick"]
-        result = run.ask("push", "5N")
+        result = run.command("push", "5N")
         assert result.stdout.endswith(f"; tick {tick} waits for knee\n")
-        result = run.ask("plug", "knee")
+        result = run.command("plug", "knee")
         rejection = "knee is plugged in already, but is not responding; unplug it first\n"
-        assert (result.returncode, result.stderr) == (ExitCode.REFUSED, rejection)
-        result = run.ask("plug", "hip")
+        assert (result.returncode, result.stderr) == (ExitCode.REJECTED, rejection)
+        result = run.command("plug", "hip")
         waits = f"hip will be plugged in when the run continues: tick {tick} waits for knee\n"
-        assert (result.returncode, result.stderr) == (ExitCode.REFUSED, waits)
-        assert run.ask("unplug", "knee").returncode == ExitCode.OK
+        assert (result.returncode, result.stderr) == (ExitCode.REJECTED, waits)
+        assert run.command("unplug", "knee").returncode == ExitCode.OK
         eventually(lambda: run.status()["tick"] > tick)
-        assert run.ask("plug", "knee").returncode == ExitCode.OK
+        assert run.command("plug", "knee").returncode == ExitCode.OK
         assert run.board("knee")["incarnation"] == run.board("hip")["incarnation"] == 2
-        recorded, errors = ended(run)
+        recorded, errors = stop_run(run)
         assert (tick, MidwayDeparture(1, "unplugged")) in recorded.events
         assert recorded.lost.deaths == []
         assert f"knee was unplugged in tick {tick} " in errors
@@ -327,7 +327,7 @@ def test_manual_plug_and_unplug_give_instructions_and_time_out(
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
     plant = rig.plant("--plug-within", "1s", "--spool", str(rig.folder / "run.spool"))
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
-    eventually(lambda: "the run begins" in said(plant))
+    eventually(lambda: "the run begins" in output_of(plant))
     start = f"start knee within 1 s: python -m module_agent knee --scenario {rig.file}"
     with ControlClient(rig_of(rig.scenario)) as client:
 
@@ -338,20 +338,20 @@ def test_manual_plug_and_unplug_give_instructions_and_time_out(
         assert client.command(Unplug(1))["to_do"] == "end the process of knee within 1 s"
         eventually(lambda: client.status()["boards"][1]["unplug_failure"] is not None)
         unplug_failure = "knee could not be unplugged: its process has not ended within 1 s"
-        assert f"{unplug_failure}; continuing with it" in said(plant)
+        assert f"{unplug_failure}; continuing with it" in output_of(plant)
         wait_for_next_tick()
         boards["knee"].kill()
         eventually(lambda: client.status()["boards"][1]["state"] == "absent")
         reply = client.command(Plug(1))
         assert reply["to_do"] == start
         eventually(lambda: client.status()["boards"][1]["plug_failure"] is not None)
-        assert f"tick {reply['tick']}: {start}" in said(plant)
+        assert f"tick {reply['tick']}: {start}" in output_of(plant)
         plug_failure = "knee could not be plugged in: it has not enrolled within 1 s"
-        assert f"{plug_failure}; continuing without it" in said(plant)
+        assert f"{plug_failure}; continuing without it" in output_of(plant)
         wait_for_next_tick()
         boards["again"] = rig.board("knee")
         eventually(lambda: client.status()["boards"][1]["state"] == "running")
     plant.send_signal(signal.SIGINT)
-    assert plant.wait(PATIENCE_S) == ExitCode.STOPPED
+    assert plant.wait(TIMEOUT_S) == ExitCode.STOPPED
     assert decmesh("recover", str(rig.folder)).returncode == ExitCode.OK
     assert decmesh("replay", str(rig.folder)).stdout.startswith("identical: ")

@@ -12,7 +12,7 @@ from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from tests.commands import decmesh
 from tests.recorded import read_run
-from tests.system.rig import PATIENCE_S, Rig, eventually, said, twin_digest
+from tests.system.rig import TIMEOUT_S, Rig, eventually, output_of, twin_digest
 
 
 def burn() -> None:
@@ -58,13 +58,15 @@ def test_processes_can_be_started_in_any_order(
     """The hip starts first, then the plant, then the others. Each logs which peers it waits for."""
     rig = make_rig("run.duration_s=0.2")
     hip = rig.board("hip")
-    eventually(lambda: "hip: waiting for the plant of rig 'robot' at tcp/127.0.0.1:" in said(hip))
+    eventually(
+        lambda: "hip: waiting for the plant of rig 'robot' at tcp/127.0.0.1:" in output_of(hip)
+    )
     plant = rig.plant("--spool", str(tmp_path / "run.spool"))
-    eventually(lambda: "plant: waiting for ankle, knee" in said(plant))
-    eventually(lambda: "hip: enrolled; waiting for knee" in said(hip))
+    eventually(lambda: "plant: waiting for ankle, knee" in output_of(plant))
+    eventually(lambda: "hip: enrolled; waiting for knee" in output_of(hip))
     ankle = rig.board("ankle")
     knee = rig.board("knee")
-    assert [process.wait(PATIENCE_S) for process in (plant, ankle, knee, hip)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (plant, ankle, knee, hip)] == [0, 0, 0, 0]
     run = read_run(tmp_path)
     assert run is not None
     assert run.state_sha256 == twin_digest("run.duration_s=0.2")

@@ -16,12 +16,12 @@ import pytest
 from decmesh.launch.processes import RunFailedError
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.network import EpochBatch
-from decmesh.studies.consensus.network import play as play_in_twin
-from decmesh.studies.consensus.processes import boards_max, play
+from decmesh.studies.consensus.network import run_batch as play_in_twin
+from decmesh.studies.consensus.processes import boards_max, run_processes
 from decmesh.studies.consensus.run import grid
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, alive, children_of, command_line, eventually
+from tests.system.rig import TIMEOUT_S, alive, children_of, command_line, eventually
 
 EPOCHS = 60
 ELECTOR = "module_agent.process.elector_runtime"
@@ -46,7 +46,7 @@ def test_processes_count_the_same_rounds_as_the_twin(
         graph = str(tmp_path / "switching")
         Path(graph).write_text("a b\nb c 1,3\nc d 2\nd a\nc a 1\n", encoding="utf-8")
     selected = case(graph, boards, loss, rounds=rounds)
-    with closing(play(selected)) as epochs:
+    with closing(run_processes(selected)) as epochs:
         measured = list(epochs)
     twin = play_in_twin(EpochBatch(selected, 0, EPOCHS))
     assert [epoch._replace(wall_ms=None) for epoch in measured] == twin.epochs
@@ -57,7 +57,7 @@ def test_processes_count_the_same_rounds_as_the_twin(
 
 def test_dead_board_is_named_and_ends_the_measurement_and_all_processes() -> None:
     selected = case("line", 3, 0.0)._replace(epochs=10**6)
-    with closing(play(selected)) as epochs:
+    with closing(run_processes(selected)) as epochs:
         next(epochs)
         children = [pid for pid in children_of(os.getpid()) if ELECTOR in command_line(pid)]
         assert len(children) == 3
@@ -88,7 +88,7 @@ def test_ctrl_c_keeps_finished_epochs_and_leaves_no_process(tmp_path: Path) -> N
     boards = children_of(launcher.pid)
     eventually(lambda: any(_cpu_s(pid) > 0.5 for pid in boards))
     os.killpg(launcher.pid, signal.SIGINT)
-    out, err = launcher.communicate(timeout=PATIENCE_S)
+    out, err = launcher.communicate(timeout=TIMEOUT_S)
     assert launcher.returncode == ExitCode.STOPPED
     assert not any(map(alive, boards))
     assert re.fullmatch(r"\d+ of 200000 epochs completed\nstopped\n", err)
@@ -124,7 +124,7 @@ def test_port_in_use_is_reported_in_one_line() -> None:
             capture_output=True,
             text=True,
             check=False,
-            timeout=PATIENCE_S,
+            timeout=TIMEOUT_S,
         )
     assert board.returncode == ExitCode.NO_NETWORK
     assert re.match(rf"board0: 127\.0\.0\.1:{port} is in use, ", board.stderr)

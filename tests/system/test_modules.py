@@ -2,10 +2,10 @@
 
 import json
 
-from protocol.process.exit_codes import ExitCode, refused
+from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, eventually, said, status_of
+from tests.system.rig import TIMEOUT_S, eventually, output_of, status_of
 
 EVENTS = (
     'event=[{at_s=0.05,do="plug",joint="neck",module="head"},'
@@ -30,13 +30,13 @@ def test_a_module_that_needs_more_rounds_is_rejected(make_rig):
     for joint in ("ankle", "knee", "hip"):
         rig.board(joint)
     too_far = rig.board("neck", "--module", "head")
-    assert too_far.wait(PATIENCE_S) == refused(EnrolmentVerdict.UNSUITABLE_MODULE)
-    assert "election.rounds" in said(too_far)
+    assert too_far.wait(TIMEOUT_S) == rejection_code(EnrolmentVerdict.UNSUITABLE_MODULE)
+    assert "election.rounds" in output_of(too_far)
     rejected = decmesh("plug", "neck", "--module", "head", "--rig", rig.address)
-    assert rejected.returncode == ExitCode.REFUSED
+    assert rejected.returncode == ExitCode.REJECTED
     assert "election.rounds" in rejected.stderr
     assert decmesh("stop", "--rig", rig.address).returncode == 0
-    plant.wait(PATIENCE_S)
+    plant.wait(TIMEOUT_S)
 
 
 def test_a_module_started_by_hand_joins_and_replays(make_rig, tmp_path):
@@ -45,10 +45,10 @@ def test_a_module_started_by_hand_joins_and_replays(make_rig, tmp_path):
     plant = rig.plant("--spool", str(spool), "--pace", "0.05")
     for joint in ("ankle", "knee", "hip"):
         rig.board(joint)
-    eventually(lambda: "the run begins" in said(plant))
+    eventually(lambda: "the run begins" in output_of(plant))
     rig.board("neck", "--module", "head")
     eventually(lambda: status_of(rig.address)["boards"][3]["state"] == "running")
     assert status_of(rig.address)["boards"][3]["module"] == "head"
     assert decmesh("stop", "--rig", rig.address).returncode == 0
-    plant.wait(PATIENCE_S)
+    plant.wait(TIMEOUT_S)
     assert decmesh("replay", str(spool)).returncode == 0

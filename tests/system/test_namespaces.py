@@ -16,7 +16,7 @@ import pytest
 
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.system.rig import CRAWL, PATIENCE_S, eventually, full_speed, status_of, twin_digest
+from tests.system.rig import CRAWL, TIMEOUT_S, eventually, full_speed, status_of, twin_digest
 
 
 def ip(*argv: str) -> str:
@@ -72,7 +72,7 @@ def tick(folder: Path) -> int:
     return status_of(folder)["tick"]
 
 
-def stands_still(folder: Path) -> bool:
+def is_stalled(folder: Path) -> bool:
     """Return whether the tick stays the same for 0.5 s."""
     before = tick(folder)
     time.sleep(0.5)
@@ -81,7 +81,7 @@ def stands_still(folder: Path) -> bool:
 
 def check_unchanged(launcher: subprocess.Popen[str]) -> None:
     """Wait for a 0.4 s run to end, and check that its motion matches the in-process run."""
-    output, errors = launcher.communicate(timeout=PATIENCE_S)
+    output, errors = launcher.communicate(timeout=TIMEOUT_S)
     assert launcher.returncode == 0, errors
     assert json.loads(output)["state_sha256"] == twin_digest("run.duration_s=0.4")
 
@@ -102,7 +102,7 @@ def test_broken_cable_stalls_the_run_without_changing_it(
         ankle = address(rig, "ankle")
         ip("-n", f"{rig}-knee", *fault.format(ankle=ankle).split())
         full_speed(tmp_path / "run", launcher)
-        eventually(lambda: stands_still(tmp_path / "run"))
+        eventually(lambda: is_stalled(tmp_path / "run"))
         ip("-n", f"{rig}-knee", *repair.format(ankle=ankle).split())
         check_unchanged(launcher)
     assert hosts(rig) == []
@@ -149,7 +149,7 @@ def test_board_disconnected_from_the_plant_counts_as_dead_and_is_readmitted(
     with reset(tmp_path / "run", rig, "plant") as launcher:
         eventually(lambda: knee(tmp_path / "run")["incarnation"] == 2)
         full_speed(tmp_path / "run", launcher)
-        _, errors = launcher.communicate(timeout=PATIENCE_S)
+        _, errors = launcher.communicate(timeout=TIMEOUT_S)
     assert launcher.returncode == ExitCode.PEER_LOST
     assert "plant: knee died at tick" in errors
     assert "plant: knee is back at tick" in errors
@@ -175,7 +175,7 @@ def test_with_a_timeout_the_plant_continues_without_a_disconnected_board(
         ip("-n", f"{rig}-knee", "link", "set", "plant", "up")
         eventually(lambda: knee(tmp_path / "run")["incarnation"] == 2)
         launcher.send_signal(signal.SIGINT)
-        launcher.communicate(timeout=PATIENCE_S)
+        launcher.communicate(timeout=TIMEOUT_S)
     assert decmesh("replay", tmp_path / "run").stdout.startswith("identical: ")
 
 

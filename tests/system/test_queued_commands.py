@@ -8,7 +8,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkRepair
 from tests.commands import decmesh
 from tests.recorded import read_run
-from tests.system.rig import PATIENCE_S, Launched, eventually, said, twin_digest
+from tests.system.rig import TIMEOUT_S, Launched, eventually, output_of, twin_digest
 
 UNPLUG = "event=[{at_s=0.1, do='unplug', joint='hip', duration_s=0.1}]"
 
@@ -16,13 +16,14 @@ UNPLUG = "event=[{at_s=0.1, do='unplug', joint='hip', duration_s=0.1}]"
 def test_unplug_and_plug_in_a_paused_run_replace_the_board(tmp_path):
     run = Launched(tmp_path / "run", "--pace", "0.2")
     try:
-        assert run.ask("pause").returncode == ExitCode.OK
+        assert run.command("pause").returncode == ExitCode.OK
         eventually(lambda: run.status()["held"])
         codes = [
-            run.ask(action, "knee").returncode for action in ("unplug", "unplug", "plug", "plug")
+            run.command(action, "knee").returncode
+            for action in ("unplug", "unplug", "plug", "plug")
         ]
-        assert codes == [ExitCode.OK, ExitCode.REFUSED] * 2
-        assert run.ask("resume").returncode == ExitCode.OK
+        assert codes == [ExitCode.OK, ExitCode.REJECTED] * 2
+        assert run.command("resume").returncode == ExitCode.OK
         eventually(lambda: run.board("knee")["incarnation"] == 2)
     finally:
         run.kill()
@@ -42,7 +43,7 @@ def test_in_realtime_a_plug_waits_for_the_previous_process_to_end(tmp_path):
     settings = "run.mode=realtime", "realtime.rate_hz=100", "board.*.link.inertia_kg_m2=1e5"
     run = Launched(tmp_path / "run", *(word for setting in settings for word in ("--set", setting)))
     try:
-        assert run.ask("unplug", "knee", "--for", "1ms").returncode == ExitCode.OK
+        assert run.command("unplug", "knee", "--for", "1ms").returncode == ExitCode.OK
         eventually(lambda: run.board("knee")["incarnation"] >= 2)
     finally:
         run.kill()
@@ -53,7 +54,7 @@ def test_a_client_reports_a_robot_that_ends_before_or_after_it_connects(tmp_path
 
     def connect_after_the_end(config):
         run.launcher.terminate()
-        run.launcher.wait(PATIENCE_S)
+        run.launcher.wait(TIMEOUT_S)
         return connect(config)
 
     try:
@@ -84,6 +85,6 @@ def test_a_spool_folder_that_cannot_be_created_gets_one_line(make_rig):
     rig = make_rig("run.duration_s=0.1")
     spool = rig.file / "run.spool"
     plant = rig.start("plant_server", "--scenario", str(rig.file), "--spool", str(spool))
-    assert plant.wait(PATIENCE_S) == ExitCode.NO_OUTPUT
-    (line,) = said(plant).splitlines()
+    assert plant.wait(TIMEOUT_S) == ExitCode.NO_OUTPUT
+    (line,) = output_of(plant).splitlines()
     assert str(spool) in line

@@ -21,8 +21,8 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import Departure
 from protocol.wire.trace import TickTrace
 from tests.commands import decmesh
-from tests.recorded import read_run, read_spool_of, replay, turns
-from tests.system.rig import PATIENCE_S, Launched, Rig, eventually, said, twin_digest
+from tests.recorded import loop_iterations, read_run, read_spool_of, replay
+from tests.system.rig import TIMEOUT_S, Launched, Rig, eventually, output_of, twin_digest
 
 HEAVY = [f"board.{board}.link.inertia_kg_m2=1e5" for board in range(3)]
 SLOW = ["run.mode=realtime", "realtime.rate_hz=100", *HEAVY]
@@ -51,7 +51,7 @@ def hogs(count: int) -> Iterator[None]:
             hog.join()
 
 
-def check_account(folder: Path, joints: tuple[str, ...] = ("ankle", "knee", "hip")) -> None:
+def check_statistics(folder: Path, joints: tuple[str, ...] = ("ankle", "knee", "hip")) -> None:
     """Check that every deadline and epoch is accounted for, and that the run replays."""
     realtime = json.loads((folder / "summary.json").read_text())["realtime"]
     assert tuple(realtime["boards"]) == joints
@@ -67,7 +67,7 @@ def check_account(folder: Path, joints: tuple[str, ...] = ("ankle", "knee", "hip
     assert (folder / "run.mcap").exists()
     assert not (folder / "run.spool").exists(), "it is deleted once run.mcap is complete"
     replay_result = replay(read_spool_of(folder))
-    assert (replay_result.differences, replay_result.unplayed) == ((), 0)
+    assert (replay_result.differences, replay_result.unreplayed) == ((), 0)
     assert replay_result.torques > 0
 
 
@@ -85,7 +85,7 @@ def test_statistics_are_consistent_and_the_run_replays(
     assert run is not None
     assert (run.ticks, run.ending) == (2000, "complete")
     assert run.wall_s > 2.0 - SLIP_S - 0.01, "no faster than the wall clock"
-    check_account(tmp_path / "run")
+    check_statistics(tmp_path / "run")
     replayed = decmesh("replay", str(tmp_path / "run"))
     assert replayed.stdout.startswith("identical: 2000 ticks, "), replayed.stdout
 
@@ -101,7 +101,7 @@ def test_realtime_option_works_with_different_board_rates(tmp_path: Path) -> Non
     boards = json.loads(result.stdout)["realtime"]["boards"]
     assert [board["rate_hz"] for board in boards.values()] == [50.0, 100.0, 200.0]
     replay_result = replay(read_spool_of(folder))
-    assert (replay_result.differences, replay_result.unplayed) == ((), 0)
+    assert (replay_result.differences, replay_result.unreplayed) == ((), 0)
 
 
 def test_slow_host_reports_its_slip_and_finishes(tmp_path: Path) -> None:
@@ -124,9 +124,9 @@ def test_processes_can_be_started_in_any_order(
     rig = make_rig(*SLOW, "run.duration_s=0.5")
     hip = rig.board("hip")
     plant = rig.plant("--spool", str(tmp_path / "run.spool"))
-    eventually(lambda: "waiting for ankle, knee" in said(plant))
+    eventually(lambda: "waiting for ankle, knee" in output_of(plant))
     others = [rig.board("ankle"), rig.board("knee")]
-    assert [process.wait(PATIENCE_S) for process in (plant, *others, hip)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (plant, *others, hip)] == [0, 0, 0, 0]
     spool = read_spool(tmp_path / "run.spool")
     assert {board for board, _ in spool.realtime} == {0, 1, 2, PLANT}
     assert replay(spool).differences == ()
@@ -146,7 +146,7 @@ def test_clock_skew_changes_the_loop_period(tmp_path: Path) -> None:
     result = decmesh("run", "paper", *options(*settings), "--out", str(folder))
     assert result.returncode == ExitCode.OK, result.stderr
     spool = read_spool_of(folder)
-    ankle, _knee, hip = (periods_per_slot(iterations) for (iterations,) in turns(spool))
+    ankle, _knee, hip = (periods_per_slot(iterations) for (iterations,) in loop_iterations(spool))
     assert ankle / hip == pytest.approx(1.02, abs=0.008)
     assert replay(spool).differences == ()
 
@@ -167,17 +167,17 @@ def test_commands_deaths_and_a_frozen_board(launched: Launched) -> None:
     """All of this happens during the run, which then replays bit for bit."""
     run = launched
     eventually(lambda: all(board["periods"] for board in run.status()["realtime"]))
-    assert "torque age" in run.ask("status").stdout
-    assert run.ask("cut", "ankle-knee").returncode == ExitCode.OK
+    assert "torque age" in run.command("status").stdout
+    assert run.command("cut", "ankle-knee").returncode == ExitCode.OK
     eventually(lambda: run.board("ankle")["state"] in ("reckoning", "safe"))
-    assert run.ask("heal").returncode == ExitCode.OK
-    assert run.ask("push", "5N", "--for", "20ms").returncode == ExitCode.OK
+    assert run.command("heal").returncode == ExitCode.OK
+    assert run.command("push", "5N", "--for", "20ms").returncode == ExitCode.OK
     os.kill(run.pid("knee"), signal.SIGKILL)
     eventually(lambda: run.board("knee")["state"] == "absent")
-    assert run.ask("plug", "knee").returncode == ExitCode.OK
+    assert run.command("plug", "knee").returncode == ExitCode.OK
     eventually(lambda: driving(run, "knee", 2))
     # On a busy machine, a board may have exceeded its lease and be enrolling again.
-    eventually(lambda: run.ask("unplug", "hip").returncode == ExitCode.OK)
+    eventually(lambda: run.command("unplug", "hip").returncode == ExitCode.OK)
     eventually(lambda: run.board("hip")["state"] == "absent")
     frozen = run.pid("ankle")
     os.kill(frozen, signal.SIGSTOP)
@@ -187,7 +187,7 @@ def test_commands_deaths_and_a_frozen_board(launched: Launched) -> None:
     os.kill(frozen, signal.SIGCONT)
     eventually(lambda: driving(run, "ankle", 2))
     run.launcher.send_signal(signal.SIGINT)
-    _, errors = run.launcher.communicate(timeout=PATIENCE_S)
+    _, errors = run.launcher.communicate(timeout=TIMEOUT_S)
     assert run.launcher.returncode == ExitCode.STOPPED
     assert "Traceback" not in errors
     assert "run.mcap: partial run" in errors
@@ -218,7 +218,7 @@ def test_a_scenario_may_have_a_pace(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig("run.duration_s=0.2", "run.pace=0.5")
     plant = rig.plant("--progress", "--spool", str(rig.folder / "run.spool"))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (plant, *boards)] == [0, 0, 0, 0]
     run = read_run(rig.folder)
     assert run is not None
     assert run.wall_s > 0.4 - SLIP_S - 0.01

@@ -19,13 +19,13 @@ from protocol.robot.structure import in_line
 from protocol.wire.timing import Timing
 from tests.recorded import read_run
 from tests.system.rig import (
-    PATIENCE_S,
+    TIMEOUT_S,
     Process,
     Rig,
     eventually,
-    moves,
+    has_started,
+    output_of,
     recorded_ticks,
-    said,
     twin_digest,
 )
 
@@ -39,18 +39,18 @@ class BoardTimes:
     """The timestamps that the boards reported for every tick, in nanoseconds."""
 
     def __init__(self, timings: list[tuple[int, Timing]], boards: int) -> None:
-        self.taken_up: dict[Key, int] = {}
+        self.started: dict[Key, int] = {}
         self.decided: dict[Key, int] = {}
-        self.said: dict[Key, int] = {}
+        self.sent: dict[Key, int] = {}
         self.arrived: dict[tuple[int, int, int], int] = {}
         """By sender, receiver and the tick in which the frame was consumed."""
         for board, frame in timings:
             for tick, entry in enumerate(frame.ticks, start=frame.tick):
-                assert (board, tick) not in self.said, "each tick is reported once"
-                self.taken_up[board, tick] = frame.base_ns + entry.taken_up_us * 1000
+                assert (board, tick) not in self.sent, "each tick is reported once"
+                self.started[board, tick] = frame.base_ns + entry.taken_up_us * 1000
                 self.decided[board, tick] = frame.base_ns + entry.decided_us * 1000
-                self.said[board, tick] = frame.base_ns + entry.said_us * 1000
-                senders = in_line(boards).near[board]
+                self.sent[board, tick] = frame.base_ns + entry.said_us * 1000
+                senders = in_line(boards).adjacency[board]
                 for sender, us in zip(senders, entry.arrived_us, strict=True):
                     if us != -1:
                         self.arrived[sender, board, tick] = frame.base_ns + us * 1000
@@ -62,7 +62,7 @@ def test_recording_has_causally_ordered_timestamps(make_rig: Callable[..., Rig])
     rig = make_rig(*settings)
     plant = rig.plant("--spool", str(rig.folder / "run.spool"))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (plant, *boards)] == [0, 0, 0, 0]
     spool = read_spool(rig.folder / "run.spool")
     assert spool.complete
     assert spool.facts["mode"] == "processes"
@@ -73,7 +73,7 @@ def test_recording_has_causally_ordered_timestamps(make_rig: Callable[..., Rig])
     assert spool.facts["cpu_s"] > 0.0
     assert {frame.clock for _, frame in spool.timings} == {clock_id()} == {spool.facts["clock"]}
     check_times(spool)
-    check_efforts(spool)
+    check_resource_usage(spool)
     run = read_run(rig.folder)
     assert run is not None
     assert run.state_sha256 == twin_digest(*settings), "recording changes nothing"
@@ -83,13 +83,13 @@ def check_times(spool: Spool) -> None:
     times = BoardTimes(spool.timings, 3)
     ticks = [record.tick for record in spool.ticks]
     first = ticks[0]
-    assert set(times.said) == {(board, tick) for board in range(3) for tick in ticks}
+    assert set(times.sent) == {(board, tick) for board in range(3) for tick in ticks}
     for tick, walls in zip(ticks, spool.walls, strict=True):
         assert walls is not None
         for board in range(3):
             key = board, tick
-            assert walls.opened_ns <= times.taken_up[key] + FLOOR_NS
-            assert times.taken_up[key] <= times.decided[key] <= times.said[key]
+            assert walls.opened_ns <= times.started[key] + FLOOR_NS
+            assert times.started[key] <= times.decided[key] <= times.sent[key]
             assert times.decided[key] <= walls.answered_ns[board] <= walls.closed_ns
     for before, after in pairwise(spool.walls):
         assert before is not None
@@ -104,7 +104,7 @@ def check_times(spool: Spool) -> None:
         assert arrived_ns <= times.decided[receiver, tick]
 
 
-def check_efforts(spool: Spool) -> None:
+def check_resource_usage(spool: Spool) -> None:
     """Check that each board's CPU time and memory never decrease and have plausible values."""
     for board in range(3):
         frames = [frame for sender, frame in spool.timings if sender == board]
@@ -116,7 +116,7 @@ def check_efforts(spool: Spool) -> None:
         assert 10_000 < frames[-1].memory_kb < 1_000_000
 
 
-def check_beginning(recorded: list[TickRecord]) -> Outcome:
+def check_prefix_of_twin(recorded: list[TickRecord]) -> Outcome:
     """Check that the records match an in-process run of the same length; return its outcome."""
     ticks = recorded[-1].tick + 1
     twin, outcome = run_twin(load("paper", [f"run.duration_s={ticks / 1000}"]))
@@ -135,15 +135,15 @@ def test_a_run_that_is_stopped_ends_between_two_ticks(
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     eventually(lambda: recorded_ticks(spool) > 100)
     plant.send_signal(number)
-    assert plant.wait(PATIENCE_S) == ExitCode.STOPPED
-    assert [board.wait(PATIENCE_S) for board in boards] == [0, 0, 0]
+    assert plant.wait(TIMEOUT_S) == ExitCode.STOPPED
+    assert [board.wait(TIMEOUT_S) for board in boards] == [0, 0, 0]
     stored = read_spool(spool)
     assert stored.complete
     assert stored.outcome is not None
     assert stored.outcome.ending == STOPPED
-    twin = check_beginning(stored.ticks)
+    twin = check_prefix_of_twin(stored.ticks)
     assert stored.outcome[:3] == twin[:3]
-    reported = set(BoardTimes(stored.timings, 3).said)
+    reported = set(BoardTimes(stored.timings, 3).sent)
     recorded = {(board, record.tick) for board in range(3) for record in stored.ticks}
     open_tick = {(board, twin.tick) for board in range(3)}
     assert recorded <= reported <= recorded | open_tick
@@ -156,16 +156,16 @@ def test_a_full_disk_ends_the_recording_and_not_the_run(make_rig: Callable[..., 
     limit_bytes = 400_000  # Enough for one chunk, but not for two.
     resource.prlimit(plant.pid, resource.RLIMIT_FSIZE, (limit_bytes, limit_bytes))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
-    lines = [line for line in said(plant).splitlines() if "recording" in line]
+    assert [process.wait(TIMEOUT_S) for process in (plant, *boards)] == [0, 0, 0, 0]
+    lines = [line for line in output_of(plant).splitlines() if "recording" in line]
     assert len(lines) == 1
     assert lines[0].startswith("plant: recording stopped at tick ")
     assert lines[0].endswith(": File too large; the run continues")
-    assert "complete after 3000 ticks" in said(plant)
+    assert "complete after 3000 ticks" in output_of(plant)
     stored = read_spool(spool)
     assert not stored.complete
     assert stored.outcome is None
-    check_beginning(stored.ticks)
+    check_prefix_of_twin(stored.ticks)
 
 
 def test_killed_plant_leaves_a_readable_spool(make_rig: Callable[..., Rig]) -> None:
@@ -182,7 +182,7 @@ def test_killed_plant_leaves_a_readable_spool(make_rig: Callable[..., Rig]) -> N
     assert len(stored.ticks) >= before
     assert None not in stored.walls
     assert not stored.complete
-    check_beginning(stored.ticks)
+    check_prefix_of_twin(stored.ticks)
 
 
 def test_plant_waiting_for_a_frozen_board_has_recorded_all_earlier_ticks(
@@ -193,9 +193,9 @@ def test_plant_waiting_for_a_frozen_board_has_recorded_all_earlier_ticks(
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", "--spool", str(spool))
     boards: dict[str, Process] = {joint: rig.board(joint) for joint in rig.scenario.joints}
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     boards["hip"].send_signal(signal.SIGSTOP)
-    eventually(lambda: "waits for hip" in said(plant))
-    line = next(line for line in said(plant).splitlines() if "waits for hip" in line)
+    eventually(lambda: "waits for hip" in output_of(plant))
+    line = next(line for line in output_of(plant).splitlines() if "waits for hip" in line)
     waiting_tick = int(line.split()[2])
     eventually(lambda: read_spool(spool).ticks[-1].tick == waiting_tick - 1)

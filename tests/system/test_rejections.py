@@ -10,15 +10,15 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.scenario.load import load
-from protocol.process.exit_codes import ExitCode, refused
+from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.enrolment import EnrolmentVerdict
 from protocol.wire.frames import VERSION
 from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, Rig, eventually, said
+from tests.system.rig import TIMEOUT_S, Rig, eventually, output_of
 
 
-def another_file(rig: Rig, scenario: Scenario) -> str:
+def write_scenario(rig: Rig, scenario: Scenario) -> str:
     """Write a scenario to a new file in the rig's folder, and return its path."""
     path = rig.folder / f"other{len(list(rig.folder.iterdir()))}.json"
     path.write_bytes(canonical(scenario))
@@ -28,31 +28,31 @@ def another_file(rig: Rig, scenario: Scenario) -> str:
 def test_mismatched_boards_are_rejected_with_the_reason(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig("run.duration_s=0.05")
     plant = rig.plant()
-    eventually(lambda: "waiting for" in said(plant))
+    eventually(lambda: "waiting for" in output_of(plant))
 
     other_run = replace(rig.scenario.run, seed=99)
-    file = another_file(rig, replace(rig.scenario, run=other_run))
+    file = write_scenario(rig, replace(rig.scenario, run=other_run))
     mismatched = rig.start("module_agent", "knee", "--scenario", file)
-    assert mismatched.wait(PATIENCE_S) == refused(EnrolmentVerdict.OTHER_SCENARIO)
-    assert "refused: the board was started with scenario" in said(mismatched)
+    assert mismatched.wait(TIMEOUT_S) == rejection_code(EnrolmentVerdict.OTHER_SCENARIO)
+    assert "refused: the board was started with scenario" in output_of(mismatched)
 
     other_rig = replace(rig.scenario.rig, name="another")
-    file = another_file(rig, replace(rig.scenario, rig=other_rig))
+    file = write_scenario(rig, replace(rig.scenario, rig=other_rig))
     mismatched = rig.start("module_agent", "knee", "--scenario", file)
-    assert mismatched.wait(PATIENCE_S) == refused(EnrolmentVerdict.WRONG_RIG)
-    assert "refused: the board belongs to rig 'another', the plant to rig 'robot'" in said(
+    assert mismatched.wait(TIMEOUT_S) == rejection_code(EnrolmentVerdict.WRONG_RIG)
+    assert "refused: the board belongs to rig 'another', the plant to rig 'robot'" in output_of(
         mismatched
     )
 
     unknown = rig.board("elbow")
-    assert unknown.wait(PATIENCE_S) == refused(EnrolmentVerdict.UNKNOWN_JOINT)
-    assert said(unknown) == "elbow: unknown joint; the body has ankle, knee, hip\n"
+    assert unknown.wait(TIMEOUT_S) == rejection_code(EnrolmentVerdict.UNKNOWN_JOINT)
+    assert output_of(unknown) == "elbow: unknown joint; the body has ankle, knee, hip\n"
 
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    assert [process.wait(PATIENCE_S) for process in (plant, *boards)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (plant, *boards)] == [0, 0, 0, 0]
 
 
-OF_ANOTHER_VERSION = """
+OTHER_VERSION_SCRIPT = """
 import sys
 import protocol.wire.frames
 protocol.wire.frames.VERSION += 1
@@ -67,12 +67,10 @@ def test_board_of_another_version_is_rejected_with_both_versions(
     """The board is the built-in one with a different version number."""
     rig = make_rig()
     plant = rig.plant()
-    eventually(lambda: "waiting for" in said(plant))
-    command = [sys.executable, "-c", OF_ANOTHER_VERSION, "knee", "--scenario", str(rig.file)]
-    result = subprocess.run(
-        command, capture_output=True, text=True, check=False, timeout=PATIENCE_S
-    )
-    assert result.returncode == refused(EnrolmentVerdict.WRONG_VERSION)
+    eventually(lambda: "waiting for" in output_of(plant))
+    command = [sys.executable, "-c", OTHER_VERSION_SCRIPT, "knee", "--scenario", str(rig.file)]
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
+    assert result.returncode == rejection_code(EnrolmentVerdict.WRONG_VERSION)
     line = f"knee: refused: the board uses version {VERSION + 1}, the plant version {VERSION}\n"
     assert result.stderr == line
 
@@ -82,22 +80,22 @@ def test_second_board_for_a_joint_is_rejected(make_rig: Callable[..., Rig]) -> N
     rig = make_rig()
     plant = rig.plant()
     knee = rig.board("knee")
-    eventually(lambda: "waiting for ankle, hip" in said(plant))
+    eventually(lambda: "waiting for ankle, hip" in output_of(plant))
     assert knee.poll() is None
     second = rig.board("knee")
-    assert second.wait(PATIENCE_S) == refused(EnrolmentVerdict.JOINT_TAKEN)
-    assert "refused: knee has a board already, boot" in said(second)
+    assert second.wait(TIMEOUT_S) == rejection_code(EnrolmentVerdict.JOINT_TAKEN)
+    assert "refused: knee has a board already, boot" in output_of(second)
     assert knee.poll() is None
 
 
 def test_port_in_use_is_reported_in_one_line(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig()
     first = rig.plant()
-    eventually(lambda: "waiting for" in said(first))
+    eventually(lambda: "waiting for" in output_of(first))
     second = rig.plant()
-    assert second.wait(PATIENCE_S) == ExitCode.NO_NETWORK
-    assert len(said(second).splitlines()) == 1
-    assert "is in use" in said(second)
+    assert second.wait(TIMEOUT_S) == ExitCode.NO_NETWORK
+    assert len(output_of(second).splitlines()) == 1
+    assert "is in use" in output_of(second)
 
 
 def test_decmesh_finds_other_ports_when_its_own_are_taken(
@@ -105,7 +103,7 @@ def test_decmesh_finds_other_ports_when_its_own_are_taken(
 ) -> None:
     rig = make_rig()
     plant = rig.plant()
-    eventually(lambda: "waiting for" in said(plant))
+    eventually(lambda: "waiting for" in output_of(plant))
     port = rig.scenario.rig.base_port
     settings = ["--set", f"rig.base_port={port}", "--set", "run.duration_s=0.05"]
     result = decmesh("run", "paper", *settings, "--out", str(tmp_path / "run"))
@@ -143,8 +141,8 @@ def test_processes_started_by_hand_check_their_scenario_first(
     rig = make_rig()
     joint = ["knee"] if module == "module_agent" else []
     process = rig.start(module, *joint, "--scenario", "paper", "--set", "run.tick_ms=0")
-    assert process.wait(PATIENCE_S) == ExitCode.BAD_INPUT
-    assert "run.tick_ms: input should be greater than or equal to 0.1" in said(process)
+    assert process.wait(TIMEOUT_S) == ExitCode.BAD_INPUT
+    assert "run.tick_ms: input should be greater than or equal to 0.1" in output_of(process)
 
 
 def test_manually_started_plant_rejects_too_long_integration_steps(tmp_path: Path) -> None:
@@ -153,9 +151,7 @@ def test_manually_started_plant_rejects_too_long_integration_steps(tmp_path: Pat
     file = tmp_path / "scenario.json"
     file.write_bytes(canonical(replace(stable, run=replace(stable.run, substeps=1))))
     command = [sys.executable, "-m", "plant_server", "--scenario", str(file)]
-    result = subprocess.run(
-        command, capture_output=True, text=True, check=False, timeout=PATIENCE_S
-    )
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
     assert result.returncode == ExitCode.BAD_INPUT
     assert "board.1.passive.damping_nm_s_rad: 2000 moves the knee" in result.stderr
     assert "run.substeps=7 " in result.stderr
@@ -197,11 +193,11 @@ def test_a_different_secret_is_named_by_board_and_client(
 ) -> None:
     rig = make_rig()
     plant = rig.plant()
-    eventually(lambda: "waiting for" in said(plant))
+    eventually(lambda: "waiting for" in output_of(plant))
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path / "other"))
     knee = rig.board("knee")
     result = decmesh("status", "--rig", rig.address)
     assert result.returncode == ExitCode.PEER_LOST
     assert "XDG_RUNTIME_DIR" in result.stderr
-    eventually(lambda: "XDG_RUNTIME_DIR" in said(knee))
-    eventually(lambda: "XDG_RUNTIME_DIR" in said(plant))
+    eventually(lambda: "XDG_RUNTIME_DIR" in output_of(knee))
+    eventually(lambda: "XDG_RUNTIME_DIR" in output_of(plant))

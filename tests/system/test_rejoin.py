@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from protocol.process.connections import SILENT_S
-from protocol.process.exit_codes import refused
+from protocol.process.exit_codes import rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.network_soak import soak
 from tests.system.lan import JOINTS, LOCKSTEP, REALTIME, Lan, isolated, unavailable
-from tests.system.rig import PATIENCE_S, eventually, said
+from tests.system.rig import TIMEOUT_S, eventually, output_of
 
 pytestmark = pytest.mark.skipif(unavailable() is not None, reason=str(unavailable()))
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.skipif(unavailable() is not None, reason=str(unavailabl
 def check(case, folder, *arguments):
     with isolated("tests.system.test_rejoin", case.__name__, str(folder), *arguments) as process:
         try:
-            output, _ = process.communicate(timeout=3 * PATIENCE_S)
+            output, _ = process.communicate(timeout=3 * TIMEOUT_S)
         finally:
             process.kill()
     assert process.returncode == 0, output
@@ -31,12 +31,12 @@ def reboot_before_the_run(folder):
         lan.start_plant()
         lan.power_on("knee")
         lan.boot("knee")
-        eventually(lambda: "waiting for ankle, hip" in said(lan.plant_process))
+        eventually(lambda: "waiting for ankle, hip" in output_of(lan.plant_process))
         lan.power_off("knee")
         for joint in JOINTS:
             lan.power_on(joint)
             lan.boot(joint)
-        lan.wait_until_whole()
+        lan.wait_until_healthy()
         assert lan.incarnation("knee") == 2
 
 
@@ -51,13 +51,15 @@ def spare_host(folder, security):
         lan.boards["hip"].send_signal(signal.SIGSTOP)
         lan.cable("ankle", plugged=False)
         time.sleep(SILENT_S + 1.0)
-        assert lan.boot("spare", "hip").wait(PATIENCE_S) == refused(EnrolmentVerdict.JOINT_TAKEN)
+        assert lan.boot("spare", "hip").wait(TIMEOUT_S) == rejection_code(
+            EnrolmentVerdict.JOINT_TAKEN
+        )
         assert lan.incarnation("hip") == 1
         lan.power_off("hip")
         spare = lan.boot("spare", "hip")
-        eventually(lambda: "hip died" in said(lan.plant_process) or spare.poll() is not None)
+        eventually(lambda: "hip died" in output_of(lan.plant_process) or spare.poll() is not None)
         lan.cable("ankle", plugged=True)
-        lan.wait_until_whole()
+        lan.wait_until_healthy()
         assert [lan.incarnation(joint) for joint in JOINTS] == [1, 1, 2]
         lan.stop_and_replay()
 
@@ -71,12 +73,12 @@ def test_a_spare_replaces_a_dead_host_but_not_a_stopped_board(tmp_path, security
 def far_host(folder):
     with Lan(Path(folder), *LOCKSTEP).running() as lan:
         lan.start_plant()
-        eventually(lambda: "waiting for" in said(lan.plant_process))
+        eventually(lambda: "waiting for" in output_of(lan.plant_process))
         silent = [socket.create_connection(("10.0.0.1", 17700)) for _ in range(300)]
         for joint in JOINTS:
             lan.power_on(joint, delay_s=0.3 if joint == "knee" else 0.0)
             lan.boot(joint)
-        eventually(lambda: "the run begins" in said(lan.plant_process))
+        eventually(lambda: "the run begins" in output_of(lan.plant_process))
         eventually(lambda: (status := lan.status()) and "answered_tick" in status["boards"][1])
         assert [lan.incarnation(joint) for joint in JOINTS] == [1, 1, 1]
         for connection in silent:
@@ -92,9 +94,9 @@ def long_outage(folder):
     with Lan(Path(folder), *REALTIME).running() as lan:
         lan.start_all()
         lan.cable("knee", plugged=False)
-        eventually(lambda: "unreachable" in said(lan.boards["knee"]))
+        eventually(lambda: "unreachable" in output_of(lan.boards["knee"]))
         lan.cable("knee", plugged=True)
-        lan.wait_until_whole()
+        lan.wait_until_healthy()
         assert lan.incarnation("knee") > 1
 
 

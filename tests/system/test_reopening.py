@@ -10,11 +10,11 @@ import zenoh
 from protocol.process.credentials import with_credentials
 from protocol.wire.access import plant_access
 from protocol.wire.wiring import plant_session, rig_of
-from tests.system.rig import PATIENCE_S, Rig, eventually
+from tests.system.rig import TIMEOUT_S, Rig, eventually
 
 
 @contextmanager
-def deaf_plant(rig: Rig) -> Iterator[zenoh.Session]:
+def unresponsive_plant(rig: Rig) -> Iterator[zenoh.Session]:
     """Yield a session that listens on the plant's port and never replies."""
     address = rig_of(rig.scenario)
     config = with_credentials(plant_session(address), address, plant_access(address.name, ()))
@@ -30,7 +30,7 @@ def test_board_reopens_its_session_and_enrols_with_the_real_plant(
     heavy = [f"board.{board}.link.inertia_kg_m2=1e5" for board in range(3)]
     rig = make_rig(f"run.mode={mode}", "realtime.rate_hz=100", "run.duration_s=0.2", *heavy)
     knee = rig.board("knee")
-    with deaf_plant(rig) as session:
+    with unresponsive_plant(rig) as session:
         peers = set[str]()
 
         def has_reopened() -> bool:
@@ -40,4 +40,4 @@ def test_board_reopens_its_session_and_enrols_with_the_real_plant(
         eventually(has_reopened)
     assert knee.poll() is None
     others = [rig.plant(), rig.board("ankle"), rig.board("hip")]
-    assert [process.wait(PATIENCE_S) for process in (knee, *others)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (knee, *others)] == [0, 0, 0, 0]

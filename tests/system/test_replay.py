@@ -40,7 +40,7 @@ from tests.commands import decmesh
 from tests.decmesh.checker import check
 from tests.decmesh.spools import SHORT
 from tests.recorded import first_difference, read_spool_of
-from tests.system.rig import PATIENCE_S, Process, Rig, eventually, moves, recorded_ticks
+from tests.system.rig import TIMEOUT_S, Process, Rig, eventually, has_started, recorded_ticks
 
 JOINTS = ("ankle", "knee", "hip")
 
@@ -81,33 +81,33 @@ def test_multi_process_recording_has_send_and_arrival_times(tmp_path: Path) -> N
     assert (recording.decided_ns <= recording.answered_ns).all()
 
 
-class Vandal:
+class Disturber:
     """Applies random commands, kills and freezes to a running robot."""
 
     def __init__(self, rig: Rig, seed: int) -> None:
         self.rig = rig
-        self.chance = Random(seed)
+        self.rng = Random(seed)
         self.boards: dict[str, Process | None] = {joint: rig.board(joint) for joint in JOINTS}
 
     def act(self, client: ControlClient, plant: Process) -> None:
         """Perform all actions in random order, with a short pause after each."""
         actions = [self.kill] * 2 + [self.start] * 3 + [self.freeze, self.unplug]
-        actions += [self.type] * 6
+        actions += [self.send_command] * 6
         client.command(Push(2, 5.0, 30))
         client.command(Tilt(0.01, Prts(80, 0.25, 1, 0.01, 0)))
-        for action in self.chance.sample(actions, len(actions)):
+        for action in self.rng.sample(actions, len(actions)):
             if plant.poll() is not None:
                 return  # Without boards, the run ends quickly.
             action(client)
-            time.sleep(self.chance.uniform(0.0, 0.1))
+            time.sleep(self.rng.uniform(0.0, 0.1))
 
-    def type(self, client: ControlClient) -> None:
+    def send_command(self, client: ControlClient) -> None:
         """Send a random command. One that cannot take effect is rejected and has no effect."""
         with suppress(LiveError):
-            client.command(self.command())
+            client.command(self.random_command())
 
-    def command(self) -> Command:
-        rng = self.chance
+    def random_command(self) -> Command:
+        rng = self.rng
         pair = rng.choice(((0, 1), (1, 0), (1, 2), (2, 1)))
         changes = rng.choice(({"cut": 1.0}, {"loss": 0.4}, {"delay_ticks": 3.0}))
         return rng.choice(
@@ -123,16 +123,16 @@ class Vandal:
             )
         )
 
-    def some_board(self) -> tuple[str, Process]:
+    def pick_board(self) -> tuple[str, Process]:
         """Pick a running board, first restarting the others if fewer than two are running."""
         if sum(board is not None for board in self.boards.values()) < 2:
             self.start(None)
         running = [(joint, board) for joint, board in self.boards.items() if board is not None]
-        return self.chance.choice(running)
+        return self.rng.choice(running)
 
     def kill(self, _client: ControlClient) -> None:
         """Kill a board at an arbitrary point in its tick."""
-        joint, board = self.some_board()
+        joint, board = self.pick_board()
         os.kill(board.pid, signal.SIGKILL)
         board.wait()
         self.boards[joint] = None
@@ -145,14 +145,14 @@ class Vandal:
 
     def freeze(self, _client: ControlClient) -> None:
         """Stop a board for longer than the plant's timeout. It may enrol again."""
-        _, board = self.some_board()
+        _, board = self.pick_board()
         board.send_signal(signal.SIGSTOP)
         time.sleep(0.5)
         board.send_signal(signal.SIGCONT)
 
     def unplug(self, client: ControlClient) -> None:
         """Send the unplug command, then kill the process."""
-        joint, board = self.some_board()
+        joint, board = self.pick_board()
         with suppress(LiveError):
             client.command(Unplug(JOINTS.index(joint)))
         board.kill()
@@ -166,12 +166,12 @@ def test_randomly_disturbed_robot_replays(make_rig: Callable[..., Rig], seed: in
     rig = make_rig("run.duration_s=20", "unattended.how=braked")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", "--patience", "300ms", "--spool", str(spool))
-    disturber = Vandal(rig, seed)
-    eventually(lambda: moves(plant))
+    disturber = Disturber(rig, seed)
+    eventually(lambda: has_started(plant))
     with ControlClient(rig_of(rig.scenario)) as client:
         disturber.act(client, plant)
     plant.send_signal(signal.SIGINT)
-    code = plant.wait(PATIENCE_S)
+    code = plant.wait(TIMEOUT_S)
     recorded = read_spool(spool)
     assert recorded.outcome is not None
     assert recorded.outcome.ending in (STOPPED, COMPLETE), "without boards, the run may complete"
@@ -208,7 +208,7 @@ def test_recording_of_a_killed_plant_is_recovered(
     assert replay.stdout == expected
 
 
-def limited(file_bytes: int) -> Callable[[], None]:
+def file_size_limit(file_bytes: int) -> Callable[[], None]:
     """Return a function that limits file size in a child process, to imitate a small disk."""
 
     def limit() -> None:
@@ -217,7 +217,7 @@ def limited(file_bytes: int) -> Callable[[], None]:
     return limit
 
 
-def run_with_room(folder: Path, file_bytes: int) -> subprocess.CompletedProcess[str]:
+def run_with_file_limit(folder: Path, file_bytes: int) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "decmesh", "run", "paper", "--set", "run.duration_s=2"]
     return subprocess.run(
         [*command, "--twin", "--json", "--out", str(folder)],
@@ -225,14 +225,14 @@ def run_with_room(folder: Path, file_bytes: int) -> subprocess.CompletedProcess[
         text=True,
         check=False,
         timeout=120,
-        preexec_fn=limited(file_bytes),
+        preexec_fn=file_size_limit(file_bytes),
     )
 
 
 def test_without_space_for_run_mcap_the_run_succeeds_and_keeps_its_spool(tmp_path: Path) -> None:
     """A 2 s run takes 0.6 MB as a spool and 1.5 MB as MCAP."""
     folder = tmp_path / "run"
-    result = run_with_room(folder, 1_000_000)
+    result = run_with_file_limit(folder, 1_000_000)
     assert result.returncode == ExitCode.OK
     assert json.loads(result.stdout)["ticks"] == 2000
     (line,) = result.stderr.splitlines()
@@ -249,7 +249,7 @@ def test_without_space_for_run_mcap_the_run_succeeds_and_keeps_its_spool(tmp_pat
 
 def test_without_space_for_the_spool_the_results_cover_the_recorded_ticks(tmp_path: Path) -> None:
     folder = tmp_path / "run"
-    result = run_with_room(folder, 400_000)
+    result = run_with_file_limit(folder, 400_000)
     assert result.returncode == ExitCode.NO_OUTPUT
     first, last = result.stderr.splitlines()
     # On a fast machine, the run finishes before the first write fails.

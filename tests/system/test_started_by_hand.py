@@ -11,7 +11,7 @@ from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkChange
 from tests.commands import decmesh
-from tests.system.rig import PATIENCE_S, Rig, eventually, said, status_of
+from tests.system.rig import TIMEOUT_S, Rig, eventually, output_of, status_of
 
 
 @pytest.fixture
@@ -37,9 +37,9 @@ def test_a_paused_plant_is_found_stopped_and_replayed(by_hand, tmp_path):
     assert decmesh("step", "20").returncode == 0
     eventually(lambda: status_of(tmp_path)["tick"] == 20)
     assert decmesh("stop").returncode == 0
-    assert plant.wait(PATIENCE_S) == ExitCode.STOPPED, said(plant)
+    assert plant.wait(TIMEOUT_S) == ExitCode.STOPPED, output_of(plant)
     for board in boards:
-        board.wait(PATIENCE_S)
+        board.wait(TIMEOUT_S)
     assert not list(rigs.folder().glob("*.json"))
     changes = [
         (record.tick, event.changes)
@@ -56,6 +56,6 @@ def test_a_paused_plant_is_found_stopped_and_replayed(by_hand, tmp_path):
 
 def test_a_plant_that_waits_for_its_boards_can_be_stopped(by_hand):
     plant = by_hand.plant()
-    eventually(lambda: "waiting for" in said(plant))
+    eventually(lambda: "waiting for" in output_of(plant))
     assert decmesh("stop").returncode == 0
-    assert plant.wait(PATIENCE_S) == ExitCode.STOPPED
+    assert plant.wait(TIMEOUT_S) == ExitCode.STOPPED

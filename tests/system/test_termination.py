@@ -21,16 +21,16 @@ from tests.commands import decmesh
 from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
-    PATIENCE_S,
+    TIMEOUT_S,
     Process,
     Rig,
     alive,
     children_of,
     command_line,
     eventually,
-    moves,
+    has_started,
+    output_of,
     recorded_ticks,
-    said,
     twin_digest,
 )
 
@@ -78,7 +78,7 @@ def check_all_gone(launched: Launched) -> None:
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_signal_stops_the_run(launched: Launched, number: signal.Signals) -> None:
     launched.launcher.send_signal(number)
-    _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
+    _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
     assert launched.launcher.returncode == ExitCode.STOPPED
     assert errors.splitlines()[-1] == "stopped"
     assert "Traceback" not in errors
@@ -88,7 +88,7 @@ def test_signal_stops_the_run(launched: Launched, number: signal.Signals) -> Non
 
 def test_stopped_run_saves_its_partial_results(launched: Launched) -> None:
     launched.launcher.send_signal(signal.SIGINT)
-    _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
+    _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
     summary_file, mcap = (launched.folder / name for name in ("summary.json", "run.mcap"))
     expected = [f"{file}: partial run saved" for file in (summary_file, mcap)]
     assert errors.splitlines()[-3:] == [*expected, "stopped"]
@@ -101,7 +101,7 @@ def test_stopped_run_saves_its_partial_results(launched: Launched) -> None:
 
 def test_killed_plant_leaves_a_partial_recording(launched: Launched) -> None:
     os.kill(launched.child("plant_server"), signal.SIGKILL)
-    _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
+    _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
     summary = json.loads((launched.folder / "summary.json").read_text())
     assert summary["ending"] == CUT_OFF
     expected = f"the plant died; {summary['ticks']:,} ticks were recorded"
@@ -115,7 +115,7 @@ def test_killed_plant_leaves_a_partial_recording(launched: Launched) -> None:
 def test_two_signals_stop_the_run_cleanly(launched: Launched) -> None:
     launched.launcher.send_signal(signal.SIGINT)
     launched.launcher.send_signal(signal.SIGINT)
-    _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
+    _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
     assert launched.launcher.returncode == ExitCode.STOPPED
     assert "Traceback" not in errors
     check_all_gone(launched)
@@ -130,7 +130,7 @@ def test_repeated_ctrl_c_during_post_processing_gives_no_traceback(
     while launched.launcher.poll() is None:
         launched.launcher.send_signal(signal.SIGINT)
         time.sleep(0.05)
-    _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
+    _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
     assert launched.launcher.returncode == ExitCode.STOPPED
     assert errors.splitlines()[-1] == "stopped"
     assert "Traceback" not in errors
@@ -145,13 +145,13 @@ def test_repeated_ctrl_c_during_post_processing_gives_no_traceback(
 
 def test_killed_launcher_leaves_no_process(launched: Launched) -> None:
     launched.launcher.kill()
-    launched.launcher.communicate(timeout=PATIENCE_S)
+    launched.launcher.communicate(timeout=TIMEOUT_S)
     check_all_gone(launched)
 
 
 def test_a_killed_plant_ends_the_run(launched: Launched) -> None:
     os.kill(launched.child("plant_server"), signal.SIGKILL)
-    _, errors = launched.launcher.communicate(timeout=PATIENCE_S)
+    _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
     assert launched.launcher.returncode == ExitCode.PEER_LOST
     assert "the plant" in errors
     check_all_gone(launched)
@@ -162,11 +162,11 @@ def test_boards_started_by_hand_wait_for_another_plant(make_rig: Callable[..., R
     rig = make_rig("run.duration_s=0.3")
     first = rig.plant("--progress", *CRAWL)
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    eventually(lambda: moves(first))
+    eventually(lambda: has_started(first))
     first.kill()
-    eventually(lambda: all("the plant is gone" in said(board) for board in boards))
+    eventually(lambda: all("the plant is gone" in output_of(board) for board in boards))
     second = rig.plant("--spool", str(rig.folder / "run.spool"))
-    assert [process.wait(PATIENCE_S) for process in (second, *boards)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (second, *boards)] == [0, 0, 0, 0]
     run = read_run(rig.folder)
     assert run is not None
     assert run.state_sha256 == twin_digest("run.duration_s=0.3")
@@ -183,20 +183,20 @@ def test_by_hand_run_reports_status_while_waiting_and_writes_the_usual_files(
     out = rig.folder / "out"
     settings = "--set", "run.duration_s=0.3", "--by-hand", "--out", str(out)
     launcher = rig.start("decmesh", "run", "paper", *settings)
-    eventually(lambda: "waiting for ankle, knee, hip" in said(launcher))
-    assert f"module_agent ankle --scenario {out / 'scenario.json'}" in said(launcher)
+    eventually(lambda: "waiting for ankle, knee, hip" in output_of(launcher))
+    assert f"module_agent ankle --scenario {out / 'scenario.json'}" in output_of(launcher)
     status = decmesh("status", "--rig", str(out))
     assert (status.returncode, "waits for ankle, knee, hip" in status.stdout) == (0, True)
     boards = [
         rig.start("module_agent", joint, "--scenario", str(out / "scenario.json"))
         for joint in rig.scenario.joints
     ]
-    assert [process.wait(PATIENCE_S) for process in (launcher, *boards)] == [0, 0, 0, 0]
+    assert [process.wait(TIMEOUT_S) for process in (launcher, *boards)] == [0, 0, 0, 0]
     assert {file.name for file in out.iterdir()} == {"scenario.json", "summary.json", "run.mcap"}
     assert json.loads((out / "summary.json").read_text())["state_sha256"] == twin_digest(
         "run.duration_s=0.3"
     )
-    assert "the run begins: ankle, knee, hip" in said(launcher)
+    assert "the run begins: ankle, knee, hip" in output_of(launcher)
 
 
 def test_boards_started_by_hand_exit_if_no_plant_returns(
@@ -205,19 +205,19 @@ def test_boards_started_by_hand_exit_if_no_plant_returns(
     rig = make_rig("run.duration_s=600")
     plant = rig.plant("--progress")
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    eventually(lambda: moves(plant))
+    eventually(lambda: has_started(plant))
     plant.kill()
-    assert [board.wait(PATIENCE_S) for board in boards] == [ExitCode.PEER_LOST] * 3
-    assert all("the plant did not come back" in said(board) for board in boards)
-    eventually(rig.free)
+    assert [board.wait(TIMEOUT_S) for board in boards] == [ExitCode.PEER_LOST] * 3
+    assert all("the plant did not come back" in output_of(board) for board in boards)
+    eventually(rig.ports_are_free)
 
 
 def test_a_process_that_only_waits_can_be_stopped(make_rig: Callable[..., Rig]) -> None:
     rig = make_rig()
     waiting: list[Process] = [rig.plant(), rig.board("knee")]
-    eventually(lambda: "waiting for" in said(waiting[0]))
+    eventually(lambda: "waiting for" in output_of(waiting[0]))
     # The board goes first, because a stopping plant ends its boards.
     for process in reversed(waiting):
         process.send_signal(signal.SIGINT)
-        assert process.wait(PATIENCE_S) == ExitCode.STOPPED
-    eventually(rig.free)
+        assert process.wait(TIMEOUT_S) == ExitCode.STOPPED
+    eventually(rig.ports_are_free)

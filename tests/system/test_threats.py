@@ -19,25 +19,25 @@ from decmesh.launch import rigs
 from decmesh.launch.certificates import certificates, holders
 from decmesh.scenario.load import load
 from protocol.process.certificates import pem_file
-from protocol.process.credentials import forget_credentials, with_credentials
+from protocol.process.credentials import delete_credentials, with_credentials
 from protocol.wire import keys
 from protocol.wire.access import Access, board_access, plant_access
 from protocol.wire.datagrams import with_datagrams
-from protocol.wire.wiring import Rig, board_session, plant_session, rig_of, terminal_session
+from protocol.wire.wiring import Rig, board_session, client_session, plant_session, rig_of
 from tests.docs.documents import CHAPTERS, section
 from tests.system.rig import eventually
 
 JOINTS = ("ankle", "knee", "hip")
-KEPT_OUT_S = 0.3
+BLOCKED_FOR_S = 0.3
 """Duration of the attacks that must fail: 100 times as long as a permitted one takes."""
-FORGED, SAID = b"forged", b"said"
+FORGED, GENUINE = b"forged", b"said"
 PUT, QUERY, LISTEN = range(3)
 
 
 class Attack(NamedTuple):
     """A Zenoh operation and its key."""
 
-    how: int
+    operation: int
     key: str
 
 
@@ -57,24 +57,24 @@ ATTACKS = {
 """The attacks, by row of the table."""
 
 
-class Rogue(NamedTuple):
+class Attacker(NamedTuple):
     """An attacker's credentials, and the security level of the robot."""
 
     security: str
     certificate: str | None = None
     """The name in its certificate, if it has one."""
-    foreign: bool = False
+    other_robot: bool = False
     """Whether its certificate belongs to another robot."""
 
 
-ROGUES = {
-    "`open`: any peer": Rogue("open"),
-    "`secret`: another user": Rogue("secret"),
-    "`mtls`: any peer": Rogue("mtls"),
-    "`mtls`: a board of another robot": Rogue("mtls", "ankle", foreign=True),
-    "the ankle's board": Rogue("mtls", "ankle"),
-    "onlooker": Rogue("mtls", "onlooker"),
-    "operator": Rogue("mtls", "operator"),
+ATTACKERS = {
+    "`open`: any peer": Attacker("open"),
+    "`secret`: another user": Attacker("secret"),
+    "`mtls`: any peer": Attacker("mtls"),
+    "`mtls`: a board of another robot": Attacker("mtls", "ankle", other_robot=True),
+    "the ankle's board": Attacker("mtls", "ankle"),
+    "onlooker": Attacker("mtls", "onlooker"),
+    "operator": Attacker("mtls", "operator"),
 }
 """The attackers, by column of the table."""
 
@@ -106,33 +106,35 @@ class Robot:
     def __init__(self, rig: Rig, stack: ExitStack) -> None:
         self.rig = rig
         self.reached: set[str] = set()
-        self.plant = self._joined(stack, plant_session(rig), plant_access("robot", JOINTS))
+        self.plant = self._open_session(stack, plant_session(rig), plant_access("robot", JOINTS))
         knee = board_session(rig, 1, (0, 2)), board_access("robot", "knee", ("ankle", "hip"))
-        self.knee = self._joined(stack, *knee)
+        self.knee = self._open_session(stack, *knee)
         plant_keys = keys.torque("robot", "knee"), keys.torque("robot", "ankle")
-        put_keys = [attack.key for attack in ATTACKS.values() if attack.how == PUT]
+        put_keys = [attack.key for attack in ATTACKS.values() if attack.operation == PUT]
         self._declared: list[Any] = [
-            *(self.plant.declare_subscriber(key, self._hear) for key in plant_keys),
+            *(self.plant.declare_subscriber(key, self._on_receive) for key in plant_keys),
             *(
-                self.knee.declare_subscriber(key, self._hear)
+                self.knee.declare_subscriber(key, self._on_receive)
                 for key in put_keys
                 if key not in plant_keys
             ),
             *(
-                self.plant.declare_queryable(key, self._hear)
+                self.plant.declare_queryable(key, self._on_receive)
                 for key in (keys.control("robot"), keys.status("robot"), keys.ANY_ENROL)
             ),
         ]
 
-    def speak(self) -> None:
+    def send_genuine(self) -> None:
         """Send a genuine frame from the plant to the knee, and from the knee to the hip."""
-        self.plant.put(keys.observation("robot", "knee"), SAID)
-        self.knee.put(keys.link("robot", "knee", "hip"), SAID)
+        self.plant.put(keys.observation("robot", "knee"), GENUINE)
+        self.knee.put(keys.link("robot", "knee", "hip"), GENUINE)
 
-    def _joined(self, stack: ExitStack, config: dict[str, Any], access: Access) -> zenoh.Session:
+    def _open_session(
+        self, stack: ExitStack, config: dict[str, Any], access: Access
+    ) -> zenoh.Session:
         return stack.enter_context(opened(with_credentials(config, self.rig, access), self.rig))
 
-    def _hear(self, content: zenoh.Sample | zenoh.Query) -> None:
+    def _on_receive(self, content: zenoh.Sample | zenoh.Query) -> None:
         if content.payload is not None and content.payload.to_bytes() == FORGED:
             self.reached.add(str(content.key_expr))
 
@@ -145,13 +147,13 @@ def robot(security: str, transport: str, folder: Path) -> Iterator[Robot]:
     if security == "mtls":
         settings.append(f"rig.keys={make_keys(folder / 'keys')}")
     with rigs.claim(load("paper", settings), folder) as placed, ExitStack() as stack:
-        stack.callback(forget_credentials, rig_of(placed))
+        stack.callback(delete_credentials, rig_of(placed))
         yield Robot(rig_of(placed), stack)
 
 
-def rogue_session(attacker: Rogue, rig: Rig, folder: Path) -> zenoh.Session:
+def attacker_session(attacker: Attacker, rig: Rig, folder: Path) -> zenoh.Session:
     """Connect to plant and knee with the attacker's credentials and without access rules."""
-    config = terminal_session(rig)
+    config = client_session(rig)
     config["connect"]["endpoints"] = [rig.endpoint(0), rig.endpoint(2)]
     config["transport"]["unicast"]["max_sessions"] = 10
     if attacker.security == "mtls":
@@ -162,7 +164,7 @@ def rogue_session(attacker: Rogue, rig: Rig, folder: Path) -> zenoh.Session:
             "verify_name_on_connect": False,
         }
         if attacker.certificate is not None:
-            keys_folder = make_keys(folder / "foreign") if attacker.foreign else rig.keys
+            keys_folder = make_keys(folder / "foreign") if attacker.other_robot else rig.keys
             pem = str(pem_file(keys_folder, attacker.certificate))
             tls |= {"enable_mtls": True, "connect_certificate": pem, "connect_private_key": pem}
         config["transport"]["link"] |= {"protocols": ["tls"], "tls": tls}
@@ -170,56 +172,56 @@ def rogue_session(attacker: Rogue, rig: Rig, folder: Path) -> zenoh.Session:
 
 
 @pytest.mark.parametrize("transport", ["stream", "datagram"])
-@pytest.mark.parametrize("column", ROGUES)
+@pytest.mark.parametrize("column", ATTACKERS)
 def test_attacker_can_do_exactly_the_operations_in_the_table(
     column: str, transport: str, tmp_path: Path
 ) -> None:
-    attacker, expected = ROGUES[column], table()[column]
+    attacker, expected = ATTACKERS[column], table()[column]
     assert set(expected) == set(ATTACKS)
     with (
         robot(attacker.security, transport, tmp_path) as victim,
-        rogue_session(attacker, victim.rig, tmp_path) as session,
+        attacker_session(attacker, victim.rig, tmp_path) as session,
     ):
         intercepted = set[str]()
 
         def listen(sample: zenoh.Sample) -> None:
-            if sample.payload.to_bytes() == SAID:  # Ignore the attacker's own payloads.
+            if sample.payload.to_bytes() == GENUINE:  # Ignore the attacker's own payloads.
                 intercepted.add(str(sample.key_expr))
 
         reliability = zenoh.Reliability.BEST_EFFORT  # A stream still delivers it reliably.
         forgers = {
             attack.key: session.declare_publisher(attack.key, reliability=reliability)
             for attack in ATTACKS.values()
-            if attack.how == PUT
+            if attack.operation == PUT
         }
         _listening = [
             session.declare_subscriber(attack.key, listen)
             for attack in ATTACKS.values()
-            if attack.how == LISTEN
+            if attack.operation == LISTEN
         ]
 
         def try_all() -> set[str]:
-            victim.speak()
+            victim.send_genuine()
             for attack in ATTACKS.values():
-                if attack.how == PUT:
+                if attack.operation == PUT:
                     session.put(attack.key, FORGED)
                     forgers[attack.key].put(FORGED)
-                elif attack.how == QUERY:
+                elif attack.operation == QUERY:
                     session.get(attack.key, zenoh.handlers.RingChannel(1), payload=FORGED)
             time.sleep(0.01)
             return {
                 row
                 for row, attack in ATTACKS.items()
-                if attack.key in (intercepted if attack.how == LISTEN else victim.reached)
+                if attack.key in (intercepted if attack.operation == LISTEN else victim.reached)
             }
 
         possible = {row for row, allowed in expected.items() if allowed == "yes"}
         eventually(lambda: try_all() >= possible)
-        until_s = time.monotonic() + KEPT_OUT_S
+        until_s = time.monotonic() + BLOCKED_FOR_S
         while time.monotonic() < until_s:
             try_all()
         assert try_all() == possible
 
 
 def test_table_lists_every_attacker() -> None:
-    assert list(table()) == list(ROGUES)
+    assert list(table()) == list(ATTACKERS)

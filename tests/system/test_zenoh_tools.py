@@ -19,7 +19,7 @@ from tests.commands import decmesh
 from tests.docs.documents import CHAPTERS, blocks
 from tests.system.rig import Launched, eventually
 
-ALONE = {"multicast": {"enabled": False}}
+NO_SCOUTING = {"multicast": {"enabled": False}}
 
 
 def opened(config: dict[str, Any]) -> zenoh.Session:
@@ -52,8 +52,8 @@ def test_a_router_shows_the_robot_to_its_clients(tmp_path: Path) -> None:
     endpoint = "tcp/127.0.0.1:17447"
     file = tmp_path / "own.json5"
     file.write_text(f"{{connect: {{endpoints: ['{endpoint}']}}}}")
-    router = {"mode": "router", "listen": {"endpoints": [endpoint]}, "scouting": ALONE}
-    client = {"mode": "client", "connect": {"endpoints": [endpoint]}, "scouting": ALONE}
+    router = {"mode": "router", "listen": {"endpoints": [endpoint]}, "scouting": NO_SCOUTING}
+    client = {"mode": "client", "connect": {"endpoints": [endpoint]}, "scouting": NO_SCOUTING}
     received: list[zenoh.Sample] = []
     with opened(router):
         options = "--pace", "1", "--zenoh-config", str(file), "--set", "rig.security=open"

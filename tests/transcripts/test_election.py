@@ -19,7 +19,7 @@ from protocol.wire.frames import TorqueFrame, decode
 JOINTS = ("ankle", "knee", "hip")
 LEANING = ["board.0.initial_deg=4", "board.1.initial_deg=4", "board.2.initial_deg=8"]
 """The body leans forward, the trunk most, so the hip is most urgent and the ankle next."""
-BEGINS, ROUNDS = 0, 2
+FIRST_TICK, ROUNDS = 0, 2
 LOST = """
 [[event]]
 at_s = 0.002
@@ -34,7 +34,7 @@ CASES = {
 }
 
 
-def played(events: str, folder: Path) -> list[list[TorqueFrame]]:
+def run_epoch(events: str, folder: Path) -> list[list[TorqueFrame]]:
     """Return the torque frames of each tick of the epoch, up to the latch."""
     source = folder / "scenario.toml"
     text = f'extends = "paper"\n[run]\nduration_s = 0.01\n{events}'
@@ -43,7 +43,7 @@ def played(events: str, folder: Path) -> list[list[TorqueFrame]]:
     return [
         [decode(TorqueFrame, answer) for answer in record.answers]
         for record in records
-        if BEGINS <= record.tick <= BEGINS + ROUNDS
+        if FIRST_TICK <= record.tick <= FIRST_TICK + ROUNDS
     ]
 
 
@@ -51,13 +51,15 @@ def best(frame: TorqueFrame) -> str:
     return f"{JOINTS[frame.candidate]} {degrees(frame.urgency):.1f}°"
 
 
-def hears(board: int, frame: TorqueFrame, before: list[TorqueFrame]) -> str:
+def describe_received(board: int, frame: TorqueFrame, before: list[TorqueFrame]) -> str:
     """Describe the neighbours' frames that a board consumed, according to its receipts."""
     entries = [
         f"{JOINTS[neighbour]}: {best(before[neighbour])}"
         if receipt.heard_mask & 1
         else f"{JOINTS[neighbour]}: nothing"
-        for neighbour, receipt in zip(in_line(len(JOINTS)).near[board], frame.links, strict=True)
+        for neighbour, receipt in zip(
+            in_line(len(JOINTS)).adjacency[board], frame.links, strict=True
+        )
     ]
     return ", ".join(entries)
 
@@ -68,7 +70,7 @@ def transcript(title: str, ticks: list[list[TorqueFrame]]) -> Iterator[str]:
     yield "In each round a board says whose w is the largest that it knows of, and how large it is;"
     yield "its neighbours hear that in the next tick. After the last round each decides its y."
     for number, frames in enumerate(ticks):
-        tick = BEGINS + number
+        tick = FIRST_TICK + number
         yield ""
         if number == 0:
             yield f"tick {tick}   the epoch begins: each board says its own w"
@@ -80,7 +82,7 @@ def transcript(title: str, ticks: list[list[TorqueFrame]]) -> Iterator[str]:
         yield f"tick {tick}   {heading.format(number)}"
         for board, frame in enumerate(frames):
             assert frame.round == number
-            yield f"  {JOINTS[board]:6} hears {hears(board, frame, ticks[number - 1])}"
+            yield f"  {JOINTS[board]:6} hears {describe_received(board, frame, ticks[number - 1])}"
             y = f", so y = {frame.enabled}" if number == ROUNDS else ""
             yield f"  {'':6} knows {best(frame)}{y}"
     enabled = [JOINTS[board] for board, frame in enumerate(ticks[-1]) if frame.enabled]
@@ -93,7 +95,7 @@ def test_epoch_matches_its_transcript(
     name: str, tmp_path: Path, pytestconfig: pytest.Config
 ) -> None:
     title, events = CASES[name]
-    text = "\n".join(transcript(title, played(events, tmp_path))) + "\n"
+    text = "\n".join(transcript(title, run_epoch(events, tmp_path))) + "\n"
     stored = Path(__file__).with_name(name)
     if pytestconfig.getoption("--rewrite-transcripts"):
         stored.write_text(text, encoding="utf-8")

@@ -13,11 +13,11 @@ from decmesh.launch.processes import SCENARIO
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.election_latency import ElectionLatency, election_latency
 from decmesh.metrics.indices import Indices, all_indices
-from decmesh.metrics.results import FinishedRun, summed_up, write
+from decmesh.metrics.results import FinishedRun, summarise_run, write
 from decmesh.metrics.summary import Summary, write_summary
 from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
 from decmesh.metrics.verdicts import RunVerdict
-from decmesh.progress import ticks_shown
+from decmesh.progress import tick_progress
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.files import MCAP, recording_file
@@ -27,14 +27,14 @@ from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 from decmesh.recording.trajectory import Trajectory
 from plant_server.spool.spool import Spool, joined
 from protocol.robot.events import tag_of
-from protocol.robot.named_events import named
+from protocol.robot.named_events import fields_with_names
 from protocol.robot.scenario import Scenario, canonical
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
 
 NOTEBOOK_DOTS_PER_INCH = 120
-KEPT_BYTES_MAX = 64 << 20
+IN_MEMORY_BYTES_MAX = 64 << 20
 
 
 class RecordedEvent(NamedTuple):
@@ -69,16 +69,16 @@ class Result:
     """
 
     def __init__(self, origin: Spool | Path, time_range: TimeRange = WHOLE_RUN) -> None:
-        self._source, self._whole = RecordSource(origin), time_range == WHOLE_RUN
-        self._copy: bytes | None = None
+        self._source, self._is_whole_run = RecordSource(origin), time_range == WHOLE_RUN
+        self._mcap_bytes: bytes | None = None
         if isinstance(origin, Spool):
             return
-        with ticks_shown("reading", self.scenario) as on_tick:
+        with tick_progress("reading", self.scenario) as on_tick:
             self._recording = collect(self._source, time_range, on_tick)
         # A small recording stays in memory, so that `save` works after the file is deleted.
-        if self._whole and recording_file(origin).stat().st_size <= KEPT_BYTES_MAX:
+        if self._is_whole_run and recording_file(origin).stat().st_size <= IN_MEMORY_BYTES_MAX:
             if self._source.mcap:
-                self._copy = self._source.mcap.read_bytes()
+                self._mcap_bytes = self._source.mcap.read_bytes()
             else:
                 self._source = RecordSource(
                     joined(chunk.records for chunk in self._source.chunks())
@@ -132,7 +132,9 @@ class Result:
         """The recorded events in chronological order."""
         run = self.ticks
         return [
-            RecordedEvent(tick, tick * run.tick_s, tag_of(event), named(event, run.scenario))
+            RecordedEvent(
+                tick, tick * run.tick_s, tag_of(event), fields_with_names(event, run.scenario)
+            )
             for tick, event in run.events
             if max(tick, 0) >= run.start_tick
         ]
@@ -162,7 +164,7 @@ class Result:
             OSError: The files cannot be written.
 
         """
-        if not self._whole:
+        if not self._is_whole_run:
             raise ValueError("a time range cannot be saved; load the run without start_s and end_s")
         target = Path(folder)
         target.mkdir(parents=True, exist_ok=True)
@@ -170,10 +172,10 @@ class Result:
             raise FileExistsError(f"{target} is not empty; choose a new or empty folder")
         with atomic_file(target / SCENARIO) as file:
             file.write(canonical(self.scenario))
-        if self._copy:
+        if self._mcap_bytes:
             write_summary(target / SUMMARY, self.summary)
             with atomic_file(target / MCAP) as file:
-                file.write(self._copy)
+                file.write(self._mcap_bytes)
             return target
         for _ in write(self._finished, target, lambda _tick: None):
             pass
@@ -183,10 +185,10 @@ class Result:
         """Return a Matplotlib figure of segment angles, centre of mass and body poses."""
         from matplotlib import style  # noqa: PLC0415 - a third of the time of a short run
 
-        from decmesh.plots.figures import STYLE, stacked  # noqa: PLC0415 - as above
+        from decmesh.plots.figures import STYLE, stacked_figure  # noqa: PLC0415 - as above
 
         with style.context(["default", STYLE]):
-            return stacked([("", self.ticks)], strip=self.scenario.election.enabled)
+            return stacked_figure([("", self.ticks)], strip=self.scenario.election.enabled)
 
     def __repr__(self) -> str:
         run = self.ticks
@@ -209,7 +211,7 @@ class Result:
 
     @cached_property
     def _finished(self) -> FinishedRun:
-        finished = summed_up(self._source, self._recording)
+        finished = summarise_run(self._source, self._recording)
         if finished is None:
             raise ValueError("the run has no ticks after warm-up; with a Robot, call step() first")
         return finished

@@ -12,13 +12,13 @@ from decmesh.api.object_parts import ObjectParts
 from decmesh.api.result import Result
 from decmesh.api.scenario import Changes, EditableScenario, resolve
 from decmesh.launch.emulation import check_emulation
-from decmesh.launch.twin import Twin, no_collector
+from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
-from module_agent.assembly import EXECUTED, build_board
+from module_agent.assembly import SANDBOXED, build_board
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.watch import PlantWatch
@@ -28,7 +28,7 @@ from protocol.robot.events import Command, EventError
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import Report, decode_report
 
-_EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+_EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
 
 
 class Robot:
@@ -71,15 +71,15 @@ class Robot:
             )
         check_emulation(self.scenario)
         self._twin = Twin(
-            self.scenario, build_board, custom=ObjectParts(classes) if classes else EXECUTED
+            self.scenario, build_board, custom=ObjectParts(classes) if classes else SANDBOXED
         )
-        self._sent = TwinReports(self.scenario, self._twin.boards)
+        self._twin_reports = TwinReports(self.scenario, self._twin.boards)
         self._reports: list[tuple[int, Report]] = []
         self._forwarded: list[tuple[int, bytes]] = []
         self._plant = self._twin.lockstep.plant
         self._watch = PlantWatch(self.scenario.joints)
         self._records: list[TickRecord] = []
-        self._played_s = 0.0
+        self._elapsed_s = 0.0
         self._facts = facts("twin", self.scenario)
         while self._plant.tick < 0:
             self._advance()
@@ -142,22 +142,24 @@ class Robot:
 
         """
         start_s = time.perf_counter()
-        with no_collector():
+        with gc_disabled():
             for _ in range(ticks):
                 if self.over:
                     break
                 self._advance()
-        self._played_s += time.perf_counter() - start_s
+        self._elapsed_s += time.perf_counter() - start_s
         return not self.over
 
     def _advance(self) -> None:
         self._records.append(self._twin.tick())
         if self.scenario.emulated:
-            self._keep_loads(final=False)
-            self._forwarded += self._sent.forwarded()
+            self._collect_loads(final=False)
+            self._forwarded += self._twin_reports.forwarded()
 
-    def _keep_loads(self, *, final: bool) -> None:
-        self._reports += ((i, decode_report(frame)) for i, frame in self._sent.loads(final=final))
+    def _collect_loads(self, *, final: bool) -> None:
+        self._reports += (
+            (i, decode_report(frame)) for i, frame in self._twin_reports.loads(final=final)
+        )
 
     def push(self, force_n: float, *, segment: str | None = None, duration_s: float = 0.1) -> None:
         """Apply a horizontal force at a segment's centre of mass, starting in the next tick.
@@ -218,8 +220,8 @@ class Robot:
 
         """
         try:
-            event_table = _EVENT.validate_python({"do": what, "at_s": 0.0, **event})
-            self._schedule(commands(event_table, self.scenario.link_faults, self._names))
+            event_table = _EVENT_ADAPTER.validate_python({"do": what, "at_s": 0.0, **event})
+            self._schedule(commands(event_table, self.scenario.link_faults, self._event_context))
         except ValidationError as error:
             issues = [(*issue["loc"][1:], issue["msg"]) for issue in error.errors()]
             raise EventError("; ".join(": ".join(map(str, issue)) for issue in issues)) from error
@@ -229,16 +231,16 @@ class Robot:
     def _schedule(self, steps: list[tuple[int, Command]]) -> None:
         """Schedule all commands of an event or none. A fault may outlast the run."""
         start_ticks, remaining_ticks = steps[0][0], self.scenario.run.ticks - self.tick
-        with self._plant.agenda.transaction():
+        with self._plant.command_queue.transaction():
             for after_ticks, command in steps:
                 if after_ticks == start_ticks or after_ticks < remaining_ticks:
                     schedule(self._plant, self._watch, command, self.tick + after_ticks)
 
     def result(self) -> Result:
         """Return the result so far. Its data is available only after the first `step`."""
-        outcome = self._plant.outcome(self._played_s, None if self.over else STOPPED)
+        outcome = self._plant.outcome(self._elapsed_s, None if self.over else STOPPED)
         records = list(self._records)
-        self._keep_loads(final=True)
+        self._collect_loads(final=True)
         return Result(
             Spool(
                 self.scenario,
@@ -253,16 +255,16 @@ class Robot:
         )
 
     @property
-    def _names(self) -> EventContext:
+    def _event_context(self) -> EventContext:
         """The context in which the names in an event are resolved."""
         scenario = self.scenario
         return EventContext(
             arithmetic=self.scenario.run.arithmetic,
             joints=scenario.joints,
-            near=scenario.near,
+            adjacency=scenario.adjacency,
             segments=scenario.link_names,
             sensors=[board.sensor_names for board in scenario.boards],
-            links=self._plant.body.chain.links,
+            links=self._plant.body.chain.segments,
             tick_ms=scenario.run.tick_s * 1e3,
             ticks=scenario.run.ticks,
             folders=[],

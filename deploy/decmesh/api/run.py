@@ -11,14 +11,14 @@ from decmesh.api.scenario import Changes, EditableScenario, resolve
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import run as launch
-from decmesh.progress import ticks_shown
+from decmesh.progress import tick_progress
 from decmesh.recording.time_range import TimeRange
 from decmesh.scenario.class_objects import require_importable
 from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 
-SHOWN_EVERY_TICKS = 100
+PROGRESS_INTERVAL_TICKS = 100
 
 
 def run(
@@ -51,10 +51,10 @@ def run(
     if processes:
         resolved, classes = resolve(scenario, set, seed)
         require_importable(classes, "used with processes=True")
-        return _in_processes(resolved)
+        return _run_in_processes(resolved)
     robot = Robot(scenario, set=set, seed=seed)
-    with ticks_shown(robot.scenario.name, robot.scenario) as on_tick:
-        while robot.step(SHOWN_EVERY_TICKS):
+    with tick_progress(robot.scenario.name, robot.scenario) as on_tick:
+        while robot.step(PROGRESS_INTERVAL_TICKS):
             on_tick(robot.tick)
     return robot.result()
 
@@ -79,12 +79,12 @@ def load(
     return Result(Path(folder), TimeRange(start_s, end_s))
 
 
-def _in_processes(scenario: Scenario) -> Result:
+def _run_in_processes(scenario: Scenario) -> Result:
     """Run the scenario with one process per board. All processes have exited on return."""
     check_emulation(scenario)
     with (
         TemporaryDirectory(prefix="decmesh-") as directory,
-        ticks_shown(scenario.name, scenario) as on_tick,
+        tick_progress(scenario.name, scenario) as on_tick,
     ):
         folder = Path(directory)
         watch = LaunchWatch(on_tick, lambda line: print(line, file=sys.stderr))

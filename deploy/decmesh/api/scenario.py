@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, Self
 from decmesh.atomic_file import atomic_text
 from decmesh.scenario.class_objects import replace_classes, require_importable
 from decmesh.scenario.load import load, resolved
-from decmesh.scenario.reading import WrittenScenario, written
-from decmesh.scenario.settings import NoPlaceError, put, value_at
+from decmesh.scenario.reading import WrittenScenario, read_scenario
+from decmesh.scenario.settings import KeyPathError, put, value_at
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.writing import scenario_text
 from protocol.process.scenario_loader import is_resolved
@@ -56,9 +56,9 @@ class EditableScenario:
 
         """
         if isinstance(source, Mapping):
-            self._file, self.tables, self._folders = None, _plain(source), [Path()]
+            self._file, self.tables, self._folders = None, _to_toml_types(source), [Path()]
         else:
-            self._file, self.tables, self._folders = written(fspath(source))
+            self._file, self.tables, self._folders = read_scenario(fspath(source))
         for key, value in (changes or {}).items():
             self[key] = value
 
@@ -69,8 +69,8 @@ class EditableScenario:
     def __setitem__(self, key: str, value: Any) -> None:
         """Set a key's value. Raises `ScenarioError` if its path does not exist."""
         try:
-            put(self.tables, key, _plain(value))
-        except NoPlaceError as error:
+            put(self.tables, key, _to_toml_types(value))
+        except KeyPathError as error:
             raise ScenarioError(f"unknown key {key!r}{error}") from error
 
     def __repr__(self) -> str:
@@ -112,9 +112,9 @@ class EditableScenario:
         """
         from decmesh.stability.advice import stability_with_advice  # noqa: PLC0415 - imports scipy
 
-        return stability_with_advice(_warned(self.resolved()), self._overridden)
+        return stability_with_advice(_warn_about_stimuli(self.resolved()), self._resolve_with)
 
-    def _overridden(self, overrides: Sequence[str]) -> Scenario:
+    def _resolve_with(self, overrides: Sequence[str]) -> Scenario:
         source = WrittenScenario(self._file or UNNAMED, deepcopy(self.tables), self._folders)
         return resolved(source, overrides, lambda _source: False)
 
@@ -149,13 +149,13 @@ def resolve(
     if isinstance(scenario, EditableScenario):
         edited = scenario.changed(changes)
     elif is_resolved(fspath(scenario)):
-        return _warned(load(fspath(scenario), list(changes))), {}
+        return _warn_about_stimuli(load(fspath(scenario), list(changes))), {}
     else:
         edited = EditableScenario(scenario, changes)
-    return _warned(edited.resolved()), replace_classes(edited.tables)
+    return _warn_about_stimuli(edited.resolved()), replace_classes(edited.tables)
 
 
-def _warned(scenario: Scenario) -> Scenario:
+def _warn_about_stimuli(scenario: Scenario) -> Scenario:
     """Issue the notes on stimulus files as warnings at the user's call; return the scenario."""
     for note in stimulus_notes(scenario):
         files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
@@ -164,12 +164,12 @@ def _warned(scenario: Scenario) -> Scenario:
     return scenario
 
 
-def _plain(value: Any) -> Any:
+def _to_toml_types(value: Any) -> Any:
     """Convert a value to plain TOML types. Paths and numpy values are converted too."""
     if isinstance(value, Mapping):
-        return {str(key): _plain(item) for key, item in value.items()}
+        return {str(key): _to_toml_types(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_plain(item) for item in value]
+        return [_to_toml_types(item) for item in value]
     if isinstance(value, PathLike):
         return fspath(value)
     return value.tolist() if hasattr(value, "tolist") and not isinstance(value, type) else value

@@ -26,7 +26,7 @@ from decmesh.cli import (
     tune,
 )
 from decmesh.cli.control import body, cable, faults, pace, stimuli
-from decmesh.cli.terminal import JsonOption, out, print_json, say
+from decmesh.cli.terminal import JsonOption, log, out, print_json
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError, ignore_signals, stop_on_signals
@@ -82,18 +82,18 @@ app.add_typer(study.app, name="study", rich_help_panel=MEASURE)
 app.add_typer(measure.app, name="measure", rich_help_panel=MEASURE)
 
 
-def _tell_version(requested: bool) -> None:
+def _print_version(requested: bool) -> None:
     if requested:
         print(f"decmesh {RELEASE}")
         raise typer.Exit
 
 
 @app.callback()
-def about(
+def root_options(
     _version: Annotated[
         bool,
         typer.Option(
-            "--version", is_eager=True, callback=_tell_version, help="Print the version and exit."
+            "--version", is_eager=True, callback=_print_version, help="Print the version and exit."
         ),
     ] = False,
 ) -> None:
@@ -105,7 +105,9 @@ def app_for(argv: Sequence[str]) -> typer.Typer:
 
     Building the options of all commands takes longer than running most of them.
     """
-    commands = [command for command in app.registered_commands if _name(command) in argv[:1]]
+    commands = [
+        command for command in app.registered_commands if _command_name(command) in argv[:1]
+    ]
     groups = [group for group in app.registered_groups if group.name in argv[:1]]
     if not commands and not groups:
         return app
@@ -114,7 +116,7 @@ def app_for(argv: Sequence[str]) -> typer.Typer:
     return reduced
 
 
-def _name(command: Any) -> str:
+def _command_name(command: Any) -> str:
     return str(command.name or command.callback.__name__.replace("_", "-"))
 
 
@@ -125,13 +127,13 @@ def main() -> NoReturn:
         code: int = app_for(sys.argv[1:])(prog_name="decmesh", standalone_mode=False) or ExitCode.OK
     except typer.TyperException as error:
         code = ExitCode.BAD_INPUT
-        _explain(error)
+        _print_usage_error(error)
     except ScenarioError as error:
         code = ExitCode.BAD_INPUT
-        say(str(error))
+        log(str(error))
     except FailedError as error:
         code = error.code
-        say(one_line(str(error)))
+        log(one_line(str(error)))
     except StoppedError:
         code = ExitCode.STOPPED
         print("stopped", file=sys.stderr)
@@ -150,12 +152,12 @@ def doctor(as_json: JsonOption = False) -> None:
     """
     from decmesh.cli import doctor as diagnosis
 
-    checks = diagnosis.examine()
+    checks = diagnosis.run_checks()
     if as_json:
-        print_json({"fit": diagnosis.fit(checks), "checks": checks})
+        print_json({"fit": diagnosis.can_run(checks), "checks": checks})
     else:
         out.print(diagnosis.report(checks), highlight=False)
-    raise typer.Exit(ExitCode.OK if diagnosis.fit(checks) else ExitCode.UNFIT)
+    raise typer.Exit(ExitCode.OK if diagnosis.can_run(checks) else ExitCode.UNFIT)
 
 
 app.command(rich_help_panel=MEASURE)(conform.conform)
@@ -183,10 +185,10 @@ for control_command in (
     )(control_command)
 
 
-def _explain(error: Any) -> None:
+def _print_usage_error(error: Any) -> None:
     """Print a usage error as one line, with a pointer to the command's help."""
     context = getattr(error, "ctx", None)
     command = "decmesh" if context is None else context.command_path
     line = " ".join(error.format_message().replace("Value error, ", "").split())
     if line:
-        say(f"{command}: {line.rstrip('.')}; see {command} --help")
+        log(f"{command}: {line.rstrip('.')}; see {command} --help")

@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.terminal import JsonOption, SetOption, tell
+from decmesh.cli.terminal import JsonOption, SetOption, print_result
 from decmesh.failure import FailedError
 from decmesh.progress import progress
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from decmesh.conformance.comparison import Performance
+    from decmesh.conformance.comparison import ScriptRun
     from decmesh.conformance.script import Script
     from decmesh.conformance.script_builders import ScriptedRobot
-    from decmesh.conformance.suite import Examination
+    from decmesh.conformance.suite import ConformanceSuite
 
 
 RoleOption = Annotated[
@@ -66,46 +66,52 @@ def conform(
     """
     from decmesh.conformance.clauses import Role
     from decmesh.conformance.firmware import PORTABLE, is_firmware
-    from decmesh.conformance.suite import asked_for, run_clauses
+    from decmesh.conformance.suite import required_clauses, run_clauses
     from decmesh.launch.programs import NoProgramError
     from decmesh.launch.rigs import NoPortsError
 
-    robot = _robot(scenario, [*(settings or []), *[PORTABLE] * is_firmware(command)], joint)
+    robot = _scripted_robot(
+        scenario, [*(settings or []), *[PORTABLE] * is_firmware(command)], joint
+    )
     if role not in list(Role):
         raise typer.BadParameter(
             f"unknown role {role!r}; choose from {', '.join(Role)}", param_hint="--role"
         )
     within_s = None if within is None else quantity(within, "time")
-    clauses = asked_for(Role(role))
+    clauses = required_clauses(Role(role))
     runs = run_clauses(robot, ticks) if role == Role.WHOLE and ticks else []
-    suite = _examination(robot, command, tolerance, timed=within is not None)
+    suite = _build_suite(robot, command, tolerance, timed=within is not None)
     try:
         with progress("conform", len(clauses) + len(runs), "left") as advance:
-            for _verdict in suite.examine(clauses, runs):
+            for _verdict in suite.run(clauses, runs):
                 advance(1)
     except (NoProgramError, NoPortsError) as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
-    suite.time(within_s)
+    suite.check_timing(within_s)
 
-    _tell(suite, joint, junit, as_json=as_json)
+    _print_report(suite, joint, junit, as_json=as_json)
     raise typer.Exit(ExitCode.FAILED if suite.failed else ExitCode.OK)
 
 
-def _examination(
+def _build_suite(
     robot: "ScriptedRobot", command: str, tolerance: float, *, timed: bool
-) -> "Examination":
-    from decmesh.conformance.firmware import FirmwareExamination, is_firmware
-    from decmesh.conformance.suite import Examination
+) -> "ConformanceSuite":
+    from decmesh.conformance.firmware import FirmwareSuite, is_firmware
+    from decmesh.conformance.suite import ConformanceSuite
 
     if not is_firmware(command):
-        return Examination(robot, partial(_perform, _words(command)), tolerance=tolerance)
+        return ConformanceSuite(
+            robot, partial(_run_script, _split_command(command)), tolerance=tolerance
+        )
     if timed:
         message = "an emulated chip has no response time; measure its load with [board.mcu]"
         raise typer.BadParameter(message, param_hint="--within")
-    return FirmwareExamination(robot, Path(command), tolerance=tolerance)
+    return FirmwareSuite(robot, Path(command), tolerance=tolerance)
 
 
-def _tell(suite: "Examination", joint: str, junit: Path | None, *, as_json: bool) -> None:
+def _print_report(
+    suite: "ConformanceSuite", joint: str, junit: Path | None, *, as_json: bool
+) -> None:
     from decmesh.conformance import report
 
     def write() -> list[Path]:
@@ -114,11 +120,11 @@ def _tell(suite: "Examination", joint: str, junit: Path | None, *, as_json: bool
         report.write_junit(suite.verdicts, junit, name=f"decmesh conform {joint}")
         return [junit]
 
-    renderables = report.verdict_table(suite.verdicts), report.summed_up(suite)
-    tell(report.facts(suite), renderables, write, as_json=as_json)
+    renderables = report.verdict_table(suite.verdicts), report.summary_line(suite)
+    print_result(report.json_report(suite), renderables, write, as_json=as_json)
 
 
-def _robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
+def _scripted_robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
     from decmesh.conformance.script_builders import ScriptedRobot
     from decmesh.scenario.load import load
 
@@ -136,17 +142,17 @@ def _robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
     return ScriptedRobot(scenario, settings, joint)
 
 
-def _words(command: str) -> list[str]:
-    from decmesh.scenario.programs import checked
+def _split_command(command: str) -> list[str]:
+    from decmesh.scenario.programs import validate_command
 
     try:
-        return checked(shlex.split(command))
+        return validate_command(shlex.split(command))
     except ValueError as error:
         raise typer.BadParameter(f"{command!r}: {error}", param_hint="COMMAND") from error
 
 
-def _perform(command: list[str], script: "Script") -> "Performance":
-    from decmesh.conformance.harness import perform
+def _run_script(command: list[str], script: "Script") -> "ScriptRun":
+    from decmesh.conformance.harness import run_script
 
     with TemporaryDirectory(prefix="decmesh-conform-") as folder:
-        return perform(script, command, Path(folder))
+        return run_script(script, command, Path(folder))

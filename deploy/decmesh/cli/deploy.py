@@ -11,10 +11,10 @@ from decmesh.cli.scenarios import ScenarioArgument
 from decmesh.cli.terminal import (
     JsonOption,
     SetOption,
+    log,
     out,
     print_files,
     print_json,
-    say,
 )
 from decmesh.failure import writing
 from protocol.process.streams import one_line
@@ -46,7 +46,7 @@ def deploy(
     from protocol.process.scenario_loader import is_resolved
 
     loaded = load(scenario, settings or [])
-    placed = parts.placed(loaded)
+    placed = parts.with_named_hosts(loaded)
     keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
     with writing(folder, "--to"):
         host_parts = parts.parts(placed, keys)
@@ -57,9 +57,9 @@ def deploy(
         fix = "for containers, deploy a scenario without addresses"
         warnings.append(f"compose.yaml was not written: {obstacle}; {fix}")
     for line in warnings:
-        say(one_line(line))
+        log(one_line(line))
     if not placed.run.math.portable:
-        say(_rounding_note(placed, resolved=is_resolved(scenario)))
+        log(_rounding_note(placed, resolved=is_resolved(scenario)))
     if as_json:
         print_json({"files": files, "warnings": warnings})
         return

@@ -18,23 +18,23 @@ from decmesh.scenario.load import load
 SCENARIO = "paper"
 STYLES = {"ok": "green", "mind": "yellow", "wrong": "bold red"}
 LABELS = {"ok": "ok", "mind": "warning", "wrong": "error"}
-ENDS = {
+CONCLUSIONS = {
     "ok": "All checks passed. Next: decmesh paper",
     "mind": "decmesh can run, but see the warnings above. Next: decmesh paper",
     "wrong": "decmesh cannot run on this machine. Apply the fixes above.",
 }
 
 
-def examine() -> list[Check]:
+def run_checks() -> list[Check]:
     """Run all checks."""
-    requirements = doctor_checks.needs()
+    requirements = doctor_checks.read_requirements()
     return [
         doctor_checks.python(requirements.python, platform.python_version()),
         *(
             doctor_checks.package(name, min_version)
             for name, min_version in requirements.packages.items()
         ),
-        doctor_checks.own_packages(),
+        doctor_checks.shadowing(),
         doctor_checks.boards_in_c(),
         doctor_checks.firmware_tools(),
         doctor_checks.cores(machine.cores()),
@@ -42,11 +42,11 @@ def examine() -> list[Check]:
         doctor_checks.loopback(),
         doctor_checks.clock(),
         doctor_checks.folder("run folder", RUNS, "change to a writable folder, or use --out"),
-        *_network(),
+        *_network_checks(),
     ]
 
 
-def fit(checks: Sequence[Check]) -> bool:
+def can_run(checks: Sequence[Check]) -> bool:
     """Return whether no check found a problem that prevents a robot from running."""
     return all(check.verdict != "wrong" for check in checks)
 
@@ -61,10 +61,10 @@ def report(checks: Sequence[Check]) -> Group:
             table.add_row("", "", Text(f"fix: {check.do}", style))
     verdicts = {check.verdict for check in checks}
     worst = next(verdict for verdict in ("wrong", "mind", "ok") if verdict in verdicts)
-    return Group(table, Text(), Text(ENDS[worst], STYLES[worst]))
+    return Group(table, Text(), Text(CONCLUSIONS[worst], STYLES[worst]))
 
 
-def _network() -> Iterator[Check]:
+def _network_checks() -> Iterator[Check]:
     """Check the rig folder, leftovers of earlier runs, the ports and a Zenoh connection."""
     try:
         yield doctor_checks.folder(

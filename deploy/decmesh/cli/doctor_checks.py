@@ -23,7 +23,7 @@ import psutil
 
 from decmesh import packages
 from decmesh.launch import rigs
-from module_agent.firmware.board_in_c import THERE
+from module_agent.firmware.board_in_c import C_AVAILABLE
 from module_agent.mcu.build import find_compiler
 from module_agent.mcu.cores import McuError, require_extra
 from protocol.process.interpreter import module_command
@@ -33,9 +33,9 @@ Verdict = Literal["ok", "mind", "wrong"]
 ROOT = Path(__file__).parents[3]
 MEMORY_MB = 400
 """Memory needed for a robot with three boards, its launcher and the final figures."""
-ECHO_WITHIN_S = 20.0
+ECHO_TIMEOUT_S = 20.0
 RESOLUTION_S = 1e-3
-NAPS, NAP_S, LATE_S = 15, 1e-3, 5e-3
+SLEEPS, SLEEP_S, LATENCY_MAX_S = 15, 1e-3, 5e-3
 PROCESSES = ("plant_server", "module_agent", "module_agent.process.elector_runtime")
 
 
@@ -49,7 +49,7 @@ class Check(NamedTuple):
     """The suggested fix; empty if the verdict is `ok`."""
 
 
-class Needs(NamedTuple):
+class Requirements(NamedTuple):
     """The minimum versions that the project requires."""
 
     python: str
@@ -57,7 +57,7 @@ class Needs(NamedTuple):
     """Minimum version by package name."""
 
 
-def needs() -> Needs:
+def read_requirements() -> Requirements:
     """Read the requirements from `pyproject.toml`, or else from the installed metadata."""
     file = ROOT / "pyproject.toml"
     if file.is_file():
@@ -69,12 +69,14 @@ def needs() -> Needs:
     matches = [
         re.match(r"([\w.-]+)\s*>=\s*([\w.]+)", line) for line in lines if "extra" not in line
     ]
-    return Needs(python.removeprefix(">="), {match[1]: match[2] for match in matches if match})
+    return Requirements(
+        python.removeprefix(">="), {match[1]: match[2] for match in matches if match}
+    )
 
 
 def python(required: str, installed: str) -> Check:
     """Check that the Python version is recent enough."""
-    if _numbers(installed) >= _numbers(required):
+    if _version_tuple(installed) >= _version_tuple(required):
         return Check("Python", "ok", installed)
     return Check(
         "Python", "wrong", f"{installed}, needs {required}", f"install Python {required} or newer"
@@ -88,22 +90,22 @@ def package(name: str, required: str, version_of: Callable[[str], str] = version
         installed = version_of(name)
     except PackageNotFoundError:
         return Check(name, "wrong", "not installed", install)
-    if _numbers(installed) >= _numbers(required):
+    if _version_tuple(installed) >= _version_tuple(required):
         return Check(name, "ok", installed)
     return Check(name, "wrong", f"{installed}, needs {required}", install)
 
 
-def own_packages() -> Check:
+def shadowing() -> Check:
     """Check that no other module shadows one of decmesh's packages."""
-    for name, location in packages.strangers().items():
-        problem, _, fix = packages.complaint(name, location).partition("; ")
+    for name, location in packages.shadowed_packages().items():
+        problem, _, fix = packages.shadowing_error(name, location).partition("; ")
         return Check("own packages", "wrong", problem, fix)
     return Check("own packages", "ok", ", ".join(packages.NAMES))
 
 
-def boards_in_c(*, there: bool = THERE) -> Check:
+def boards_in_c(*, compiled: bool = C_AVAILABLE) -> Check:
     """Check that the C firmware is compiled. This affects only the speed of a run."""
-    if there:
+    if compiled:
         return Check("boards in C", "ok", "compiled")
     fix = "for faster runs, install a C compiler and reinstall decmesh"
     return Check("boards in C", "mind", "not compiled; boards run in Python", fix)
@@ -185,10 +187,10 @@ def zenoh(host: str, port: int) -> Check:
             encoding="utf-8",
             env=child_environment(),
             check=False,
-            timeout=ECHO_WITHIN_S,
+            timeout=ECHO_TIMEOUT_S,
         )
     except subprocess.TimeoutExpired:
-        return Check("Zenoh", "wrong", f"no message received within {ECHO_WITHIN_S:g} s", fix)
+        return Check("Zenoh", "wrong", f"no message received within {ECHO_TIMEOUT_S:g} s", fix)
     if echo.returncode == 0:
         return Check("Zenoh", "ok", f"a message between two sessions took {echo.stdout.strip()} ms")
     output = (echo.stdout + echo.stderr).strip().splitlines() or [
@@ -211,16 +213,16 @@ def clock() -> Check:
     """Check the resolution of the monotonic clock and the wake-up latency of a sleep."""
     resolution_s = time.get_clock_info("monotonic").resolution
     sleeps_s = []
-    for _ in range(NAPS):
+    for _ in range(SLEEPS):
         before_s = time.monotonic()
-        time.sleep(NAP_S)
+        time.sleep(SLEEP_S)
         sleeps_s.append(time.monotonic() - before_s)
-    latency_s = statistics.median(sleeps_s) - NAP_S
+    latency_s = statistics.median(sleeps_s) - SLEEP_S
     if resolution_s > RESOLUTION_S:
         fix = "use a system whose monotonic clock resolves 1 ms or less"
         return Check("clock", "wrong", f"resolution is only {resolution_s * 1e3:g} ms", fix)
     message = f"wake-up latency {latency_s * 1e3:.2f} ms"
-    if latency_s < LATE_S:
+    if latency_s < LATENCY_MAX_S:
         return Check("clock", "ok", message)
     return Check(
         "clock",
@@ -275,5 +277,5 @@ def _orphans(launchers: set[int]) -> Iterator[int]:
                 yield process.pid
 
 
-def _numbers(text: str) -> tuple[int, ...]:
+def _version_tuple(text: str) -> tuple[int, ...]:
     return tuple(map(int, re.findall(r"\d+", text)))

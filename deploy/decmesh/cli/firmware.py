@@ -10,7 +10,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.atomic_file import atomic_new
-from decmesh.cli.terminal import JsonOption, SetOption, print_json, print_table, say
+from decmesh.cli.terminal import JsonOption, SetOption, log, print_json, print_table
 from decmesh.failure import FailedError, writing
 from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError, require_extra
 from protocol.process.exit_codes import ExitCode
@@ -56,7 +56,7 @@ def firmware(
     if not cores:
         message = f"unknown core {core!r}; choose from {', '.join(CORE_FLAGS)}"
         raise typer.BadParameter(message, param_hint="--core")
-    options = _buffer_sizes(scenario, settings or []) | _parsed(definitions or [])
+    options = _buffer_sizes(scenario, settings or []) | _parse_definitions(definitions or [])
     out_folder = out_folder or (folder or Path()) / "build"
     try:
         require_extra()
@@ -83,7 +83,7 @@ def _buffer_sizes(source: str | None, settings: list[str]) -> dict[str, int]:
     return buffer_sizes(*(board_config(scenario, joint) for joint in scenario.joints))
 
 
-def _parsed(definitions: list[str]) -> dict[str, int]:
+def _parse_definitions(definitions: list[str]) -> dict[str, int]:
     options = {}
     for definition in definitions:
         match = DEFINITION.fullmatch(definition)
@@ -108,7 +108,7 @@ def _provide_sources(folder: Path) -> None:
             export_sources(folder)
         else:
             raise McuError(f"{folder} exists and has no {LINKER_SCRIPT}; name a new folder")
-    say(f"Copied the firmware sources to {folder}")
+    log(f"Copied the firmware sources to {folder}")
 
 
 def _build(root: Path, core: CoreName, options: dict[str, int], folder: Path) -> dict[str, Any]:

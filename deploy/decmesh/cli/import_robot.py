@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from decmesh.bodies.robot_import.scenario import StandingRobot
 
 COLUMNS = ("Joint", "source joints", "Segment", "mass", "length", "K_d/K_p", "torque limit")
-PICTURES = (".png", ".svg", ".pdf")
+IMAGE_SUFFIXES = (".png", ".svg", ".pdf")
 Axis = Literal["x", "-x", "y", "-y", "z", "-z"]
 DelayOption = Annotated[
     str | None, typer.Option(help="Lumped delay, e.g. 5ms. Default: chosen to suit the body.")
@@ -79,19 +79,21 @@ def import_robot(
     _check_options(file, overlay, has_stray_arguments=bool(xacro_arg) and not xacro)
     delay_ms = None if delay is None else round(1e3 * quantity(delay, "time"), 9)
     with _reading(robot):
-        source = _text(robot, (xacro_arg or []) if xacro else None)
+        source = _read_source(robot, (xacro_arg or []) if xacro else None)
         robot_model = model.read(source, forward, up=up, folder=robot.parent)
         names = None if joints is None else [name.strip() for name in joints.split(",")]
         tuning.require_new(file)
-        result = conversion.converted(robot_model, robot.name, names, delay_ms)
+        result = conversion.convert(robot_model, robot.name, names, delay_ms)
     verdict = tuning.verify(result.text, file)
     if overlay is not None:
-        _draw(robot_model, result, overlay)
+        _write_overlay(robot_model, result, overlay)
     tuning.write_new(file, result.text)
     if as_json:
-        print_json({"scenario": file, "overlay": overlay, **_facts(result), **verdict._asdict()})
+        print_json(
+            {"scenario": file, "overlay": overlay, **_json_fields(result), **verdict._asdict()}
+        )
     else:
-        _print(result, overlay)
+        _print_conversion(result, overlay)
         tuning.print_written(file, verdict, was_tuned=False)
 
 
@@ -102,7 +104,7 @@ def _check_options(file: Path, overlay: Path | None, *, has_stray_arguments: boo
         raise FailedError(ExitCode.BAD_INPUT, "--xacro-arg needs --xacro")
     if overlay is not None:
         is_taken = lexists(overlay) or overlay.absolute() == file.absolute()
-        if overlay.suffix.lower() not in PICTURES or is_taken:
+        if overlay.suffix.lower() not in IMAGE_SUFFIXES or is_taken:
             line = f"invalid --overlay {overlay}; expected an unused .png, .svg or .pdf file name"
             raise FailedError(ExitCode.BAD_INPUT, line)
         tuning.require_new(overlay)
@@ -119,7 +121,7 @@ def _reading(robot: Path) -> Iterator[None]:
         raise FailedError(ExitCode.BAD_INPUT, f"{robot}: {error}") from error
 
 
-def _text(robot: Path, xacro_arguments: Sequence[str] | None) -> str:
+def _read_source(robot: Path, xacro_arguments: Sequence[str] | None) -> str:
     """Read a robot file, and expand it with xacro unless `xacro_arguments` is None."""
     from decmesh.bodies.robot_import.source import file_text
 
@@ -127,13 +129,13 @@ def _text(robot: Path, xacro_arguments: Sequence[str] | None) -> str:
     if xacro_arguments is None:
         return text
     try:
-        from decmesh.bodies.robot_import.macros import expanded
+        from decmesh.bodies.robot_import.macros import expand_xacro
     except ImportError as error:
         raise missing_extra("xacro", "--xacro") from error
-    return expanded(robot, xacro_arguments)
+    return expand_xacro(robot, xacro_arguments)
 
 
-def _draw(model: "RobotModel", result: "Conversion", path: Path) -> None:
+def _write_overlay(model: "RobotModel", result: "Conversion", path: Path) -> None:
     from decmesh.bodies.robot_import.overlay import overlay
 
     picture = overlay(model, result.robot.chain, result.stance, path.suffix.lower()[1:])
@@ -141,23 +143,23 @@ def _draw(model: "RobotModel", result: "Conversion", path: Path) -> None:
         unfinished.write_bytes(picture)
 
 
-def _facts(result: "Conversion") -> dict[str, Any]:
+def _json_fields(result: "Conversion") -> dict[str, Any]:
     return {
         "joints": result.robot.joints,
-        "remarks": result.remarks,
+        "remarks": result.notes,
         "warnings": result.warnings,
         "comparison": result.comparison,
-        "links": result.robot.chain.links,
+        "links": result.robot.chain.segments,
     }
 
 
-def _print(result: "Conversion", overlay: Path | None) -> None:
+def _print_conversion(result: "Conversion", overlay: Path | None) -> None:
     print_table(_table(result.robot))
     table = Table("", "source", "result", "difference", box=box.SIMPLE_HEAD)
     for title, source, converted, difference in result.comparison.rows():
         table.add_row(title, source, converted, f"{round(100 * difference, 1) + 0.0:+.1f} %")
     print_table(table)
-    for line in [*result.remarks, *([f"Wrote {overlay}."] if overlay else [])]:
+    for line in [*result.notes, *([f"Wrote {overlay}."] if overlay else [])]:
         out.print(line, markup=False, highlight=False, soft_wrap=True)
 
 
@@ -166,7 +168,9 @@ def _table(robot: "StandingRobot") -> Table:
     table = Table(box=box.SIMPLE_HEAD)
     for title in COLUMNS:
         table.add_column(title, no_wrap=True)
-    rows = zip(robot.joints, robot.links, robot.damping_s, robot.chain.links, strict=True)
+    rows = zip(
+        robot.joints, robot.segment_names, robot.damping_s, robot.chain.segments, strict=True
+    )
     for joint, name, damping_s, link in rows:
         limit_nm = link.torque_limit_nm
         table.add_row(

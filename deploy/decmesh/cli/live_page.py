@@ -7,7 +7,7 @@ from typing import Annotated
 import typer
 
 from decmesh.cli.control.faults import RigOption
-from decmesh.cli.page_commands import TypedCommands
+from decmesh.cli.page_commands import PageCommands
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
@@ -43,15 +43,15 @@ def live(
         serve_foxglove(rig, port)
         return
     if runs:
-        open_browser(lifecycle.serve(port, lifecycle.recorded_exhibit(runs)).address)
+        open_browser(lifecycle.serve(port, lifecycle.recorded_source(runs)).address)
     else:
         from decmesh.launch import control_client
-        from decmesh.live.page_sources import NothingYet
+        from decmesh.live.page_sources import PlaceholderSource
 
         address = control_client.find_rig(rig)
-        server = lifecycle.serve(port, NothingYet("Connecting to the robot…"))
+        server = lifecycle.serve(port, PlaceholderSource("Connecting to the robot…"))
         open_browser(server.address)
-        lifecycle.follow(server, address, TypedCommands)
+        lifecycle.follow(server, address, PageCommands)
     while True:
         time.sleep(lifecycle.POLL_S)
 
@@ -65,7 +65,7 @@ def serve_foxglove(rig: str | None, port: int) -> None:
 
     yield_to_robot()
     address = control_client.find_rig(rig)
-    name = control_client.about_rig(address).get("scenario", "decmesh")
+    name = control_client.rig_file_entry(address).get("scenario", "decmesh")
     with (
         control_client.ControlClient(address) as client,
         FoxgloveServer(name, port) as server,

@@ -11,11 +11,11 @@ from decmesh.cli.strict import StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     close_study,
+    open_study,
     statuses_of,
-    studying,
     warnings_of,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, tell
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, print_result
 
 app = typer.Typer(
     no_args_is_help=True,
@@ -61,7 +61,7 @@ def te(
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--values") from error
     points = period_study.points(periods_s, settings or [])
-    with studying(
+    with open_study(
         period_study.SCENARIO,
         settings or [],
         out_folder,
@@ -80,7 +80,7 @@ def te(
 
         facts = {"complete": study.complete, "runs": te_runs(study.rows)}
         warnings = warnings_of(statuses_of(study))
-        tell(facts, [te_table(study.rows), *warnings], write, as_json=as_json)
+        print_result(facts, [te_table(study.rows), *warnings], write, as_json=as_json)
     close_study(study, strict=strict)
 
 

@@ -16,7 +16,7 @@ from decmesh.cli.study_runner import (
     run_sweep,
     stop_with_hint,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, fraction, numbers, say, tell
+from decmesh.cli.terminal import JsonOption, OutOption, fraction, log, parse_numbers, print_result
 from decmesh.failure import FailedError
 from decmesh.launch import machine
 from decmesh.launch.folders import new_folder
@@ -160,8 +160,8 @@ def consensus(
     from decmesh.studies.consensus import arc_file, comparison, wireless_cases
     from decmesh.studies.consensus.run import grid
 
-    sizes = numbers(boards, int, "--boards", "3,5,10")
-    losses = numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
+    sizes = parse_numbers(boards, int, "--boards", "3,5,10")
+    losses = parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
     epochs = epochs or (EPOCHS if protocol is None else PROTOCOL_EPOCHS)
     interpretations: list[GraphInterpretation] = []
     try:
@@ -169,13 +169,15 @@ def consensus(
         if processes:
             _check_ideal(variants, "--processes")
         if channel == "wires":
-            files = arc_file.GraphFileOptions(edges, third_column, say, interpretations.append)
+            files = arc_file.GraphFileOptions(edges, third_column, log, interpretations.append)
             networks = partial(grid, graphs=list(map(str.strip, graph.split(","))), files=files)
         else:
-            _check_line(graph, processes=processes)
+            _check_wireless_options(graph, processes=processes)
             _check_ideal(variants, "--channel superposition")
-            air = wireless_cases.air(weakest, noise)
-            networks = partial(wireless_cases.air_grid, air, wireless_cases.reaches(range_))
+            air = wireless_cases.wireless_channel(weakest, noise)
+            networks = partial(
+                wireless_cases.wireless_grid, air, wireless_cases.parse_ranges(range_)
+            )
         cases = networks(boards=sizes, losses=losses, rounds=rounds, epochs=epochs, seed=seed)
         cases = comparison.with_variants(cases, variants, rounds, beyond_r=protocol is None)
     except ValueError as error:
@@ -211,7 +213,7 @@ def _check_ideal(variants: "Sequence[Variant]", option: str) -> None:
             raise ValueError(f"{option} cannot be combined with {options[0]}; omit one of them")
 
 
-def _check_line(graph: str, *, processes: bool) -> None:
+def _check_wireless_options(graph: str, *, processes: bool) -> None:
     """Raise ValueError if an option is not supported with the wireless channel."""
     if graph not in (FAMILIES, "line"):
         raise ValueError(
@@ -234,25 +236,25 @@ def _measure(
     """Run all cases and print the results."""
     _warn_of_few_rounds(cases)
     if processes:
-        cases = _that_fit(cases)
+        cases = _runnable_as_processes(cases)
         folder = new_folder(out_folder, NAME)
-        results, complete = _in_processes(cases)
+        results, complete = _run_as_processes(cases)
     else:
-        results, folder, complete = _in_twin(cases, out_folder, scheduler)
+        results, folder, complete = _run_in_process(cases, out_folder, scheduler)
     if any(result.epochs for result in results):
-        _tell_consensus(cases, graph_files, results, folder, complete=complete, as_json=as_json)
+        _print_results(cases, graph_files, results, folder, complete=complete, as_json=as_json)
     if not complete:
         done = sum(len(result.epochs) for result in results)
         progress_text = f"{done} of {sum(case.epochs for case in cases)} epochs"
         if not processes:
             stop_with_hint(progress_text, folder)
-        say(f"{progress_text} completed")
+        log(f"{progress_text} completed")
         raise StoppedError
     if failures := {
         result.case.variant.protocol: result.failure for result in results[::-1] if result.failure
     }:
         for line in failures.values():
-            say(line)
+            log(line)
         raise typer.Exit(ExitCode.FAULTED)
 
 
@@ -261,13 +263,13 @@ def _warn_of_few_rounds(cases: "Sequence[ConsensusCase]") -> None:
 
     wired = [case for case in cases if case.air is None]
     if too_short := [case for case in wired if case.rounds < needed_rounds(case)]:
-        say(
+        log(
             f"--rounds {too_short[0].rounds} is too few for the graph diameter, so an election may"
             f" fail even without loss; use at least {max(map(needed_rounds, too_short))}"
         )
 
 
-def _that_fit(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":
+def _runnable_as_processes(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":
     """Return the cases that this machine can run as processes, and report the others."""
     from decmesh.studies.consensus import processes
 
@@ -284,7 +286,7 @@ def _that_fit(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":
     return [case for case in cases if case.boards <= boards_max]
 
 
-def _in_twin(
+def _run_in_process(
     cases: "Sequence[ConsensusCase]", out_folder: Path | None, scheduler: str | None
 ) -> "SweepOutcome[BatchResult]":
     from decmesh.studies.consensus import network
@@ -292,7 +294,7 @@ def _in_twin(
 
     return run_sweep(
         EPOCH_BATCHES,
-        network.pieces(cases),
+        network.split_into_batches(cases),
         out_folder,
         NAME,
         scheduler,
@@ -300,7 +302,7 @@ def _in_twin(
     )
 
 
-def _in_processes(cases: "Sequence[ConsensusCase]") -> "tuple[list[BatchResult], bool]":
+def _run_as_processes(cases: "Sequence[ConsensusCase]") -> "tuple[list[BatchResult], bool]":
     from decmesh.studies.consensus import processes
     from decmesh.studies.consensus.network import BatchResult
 
@@ -309,7 +311,7 @@ def _in_processes(cases: "Sequence[ConsensusCase]") -> "tuple[list[BatchResult],
     with progress("consensus", sum(costs[case] * case.epochs for case in cases)) as advance:
         try:
             for case, epochs, _ in results:
-                with closing(processes.play(case)) as epoch_stream:
+                with closing(processes.run_processes(case)) as epoch_stream:
                     for epoch in epoch_stream:
                         epochs.append(epoch)
                         advance(costs[case])
@@ -318,7 +320,7 @@ def _in_processes(cases: "Sequence[ConsensusCase]") -> "tuple[list[BatchResult],
     return results, True
 
 
-def _tell_consensus(
+def _print_results(
     cases: "Sequence[ConsensusCase]",
     graph_files: "Sequence[GraphInterpretation]",
     results: "Sequence[BatchResult]",
@@ -337,8 +339,8 @@ def _tell_consensus(
     theory_rows = [
         line
         for case, epochs in by_case.items()
-        if theory.applies(case) and not compares
-        for line in theory.beside(case, epochs)
+        if theory.theory_applies(case) and not compares
+        for line in theory.compare_with_theory(case, epochs)
     ]
 
     def write() -> list[Path]:
@@ -359,4 +361,4 @@ def _tell_consensus(
     if theory_rows and not is_wireless:
         renderables += [table.theory_table(theory_rows), ""]
     facts = {"complete": complete, "cases": rows, "line_of_three": theory_rows}
-    tell({**facts, "graph_files": graph_files}, renderables, write, as_json=as_json)
+    print_result({**facts, "graph_files": graph_files}, renderables, write, as_json=as_json)

@@ -15,7 +15,7 @@ from decmesh.cli.study_runner import (
     warn_of_replaced,
     warnings_of,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, numbers, tell
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, parse_numbers, print_result
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
@@ -82,13 +82,17 @@ def posture(
     """
     scenarios, settings = scenarios or ["tilt"], settings or []
     if raised_cosine is None:
-        frequencies_hz = numbers(sines, float, "--sines", "0.1,0.5") if sines else ()
-        cases = _periodic(scenarios, (cycles, amplitude, tuple(frequencies_hz)), seeds, settings)
+        frequencies_hz = parse_numbers(sines, float, "--sines", "0.1,0.5") if sines else ()
+        cases = _periodic_cases(
+            scenarios, (cycles, amplitude, tuple(frequencies_hz)), seeds, settings
+        )
         warn_of_replaced(settings, cases)
         likeness = _human_likeness(humans)
-        runs = _responses(cases, likeness, out_folder, scheduler=scheduler, as_json=as_json)
+        runs = _measure_frequency_responses(
+            cases, likeness, out_folder, scheduler=scheduler, as_json=as_json
+        )
     elif sines is None:
-        runs = _raised_cosine(
+        runs = _measure_step_responses(
             scenarios,
             raised_cosine,
             amplitude,
@@ -102,19 +106,19 @@ def posture(
     close_runs(runs, strict=strict)
 
 
-def _periodic(
+def _periodic_cases(
     scenarios: Sequence[str],
     motion: tuple[int, float | None, tuple[float, ...]],
     seeds: int,
     settings: Sequence[str],
 ) -> "list[PostureCase]":
-    from decmesh.studies.posture.excitation import AskedMotion
+    from decmesh.studies.posture.excitation import MotionRequest
     from decmesh.studies.posture.run import grid
 
-    return grid(scenarios, AskedMotion(*motion), seeds=seeds, settings=settings)
+    return grid(scenarios, MotionRequest(*motion), seeds=seeds, settings=settings)
 
 
-def _responses(
+def _measure_frequency_responses(
     cases: "Sequence[PostureCase]",
     likeness: "HumanLikeness",
     out_folder: Path | None,
@@ -128,13 +132,13 @@ def _responses(
         FREQUENCY_RESPONSES, cases, out_folder, "measure-posture", scheduler
     )
     if results:
-        _tell(results, likeness, folder, complete=complete, as_json=as_json)
+        _print_results(results, likeness, folder, complete=complete, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
     return [result.status for result in results]
 
 
-def _raised_cosine(
+def _measure_step_responses(
     scenarios: Sequence[str],
     out_s: float,
     amplitude: float | None,
@@ -166,13 +170,13 @@ def _raised_cosine(
             LEGEND,
             *warnings_of([result.status for result in results]),
         ]
-        tell({"complete": complete, "runs": runs}, renderables, write, as_json=as_json)
+        print_result({"complete": complete, "runs": runs}, renderables, write, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
     return [result.status for result in results]
 
 
-def _tell(
+def _print_results(
     results: "Sequence[PostureResult]",
     likeness: "HumanLikeness",
     folder: Path,
@@ -196,7 +200,7 @@ def _tell(
         LEGEND,
         *warnings_of([result.status for result in results]),
     ]
-    tell({"complete": complete, "runs": runs}, renderables, write, as_json=as_json)
+    print_result({"complete": complete, "runs": runs}, renderables, write, as_json=as_json)
 
 
 def _human_likeness(path: Path | None) -> "HumanLikeness":

@@ -71,13 +71,13 @@ def _create(
 
     source = table or bodies.source_for(joints)
     try:
-        links = bodies.body(mass_kg, stature_m, joints, source)
+        links = bodies.body_segments(mass_kg, stature_m, joints, source)
     except bodies.BodyError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
     tuning.require_new(file)
     render = scaled_scenario(links, mass_kg=mass_kg, stature_m=stature_m, source=source)
     text = render()
-    result = tuning.tune_with_progress(tuning.generated(text, file)) if tune else None
+    result = tuning.tune_with_progress(tuning.parse_generated(text, file)) if tune else None
     if result is not None:
         gains = {board["joint"]: board["servo"] for board in result.tree["board"]}
         text = f"{tuning.tuning_comment(result)}\n{render(gains=gains)}"

@@ -10,11 +10,11 @@ import time
 from pathlib import Path
 from queue import SimpleQueue
 
-from decmesh.cli.page_commands import TypedCommands
+from decmesh.cli.page_commands import PageCommands
 from decmesh.cli.run_page import AGAIN
 from decmesh.launch.control_client import LiveError, find_rig
 from decmesh.live.lifecycle import POLL_S, follow, serve, show_recording
-from decmesh.live.page_sources import NothingYet
+from decmesh.live.page_sources import PlaceholderSource
 from decmesh.live.server import PageServer
 from decmesh.recording.files import MCAP
 from protocol.process.stop_signals import StoppedError, stop_at_end_of_input, stop_on_signals
@@ -28,7 +28,7 @@ def main() -> None:
     folders.put(sys.argv[1])
     stop_on_signals()
     stop_at_end_of_input(lambda line: folders.put(json.loads(line)))
-    server = serve(0, NothingYet(STARTING))
+    server = serve(0, PlaceholderSource(STARTING))
     while True:
         if folders.empty():
             time.sleep(POLL_S)
@@ -40,12 +40,12 @@ def _show(server: PageServer, folder: Path) -> None:
     """Wait for the robot of a run folder, and follow it until its recording is shown."""
 
     def repeat() -> None:
-        server.exhibit = NothingYet(STARTING)
+        server.page_source = PlaceholderSource(STARTING)
         print(AGAIN, flush=True)
 
     while not (folder / MCAP).exists():
         try:
-            follow(server, find_rig(str(folder)), TypedCommands, release=True, repeat=repeat)
+            follow(server, find_rig(str(folder)), PageCommands, release=True, repeat=repeat)
         except LiveError:  # The plant does not respond yet, or a short run is already over.
             time.sleep(POLL_S)
         else:

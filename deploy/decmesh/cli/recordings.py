@@ -8,9 +8,9 @@ import typer
 
 from decmesh.atomic_file import atomic_new
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.terminal import JsonOption, print_files, print_json, say
+from decmesh.cli.terminal import JsonOption, log, print_files, print_json
 from decmesh.failure import writing
-from decmesh.progress import ticks_shown
+from decmesh.progress import tick_progress
 from decmesh.recording.time_range import TimeRange
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
@@ -85,13 +85,13 @@ def replay(
 
     source = RecordSource(recording)
     custom = RecordedParts(source.head, permitted_files(source.scenario, controllers))
-    with ticks_shown("replay", source.scenario) as on_tick:
+    with tick_progress("replay", source.scenario) as on_tick:
         result = verify(source, custom, on_tick, python_boards=python_boards)
     if result.other_arithmetic:
         fix = 'record with run.arithmetic = "portable" to replay anywhere'
         if source.scenario.run.free_foot:
             fix = "the MuJoCo engine has no portable arithmetic, so replay where it was recorded"
-        say(
+        log(
             f"the arithmetic fingerprint of {one_line(', '.join(result.other_arithmetic))} differs"
             f" from this machine's; {fix}"
         )
@@ -111,24 +111,24 @@ def recover(
 
     Example: decmesh recover runs/storm-20260101-120000
     """
-    from decmesh.metrics.results import summed_up
+    from decmesh.metrics.results import summarise_run
     from decmesh.metrics.summary import write_summary
     from decmesh.recording.reading import collect
-    from decmesh.recording.recovery import places, summary_place
+    from decmesh.recording.recovery import recovered_summary_path, recovery_paths
     from decmesh.recording.replay.custom import RecordedParts
     from decmesh.recording.source import RecordSource
     from decmesh.recording.writing import write_recording
 
-    file, target = places(recording, out_folder)
+    file, target = recovery_paths(recording, out_folder)
     source = RecordSource(file, whole=False)
-    with ticks_shown("reading", source.scenario) as on_tick:
+    with tick_progress("reading", source.scenario) as on_tick:
         recorded = collect(source, on_tick=on_tick)
-    with ticks_shown("recover", source.scenario) as on_tick, writing(target):
+    with tick_progress("recover", source.scenario) as on_tick, writing(target):
         target.parent.mkdir(parents=True, exist_ok=True)
         write_recording(source, recorded, target, on_tick)
-    finished, summary = summed_up(source, recorded), None
+    finished, summary = summarise_run(source, recorded), None
     if finished is not None:
-        summary = summary_place(target)
+        summary = recovered_summary_path(target)
         with writing(summary):
             write_summary(summary, finished.summary)
     if as_json:
@@ -137,8 +137,8 @@ def recover(
         return
     unfinished = "" if recorded.complete else "; the recording is incomplete"
     print(f"{target}: {recorded.next_tick} ticks{unfinished}")
-    say(f"wrote {summary}" if summary else "no summary was written: the run ended during warm-up")
-    for controller in RecordedParts(source.head).standing_in:
+    log(f"wrote {summary}" if summary else "no summary was written: the run ended during warm-up")
+    for controller in RecordedParts(source.head).substituted:
         print(f"{controller} was not executed; its recorded output was used")
 
 
@@ -163,7 +163,7 @@ def export(
 
     recorded = read_recording(recording, time_range(start, end))
     folder = out_folder or recording_file(recording).parent
-    with ticks_shown("export", recorded.trajectory.scenario) as on_tick, writing(folder):
+    with tick_progress("export", recorded.trajectory.scenario) as on_tick, writing(folder):
         files = write_tables(tables(recorded, on_tick), folder, to.value)
     if as_json:
         print_json({"files": files})
@@ -205,7 +205,7 @@ def save(
         unfinished.write_text(saved.text, encoding="utf-8")
     identical = None
     if verify and saved.simulable is not None:
-        with ticks_shown("verify", saved.simulable) as on_tick:
+        with tick_progress("verify", saved.simulable) as on_tick:
             identical = same_motion(saved, on_tick)
     deviations = [] if identical else saved.deviations
     if identical is False and not deviations:
@@ -215,7 +215,7 @@ def save(
         print_json({**facts, "deviations": deviations, "needs": saved.needs})
     else:
         for line in (*deviations, *saved.needs):
-            say(line)
+            log(line)
         print(f"{target}: {VERIFIED[identical]}")
     if identical is False or deviations:
         raise typer.Exit(ExitCode.FAILED)

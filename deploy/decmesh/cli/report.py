@@ -68,10 +68,12 @@ def report(
         with spinner("analysing ..."):
             page, pictures = compose(reported_runs, epoch)
         pictures.draw()  # Forks, so the spinner's thread must have ended.
-    folder = _folder(runs, out_folder)
+    folder = _output_folder(runs, out_folder)
     with writing(folder):
         report_file, *figure_files = write(page, pictures, folder)
-        motion_files = _moving(reported_runs[0].recording, folder, times_s, animation=animation)
+        motion_files = _write_motion(
+            reported_runs[0].recording, folder, times_s, animation=animation
+        )
     if as_json:
         print_json({"report": report_file, "figures": figure_files, "animation": motion_files})
         return
@@ -89,7 +91,7 @@ def _check_stills(times_s: Sequence[float], selected: TimeRange) -> None:
             )
 
 
-def _moving(
+def _write_motion(
     recording: "Recording", folder: Path, times_s: Sequence[float], *, animation: bool
 ) -> list[Path]:
     """Write the requested animation and stills, and return their paths."""
@@ -106,7 +108,7 @@ def _moving(
     return files
 
 
-def _folder(runs: list[Path], out_folder: Path | None) -> Path:
+def _output_folder(runs: list[Path], out_folder: Path | None) -> Path:
     """Return the output folder: `--out`, a single run's folder, or a new one."""
     if out_folder is not None:
         return out_folder

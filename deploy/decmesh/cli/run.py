@@ -17,26 +17,26 @@ from decmesh.cli.terminal import (
     JsonOption,
     OutOption,
     SetOption,
+    log,
     out,
     print_files,
     print_json,
-    say,
 )
 from decmesh.failure import FailedError
 from decmesh.launch.cable_loss import CableLoss, parse_cable_losses
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
 from decmesh.launch.emulation import check_emulation
-from decmesh.launch.folders import give_up_claims, new_folder
+from decmesh.launch.folders import new_folder, release_claims
 from decmesh.launch.namespaces import Hosts
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
-from decmesh.progress import abandon_display, ticks_shown
+from decmesh.progress import abandon_display, tick_progress
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import (
     StoppedError,
-    end_at_signal,
+    exit_on_signal,
     signals_deferred,
     stop_on_signals,
 )
@@ -47,11 +47,11 @@ from protocol.wire.control_requests import PACE_MAX, PACE_MIN
 if TYPE_CHECKING:
     from decmesh.metrics.results import FinishedRun
 
-ENDED = {row.code for row in RUN_ENDS}
+END_OF_RUN_CODES = {row.code for row in RUN_ENDS}
 """Exit codes with which a plant reports that its run has ended."""
 CONTROLLERS = ("original", "distributed")
 """The runs of the paper's experiment, in order."""
-RECOVER = (
+RECOVER_HINT = (
     "run decmesh recover {} to build run.mcap from the recorded data (--out selects another folder)"
 )
 
@@ -79,7 +79,7 @@ SeedOption = Annotated[int | None, typer.Option(help="Random seed; overrides run
 TwinOption = Annotated[
     bool, typer.Option("--twin", help="Run in a single process; the trajectory is bit-identical.")
 ]
-PatienceOption = Annotated[
+TimeoutOption = Annotated[
     str | None,
     typer.Option(
         metavar="TIME",
@@ -160,7 +160,7 @@ def paper(
     check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
     run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
-    runs: list[_Ran] = []
+    runs: list[_RunOutcome] = []
     try:
         for resolved, run_folder in zip(scenarios, run_folders, strict=True):
             runs.append(_run(resolved, run_folder, twin=twin, label=run_folder.name))
@@ -172,8 +172,8 @@ def paper(
     original, distributed = runs
     from decmesh.plots import figures
 
-    first, second = original.concluded, distributed.concluded
-    files = figures.of_experiment(first.trajectory, second.trajectory, folder)
+    first, second = original.finished, distributed.finished
+    files = figures.write_experiment_figures(first.trajectory, second.trajectory, folder)
     summaries = {"original": first.summary, "distributed": second.summary}
     if as_json:
         _print_losses(first, second)
@@ -196,7 +196,7 @@ def run(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
     strict: StrictOption = False,
-    patience: PatienceOption = None,
+    patience: TimeoutOption = None,
     realtime: RealtimeOption = False,
     pace: PaceOption = None,
     by_hand: ByHandOption = False,
@@ -226,7 +226,7 @@ def run(
     check_emulation(resolved)
     name = resolved.name
     options = [] if patience is None else ["--patience", patience]
-    options += [] if zenoh_config is None else _checked_zenoh(resolved, zenoh_config)
+    options += [] if zenoh_config is None else _zenoh_options(resolved, zenoh_config)
     folder = new_folder(out_folder, name)
     options += _pace_options(pace, wait_for_page=live and resolved.realtime is None)
     launch = partial(
@@ -244,7 +244,7 @@ def run(
     else:
         outcome = launch(folder)
         _print_result(outcome, as_json=as_json)
-    warned = bool(outcome.concluded.summary["verdicts"])
+    warned = bool(outcome.finished.summary["verdicts"])
     raise typer.Exit(strict_code(outcome.code, strict=strict, warned=warned))
 
 
@@ -258,7 +258,9 @@ class _StopCommandError(StoppedError):
     """The run was ended by `decmesh stop`; the launcher itself received no signal."""
 
 
-def _run_with_page(launch: "Callable[[Path], _Ran]", first: Path, *, as_json: bool) -> "_Ran":
+def _run_with_page(
+    launch: "Callable[[Path], _RunOutcome]", first: Path, *, as_json: bool
+) -> "_RunOutcome":
     """Run as often as the page requests; return the last run. Raises `StoppedError`."""
     folder: Path | None = first
     with run_page(first) as page:
@@ -274,7 +276,7 @@ def _run_with_page(launch: "Callable[[Path], _Ran]", first: Path, *, as_json: bo
     return outcome
 
 
-def _print_result(outcome: "_Ran", *, as_json: bool) -> None:
+def _print_result(outcome: "_RunOutcome", *, as_json: bool) -> None:
     """Print the result and the files. Raises `StoppedError` afterwards if the run was stopped."""
     if outcome.stop is not None:
         _print_stopped([outcome], partial(_print_summary, outcome, as_json=as_json))
@@ -284,23 +286,23 @@ def _print_result(outcome: "_Ran", *, as_json: bool) -> None:
         print_files(outcome.files)
 
 
-def _print_stopped(runs: "Sequence[_Ran]", print_results: Callable[[], None]) -> None:
+def _print_stopped(runs: "Sequence[_RunOutcome]", print_results: Callable[[], None]) -> None:
     """Print the results up to a stop, then the files that contain them."""
     with suppress(OutputError):  # A closed terminal also stops a run; the exit code stays 130.
         print_results()
         sys.stdout.flush()
     for outcome in runs:
         for path in outcome.files:
-            say(str(path) if outcome.stop is None else f"{path}: partial run saved")
+            log(str(path) if outcome.stop is None else f"{path}: partial run saved")
 
 
-def _print_unfinished_paper(runs: "Sequence[_Ran]", *, as_json: bool) -> None:
+def _print_unfinished_paper(runs: "Sequence[_RunOutcome]", *, as_json: bool) -> None:
     """Print the runs so far. Table II and the figures need both runs in full."""
     summaries = {
-        name: outcome.concluded.summary for name, outcome in zip(CONTROLLERS, runs, strict=False)
+        name: outcome.finished.summary for name, outcome in zip(CONTROLLERS, runs, strict=False)
     }
     if as_json and runs:
-        _print_losses(*(outcome.concluded for outcome in runs))
+        _print_losses(*(outcome.finished for outcome in runs))
         print_json({**dict.fromkeys(CONTROLLERS), **summaries, "files": []})
         return
     for name, summary in summaries.items():
@@ -310,29 +312,29 @@ def _print_unfinished_paper(runs: "Sequence[_Ran]", *, as_json: bool) -> None:
         out.line()
 
 
-def _print_summary(outcome: "_Ran", *, as_json: bool) -> None:
+def _print_summary(outcome: "_RunOutcome", *, as_json: bool) -> None:
     if as_json:
-        _print_losses(outcome.concluded)
-        print_json(outcome.concluded.summary)
+        _print_losses(outcome.finished)
+        print_json(outcome.finished.summary)
         return
     from decmesh.text.run_output import run_output
 
-    out.print(run_output(outcome.concluded.summary))
+    out.print(run_output(outcome.finished.summary))
 
 
 def _print_losses(*runs: "FinishedRun") -> None:
     """Explain the exit code on standard error while standard output is reserved for JSON."""
     for finished in runs:
         for line in finished.trajectory.lost.lines(finished.trajectory.tick_s):
-            say(line)
+            log(line)
 
 
-def _checked_zenoh(scenario: Scenario, file: Path) -> list[str]:
+def _zenoh_options(scenario: Scenario, file: Path) -> list[str]:
     """Validate a Zenoh configuration before the launch; return the plant's options for it."""
-    from plant_server.process.zenoh_config import with_users_own
+    from plant_server.process.zenoh_config import with_custom_config
     from protocol.wire.wiring import plant_session, rig_of
 
-    with_users_own(plant_session(rig_of(scenario)), file)
+    with_custom_config(plant_session(rig_of(scenario)), file)
     return ["--zenoh-config", str(file.absolute())]
 
 
@@ -347,11 +349,11 @@ def _checked_losses(
     return parse_cable_losses(Hosts(scenario), settings) if settings else []
 
 
-class _Ran(NamedTuple):
+class _RunOutcome(NamedTuple):
     """The exit code, analysis and output files of a finished run."""
 
     code: int
-    concluded: "FinishedRun"
+    finished: "FinishedRun"
     files: list[Path]
     stop: StoppedError | None = None
     """The stop that ended the run, to be raised once the result is printed."""
@@ -390,7 +392,7 @@ def _run(
     cable_losses: Sequence[CableLoss] = (),
     label: str,
     plant_options: Sequence[str] = (),
-) -> _Ran:
+) -> _RunOutcome:
     """Run with a progress bar, then write `summary.json` and `run.mcap` from the spool.
 
     A stopped run gets these files too. Raises `StoppedError` if it recorded nothing to summarise.
@@ -401,11 +403,11 @@ def _run(
     size = expected_size(scenario, twin=twin)
     notes = (*stimulus_notes(scenario), *unfinished_fault_notes(scenario))
     for line in (*size_notes(size), *space_warnings(size, folder), *notes):
-        say(line)
+        log(line)
     stop_on_signals()
     stop_type: type[StoppedError] = _StopCommandError
-    with ticks_shown(label, scenario) as on_tick:
-        watch = LaunchWatch(on_tick, say, _load_results)
+    with tick_progress(label, scenario) as on_tick:
+        watch = LaunchWatch(on_tick, log, _preload_analysis)
         try:
             code = run_scenario(
                 scenario,
@@ -419,14 +421,14 @@ def _run(
             )
         except StoppedError:
             code, stop_type = ExitCode.STOPPED, StoppedError
-    finished, files = _conclude(folder)
+    finished, files = _write_results(folder)
     if code == ExitCode.STOPPED:
         if finished is None:
             raise StoppedError
-        return _Ran(code, finished, files, stop_type() if files else StoppedError())
+        return _RunOutcome(code, finished, files, stop_type() if files else StoppedError())
     died = code < 0
     code = ExitCode.PEER_LOST if died else code
-    ended = not died and code in ENDED
+    ended = not died and code in END_OF_RUN_CODES
     if finished is None:
         line = "the run ended before any data was recorded"
         raise RunFailedError(ExitCode.NO_OUTPUT if ended else code, line)
@@ -434,55 +436,55 @@ def _run(
         code = ExitCode.NO_OUTPUT
     if died and not finished.recording.complete:
         process, ticks = "in-process run" if twin else "plant", finished.trajectory.ticks
-        say(f"the {process} died; {ticks:,} ticks were recorded")
-    return _Ran(code, finished, files)
+        log(f"the {process} died; {ticks:,} ticks were recorded")
+    return _RunOutcome(code, finished, files)
 
 
-def _load_results() -> None:
+def _preload_analysis() -> None:
     """Import the analysis modules while the processes start, to save time after the run."""
     with signals_deferred:  # A stopped run needs these modules fully imported.
         import decmesh.metrics.results
         import decmesh.text.run_output  # noqa: F401 - loaded ahead of their use
 
 
-def _conclude(folder: Path) -> "tuple[FinishedRun | None, list[Path]]":
+def _write_results(folder: Path) -> "tuple[FinishedRun | None, list[Path]]":
     """Analyse a run and write its files. A write failure is reported but not raised.
 
     The analysis is None if there is nothing to summarise.
     """
-    end_at_signal(partial(_last_words, folder))
+    exit_on_signal(partial(_abandon_results, folder))
     finished: FinishedRun | None = None
     files: list[Path] = []
     try:
-        from decmesh.launch.twin import no_collector
+        from decmesh.launch.twin import gc_disabled
         from decmesh.metrics import results
         from decmesh.recording.reading import collect
 
-        with no_collector():
-            source = results.recorded(folder)
+        with gc_disabled():
+            source = results.open_spool(folder)
             if source is None:
                 return None, []
-            with results.replayed_ahead(source) as replayed:
-                with ticks_shown("summary", source.scenario) as on_tick:
-                    finished = results.summed_up(source, collect(source, on_tick=on_tick))
+            with results.background_replay(source) as replayed:
+                with tick_progress("summary", source.scenario) as on_tick:
+                    finished = results.summarise_run(source, collect(source, on_tick=on_tick))
                 if finished is not None:
-                    with ticks_shown("run.mcap", source.scenario) as on_tick:
+                    with tick_progress("run.mcap", source.scenario) as on_tick:
                         files.extend(results.write(finished, folder, on_tick, replayed))
     except OSError as error:
-        say(f"cannot write to {folder}: {error.strerror}; {RECOVER.format(folder)}")
+        log(f"cannot write to {folder}: {error.strerror}; {RECOVER_HINT.format(folder)}")
     except FailedError as error:
-        say(f"cannot write run.mcap: {error}; the raw data remains in {folder / SPOOL}")
+        log(f"cannot write run.mcap: {error}; the raw data remains in {folder / SPOOL}")
     return finished, files
 
 
-def _last_words(folder: Path) -> None:
+def _abandon_results(folder: Path) -> None:
     """Clean up after an interrupted analysis, and print how to recover the run."""
     abandon_display()
     if (folder / SPOOL).exists():
-        print(RECOVER.format(folder), file=sys.stderr)
+        print(RECOVER_HINT.format(folder), file=sys.stderr)
         for unfinished in folder.glob("*.unfinished"):
             unfinished.unlink(missing_ok=True)
-    give_up_claims()
+    release_claims()
     print("stopped", file=sys.stderr)
 
 

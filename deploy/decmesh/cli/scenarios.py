@@ -5,13 +5,13 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from decmesh.cli.terminal import JsonOption, SetOption, out, print_json, print_table, say
+from decmesh.cli.terminal import JsonOption, SetOption, log, out, print_json, print_table
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.folders import RUNS
-from decmesh.launch.rigs import boards_elsewhere
+from decmesh.launch.rigs import remote_boards
 from decmesh.scenario.stimulus_notes import stimulus_notes
-from protocol.process.addresses import address_trouble, name_trouble
+from protocol.process.addresses import address_problem, name_problem
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import is_resolved
 from protocol.process.streams import printable_json
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 SCENARIO_COLUMNS = 80
 
 
-def _names(prefix: str) -> list[str]:
+def _complete_name(prefix: str) -> list[str]:
     """Return built-in scenario names for shell completion. The shell completes file names."""
     from decmesh.scenario.reading import available
 
@@ -37,7 +37,7 @@ def _names(prefix: str) -> list[str]:
 ScenarioArgument = Annotated[
     str,
     typer.Argument(
-        help="Scenario name (see `decmesh scenarios`) or TOML file.", autocompletion=_names
+        help="Scenario name (see `decmesh scenarios`) or TOML file.", autocompletion=_complete_name
     ),
 ]
 
@@ -98,7 +98,7 @@ def check(
         if not no_import and source.path not in imported:
             imported.append(source.path)
             if not (resolved or as_json):
-                say(f"importing {source.path}, which executes it; use --no-import to skip this")
+                log(f"importing {source.path}, which executes it; use --no-import to skip this")
         return not no_import
 
     try:
@@ -130,10 +130,10 @@ def _print_report(
     from decmesh.metrics.lost_events import event_warnings
     from decmesh.stability import bus, stability_text
 
-    problem = address_trouble(rig_of(scenario).address(0).listens_on)
+    problem = address_problem(rig_of(scenario).address(0).listens_on)
     warnings = [] if problem is None else [f"rig.host is not usable on this machine: {problem}"]
-    for joint, host in boards_elsewhere(scenario):
-        problem = name_trouble(host) or "not an address of this machine; use decmesh run --by-hand"
+    for joint, host in remote_boards(scenario):
+        problem = name_problem(host) or "not an address of this machine; use decmesh run --by-hand"
         warnings.append(f"{joint} has host {host}: {problem}")
     backends, size = _backends(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]

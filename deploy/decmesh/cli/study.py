@@ -14,18 +14,25 @@ from decmesh.cli.study_runner import (
     check_run_count,
     close_runs,
     close_study,
+    open_study,
     run_sweep,
     statuses_of,
     stop_with_hint,
-    studying,
     warn_of_replaced,
     warnings_of,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, fraction, numbers, tell
+from decmesh.cli.terminal import (
+    JsonOption,
+    OutOption,
+    SetOption,
+    fraction,
+    parse_numbers,
+    print_result,
+)
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
-OWN = "SCENARIO"
+SWEEP_COMMAND = "SCENARIO"
 """The name under which the help lists the parameter sweep. Users need not type it."""
 
 
@@ -35,7 +42,7 @@ class StudyCommands(TyperGroup):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse the arguments after `decmesh study`."""
         is_sweep = args and args[0] not in {*self.commands, "--help"}
-        return super().parse_args(ctx, [OWN, *args] if is_sweep else args)
+        return super().parse_args(ctx, [SWEEP_COMMAND, *args] if is_sweep else args)
 
 
 app = typer.Typer(
@@ -43,7 +50,7 @@ app = typer.Typer(
     no_args_is_help=True,
     help="Run a parameter sweep, or a built-in study.",
 )
-app.command(OWN)(study_scenario.study)
+app.command(SWEEP_COMMAND)(study_scenario.study)
 
 
 @app.command()
@@ -69,7 +76,7 @@ def loss(
     from decmesh.studies.study.files import write_rows
 
     points, settings = loss_study.points(), [f"run.duration_s={quantity(duration, 'time')}"]
-    with studying(
+    with open_study(
         loss_study.SCENARIO,
         settings,
         out_folder,
@@ -81,7 +88,7 @@ def loss(
     ) as study:
         study.run(points)
     if study.rows:
-        groups = loss_study.summed_up(study.rows)
+        groups = loss_study.loss_groups(study.rows)
 
         def write() -> list[Path]:
             files = [*write_rows(study), write_loss_csv(study.rows, study.folder)]
@@ -90,7 +97,7 @@ def loss(
         means = list(loss_means(study.rows))
         facts = {"complete": study.complete, "groups": groups, "means": means}
         tables = [loss_table(groups), *fall_tables(groups)]
-        tell(facts, [*tables, *warnings_of(statuses_of(study))], write, as_json=as_json)
+        print_result(facts, [*tables, *warnings_of(statuses_of(study))], write, as_json=as_json)
     close_study(study, strict=strict)
 
 
@@ -121,11 +128,11 @@ def readings(
     """
     from decmesh.studies.interpretations import run as fitting
     from decmesh.studies.interpretations import table
-    from decmesh.studies.interpretations.figure import readings_figure
+    from decmesh.studies.interpretations.figure import interpretations_figure
 
     effort = fitting.THOROUGH if thorough else fitting.QUICK
     names = [name for name in only.replace(" ", "").split(",") if name]
-    names = names or fitting.reading_names(combined=thorough)
+    names = names or fitting.interpretation_names(combined=thorough)
     try:
         cases = fitting.cases(names, effort, seed)
     except ValueError as error:
@@ -138,13 +145,13 @@ def readings(
 
         def write() -> list[Path]:
             fitting.write_csv(results, folder / fitting.CSV)
-            return [folder / fitting.CSV, *readings_figure(results, folder / "readings")]
+            return [folder / fitting.CSV, *interpretations_figure(results, folder / "readings")]
 
         best = fitting.best(results)
         fits = [fitting.facts(result) for result in results]
         facts = {"complete": complete, "best": best.name, "settings": best.settings, "fits": fits}
-        notes = [table.LEGEND, table.in_words(best), *warnings_of(runs), ""]
-        tell(facts, [table.readings_table(results), *notes], write, as_json=as_json)
+        notes = [table.LEGEND, table.describe_best_fit(best), *warnings_of(runs), ""]
+        print_result(facts, [table.interpretations_table(results), *notes], write, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} interpretations", folder)
     close_runs(runs, strict=strict)
@@ -182,8 +189,8 @@ def posture(
     from decmesh.studies.posture.elections_figure import elections_figure
     from decmesh.studies.posture.elections_table import LEGEND, elections_table
 
-    periods_s, settings = numbers(periods, float, "--te", "0.05,0.1"), settings or []
-    losses = numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
+    periods_s, settings = parse_numbers(periods, float, "--te", "0.05,0.1"), settings or []
+    losses = parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
     check_run_count(1 + len(periods_s) * sum(seeds if probability else 1 for probability in losses))
     cases = elections.grid(
         scenario=scenario,
@@ -196,7 +203,7 @@ def posture(
     warn_of_replaced(settings, cases)
     experiment = journal.FREQUENCY_RESPONSES
     results, folder, complete = run_sweep(experiment, cases, out_folder, "study-posture", scheduler)
-    rows, runs = elections.summed_up(results), [result.status for result in results]
+    rows, runs = elections.compare_with_original(results), [result.status for result in results]
 
     def write() -> list[Path]:
         elections.write_csv(rows, folder / elections.CSV)
@@ -204,7 +211,9 @@ def posture(
 
     if rows:
         facts = {"complete": complete, "elections": rows}
-        tell(facts, [elections_table(rows), LEGEND, *warnings_of(runs)], write, as_json=as_json)
+        print_result(
+            facts, [elections_table(rows), LEGEND, *warnings_of(runs)], write, as_json=as_json
+        )
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
     if not rows:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Generic, NamedTuple, NoReturn
 import typer
 
 from decmesh.cli.strict import strict_code
-from decmesh.cli.terminal import say
+from decmesh.cli.terminal import log
 from decmesh.launch.cluster import ClusterPool
 from decmesh.launch.workers import LocalPool, Result, Work
 from decmesh.progress import progress
@@ -32,7 +32,7 @@ SchedulerOption = Annotated[
 
 
 @contextmanager
-def studying(
+def open_study(
     source: str,
     settings: Sequence[str],
     out_folder: Path | None,
@@ -70,7 +70,7 @@ def studying(
             measured=measured,
             optimising=optimising,
             on_row=lambda _row: advance(1),
-            on_note=say,
+            on_note=log,
         )
         with suppress(StoppedError):
             yield study
@@ -91,10 +91,10 @@ def warn_of_replaced(settings: Sequence[str], cases: "Sequence[PostureCase]") ->
     from decmesh.studies.study.overlaps import replaced_settings
 
     for line in replaced_settings(cases[0].scenario, settings, (case.settings for case in cases)):
-        say(line)
+        log(line)
 
 
-def insist_on_end(study: "Study") -> None:
+def require_complete(study: "Study") -> None:
     """Raise `StoppedError` if the study was interrupted, after printing how to resume it."""
     if not study.complete:
         stop_with_hint(f"{len(study.rows)} runs", study.folder)
@@ -115,8 +115,8 @@ def warnings_of(runs: "Sequence[RunStatus]") -> list[str]:
 
 
 def close_study(study: "Study", *, strict: bool) -> None:
-    """End the command of a study with rows; see `insist_on_end` and `close_runs`."""
-    insist_on_end(study)
+    """End the command of a study with rows; see `require_complete` and `close_runs`."""
+    require_complete(study)
     close_runs(statuses_of(study), strict=strict)
 
 
@@ -126,7 +126,7 @@ def close_runs(runs: "Sequence[RunStatus]", *, strict: bool) -> None:
 
     errors = list(error_lines(runs))
     for line in errors:
-        say(line)
+        log(line)
     code = ExitCode.OK
     if runs and all(run.ending == FAILED for run in runs):
         code = ExitCode.FAULTED if any(run.verdicts for run in runs) else ExitCode.BAD_INPUT
@@ -136,7 +136,7 @@ def close_runs(runs: "Sequence[RunStatus]", *, strict: bool) -> None:
 
 def stop_with_hint(done: str, folder: Path) -> NoReturn:
     """Print how much of a sweep is done and how to resume it, then raise `StoppedError`."""
-    say(f"{done} completed; to resume, repeat the command with --out {folder}")
+    log(f"{done} completed; to resume, repeat the command with --out {folder}")
     raise StoppedError
 
 
@@ -176,9 +176,9 @@ def _open_sweep(
         Journal(study_folder(out_folder, name, exclusive=True)) as journal,
     ):
         if len(journal):
-            say(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
+            log(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
         yield Sweep(experiment, journal, pool, _report_change)
 
 
 def _report_change(name: str) -> None:
-    say(f"{name} has changed; repeating the runs that depend on it")
+    log(f"{name} has changed; repeating the runs that depend on it")

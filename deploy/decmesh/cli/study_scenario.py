@@ -13,11 +13,11 @@ from decmesh.cli.strict import StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     close_study,
+    open_study,
     statuses_of,
-    studying,
     warnings_of,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, say, tell
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, print_result
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     from decmesh.studies.study.design import Point, ValueRange
     from decmesh.studies.study.run import Row, Study
 
-MEASURED = "overshoot_deg,settling_band_s,energy_j,several_enabled"
+DEFAULT_MEASURES = "overshoot_deg,settling_band_s,energy_j,several_enabled"
 CANDIDATES = 200
-SHOWN = 10
+BEST_CANDIDATES_SHOWN = 10
 """Number of best candidates that an optimisation prints. `runs.csv` has all of them."""
 BEST = "best.toml"
 VaryOption = Annotated[
@@ -57,7 +57,7 @@ OptimiseOption = Annotated[
 ]
 
 
-class AskedStudy(NamedTuple):
+class StudyRequest(NamedTuple):
     """A study as specified on the command line."""
 
     scenario: str
@@ -82,7 +82,7 @@ def study(
     ] = 1,
     samples: SamplesOption = None,
     sampling: SamplingOption = "latin",
-    measure: MeasureOption = MEASURED,
+    measure: MeasureOption = DEFAULT_MEASURES,
     optimise: OptimiseOption = None,
     scheduler: SchedulerOption = None,
     settings: SetOption = None,
@@ -97,11 +97,11 @@ def study(
 
     Example: decmesh study paper --vary link.loss=0:0.4:0.2 --seeds 3
     """
-    from decmesh.studies.study.optimise import least
+    from decmesh.studies.study.optimise import minimise
 
     names = [*([optimise] if optimise else []), *measure.split(",")]
     sample_count = samples or (CANDIDATES if optimise else None)
-    request = _asked(
+    request = _parse_request(
         scenario,
         settings or [],
         vary,
@@ -112,7 +112,7 @@ def study(
         search=bool(optimise),
     )
     runs, best = len(request.points) or sample_count or 0, None
-    with studying(
+    with open_study(
         scenario,
         request.settings,
         out_folder,
@@ -127,12 +127,12 @@ def study(
         if optimise is None:
             sweep.run(request.points)
         else:
-            best = least(optimise, request.ranges, sweep.run, candidates=runs, seed=1)
-    _tell(request, sweep, best, as_json=as_json)
+            best = minimise(optimise, request.ranges, sweep.run, candidates=runs, seed=1)
+    _print_results(request, sweep, best, as_json=as_json)
     close_study(sweep, strict=strict)
 
 
-def _asked(
+def _parse_request(
     scenario: str,
     settings: Sequence[str],
     vary: Sequence[str],
@@ -142,16 +142,16 @@ def _asked(
     *,
     seeds: int,
     search: bool,
-) -> AskedStudy:
+) -> StudyRequest:
     """Parse the options of a study. Raises `typer.BadParameter`."""
     from decmesh.studies.study import design
     from decmesh.studies.study.overlaps import overlap_warnings
 
     try:
-        variations = [design.read(text) for text in vary]
+        variations = [design.parse_vary(text) for text in vary]
         if seeds > 1 and (key := design.seed_key(variations)):
             raise typer.BadParameter(f"--seeds cannot be combined with --vary {key}")
-        request = AskedStudy(
+        request = StudyRequest(
             scenario=scenario,
             settings=[*settings, *design.constructor_settings(variations, settings)],
             keys=[varied.key for keys in variations for varied in keys],
@@ -159,7 +159,7 @@ def _asked(
             points=[]
             if search
             else design.points(variations, samples, sampling, runs_per_point=seeds),
-            ranges=design.searched(variations) if search else {},
+            ranges=design.search_ranges(variations) if search else {},
             in_samples=samples is not None,
             measured=list(dict.fromkeys(measured)),
         )
@@ -167,20 +167,20 @@ def _asked(
             *design.step_warnings(variations),
             *overlap_warnings(scenario, settings, variations),
         ):
-            say(warning)
+            log(warning)
     except design.DesignError as error:
         raise typer.BadParameter(str(error), param_hint="--vary") from error
     return request
 
 
-def _needs_further_runs(request: AskedStudy) -> bool:
+def _needs_further_runs(request: StudyRequest) -> bool:
     """Validate the scenario and the measures; return whether the measures need extra runs.
 
     Raises `ScenarioError` or `typer.BadParameter`.
     """
     from decmesh.scenario.load import load
     from decmesh.scenario.settings import hint
-    from decmesh.studies.study.measures import FurtherMeasures, names_for
+    from decmesh.studies.study.measures import FurtherMeasures, measure_names
     from protocol.robot.scenario_conflicts import lockstep_overrides
 
     scenario = load(request.scenario, list(request.settings))
@@ -189,7 +189,7 @@ def _needs_further_runs(request: AskedStudy) -> bool:
         raise typer.BadParameter(
             f"studies run in-process and do not support realtime; add --set {options}"
         )
-    available = names_for(scenario)
+    available = measure_names(scenario)
     for name in request.measured:
         if name not in available:
             line = f"unknown measure {name!r}; {hint(name, available)}"
@@ -218,7 +218,7 @@ def _best_rows(rows: "Sequence[Row]", keys: Sequence[str], measure: str) -> "lis
     ranked = sorted(
         candidates.values(), key=lambda runs: fmean(cost(row, measure) for row in runs.values())
     )
-    return [row for runs in ranked[:SHOWN] for row in runs.values()]
+    return [row for runs in ranked[:BEST_CANDIDATES_SHOWN] for row in runs.values()]
 
 
 def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
@@ -232,8 +232,8 @@ def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
     return f"{measure} is {minimum:.4g} with {setting}"
 
 
-def _tell(
-    request: AskedStudy, study: "Study", best: "tuple[Point, float] | None", *, as_json: bool
+def _print_results(
+    request: StudyRequest, study: "Study", best: "tuple[Point, float] | None", *, as_json: bool
 ) -> None:
     """Write all rows and print their summary. Raises `FailedError` if every run failed."""
     from decmesh.studies.run_status import FAILED
@@ -265,10 +265,10 @@ def _tell(
             write_scenario(request.scenario, study.settings_of(best[0]), files[-1])
         figure_stem = study.folder / "runs"
         figure_files = study_figure(
-            study.rows, request.axes, request.measured, figure_stem, drawn=request.in_samples
+            study.rows, request.axes, request.measured, figure_stem, sampled=request.in_samples
         )
         return [*files, *figure_files]
 
     renderables: list[Table | str] = [study_table(title, request.keys, request.measured, groups)]
     renderables += [*table_notes(groups), *notes, *warnings_of(statuses_of(study))]
-    tell({**facts, "groups": groups}, renderables, write, as_json=as_json)
+    print_result({**facts, "groups": groups}, renderables, write, as_json=as_json)

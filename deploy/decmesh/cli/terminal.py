@@ -45,7 +45,9 @@ def fraction(text: str) -> float:
     return float(f"{number.removesuffix('%').rstrip()}e-2")
 
 
-def numbers(text: str, parse: Callable[[str], Value], option: str, example: str) -> list[Value]:
+def parse_numbers(
+    text: str, parse: Callable[[str], Value], option: str, example: str
+) -> list[Value]:
     """Parse comma-separated numbers and drop duplicates. Raises `typer.BadParameter`."""
     try:
         return list(dict.fromkeys(map(parse, text.split(","))))
@@ -57,7 +59,7 @@ def numbers(text: str, parse: Callable[[str], Value], option: str, example: str)
 def print_json(value: Any) -> None:
     """Print one JSON value. Non-finite numbers become null, and named tuples become objects."""
     write_utf8()
-    text = json.dumps(_plain(value), indent=2, allow_nan=False, ensure_ascii=False)
+    text = json.dumps(_to_json_types(value), indent=2, allow_nan=False, ensure_ascii=False)
     print(printable_json(text))
 
 
@@ -83,25 +85,25 @@ def print_dim(line: str) -> None:
     out.print_line(line, style="dim")
 
 
-PAGE_ANSWER: ContextVar[list[str] | None] = ContextVar("page_answer", default=None)
+PAGE_OUTPUT: ContextVar[list[str] | None] = ContextVar("page_answer", default=None)
 """The list that collects the output of a command sent from the live page; otherwise None."""
 
 
-def answer(line: str) -> None:
+def print_reply(line: str) -> None:
     """Print the reply to a control command, or collect it if the live page sent the command."""
-    lines = PAGE_ANSWER.get()
+    lines = PAGE_OUTPUT.get()
     if lines is None:
         out.print_line(line)
     else:
         lines.append(line)
 
 
-def say(line: str) -> None:
+def log(line: str) -> None:
     """Print a status message or a warning to standard error."""
     err.print_line(line)
 
 
-def tell(
+def print_result(
     json_fields: dict[str, Any],
     renderables: Iterable[Table | str],
     write: Callable[[], list[Path]],
@@ -132,13 +134,13 @@ def tell(
         ) from write_error
 
 
-def _plain(value: Any) -> Any:
+def _to_json_types(value: Any) -> Any:
     if isinstance(value, float):
         return value if isfinite(value) else None
     if isinstance(value, dict):
-        return {key: _plain(inner) for key, inner in value.items()}
+        return {key: _to_json_types(inner) for key, inner in value.items()}
     if hasattr(value, "_asdict"):
-        return _plain(value._asdict())
+        return _to_json_types(value._asdict())
     if isinstance(value, list | tuple):
-        return [_plain(inner) for inner in value]
+        return [_to_json_types(inner) for inner in value]
     return str(value) if isinstance(value, Path) else value

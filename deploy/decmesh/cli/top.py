@@ -16,7 +16,7 @@ from rich.live import Live
 from decmesh.cli.control.faults import RigOption
 from decmesh.cli.terminal import out
 from decmesh.failure import FailedError
-from decmesh.launch.status import status_shown
+from decmesh.launch.status import render_status
 from protocol.process.exit_codes import ExitCode
 
 REFRESH_EVERY_S = 0.25
@@ -41,28 +41,31 @@ def top(rig: RigOption = None) -> None:
         raise FailedError(ExitCode.BAD_INPUT, line)
     with ControlClient(find_rig(rig)) as client:
         previous, previous_s = client.status(), time.monotonic()
-        with _keys() as read_key, Live(console=out, screen=True, auto_refresh=False) as screen:
+        with (
+            _key_reader() as read_key,
+            Live(console=out, screen=True, auto_refresh=False) as screen,
+        ):
             while read_key(REFRESH_EVERY_S) not in QUIT:
                 try:
                     current, now_s = client.status(), time.monotonic()
                 except LiveError:
                     break
                 rate = (current["tick"] - previous["tick"]) / (now_s - previous_s)
-                screen.update(shown(current, rate), refresh=True)
+                screen.update(render_screen(current, rate), refresh=True)
                 previous, previous_s = current, now_s
             else:
                 return
     out.print("The run is over.")
 
 
-def shown(status: dict[str, Any], ticks_per_s: float) -> Group:
+def render_screen(status: dict[str, Any], ticks_per_s: float) -> Group:
     """Render the status of a robot with its simulation speed."""
     speed = "paused" if status["held"] else f"{ticks_per_s:,.0f} ticks/s"
-    return Group(f"{speed}; press q to quit", *status_shown(status))
+    return Group(f"{speed}; press q to quit", *render_status(status))
 
 
 @contextmanager
-def _keys() -> Iterator[Any]:
+def _key_reader() -> Iterator[Any]:
     """Yield a function that waits for a key press with a timeout. Echo is off in the block."""
     descriptor = sys.stdin.fileno()
     saved_attributes = termios.tcgetattr(descriptor)

@@ -41,8 +41,8 @@ def tune(
     from decmesh.cli import tuning
     from decmesh.scenario.writing import scenario_text
 
-    kinds = _kinds(gains)
-    source = _tunable(scenario, settings or [])
+    kinds = _parse_gain_kinds(gains)
+    source = _read_tunable(scenario, settings or [])
     file = file or Path(f"{source.path.stem}-tuned.toml")
     tuning.require_new(file)
     result = tuning.tune_with_progress(source, kinds)
@@ -58,7 +58,7 @@ def tune(
         raise typer.Exit(ExitCode.FELL)
 
 
-def _kinds(text: str) -> "list[Kind]":
+def _parse_gain_kinds(text: str) -> "list[Kind]":
     from decmesh.studies.tuning_gains import KINDS
 
     names = {name.strip() for name in text.split(",")}
@@ -68,15 +68,15 @@ def _kinds(text: str) -> "list[Kind]":
     return [kind for kind in KINDS if kind in names]
 
 
-def _tunable(name: str, settings: list[str]) -> "WrittenScenario":
+def _read_tunable(name: str, settings: list[str]) -> "WrittenScenario":
     """Read a scenario, apply `--set` and validate it. Raises `ScenarioError` or `FailedError`."""
     from decmesh.scenario.load import resolved
-    from decmesh.scenario.reading import written
+    from decmesh.scenario.reading import read_scenario
 
     if is_resolved(name):
         raise ScenarioError(f"{name}: a resolved scenario cannot be tuned; use its TOML file")
     try:
-        source = written(name)
+        source = read_scenario(name)
         scenario = resolved(source, settings)  # This writes the settings into `source.tree`.
     except RecursionError as error:
         raise ScenarioError(f"{name}: tables or arrays are nested too deeply") from error

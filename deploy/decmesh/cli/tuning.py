@@ -16,13 +16,13 @@ from rich import box
 from rich.table import Table
 
 from decmesh.atomic_file import atomic_new
-from decmesh.cli.terminal import out, print_table, say
+from decmesh.cli.terminal import log, out, print_table
 from decmesh.failure import writing
 from decmesh.progress import err, progress
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.studies.standing import StandingVerdict, standing
-from decmesh.studies.tuning import Progress, Tuned, tuned
+from decmesh.studies.standing import StandingVerdict, verify_standing
+from decmesh.studies.tuning import Progress, TuningResult, tune_gains
 from decmesh.studies.tuning_cost import FELL, UNSTABLE
 from decmesh.studies.tuning_gains import KINDS, Kind
 from protocol.process.streams import one_line
@@ -47,31 +47,31 @@ def write_new(file: Path, text: str) -> None:
         unfinished.write_text(text, encoding="utf-8")
 
 
-def generated(text: str, file: Path) -> WrittenScenario:
+def parse_generated(text: str, file: Path) -> WrittenScenario:
     """Parse a generated scenario that is to be saved as `file`."""
     return WrittenScenario(file, tomllib.loads(text), [])
 
 
 def verify(text: str, file: Path) -> StandingVerdict:
     """Check that a generated scenario stands for its whole duration."""
-    scenario = resolved(generated(text, file))
-    return standing(scenario, scenario.run.ticks * scenario.run.tick_s)
+    scenario = resolved(parse_generated(text, file))
+    return verify_standing(scenario, scenario.run.ticks * scenario.run.tick_s)
 
 
-def tune_with_progress(source: WrittenScenario, kinds: Collection[Kind] = KINDS) -> Tuned:
+def tune_with_progress(source: WrittenScenario, kinds: Collection[Kind] = KINDS) -> TuningResult:
     """Tune a scenario and show the progress on standard error."""
     share_shown = 0.0
 
     def show(step: Progress) -> None:
         nonlocal share_shown
-        advance(step.share - share_shown)
-        due = int(step.share * PROGRESS_LINES) > int(share_shown * PROGRESS_LINES)
+        advance(step.fraction - share_shown)
+        due = int(step.fraction * PROGRESS_LINES) > int(share_shown * PROGRESS_LINES)
         if due and not err.is_terminal:
-            say(
-                f"tuning {step.share:.0%}: {step.candidates} candidates,"
-                f" best {_cost(step.best_cost)}"
+            log(
+                f"tuning {step.fraction:.0%}: {step.candidates} candidates,"
+                f" best {_format_cost(step.best_cost)}"
             )
-        share_shown = step.share
+        share_shown = step.fraction
 
     # Custom controllers run in this process, and may print or change the working folder.
     with (
@@ -79,10 +79,10 @@ def tune_with_progress(source: WrittenScenario, kinds: Collection[Kind] = KINDS)
         redirect_stdout(sys.stderr),
         chdir(Path.cwd()),
     ):
-        return tuned(source, kinds, on_progress=show)
+        return tune_gains(source, kinds, on_progress=show)
 
 
-def tuning_facts(result: Tuned) -> dict[str, Any]:
+def tuning_facts(result: TuningResult) -> dict[str, Any]:
     """Return a tuning result for `--json`."""
     return {
         "candidates": result.candidates,
@@ -95,23 +95,28 @@ def tuning_facts(result: Tuned) -> dict[str, Any]:
     }
 
 
-def tuning_comment(result: Tuned) -> str:
+def tuning_comment(result: TuningResult) -> str:
     """Return the TOML comment that records the verdict in a tuned file."""
     text = one_line(" ".join(["Gains tuned by decmesh.", *_verdict_lines(result.standing)]))
     return "".join(f"# {line}\n" for line in wrap(text, COMMENT_COLUMNS))
 
 
-def print_tuning(result: Tuned) -> None:
+def print_tuning(result: TuningResult) -> None:
     """Print the changed gains and the costs."""
     tried = f"{result.candidates} candidates"
     if not result.changes:
-        _print(f"The gains are unchanged ({_cost(result.cost)}): none of {tried} did better.")
+        _print(
+            f"The gains are unchanged ({_format_cost(result.cost)}): none of {tried} did better."
+        )
         return
     table = Table("Joint", "Key", "before", "after", box=box.SIMPLE_HEAD)
     for gain, value in result.changes:
         table.add_row(gain.joint, gain.key, f"{gain.start:g}", f"{value:g}")
     print_table(table)
-    _print(f"Before: {_cost(result.initial_cost)}. Best of {tried}: {_cost(result.cost)}.")
+    _print(
+        f"Before: {_format_cost(result.initial_cost)}."
+        f" Best of {tried}: {_format_cost(result.cost)}."
+    )
 
 
 def print_written(file: Path, verdict: StandingVerdict, *, was_tuned: bool) -> None:
@@ -131,7 +136,7 @@ def _verdict_lines(verdict: StandingVerdict) -> list[str]:
     return [f"The robot stands in a simulation of {verdict.simulated_s:g} s{decay}.", *notes]
 
 
-def _cost(cost: float) -> str:
+def _format_cost(cost: float) -> str:
     return (
         "unstable" if cost >= UNSTABLE else "falls or fails" if cost >= FELL else f"cost {cost:.3g}"
     )

@@ -10,39 +10,39 @@ from enum import StrEnum
 from math import isclose
 from typing import Any, NamedTuple
 
-from decmesh.conformance.clauses import Clause, Said
+from decmesh.conformance.clauses import Clause, ReplyValues
 from decmesh.conformance.script import Cue, Reaction, Reply, Script, Step
 from protocol.wire.frames import Observation, ProtocolError, decode
 
 INPUTS = {
     Cue.ENROL: "enrolment",
-    Cue.HEAR: "a link frame",
+    Cue.RECEIVE: "a link frame",
     Cue.OBSERVE: "an observation",
     Cue.END: "the end of the run",
     Cue.FREEZE: "suspension",
-    Cue.PLANT_GOES: "loss of the plant",
+    Cue.PLANT_LOST: "loss of the plant",
 }
 RESPONSES = {
     Reaction.WAITS: "no response",
-    Reaction.ASKS: "an enrolment request",
-    Reaction.SAYS: "a torque frame",
+    Reaction.REQUESTS: "an enrolment request",
+    Reaction.SENDS: "a torque frame",
     Reaction.STALLS: "a stall report",
-    Reaction.SAYS_AGAIN: "a retransmission",
+    Reaction.RETRANSMITS: "a retransmission",
     Reaction.IGNORES: "no response (input ignored)",
-    Reaction.LEAVES: "a process exit",
-    Reaction.BEGINS_ANEW: "a re-enrolment",
+    Reaction.EXITS: "a process exit",
+    Reaction.RE_ENROLS: "a re-enrolment",
 }
 """Names of the script's inputs and responses in failure messages."""
 
 
-class Performance(NamedTuple):
+class ScriptRun(NamedTuple):
     """A program's responses to a script."""
 
     replies: tuple[Reply, ...]
     """One reply per step, up to the first of an unexpected kind."""
-    answer_s: tuple[float, ...] = ()
+    response_times_s: tuple[float, ...] = ()
     """Time from each observation to its torque."""
-    last_words: str = ""
+    last_output: str = ""
 
 
 class ClauseResult(StrEnum):
@@ -58,22 +58,22 @@ class Verdict(NamedTuple):
 
     clause: Clause
     result: ClauseResult
-    why: str = ""
+    detail: str = ""
     """The actual and expected values, or the reason why the clause was skipped."""
     sent: str = ""
     """The input frame that got a wrong reply, in hex."""
 
 
-def judged(
-    clause: Clause, script: Script, script_run: Performance, *, tolerance: float = 0.0
+def check_clause(
+    clause: Clause, script: Script, script_run: ScriptRun, *, tolerance: float = 0.0
 ) -> Verdict:
     """Compare a program's replies with the expected ones and return the clause's verdict."""
     for step, actual in zip(script.steps, script_run.replies, strict=False):
         if step.given.cue in clause.cues:
-            difference = _compared(clause, actual, step.due, tolerance)
+            difference = _reply_difference(clause, actual, step.expected, tolerance)
             if difference:
-                last_line = script_run.last_words if actual.reaction is Reaction.LEAVES else ""
-                detail = f"{_where(step)}: {difference}" + (
+                last_line = script_run.last_output if actual.reaction is Reaction.EXITS else ""
+                detail = f"{_describe_step(step)}: {difference}" + (
                     f"; last output: {last_line}" if last_line else ""
                 )
                 return Verdict(clause, ClauseResult.FAILED, detail, step.given.frame.hex())
@@ -82,20 +82,20 @@ def judged(
         return Verdict(
             clause, ClauseResult.FAILED, "the test ended at an earlier unexpected response"
         )
-    actual_counts = clause.counted(script_run.replies)
-    expected_counts = clause.counted([step.due for step in script.steps])
+    actual_counts = clause.counter_values(script_run.replies)
+    expected_counts = clause.counter_values([step.expected for step in script.steps])
     detail = _difference(actual_counts, expected_counts, tolerance)
     return Verdict(clause, ClauseResult.FAILED if detail else ClauseResult.PASSED, detail)
 
 
-def _where(step: Step) -> str:
+def _describe_step(step: Step) -> str:
     with suppress(ProtocolError):
         if step.given.cue is Cue.OBSERVE:
             return f"tick {decode(Observation, step.given.frame).tick}"
     return f"on {INPUTS[step.given.cue]}"
 
 
-def _compared(clause: Clause, actual: Reply, expected: Reply, tolerance: float) -> str:
+def _reply_difference(clause: Clause, actual: Reply, expected: Reply, tolerance: float) -> str:
     if actual.reaction is not expected.reaction:
         return f"got {RESPONSES[actual.reaction]}, expected {RESPONSES[expected.reaction]}"
     try:
@@ -104,7 +104,7 @@ def _compared(clause: Clause, actual: Reply, expected: Reply, tolerance: float) 
         return f"invalid frame: {error}"
 
 
-def _difference(actual: Said, expected: Said, tolerance: float) -> str:
+def _difference(actual: ReplyValues, expected: ReplyValues, tolerance: float) -> str:
     for name, value in expected.items():
         if name not in actual:
             return f"{name} is missing, expected {value}"

@@ -9,10 +9,10 @@ from contextlib import suppress
 from pathlib import Path
 
 from decmesh.conformance.clauses import Clause
-from decmesh.conformance.comparison import Performance, Verdict
-from decmesh.conformance.script import Reaction, Rehearsal, Reply, Script
+from decmesh.conformance.comparison import ScriptRun, Verdict
+from decmesh.conformance.script import Reaction, Reply, Script, ScriptRunner
 from decmesh.conformance.script_builders import ScriptedRobot
-from decmesh.conformance.suite import Examination
+from decmesh.conformance.suite import ConformanceSuite
 from decmesh.failure import FailedError
 from module_agent.firmware.board import Board
 from module_agent.mcu.board import EmulatedBoard
@@ -46,7 +46,7 @@ def is_firmware(command: str) -> bool:
     return command.endswith(".elf") and is_one_file and shutil.which(command) is None
 
 
-class EmulatedRehearsal(Rehearsal):
+class EmulatedRunner(ScriptRunner):
     """An in-memory board that boots the firmware on each admission."""
 
     def __init__(self, scenario: Scenario, joint: str, image: FirmwareImage) -> None:
@@ -58,35 +58,35 @@ class EmulatedRehearsal(Rehearsal):
         return EmulatedBoard(super().boot(run_id, incarnation), self._image)
 
 
-class FirmwareExamination(Examination):
+class FirmwareSuite(ConformanceSuite):
     """The conformance suite for an ELF file."""
 
     def __init__(self, robot: ScriptedRobot, elf: Path, *, tolerance: float = 0.0) -> None:
         """Raise `FailedError` if the ELF is invalid or cannot drive the robot's joint."""
-        super().__init__(robot, self._perform, tolerance=tolerance)
+        super().__init__(robot, self._run_emulated, tolerance=tolerance)
         try:
             self._image = load_image(elf)
-            EmulatedRehearsal(robot.whole, robot.joint, self._image).boot(2**31, 1)
+            EmulatedRunner(robot.full_scenario, robot.joint, self._image).boot(2**31, 1)
         except McuError as error:
             raise FailedError(ExitCode.BAD_INPUT, str(error)) from None
 
-    def _tried(self, clause: Clause, skip_reason: str) -> Verdict:
+    def _check(self, clause: Clause, skip_reason: str) -> Verdict:
         """Skip the host's clauses, and scenarios that exceed the firmware's buffers."""
         if clause.section in HOST_SECTIONS:
             skip_reason = "the emulator does this for the firmware"
         try:
-            return super()._tried(clause, skip_reason)
+            return super()._check(clause, skip_reason)
         except McuError as error:
-            return super()._tried(clause, str(error))
+            return super()._check(clause, str(error))
 
-    def _perform(self, script: Script) -> Performance:
-        runner = EmulatedRehearsal(script.scenario, script.joint, self._image)
+    def _run_emulated(self, script: Script) -> ScriptRun:
+        runner = EmulatedRunner(script.scenario, script.joint, self._image)
         replies: list[Reply] = []
         for given, expected in script.steps:
-            reply = runner.give(given)
+            reply = runner.feed(given)
             if runner.board is not None and (fault := runner.board.fault):
-                return Performance((*replies, Reply(Reaction.LEAVES)), last_words=fault.summary)
+                return ScriptRun((*replies, Reply(Reaction.EXITS)), last_output=fault.summary)
             replies.append(reply)
             if reply.reaction is not expected.reaction:
                 break
-        return Performance(tuple(replies))
+        return ScriptRun(tuple(replies))

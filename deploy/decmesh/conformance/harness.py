@@ -19,7 +19,7 @@ import zenoh
 from msgspec.structs import replace
 
 from decmesh.children import Children
-from decmesh.conformance.comparison import Performance
+from decmesh.conformance.comparison import ScriptRun
 from decmesh.conformance.script import Cue, Input, Reaction, Reply, Script
 from decmesh.launch.programs import board_command
 from decmesh.launch.rigs import claim
@@ -31,16 +31,16 @@ from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import End, ProtocolError, encode
 from protocol.wire.wiring import RUNTIME_THREADS, plant_session, rig_of
 
-BEGIN_WITHIN_S = 20.0
+START_TIMEOUT_S = 20.0
 """Timeout from the start of a program until all its links are up."""
-ANSWER_WITHIN_S = 5.0
+RESPONSE_TIMEOUT_S = 5.0
 FROZEN_S = 0.5
-LOOK_EVERY_S = 0.02
+POLL_S = 0.02
 ENROL, TORQUE, STALLED, NOTHING = range(-4, 0)
 """Kinds of received message. A kind from 0 on is a frame for the neighbour on that link."""
 
 
-def perform(script: Script, command: Sequence[str], folder: Path) -> Performance:
+def run_script(script: Script, command: Sequence[str], folder: Path) -> ScriptRun:
     """Start a board program and run a script against it.
 
     Authentication is off, because it is not under test. Raises OSError, `NoPortsError` or
@@ -56,13 +56,13 @@ def perform(script: Script, command: Sequence[str], folder: Path) -> Performance
         lines: list[str] = []
         config = _session_config(scenario)
         with zenoh.open(config) as session, Children(lines.append) as children:
-            harness = _Stage(session, scenario, script.joint, children)
+            harness = _Harness(session, scenario, script.joint, children)
             environment = child_environment(ZENOH_RUNTIME=RUNTIME_THREADS)
             callbacks = {"on_line": lines.append, "on_error": lines.append}
             children.start(script.joint, argv, environment, **callbacks)
-            replies = harness.play(script)
+            replies = harness.run(script)
             harness.end(run_id(scenario.digest))
-        return Performance(replies, tuple(harness.answer_s), lines[-1] if lines else "")
+        return ScriptRun(replies, tuple(harness.response_times_s), lines[-1] if lines else "")
 
 
 def _session_config(scenario: Scenario) -> zenoh.Config:
@@ -74,11 +74,11 @@ def _session_config(scenario: Scenario) -> zenoh.Config:
     """
     session = plant_session(rig_of(scenario))
     block = session["transport"]["link"]["tx"]["queue"]["congestion_control"]["block"]
-    block["wait_before_close"] = round(ANSWER_WITHIN_S * 1e6)
+    block["wait_before_close"] = round(RESPONSE_TIMEOUT_S * 1e6)
     return zenoh.Config.from_json5(json.dumps(session))
 
 
-class _Stage:
+class _Harness:
     """The plant's and the neighbours' ends of one program's connections."""
 
     def __init__(
@@ -86,17 +86,17 @@ class _Stage:
     ) -> None:
         self._session, self._children, self._joint = session, children, joint
         self._arrived: Queue[tuple[int, Any]] = Queue()
-        self._answer: bytes | None = None
+        self._enrolment_reply: bytes | None = None
         """The reply to enrolment requests. While it is None, requests get no reply."""
-        self._asked = b""
+        self._last_request = b""
         """The last enrolment request that got the current reply."""
         self._seen: set[tuple[int, bytes]] = set()
         self._torque = b""
         self._frozen = False
-        self.answer_s: list[float] = []
+        self.response_times_s: list[float] = []
         self._rig = rig_of(scenario).name
         index = scenario.joints.index(joint)
-        neighbours = [scenario.joints[other] for other in scenario.near[index]]
+        neighbours = [scenario.joints[other] for other in scenario.adjacency[index]]
         self._links = [
             publisher(session, keys.link(self._rig, other, joint)) for other in neighbours
         ]
@@ -111,26 +111,26 @@ class _Stage:
         }
         self._declared = [
             *[
-                session.declare_subscriber(key, self._left(kind))
+                session.declare_subscriber(key, self._enqueue_callback(kind))
                 for key, kind in subscriptions.items()
             ],
-            session.declare_queryable(keys.ANY_ENROL, self._left(ENROL)),
+            session.declare_queryable(keys.ANY_ENROL, self._enqueue_callback(ENROL)),
         ]
-        self._token: zenoh.LivelinessToken | None = self._appear()
+        self._token: zenoh.LivelinessToken | None = self._declare_token()
 
-    def _left(self, kind: int) -> "zenoh.handlers.Callback[Any]":
+    def _enqueue_callback(self, kind: int) -> "zenoh.handlers.Callback[Any]":
         put = self._arrived.put
         return zenoh.handlers.Callback(lambda content: put((kind, content)), indirect=False)
 
-    def _appear(self) -> zenoh.LivelinessToken:
+    def _declare_token(self) -> zenoh.LivelinessToken:
         return self._session.liveliness().declare_token(keys.plant_alive(self._rig))
 
-    def play(self, script: Script) -> tuple[Reply, ...]:
+    def run(self, script: Script) -> tuple[Reply, ...]:
         """Run a script up to the first unexpected kind of response, and return the replies."""
-        self._wait_for(self._connected, BEGIN_WITHIN_S)
+        self._wait_for(self._connected, START_TIMEOUT_S)
         replies: list[Reply] = []
         for given, expected in script.steps:
-            replies.append(self._give(given, expected.reaction))
+            replies.append(self._run_step(given, expected.reaction))
             if replies[-1].reaction is not expected.reaction:
                 break
         return tuple(replies)
@@ -138,28 +138,32 @@ class _Stage:
     def end(self, run: int) -> None:
         """Send the end of the run and wait for the program to exit."""
         self._end.put(encode(End(run, "complete")))
-        self._children.wait(self._joint, ANSWER_WITHIN_S)
+        self._children.wait(self._joint, RESPONSE_TIMEOUT_S)
 
-    def _give(self, given: Input, expected: Reaction) -> Reply:
+    def _run_step(self, given: Input, expected: Reaction) -> Reply:
         if given.cue is Cue.ENROL:
-            self._let_in(given.frame)
-            if expected is Reaction.ASKS:
-                timeout_s = ANSWER_WITHIN_S if self._torque else BEGIN_WITHIN_S
+            self._set_enrolment_reply(given.frame)
+            if expected is Reaction.REQUESTS:
+                timeout_s = RESPONSE_TIMEOUT_S if self._torque else START_TIMEOUT_S
                 requested = self._wait_for(self._all_up, timeout_s)
-                return Reply(Reaction.ASKS, (), self._asked) if requested else self._silence()
+                return (
+                    Reply(Reaction.REQUESTS, (), self._last_request)
+                    if requested
+                    else self._no_response()
+                )
         else:
-            self._put(given)
-        if expected is Reaction.BEGINS_ANEW:
-            self._answer = None  # A later step supplies the next enrolment reply.
+            self._send(given)
+        if expected is Reaction.RE_ENROLS:
+            self._enrolment_reply = None  # A later step supplies the next enrolment reply.
         return (
             Reply(expected)
             if expected in (Reaction.WAITS, Reaction.IGNORES)
-            else self._reply(expected)
+            else self._await_reply(expected)
         )
 
-    def _put(self, given: Input) -> None:
+    def _send(self, given: Input) -> None:
         match given.cue:
-            case Cue.HEAR:
+            case Cue.RECEIVE:
                 self._links[given.link].put(given.frame)
             case Cue.OBSERVE:
                 self._observation.put(given.frame)
@@ -170,20 +174,20 @@ class _Stage:
                 self._end.put(given.frame)
             case Cue.FREEZE:
                 self._signal(signal.SIGSTOP)
-            case Cue.PLANT_GOES:
+            case Cue.PLANT_LOST:
                 assert self._token is not None
                 self._token.undeclare()  # type: ignore[no-untyped-call]
-                self._answer = self._token = None
+                self._enrolment_reply = self._token = None
         self._frozen = given.cue is Cue.FREEZE
 
-    def _let_in(self, reply: bytes) -> None:
+    def _set_enrolment_reply(self, reply: bytes) -> None:
         """Set the enrolment reply. After a plant restart, declare a new liveliness token."""
         if self._token is None:
-            self._token = self._appear()
-        self._answer, self._asked = reply, b""
+            self._token = self._declare_token()
+        self._enrolment_reply, self._last_request = reply, b""
 
     def _signal(self, number: int) -> None:
-        process = self._children.named[self._joint].process
+        process = self._children.by_name[self._joint].process
         with suppress(ProcessLookupError):
             os.killpg(process.pid, number)
 
@@ -194,67 +198,71 @@ class _Stage:
     def _all_up(self) -> bool:
         """Return whether the program's last request reported all its links as up."""
         with suppress(ProtocolError):
-            return decode_request(self._asked).links_up == (1 << len(self._links)) - 1
+            return decode_request(self._last_request).links_up == (1 << len(self._links)) - 1
         return False
 
     def _wait_for(self, condition: Any, timeout_s: float) -> bool:
         """Process messages until a condition holds. Return False on timeout or exit."""
         deadline_s = time.monotonic() + timeout_s
-        while not (satisfied := condition()) and time.monotonic() < deadline_s and not self._gone():
-            self._next()
+        while (
+            not (satisfied := condition())
+            and time.monotonic() < deadline_s
+            and not self._has_exited()
+        ):
+            self._receive()
         return bool(satisfied)
 
-    def _gone(self) -> bool:
-        return self._children.ended(self._joint) is not None
+    def _has_exited(self) -> bool:
+        return self._children.exit_code(self._joint) is not None
 
-    def _silence(self) -> Reply:
-        return Reply(Reaction.LEAVES if self._gone() else Reaction.WAITS)
+    def _no_response(self) -> Reply:
+        return Reply(Reaction.EXITS if self._has_exited() else Reaction.WAITS)
 
-    def _reply(self, expected: Reaction) -> Reply:
+    def _await_reply(self, expected: Reaction) -> Reply:
         """Wait for the program's response to the last input."""
         start_s = time.monotonic()
         links: dict[int, bytes] = {}
         torque = b""
-        while time.monotonic() < start_s + ANSWER_WITHIN_S:
-            kind, payload = self._next()
+        while time.monotonic() < start_s + RESPONSE_TIMEOUT_S:
+            kind, payload = self._receive()
             if kind == STALLED and expected is Reaction.STALLS:
                 return Reply(Reaction.STALLS, (), payload)
-            if kind == TORQUE and payload == self._torque and expected is Reaction.SAYS_AGAIN:
-                return Reply(Reaction.SAYS_AGAIN)
-            if kind == ENROL and expected is Reaction.BEGINS_ANEW and _boots(payload):
-                return Reply(Reaction.BEGINS_ANEW)
+            if kind == TORQUE and payload == self._torque and expected is Reaction.RETRANSMITS:
+                return Reply(Reaction.RETRANSMITS)
+            if kind == ENROL and expected is Reaction.RE_ENROLS and _is_fresh_boot(payload):
+                return Reply(Reaction.RE_ENROLS)
             if (kind == TORQUE or kind >= 0) and (kind, payload) not in self._seen:
                 self._seen.add((kind, payload))
                 if kind == TORQUE:
                     torque = payload
-                    self.answer_s.append(time.monotonic() - start_s)
+                    self.response_times_s.append(time.monotonic() - start_s)
                 else:
                     links[kind] = payload
             if torque and len(links) == len(self._links):
                 self._torque = torque
-                return Reply(Reaction.SAYS, tuple(links[link] for link in sorted(links)), torque)
-            if kind == NOTHING and self._gone():
-                return Reply(Reaction.LEAVES)
+                return Reply(Reaction.SENDS, tuple(links[link] for link in sorted(links)), torque)
+            if kind == NOTHING and self._has_exited():
+                return Reply(Reaction.EXITS)
         return Reply()
 
-    def _next(self) -> tuple[int, bytes]:
+    def _receive(self) -> tuple[int, bytes]:
         """Return the next message's kind and payload, replying to enrolment requests."""
         try:
-            kind, content = self._arrived.get(timeout=LOOK_EVERY_S)
+            kind, content = self._arrived.get(timeout=POLL_S)
         except Empty:
-            self._children.listen(0.0)
+            self._children.read_output(0.0)
             return NOTHING, b""
         if kind != ENROL:
             return kind, content.payload.to_bytes()
         with content:
             payload: bytes = b"" if content.payload is None else content.payload.to_bytes()
-            if self._answer is not None:
-                self._asked = payload
-                content.reply(content.key_expr, self._answer)
+            if self._enrolment_reply is not None:
+                self._last_request = payload
+                content.reply(content.key_expr, self._enrolment_reply)
         return kind, payload
 
 
-def _boots(request: bytes) -> bool:
+def _is_fresh_boot(request: bytes) -> bool:
     """Return whether an enrolment request is that of a freshly booted board."""
     with suppress(ProtocolError):
         return decode_request(request).incarnation == 0

@@ -10,7 +10,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.conformance.comparison import ClauseResult, Verdict
-from decmesh.conformance.suite import Examination
+from decmesh.conformance.suite import ConformanceSuite
 
 STYLES = {
     ClauseResult.PASSED: "green",
@@ -30,23 +30,23 @@ def verdict_table(verdicts: Sequence[Verdict]) -> Table:
     return table
 
 
-def facts(suite: Examination) -> dict[str, Any]:
+def json_report(suite: ConformanceSuite) -> dict[str, Any]:
     """Return the results and response times for JSON output."""
     clauses = [
         {"clause": verdict.clause.name, "section": verdict.clause.section, "result": verdict.result,
-         "why": verdict.why, "sent": verdict.sent}
+         "why": verdict.detail, "sent": verdict.sent}
         for verdict in suite.verdicts
     ]  # fmt: skip
-    times = suite.answer_times
+    times = suite.response_times
     p50_ms, p99_ms = (None, None) if times is None else (1e3 * time_s for time_s in times)
     return {"clauses": clauses, "answer_ms_p50": p50_ms, "answer_ms_p99": p99_ms}
 
 
-def summed_up(suite: Examination) -> str:
+def summary_line(suite: ConformanceSuite) -> str:
     """Return one line with the result counts and the response times."""
     results = [verdict.result for verdict in suite.verdicts]
     counts = ", ".join(f"{results.count(result)} {result}" for result in ClauseResult)
-    times = suite.answer_times
+    times = suite.response_times
     if times is None:
         return counts
     p50_ms, p99_ms = (1e3 * time_s for time_s in times)

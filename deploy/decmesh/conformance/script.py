@@ -11,12 +11,12 @@ from collections.abc import Iterable
 from enum import StrEnum
 from typing import Any, NamedTuple
 
-from decmesh.launch.twin import Twin, no_collector
+from decmesh.launch.twin import Twin, gc_disabled
 from module_agent.assembly import assemble
 from module_agent.firmware.board import Board
 from module_agent.firmware.config import board_config, board_file
-from module_agent.firmware.enrolment import Enrolling, FinishedError
-from module_agent.firmware.firmware import Actuation, AnsweredError, ReplacedError
+from module_agent.firmware.enrolment import EnrolmentClient, FinishedError
+from module_agent.firmware.firmware import Actuation, RepeatedObservationError, ReplacedError
 from protocol.robot.scenario import Scenario
 from protocol.wire.enrolment import EnrolmentReply, EnrolmentVerdict, encode_enrolment
 from protocol.wire.frames import (
@@ -39,13 +39,13 @@ class Cue(StrEnum):
     """The kind of an input. The values appear in the test vectors."""
 
     ENROL = "enrol"
-    HEAR = "hear"
+    RECEIVE = "hear"
     OBSERVE = "observe"
     END = "end"
     """The end of the run."""
     FREEZE = "freeze"
     """The board's process is suspended until the next input has been sent."""
-    PLANT_GOES = "plant goes"
+    PLANT_LOST = "plant goes"
     """The plant's token disappears. The next enrolment reply comes from a new plant."""
 
 
@@ -54,13 +54,13 @@ class Reaction(StrEnum):
 
     WAITS = "waits"
     """No observable response."""
-    ASKS = "asks"
-    SAYS = "says"
+    REQUESTS = "asks"
+    SENDS = "says"
     STALLS = "stalls"
-    SAYS_AGAIN = "says again"
+    RETRANSMITS = "says again"
     IGNORES = "ignores"
-    LEAVES = "leaves"
-    BEGINS_ANEW = "begins anew"
+    EXITS = "leaves"
+    RE_ENROLS = "begins anew"
 
 
 class Input(NamedTuple):
@@ -86,7 +86,7 @@ class Step(NamedTuple):
     """An input and its expected response."""
 
     given: Input
-    due: Reply
+    expected: Reply
 
 
 class Script(NamedTuple):
@@ -102,13 +102,13 @@ class Script(NamedTuple):
         return tuple(step.given for step in self.steps)
 
 
-class Rehearsal:
+class ScriptRunner:
     """Runs the built-in firmware in memory, one input at a time."""
 
     def __init__(self, scenario: Scenario, joint: str) -> None:
         self.config = board_config(scenario, joint)
         self.board: Board | None = None
-        self._enrolling = Enrolling(self.config, rig=rig_of(scenario).name)
+        self._enrolling = EnrolmentClient(self.config, rig=rig_of(scenario).name)
         self._pending: Observation | None = None
         self._early = b""
         """An observation that arrived before the enrolment reply."""
@@ -117,21 +117,21 @@ class Rehearsal:
         """Create the board after its admission."""
         return assemble(self.config, run_id=run_id, incarnation=incarnation)
 
-    def give(self, given: Input) -> Reply:
+    def feed(self, given: Input) -> Reply:
         """Process one input and return the board's response."""
         if given.cue is Cue.ENROL:
             return self._enrol(given.frame)
         if given.cue is Cue.END:
-            return Reply(Reaction.LEAVES)
+            return Reply(Reaction.EXITS)
         board = self.board
         if board is None:
             self._early = given.frame if given.cue is Cue.OBSERVE else self._early
             return Reply()
         if given.cue is Cue.OBSERVE:
             return self._observe(board, given.frame)
-        if given.cue is Cue.HEAR:
-            board.hear(given.link, given.frame)
-            if self._pending is not None and board.missing(self._pending) is None:
+        if given.cue is Cue.RECEIVE:
+            board.receive(given.link, given.frame)
+            if self._pending is not None and board.missing_link(self._pending) is None:
                 return self._tick(board, self._pending)
         return Reply()
 
@@ -141,25 +141,25 @@ class Rehearsal:
         links_up = [True] * len(self.config.neighbours)
         request = self._enrolling.request(0, boot=BOOT, links_up=links_up, now_s=0.0)
         try:
-            granted = self._enrolling.answer(reply)
+            granted = self._enrolling.handle_reply(reply)
         except FinishedError:
-            return Reply(Reaction.LEAVES)
+            return Reply(Reaction.EXITS)
         self.board, self._pending = self.boot(granted.run_id, granted.incarnation), None
         early, self._early = self._early, b""
-        return self._observe(self.board, early) if early else Reply(Reaction.ASKS, (), request)
+        return self._observe(self.board, early) if early else Reply(Reaction.REQUESTS, (), request)
 
     def _observe(self, board: Board, payload: bytes) -> Reply:
         try:
-            self._pending = board.read(payload)
-        except AnsweredError:
-            return Reply(Reaction.SAYS_AGAIN)
+            self._pending = board.decode_next(payload)
+        except RepeatedObservationError:
+            return Reply(Reaction.RETRANSMITS)
         except ReplacedError as replaced:
             evicted = replaced.incarnation == 0
-            return Reply(Reaction.BEGINS_ANEW if evicted else Reaction.LEAVES)
+            return Reply(Reaction.RE_ENROLS if evicted else Reaction.EXITS)
         except ProtocolError as error:
-            board.refused[error.reason] += 1
+            board.rejected[error.reason] += 1
             return Reply(Reaction.IGNORES)
-        missing = board.missing(self._pending)
+        missing = board.missing_link(self._pending)
         if missing is None:
             return self._tick(board, self._pending)
         sender = self.config.neighbours[missing]
@@ -169,10 +169,10 @@ class Rehearsal:
     def _tick(self, board: Board, observation: Observation) -> Reply:
         output: Actuation = board.tick(observation)
         self._pending = None
-        return Reply(Reaction.SAYS, output.links, output.torque)
+        return Reply(Reaction.SENDS, output.links, output.torque)
 
 
-def answered(
+def enrolment_reply(
     run_id: int, incarnation: int, verdict: EnrolmentVerdict = EnrolmentVerdict.ACCEPTED
 ) -> Input:
     """Return an enrolment reply as an input.
@@ -185,21 +185,21 @@ def answered(
     return Input(Cue.ENROL, encode_enrolment(reply))
 
 
-def written(scenario: Scenario, joint: str, inputs: Iterable[Input]) -> Script:
+def build_script(scenario: Scenario, joint: str, inputs: Iterable[Input]) -> Script:
     """Build a script by running the built-in firmware on the inputs until it exits."""
-    runner = Rehearsal(scenario, joint)
+    runner = ScriptRunner(scenario, joint)
     steps: list[Step] = []
     for given in inputs:
         encoded = _compact(given) if runner.config.compact_frames else given
-        steps.append(Step(encoded, runner.give(encoded)))
-        if steps[-1].due.reaction is Reaction.LEAVES:
+        steps.append(Step(encoded, runner.feed(encoded)))
+        if steps[-1].expected.reaction is Reaction.EXITS:
             break
     return Script(scenario, joint, tuple(steps))
 
 
 def _compact(given: Input) -> Input:
     """Re-encode a link frame in the compact form, unless that would hide its error."""
-    if given.cue is not Cue.HEAR:
+    if given.cue is not Cue.RECEIVE:
         return given
     try:
         frame, out_of_range = receive(LinkFrame, given.frame)
@@ -211,7 +211,7 @@ def _compact(given: Input) -> Input:
     return given._replace(frame=converted)
 
 
-def overheard(scenario: Scenario, *, ticks: int = 2**31) -> dict[tuple[str, int], Script]:
+def record_scripts(scenario: Scenario, *, ticks: int = 2**31) -> dict[tuple[str, int], Script]:
     """Run a scenario in-process and return each board's script, by joint and incarnation.
 
     `ticks` limits the length of the run, including the warm-up.
@@ -222,25 +222,25 @@ def overheard(scenario: Scenario, *, ticks: int = 2**31) -> dict[tuple[str, int]
     def steps_of(board: Board) -> list[Step]:
         key = board.config.joint, board.incarnation
         if key not in steps:
-            admission = answered(board.run_id, board.incarnation)
-            steps[key] = [*written(scenario, board.config.joint, [admission]).steps]
+            admission = enrolment_reply(board.run_id, board.incarnation)
+            steps[key] = [*build_script(scenario, board.config.joint, [admission]).steps]
         return steps[key]
 
-    with no_collector():
+    with gc_disabled():
         while ticks > 0 and not twin.lockstep.plant.over:
             ticks -= 1
-            twin.boundary(twin.plug)
+            twin.apply_hotplug(twin.plug)
             for index, observation in twin.lockstep.open():
                 board = twin.boards[index]
                 assert board is not None
-                output = twin.answer(board, board.read(observation))
-                expected = Reply(Reaction.SAYS, output.links, output.torque)
+                output = twin.step_python_board(board, board.decode_next(observation))
+                expected = Reply(Reaction.SENDS, output.links, output.torque)
                 steps_of(board).append(Step(Input(Cue.OBSERVE, observation), expected))
                 for receiver, frame in zip(board.config.neighbours, output.links, strict=True):
                     twin.deliver(index, receiver, frame)
                     if other := twin.boards[receiver]:
                         link = other.config.neighbours.index(index)
-                        steps_of(other).append(Step(Input(Cue.HEAR, frame, link), Reply()))
+                        steps_of(other).append(Step(Input(Cue.RECEIVE, frame, link), Reply()))
             twin.lockstep.close()
     return {key: Script(scenario, key[0], tuple(board_steps)) for key, board_steps in steps.items()}
 
@@ -252,11 +252,11 @@ def to_json(script: Script) -> dict[str, Any]:
 
 
 def _step(given: Input, expected: Reply) -> list[Any]:
-    link = [given.link] if given.cue is Cue.HEAR else []
+    link = [given.link] if given.cue is Cue.RECEIVE else []
     step: list[Any] = [given.cue.value, *link, given.frame.hex()]
     if expected.reaction is Reaction.WAITS:
         return step
     step.append(expected.reaction.value)
-    if expected.reaction is Reaction.SAYS:
+    if expected.reaction is Reaction.SENDS:
         step.append([frame.hex() for frame in expected.links])
     return [*step, expected.frame.hex()] if expected.frame else step

@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from decmesh.conformance.clauses import CLAUSES, Clause, Role, run_clause
-from decmesh.conformance.comparison import ClauseResult, Performance, Verdict, judged
+from decmesh.conformance.comparison import ClauseResult, ScriptRun, Verdict, check_clause
 from decmesh.conformance.script import Script
-from decmesh.conformance.script_builders import Recipe, ScriptedRobot, calm
+from decmesh.conformance.script_builders import ScriptBuilder, ScriptedRobot, nominal
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
 from decmesh.tabular.percentiles import percentiles
@@ -19,29 +19,29 @@ from protocol.robot.scenario import Scenario
 
 ROLES = list(Role)
 TIMING = Clause(
-    "timing", 0, "the p99 torque response time is at most --within", calm, Role.SMALLEST
+    "timing", 0, "the p99 torque response time is at most --within", nominal, Role.SMALLEST
 )  # fmt: skip
 
 
-class AnswerTimes(NamedTuple):
+class ResponseTimes(NamedTuple):
     """Percentiles of the time from an observation to its torque."""
 
-    typical_s: float
-    slow_s: float
+    p50_s: float
+    p99_s: float
 
 
-def asked_for(role: Role) -> list[Clause]:
+def required_clauses(role: Role) -> list[Clause]:
     """Return the clauses that a conformance level requires."""
     return [clause for clause in CLAUSES if ROLES.index(clause.role) <= ROLES.index(role)]
 
 
 def run_clauses(robot: ScriptedRobot, ticks: int) -> list[Clause]:
     """Return a clause for the robot's scenario and each built-in one a plain board can run."""
-    names = [name for name in available() if name != robot.source and _plain(load(name), robot)]
+    names = [name for name in available() if name != robot.source and _is_plain(load(name), robot)]
     return [run_clause(name, ticks) for name in (robot.source, *names)]
 
 
-def _plain(scenario: Scenario, robot: ScriptedRobot) -> bool:
+def _is_plain(scenario: Scenario, robot: ScriptedRobot) -> bool:
     """Return whether the scenario has the joint and its board needs no optional feature."""
     joint = robot.joint
     return joint in scenario.joints[: len(scenario.built_in)] and bool(
@@ -49,36 +49,36 @@ def _plain(scenario: Scenario, robot: ScriptedRobot) -> bool:
     )
 
 
-class Examination:
+class ConformanceSuite:
     """The conformance checks of one board program, against which `run_script` runs a script."""
 
     def __init__(
         self,
         robot: ScriptedRobot,
-        run_script: Callable[[Script], Performance],
+        run_script: Callable[[Script], ScriptRun],
         *,
         tolerance: float = 0.0,
     ) -> None:
         self.robot = robot
         self.verdicts: list[Verdict] = []
-        self._play = run_script
+        self._run_script = run_script
         self._tolerance = tolerance
-        self._played: dict[Recipe, tuple[Script, Performance] | None] = {}
+        self._script_runs: dict[ScriptBuilder, tuple[Script, ScriptRun] | None] = {}
 
-    def examine(self, clauses: list[Clause], runs: list[Clause]) -> Iterator[Verdict]:
+    def run(self, clauses: list[Clause], runs: list[Clause]) -> Iterator[Verdict]:
         """Check each clause, then the complete runs. Exceptions from `run_script` propagate."""
         for clause in clauses:
             failed_names = [
                 verdict.clause.name
                 for verdict in self.failed
-                if verdict.clause.basic or verdict.clause.name in clause.after
+                if verdict.clause.basic or verdict.clause.name in clause.requires
             ]
-            yield self._tried(
+            yield self._check(
                 clause, f"requires clause '{failed_names[0]}', which failed" if failed_names else ""
             )
         skip_reason = "skipped because an earlier clause failed" if self.failed else ""
         for clause in runs:
-            yield self._tried(clause, skip_reason)
+            yield self._check(clause, skip_reason)
 
     @property
     def failed(self) -> list[Verdict]:
@@ -86,15 +86,19 @@ class Examination:
         return [verdict for verdict in self.verdicts if verdict.result is ClauseResult.FAILED]
 
     @property
-    def answer_times(self) -> AnswerTimes | None:
+    def response_times(self) -> ResponseTimes | None:
         """Percentiles of the response times of all torques so far; None if there are none."""
-        per_script = (result[1].answer_s for result in self._played.values() if result is not None)
+        per_script = (
+            result[1].response_times_s
+            for result in self._script_runs.values()
+            if result is not None
+        )
         times_s = [time_s for script_times_s in per_script for time_s in script_times_s]
-        return AnswerTimes(*percentiles(times_s, (50, 99))) if times_s else None
+        return ResponseTimes(*percentiles(times_s, (50, 99))) if times_s else None
 
-    def time(self, limit_s: float | None) -> Verdict:
+    def check_timing(self, limit_s: float | None) -> Verdict:
         """Check the p99 response time against a limit. Call this after all other clauses."""
-        times = self.answer_times
+        times = self.response_times
         verdict = Verdict(TIMING, ClauseResult.PASSED)
         if limit_s is None or times is None:
             verdict = Verdict(
@@ -102,26 +106,26 @@ class Examination:
                 ClauseResult.NOT_TRIED,
                 "needs a response time limit (--within) and at least one torque response",
             )
-        elif times.slow_s > limit_s:
+        elif times.p99_s > limit_s:
             detail = (
-                f"p99 response time is {times.slow_s * 1e3:.2f} ms; the limit is "
+                f"p99 response time is {times.p99_s * 1e3:.2f} ms; the limit is "
                 f"{limit_s * 1e3:.2f} ms"
             )
             verdict = Verdict(TIMING, ClauseResult.FAILED, detail)
         self.verdicts.append(verdict)
         return verdict
 
-    def _tried(self, clause: Clause, skip_reason: str) -> Verdict:
+    def _check(self, clause: Clause, skip_reason: str) -> Verdict:
         verdict = Verdict(clause, ClauseResult.NOT_TRIED, skip_reason)
         if not skip_reason:
-            if clause.recipe not in self._played:
-                script = clause.recipe(self.robot)
-                self._played[clause.recipe] = script and (script, self._play(script))
-            result = self._played[clause.recipe]
+            if clause.builder not in self._script_runs:
+                script = clause.builder(self.robot)
+                self._script_runs[clause.builder] = script and (script, self._run_script(script))
+            result = self._script_runs[clause.builder]
             verdict = Verdict(
                 clause, ClauseResult.NOT_TRIED, f"not applicable to joint {self.robot.joint}"
             )
             if result is not None:
-                verdict = judged(clause, *result, tolerance=self._tolerance)
+                verdict = check_clause(clause, *result, tolerance=self._tolerance)
         self.verdicts.append(verdict)
         return verdict

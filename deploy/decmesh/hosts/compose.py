@@ -36,7 +36,7 @@ def containers(scenario: Scenario) -> str:
     cables += [
         (joints[other], joint)
         for board, joint in enumerate(joints)
-        for other in scenario.near[board]
+        for other in scenario.adjacency[board]
         if other < board
     ]
     lines = [

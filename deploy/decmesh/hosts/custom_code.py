@@ -36,7 +36,7 @@ _FOLDER_NAME = re.compile(r"\w[\w/ -]{0,200}")
 _PRIVATE_SUFFIXES = (".pem", ".key", ".secret")
 
 
-def module_place(source: Source) -> str:
+def module_destination(source: Source) -> str:
     """Return the path of a custom class's module in a board's folder."""
     return f"{FOLDER}/{source.reference.partition(':')[0].replace('.', '/')}.py"
 
@@ -59,7 +59,7 @@ class CustomCode:
             self._root = Path(source.path).parents[module.count(".")]
             self._own_package = module.partition(".")[0]
             self._visited = {module}
-            self._add_module(module, Path(source.path), module_place(source))
+            self._add_module(module, Path(source.path), module_destination(source))
             self._follow(module, Path(source.path), required=False)  # Its parent packages.
 
     def _add(self, destination: str, content: bytes) -> None:

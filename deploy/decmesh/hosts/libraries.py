@@ -24,13 +24,21 @@ def pinned(*names: str, extras: Sequence[str] = ()) -> tuple[str, ...]:
     The library of an extra that is not installed here gets its version range instead of a pin.
     """
     projects = metadata.distributions(name="decmesh")
-    ranges = {_key(name): versions for project in projects for name, versions in _needs(project)}
-    optional = dict(_parsed(REQUIREMENTS[extra] for extra in extras))
-    direct = {*map(_key, (*names, *optional)), *(ranges if "decmesh" in names else ())}
-    ranges |= {_key(name): versions for name, versions in optional.items()}
+    ranges = {
+        _normalised_name(name): versions
+        for project in projects
+        for name, versions in _dependencies(project)
+    }
+    optional = dict(_parse_requirements(REQUIREMENTS[extra] for extra in extras))
+    direct = {*map(_normalised_name, (*names, *optional)), *(ranges if "decmesh" in names else ())}
+    ranges |= {_normalised_name(name): versions for name, versions in optional.items()}
     python_version = '"{}.{}"'.format(*sys.version_info)
     installed = _closure((*names, *optional))
-    lines = [name + versions for name, versions in optional.items() if _key(name) not in installed]
+    lines = [
+        name + versions
+        for name, versions in optional.items()
+        if _normalised_name(name) not in installed
+    ]
     for key, library in installed.items():
         pin = f"{library.name}=={library.version}"
         if key == "decmesh":
@@ -54,22 +62,22 @@ def _closure(names: tuple[str, ...]) -> dict[str, metadata.Distribution]:
     pending = list(names)
     while pending:
         name = pending.pop()
-        if _key(name) in libraries:
+        if _normalised_name(name) in libraries:
             continue
         try:
-            library = libraries[_key(name)] = metadata.distribution(name)
+            library = libraries[_normalised_name(name)] = metadata.distribution(name)
         except metadata.PackageNotFoundError:
             continue  # Needed only on another system or Python, where pip adds it.
-        pending += [dependency for dependency, _ in _needs(library)]
+        pending += [dependency for dependency, _ in _dependencies(library)]
     return libraries
 
 
-def _needs(library: metadata.Distribution) -> list[tuple[str, str]]:
+def _dependencies(library: metadata.Distribution) -> list[tuple[str, str]]:
     """Return the name and version range of each dependency, except optional ones."""
-    return _parsed(need for need in library.requires or () if "extra ==" not in need)
+    return _parse_requirements(need for need in library.requires or () if "extra ==" not in need)
 
 
-def _parsed(requirements: Iterable[str]) -> list[tuple[str, str]]:
+def _parse_requirements(requirements: Iterable[str]) -> list[tuple[str, str]]:
     needs = map(_REQUIREMENT.match, requirements)
     return [(need["library"], need["range"].strip(" ()")) for need in needs if need]
 
@@ -84,5 +92,5 @@ def _installs_everywhere(library: metadata.Distribution) -> bool:
     return max(map(int, oldest)) <= OLDEST_MINOR and not re.search(r"(<=?|==)\s*3\.", pythons)
 
 
-def _key(name: str) -> str:
+def _normalised_name(name: str) -> str:
     return re.sub(r"[-_.]+", "-", name).lower()

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from msgspec import structs
 
 from decmesh.failure import FailedError
-from decmesh.hosts.custom_code import BOARD_PACKAGES, PACKAGES, CustomCode, module_place
+from decmesh.hosts.custom_code import BOARD_PACKAGES, PACKAGES, CustomCode, module_destination
 from decmesh.hosts.libraries import pinned
 from decmesh.launch import rigs
 from decmesh.launch.certificates import holders, key_files
@@ -50,7 +50,7 @@ class HostPart(NamedTuple):
     """Imports and data files of custom code that could not be included."""
 
 
-def placed(scenario: Scenario) -> Scenario:
+def with_named_hosts(scenario: Scenario) -> Scenario:
     """Name each host after its process, if all processes are on the loopback address.
 
     Security by a shared local secret then becomes mutual TLS.
@@ -79,7 +79,9 @@ def keys_of(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, 
         return key_files(scenario, now=now, valid_days=valid_days)
     names = [pem_file("", name).name for name in (CA, *holders(scenario.joints))]
     try:
-        return {name: (Path(rig.keys) / name).read_bytes() for name in [*names, rigs.PLACE_FILE]}
+        return {
+            name: (Path(rig.keys) / name).read_bytes() for name in [*names, rigs.RIG_ADDRESS_FILE]
+        }
     except OSError as error:
         line = f"{error.filename}: {error.strerror}; create the certificates with decmesh keys"
         raise FailedError(ExitCode.BAD_INPUT, line) from error
@@ -113,29 +115,31 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
         command="-m decmesh run scenario.json --by-hand",
         files={
             "scenario.json": canonical(scenario) + b"\n",
-            **_files(keys, [rigs.PLACE_FILE, *(pem_file("", role).name for role in ROLES)]),
+            **_select_keys(
+                keys, [rigs.RIG_ADDRESS_FILE, *(pem_file("", role).name for role in ROLES)]
+            ),
         },
         packages=PACKAGES,
         libraries=pinned("decmesh", extras=["mujoco"] if scenario.run.free_foot else []),
     )
-    return [plant, *(_board(scenario, joint, keys) for joint in scenario.joints)]
+    return [plant, *(_board_part(scenario, joint, keys) for joint in scenario.joints)]
 
 
-def _files(keys: Mapping[str, bytes], names: Iterable[str]) -> dict[str, bytes]:
+def _select_keys(keys: Mapping[str, bytes], names: Iterable[str]) -> dict[str, bytes]:
     """Return the CA certificate and the named key files, by path in a host's folder."""
     needed = [pem_file("", CA).name, *names] if keys else []
     return {f"{KEYS}/{name}": keys[name] for name in needed}
 
 
-def _board(scenario: Scenario, joint: str, keys: Mapping[str, bytes]) -> HostPart:
+def _board_part(scenario: Scenario, joint: str, keys: Mapping[str, bytes]) -> HostPart:
     config = board_config(scenario, joint)
-    board_keys = _files(keys, [pem_file("", joint).name])
+    board_keys = _select_keys(keys, [pem_file("", joint).name])
     custom = CustomCode(_sources(config))
     libraries = ("decmesh",) if custom.needs_all_packages else BOARD_LIBRARIES
     config = replace(
         config,
-        controller=config.controller and _moved(config.controller),
-        rule=config.rule and _moved(config.rule),
+        controller=config.controller and _relocated(config.controller),
+        rule=config.rule and _relocated(config.rule),
     )
     return HostPart(
         name=joint,
@@ -155,5 +159,5 @@ def _sources(config: BoardConfig) -> list[Source]:
     return [source for source in (config.controller, config.rule) if source is not None]
 
 
-def _moved(source: Source) -> Source:
-    return source._replace(path=module_place(source))
+def _relocated(source: Source) -> Source:
+    return source._replace(path=module_destination(source))

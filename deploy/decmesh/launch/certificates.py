@@ -20,7 +20,7 @@ from protocol.process.certificates import CA, certificate_name_conflicts, pem_fi
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.access import ROLES
 
-CLOCKS_APART = timedelta(days=1)
+CLOCK_SKEW = timedelta(days=1)
 """Time by which certificates are backdated, because the clocks of hosts differ."""
 
 
@@ -38,7 +38,7 @@ def key_files(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str
     rig_json = json.dumps({"name": rig.name, "host": rig.host, "base_port": rig.base_port})
     return {
         **{pem_file("", name).name: pems[name] for name in pems},
-        rigs.PLACE_FILE: rig_json.encode(),
+        rigs.RIG_ADDRESS_FILE: rig_json.encode(),
     }
 
 
@@ -49,7 +49,7 @@ def certificates(names: Sequence[str], *, now: datetime, valid_days: int) -> dic
     authority's certificate, which every process needs and which is not secret.
     """
     authority = ec.generate_private_key(ec.SECP256R1())
-    issuer = _named("decmesh")
+    issuer = _common_name("decmesh")
 
     def sign(name: x509.Name, key: ec.EllipticCurvePrivateKey, *, is_ca: bool) -> bytes:
         builder = x509.CertificateBuilder(
@@ -57,7 +57,7 @@ def certificates(names: Sequence[str], *, now: datetime, valid_days: int) -> dic
             subject_name=name,
             public_key=key.public_key(),
             serial_number=x509.random_serial_number(),
-            not_valid_before=now - CLOCKS_APART,
+            not_valid_before=now - CLOCK_SKEW,
             not_valid_after=now + timedelta(days=valid_days),
         ).add_extension(x509.BasicConstraints(ca=is_ca, path_length=None), critical=True)
         return builder.sign(authority, hashes.SHA256()).public_bytes(Encoding.PEM)
@@ -66,9 +66,9 @@ def certificates(names: Sequence[str], *, now: datetime, valid_days: int) -> dic
     for name in names:
         key = ec.generate_private_key(ec.SECP256R1())
         private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-        pems[name] = sign(_named(name), key, is_ca=False) + private
+        pems[name] = sign(_common_name(name), key, is_ca=False) + private
     return pems
 
 
-def _named(name: str) -> x509.Name:
+def _common_name(name: str) -> x509.Name:
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])

@@ -11,11 +11,11 @@ from typing import Any, Generic, Self
 
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError
-from decmesh.launch.workers import LostWorkError, Result, Work, insist
+from decmesh.launch.workers import LostWorkError, Result, Work, raise_lost_work
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
 
-WAITING = 2
+TASKS_PER_THREAD = 2
 """Tasks submitted per cluster thread: one running and one queued."""
 
 
@@ -37,21 +37,21 @@ class ClusterPool(Generic[Work, Result]):
             line = f"cannot connect to the Dask scheduler at {scheduler}: {error}"
             raise FailedError(ExitCode.NO_NETWORK, line) from error
         self._work = work
-        self._waited: dict[Any, Work] = {}
+        self._pending: dict[Any, Work] = {}
         """Submitted tasks whose results are outstanding, by future."""
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_error: object) -> None:
-        self._client.cancel(list(self._waited))
+        self._client.cancel(list(self._pending))
         self._client.close()
 
-    def do(
+    def run_tasks(
         self,
         tasks: Iterable[Work],
         on_result: Callable[[Result], object],
-        on_lost: Callable[[Work, LostWorkError], Result] = insist,
+        on_lost: Callable[[Work, LostWorkError], Result] = raise_lost_work,
     ) -> tuple[list[Result], bool]:
         """Run all tasks; see `decmesh.launch.workers.WorkerPool.do`.
 
@@ -62,30 +62,32 @@ class ClusterPool(Generic[Work, Result]):
         results: list[Result] = []
         todo = iter(tasks)
         try:
-            ready = as_completed(self._begun(todo), loop=self._client.loop)
+            ready = as_completed(self._submit(todo), loop=self._client.loop)
             for future in ready:
                 results.append(self._result(future, on_lost))
                 on_result(results[-1])
-                ready.update(self._begun(todo))
+                ready.update(self._submit(todo))
         except StoppedError:
             return results, False
         return results, True
 
-    def _begun(self, todo: Iterable[Work]) -> list[Any]:
+    def _submit(self, todo: Iterable[Work]) -> list[Any]:
         """Submit tasks up to the cluster's current capacity and return their futures."""
-        free_slots = WAITING * max(1, sum(self._client.nthreads().values())) - len(self._waited)
+        free_slots = TASKS_PER_THREAD * max(1, sum(self._client.nthreads().values())) - len(
+            self._pending
+        )
         # With pure=False, Dask does not reuse the result of a task with equal arguments.
         submitted = {
             self._client.submit(self._work, task, pure=False): task
             for task in islice(todo, max(0, free_slots))
         }
-        self._waited |= submitted
+        self._pending |= submitted
         return list(submitted)
 
     def _result(self, future: Any, on_lost: Callable[[Work, LostWorkError], Result]) -> Result:
         from distributed.scheduler import KilledWorker  # noqa: PLC0415 - as above
 
-        task = self._waited.pop(future)
+        task = self._pending.pop(future)
         try:
             result: Result = future.result()
         except KilledWorker:

@@ -21,29 +21,29 @@ from decmesh.failure import FailedError
 from decmesh.launch import rigs
 from decmesh.scenario.event_tables import directed_pairs
 from decmesh.scenario.ticks import ResolutionError
-from protocol.process.addresses import Reach, is_loopback, name_trouble, reach
-from protocol.process.credentials import silence_trouble, with_terminal_credentials
+from protocol.process.addresses import Reach, is_loopback, name_problem, reach
+from protocol.process.credentials import no_response_message, with_client_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.events import Command, Pairs, Plug, values_of
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Security
 from protocol.wire import keys
-from protocol.wire.access import ONLOOKER, OPERATOR, terminal_access
+from protocol.wire.access import OPERATOR, READ_ONLY, client_access
 from protocol.wire.control_requests import (
     ATTACH_BYTES_MAX,
     EVENTS,
     NUMBER_MAX,
     STATUS,
     PaceOrder,
-    encode_terminal_request,
+    encode_control_request,
 )
 from protocol.wire.frames import FRAME_BYTES_MAX
-from protocol.wire.wiring import Rig, terminal_session
+from protocol.wire.wiring import Rig, client_session
 
-ANSWER_WITHIN_S = 5.0
-ASK_AGAIN_S = 2.0
-FOLLOW_EVERY_S = 0.05
+REPLY_TIMEOUT_S = 5.0
+RETRANSMIT_AFTER_S = 2.0
+POLL_INTERVAL_S = 0.05
 OPERATOR_FILE = f"{OPERATOR}.pem"
 LATE_S_MAX = 5.0
 """Time that a tick may wait for a board before the client reports that its command is delayed."""
@@ -60,22 +60,22 @@ def find_rig(selector: str | None) -> Rig:
 
     Raises `LiveError` if no robot or several robots match.
     """
-    if selector is not None and (Path(selector) / rigs.PLACE_FILE).is_file():
-        return _rig_of_keys(Path(selector))
+    if selector is not None and (Path(selector) / rigs.RIG_ADDRESS_FILE).is_file():
+        return _rig_from_keys(Path(selector))
     if selector is not None and ":" in selector:
         host, _, port = selector.rpartition(":")
         name, _, host = host.rpartition("@")
         if host and port.isdigit() and int(port) <= rigs.PORT_MAX:
-            problem = name_trouble(host)
+            problem = name_problem(host)
             if problem is not None:
                 raise LiveError(ExitCode.NO_NETWORK, problem)
-            return _as_secured(Rig(name or "robot", host, int(port), 0))
+            return _with_security(Rig(name or "robot", host, int(port), 0))
     running = rigs.running()
     aliases = set() if selector is None else {selector, str(Path(selector).resolve())}
     matches = [rig for rig in running if selector is None or aliases & _names(rig)]
     if len(matches) == 1:
         rig = matches[0]
-        return _as_secured(Rig(rig["name"], rig["host"], rig["base_port"], 0))
+        return _with_security(Rig(rig["name"], rig["host"], rig["base_port"], 0))
     if not running:
         address = f"127.0.0.1:{selector}" if selector and selector.isdigit() else "HOST:PORT"
         line = (
@@ -90,7 +90,7 @@ def find_rig(selector: str | None) -> Rig:
     raise LiveError(ExitCode.BAD_INPUT, f"{reason}; choose with --rig: {choices}")
 
 
-def about_rig(rig: Rig) -> dict[str, Any]:
+def rig_file_entry(rig: Rig) -> dict[str, Any]:
     """Return a local robot's entry in `rigs.running`, or an empty dict if it has none."""
     address = rig.host, rig.base_port
     running = rigs.running()
@@ -99,26 +99,26 @@ def about_rig(rig: Rig) -> dict[str, Any]:
 
 def describe_rig(rig: Rig) -> str:
     """Name a robot for the user: its address and, if it is local, its scenario and folder."""
-    entry, address = about_rig(rig), f"{rig.host}:{rig.base_port}"
+    entry, address = rig_file_entry(rig), f"{rig.host}:{rig.base_port}"
     return f"{address} ({entry['scenario']}, {entry['run']})" if entry else address
 
 
-def _as_secured(rig: Rig) -> Rig:
+def _with_security(rig: Rig) -> Rig:
     """Return `rig` with the security settings of its rig file, or with the default for its host."""
-    entry = about_rig(rig)
+    entry = rig_file_entry(rig)
     default = Security.SECRET if is_loopback(rig.host) else Security.OPEN
     return rig._replace(security=Security(entry.get("security", default)), keys=entry.get("keys"))
 
 
-def _rig_of_keys(folder: Path) -> Rig:
+def _rig_from_keys(folder: Path) -> Rig:
     """Read the rig that a keys folder belongs to. Raises `LiveError`."""
     try:
-        entry = json.loads((folder / rigs.PLACE_FILE).read_text())
+        entry = json.loads((folder / rigs.RIG_ADDRESS_FILE).read_text())
         fields = entry["name"], entry["host"], entry["base_port"], 0
     except (OSError, ValueError, KeyError, TypeError) as error:
         line = (
-            f"{folder / rigs.PLACE_FILE} is unreadable or invalid; create new keys with decmesh"
-            " keys"
+            f"{folder / rigs.RIG_ADDRESS_FILE} is unreadable or invalid; create new keys with"
+            " decmesh keys"
         )
         raise LiveError(ExitCode.BAD_INPUT, line) from error
     return Rig(*fields, security=Security.MTLS, keys=str(folder.resolve()))
@@ -130,13 +130,13 @@ def _names(rig: dict[str, Any]) -> set[str]:
 
 def _role(rig: Rig) -> str:
     read_only = rig.keys is not None and not Path(rig.keys, OPERATOR_FILE).exists()
-    return ONLOOKER if read_only else OPERATOR
+    return READ_ONLY if read_only else OPERATOR
 
 
 def _registration(rig: Rig) -> dict[str, Any]:
-    """Return `about_rig`. A robot with a keys folder is reachable without the rig folder."""
+    """Return `rig_file_entry`. A robot with a keys folder is reachable without the rig folder."""
     with suppress(FailedError):
-        return about_rig(rig)
+        return rig_file_entry(rig)
     return {}
 
 
@@ -151,8 +151,8 @@ class ControlClient:
         self.role = _role(rig)
         self._rig_file = _registration(rig)
         self._has_answered = False
-        access = terminal_access(rig.name, self.role)
-        config = json.dumps(with_terminal_credentials(terminal_session(rig), rig, access))
+        access = client_access(rig.name, self.role)
+        config = json.dumps(with_client_credentials(client_session(rig), rig, access))
         try:
             self.session = zenoh.open(zenoh.Config.from_json5(config))
         except zenoh.ZError as error:  # The secret is deleted when the run ends.
@@ -175,15 +175,15 @@ class ControlClient:
 
     def status(self) -> dict[str, Any]:
         """Return the robot's status as reported by the plant. Raises `LiveError`."""
-        return self._ask(STATUS)
+        return self._request(STATUS)
 
     def newest_events(self) -> dict[str, Any]:
         """Return the plant's event count (`recorded`) and its `newest` events with their ticks."""
-        return self._ask(EVENTS)
+        return self._request(EVENTS)
 
-    def keep_pace(self, order: PaceOrder) -> dict[str, Any]:
+    def set_pace(self, order: PaceOrder) -> dict[str, Any]:
         """Change the pace of the simulation. Raises `LiveError`."""
-        return self._ask(msgspec.json.encode(order).decode())
+        return self._request(msgspec.json.encode(order).decode())
 
     def command(self, command: Command) -> dict[str, Any]:
         """Send a command and return the plant's reply.
@@ -196,18 +196,18 @@ class ControlClient:
         """
         request = json.dumps(values_of(command), separators=(",", ":"))
         limit = ATTACH_BYTES_MAX if isinstance(command, Attach) else FRAME_BYTES_MAX
-        if len(encode_terminal_request(request, NUMBER_MAX)) > limit:
+        if len(encode_control_request(request, NUMBER_MAX)) > limit:
             line = (
                 f"the command exceeds the frame limit of {limit} bytes; put it into a"
                 " scenario as an event"
             )
             raise LiveError(ExitCode.BAD_INPUT, line)
-        reply = self._ask(request)
+        reply = self._request(request)
         if isinstance(command, Plug | Attach) and "to_do" not in reply:
-            self._follow(command.board, reply["tick"])
+            self._wait_for_plug(command.board, reply["tick"])
         return reply
 
-    def _follow(self, board: int, tick: int) -> None:
+    def _wait_for_plug(self, board: int, tick: int) -> None:
         """Wait until the launcher has plugged a board in. Raises `LiveError` if that fails.
 
         The plant enforces the timeout. While a tick waits for another board, however, the plug's
@@ -219,7 +219,7 @@ class ControlClient:
             entry, now_s = status["boards"][board], time.monotonic()
             if entry["plug_failure"] is not None:
                 line = f"{entry['joint']} could not be plugged in: {entry['plug_failure']}"
-                raise LiveError(ExitCode.REFUSED, line)
+                raise LiveError(ExitCode.REJECTED, line)
             # Before the plug's tick, the joint may still have the board that it replaces.
             arrived = entry["incarnation"] and status["tick"] >= tick
             if arrived or not entry["plugging"] or status["held"]:
@@ -228,27 +228,27 @@ class ControlClient:
             if late_since_s is not None and now_s - late_since_s > LATE_S_MAX:
                 waits = f"tick {status['tick']} waits for {', '.join(status['late'])}"
                 line = f"{entry['joint']} will be plugged in when the run continues: {waits}"
-                raise LiveError(ExitCode.REFUSED, line)
-            time.sleep(FOLLOW_EVERY_S)
+                raise LiveError(ExitCode.REJECTED, line)
+            time.sleep(POLL_INTERVAL_S)
 
-    def _ask(self, request: str) -> dict[str, Any]:
+    def _request(self, request: str) -> dict[str, Any]:
         """Send a request and return the reply.
 
         Retransmissions carry the same request number, so the plant executes the request only once.
         """
         read_only = request in (STATUS, EVENTS)
-        if self.role == ONLOOKER and not read_only:
+        if self.role == READ_ONLY and not read_only:
             line = (
                 f"commands require {OPERATOR_FILE}, which is missing from {self.rig.keys}; access"
                 " is read-only"
             )
-            raise LiveError(ExitCode.REFUSED, line)
+            raise LiveError(ExitCode.REJECTED, line)
         key = keys.status(self.rig.name) if read_only else keys.control(self.rig.name)
-        payload = encode_terminal_request(request, secrets.randbelow(NUMBER_MAX + 1))
-        deadline = time.monotonic() + ANSWER_WITHIN_S
+        payload = encode_control_request(request, secrets.randbelow(NUMBER_MAX + 1))
+        deadline = time.monotonic() + REPLY_TIMEOUT_S
         while time.monotonic() < deadline:
             try:
-                replies = self.session.get(key, payload=payload, timeout=ASK_AGAIN_S)
+                replies = self.session.get(key, payload=payload, timeout=RETRANSMIT_AFTER_S)
             except zenoh.ZError as error:  # Another thread has closed the session.
                 raise LiveError(ExitCode.PEER_LOST, "the run is over") from error
             for reply in replies:
@@ -257,11 +257,11 @@ class ControlClient:
                 self._has_answered = True
                 body: dict[str, Any] = json.loads(decompress(reply.ok.payload.to_bytes()))
                 if "refused" in body:
-                    raise LiveError(ExitCode.REFUSED, body["refused"])
+                    raise LiveError(ExitCode.REJECTED, body["refused"])
                 return body
             if self._deregistered():
                 raise self._gone()
-            time.sleep(FOLLOW_EVERY_S)  # Without a connected plant, `get` returns at once.
+            time.sleep(POLL_INTERVAL_S)  # Without a connected plant, `get` returns at once.
         raise self._timeout(read_only=read_only)
 
     def _timeout(self, *, read_only: bool) -> LiveError:
@@ -269,7 +269,7 @@ class ControlClient:
         closed = self._port_closed()
         if closed and self._has_answered:
             return self._gone()
-        line = silence_trouble(self.rig, self.role)
+        line = no_response_message(self.rig, self.role)
         if closed:
             line += "; its port is closed, so the run has ended or has not started"
         elif not read_only:
@@ -291,8 +291,8 @@ class ControlClient:
 
 def tools_config(rig: Rig) -> dict[str, Any]:
     """Return a Zenoh configuration with which external tools can connect to a robot."""
-    access = terminal_access(rig.name, _role(rig))
-    config = with_terminal_credentials(terminal_session(rig), rig, access)
+    access = client_access(rig.name, _role(rig))
+    config = with_client_credentials(client_session(rig), rig, access)
     # The status is longer than any frame and arrives in fragments.
     del config["transport"]["link"]["rx"]
     config["transport"]["unicast"]["lowlatency"] = False
@@ -300,14 +300,14 @@ def tools_config(rig: Rig) -> dict[str, Any]:
     return {**config, "mode": "client", "connect": dial, "listen": {"endpoints": []}}
 
 
-SHARED: ContextVar[ControlClient | None] = ContextVar("shared", default=None)
+SHARED_CLIENT: ContextVar[ControlClient | None] = ContextVar("shared", default=None)
 """The connection shared by all commands that are entered on the live page."""
 
 
 @contextmanager
-def terminal_for(selector: str | None) -> Iterator[ControlClient]:
+def client_for(selector: str | None) -> Iterator[ControlClient]:
     """Yield the shared client, or a new one for the selected robot. Raises `LiveError`."""
-    shared = SHARED.get()
+    shared = SHARED_CLIENT.get()
     if shared is not None:
         yield shared
         return
@@ -315,7 +315,7 @@ def terminal_for(selector: str | None) -> Iterator[ControlClient]:
         yield client
 
 
-def pairs_of(link: str, status: dict[str, Any], *, one_way: bool) -> Pairs:
+def link_pairs(link: str, status: dict[str, Any], *, one_way: bool) -> Pairs:
     """Return the directed links that a link name denotes. Raises `LiveError`."""
     joints = [board["joint"] for board in status["boards"]]
     adjacency = tuple(
@@ -328,7 +328,7 @@ def pairs_of(link: str, status: dict[str, Any], *, one_way: bool) -> Pairs:
         raise LiveError(ExitCode.BAD_INPUT, str(error).removeprefix("link: ")) from error
 
 
-def link_of(segment: str | None, status: dict[str, Any]) -> int:
+def segment_index(segment: str | None, status: dict[str, Any]) -> int:
     """Return the index of a segment, or of the trunk for None. Raises `LiveError`."""
     if segment is None:
         return int(status["trunk"])

@@ -34,7 +34,7 @@ class RecordingSize(NamedTuple):
 
 def expected_size(scenario: Scenario, *, twin: bool = False) -> RecordingSize:
     """Estimate the files of a run that lasts for its full duration."""
-    boards, links = len(scenario.boards), sum(map(len, scenario.near))
+    boards, links = len(scenario.boards), sum(map(len, scenario.adjacency))
     steps = scenario.run.ticks * fmean(
         1 / (board.ticks_per_period or 1) for board in scenario.boards
     )

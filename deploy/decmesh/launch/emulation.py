@@ -17,7 +17,7 @@ def built_in_firmware_hashes(scenario: Scenario) -> list[str]:
 
     Raises `ScenarioError`.
     """
-    boards = sorted(scenario.emulated - scenario.foreign)
+    boards = sorted(scenario.emulated - scenario.external)
     if not boards:
         return []
     from module_agent.emulation import firmware_sha256  # noqa: PLC0415 - as above

@@ -24,9 +24,9 @@ def new_folder(out: Path | None, name: str) -> Path:
     Raises `RunFailedError` if the folder is not empty or not writable.
     """
     try:
-        folder = out or _folder_of_its_own(f"{name}-{time.strftime('%Y%m%d-%H%M%S')}")
+        folder = out or _unique_folder(f"{name}-{time.strftime('%Y%m%d-%H%M%S')}")
         folder.mkdir(parents=True, exist_ok=True)
-        if not _claimed(folder):
+        if not _try_claim(folder):
             line = f"{folder} is not empty; choose another folder with --out"
             raise RunFailedError(ExitCode.NO_OUTPUT, line)
     except OSError as error:
@@ -35,17 +35,17 @@ def new_folder(out: Path | None, name: str) -> Path:
     return folder
 
 
-def give_up_claims() -> None:
+def release_claims() -> None:
     """Release the claims of this process, so that folders that are still empty can be reused."""
     while _CLAIMS:
         with suppress(OSError):
             _CLAIMS.pop().unlink(missing_ok=True)
 
 
-atexit.register(give_up_claims)
+atexit.register(release_claims)
 
 
-def _claimed(folder: Path) -> bool:
+def _try_claim(folder: Path) -> bool:
     claim = Path.cwd() / folder / CLAIM
     try:
         claim.open("x").close()
@@ -58,7 +58,7 @@ def _claimed(folder: Path) -> bool:
     return True
 
 
-def _folder_of_its_own(name: str) -> Path:
+def _unique_folder(name: str) -> Path:
     """Create a folder with a unique name, even if another run starts in the same second."""
     RUNS.mkdir(parents=True, exist_ok=True)
     for number in count(1):

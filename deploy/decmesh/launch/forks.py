@@ -23,20 +23,20 @@ from multiprocessing import get_all_start_methods, get_context
 from multiprocessing.connection import Connection
 from typing import Any, TypeVar
 
-from decmesh.launch.workers import interrupts_held
+from decmesh.launch.workers import interrupts_blocked
 
 Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
-ENDING_S = 0.05
+THREAD_EXIT_TIMEOUT_S = 0.05
 """Time allowed for a stopping thread to exit."""
 BATCH_ITEMS, BATCHES_AHEAD_MAX = 1, 16
-PIECES_MAX = 4096
+TASKS_MAX = 4096
 """Slightly fewer than the task numbers that fit into a pipe's buffer."""
 
 
-def divided(work: Callable[[int], Result], task_count: int, processes: int) -> list[Result]:
+def map_in_forks(work: Callable[[int], Result], task_count: int, processes: int) -> list[Result]:
     """Run tasks 0 to `task_count` - 1 on up to `processes` processes; return results in order."""
-    forks = min(processes, task_count) - 1 if _can_fork() and task_count <= PIECES_MAX else 0
+    forks = min(processes, task_count) - 1 if _can_fork() and task_count <= TASKS_MAX else 0
     if forks < 1:
         return [work(task) for task in range(task_count)]
     read_fd, write_fd = os.pipe()
@@ -45,20 +45,22 @@ def divided(work: Callable[[int], Result], task_count: int, processes: int) -> l
     started = []
     results: dict[int, Result] = {}
     try:
-        started += [_start(partial(_done, work, read_fd)) for _ in range(forks)]
-        results |= _done(work, read_fd)
+        started += [_start(partial(_run_queued, work, read_fd)) for _ in range(forks)]
+        results |= _run_queued(work, read_fd)
         for connection, _process in started:
             with suppress(EOFError, OSError):
                 results |= connection.recv()
     finally:
         os.close(read_fd)
         for connection, process in started:
-            _end(connection, process)
+            _stop(connection, process)
     return [results[task] if task in results else work(task) for task in range(task_count)]
 
 
 @contextmanager
-def made_ahead(work: Callable[[], Iterator[Result]], processes: int) -> Iterator[Iterator[Result]]:
+def prefetch_in_fork(
+    work: Callable[[], Iterator[Result]], processes: int
+) -> Iterator[Iterator[Result]]:
     """Yield an iterator whose items a fork computes in advance, up to a bounded number.
 
     The items must be of built-in types. If the fork raises an exception, the work is repeated in
@@ -72,9 +74,9 @@ def made_ahead(work: Callable[[], Iterator[Result]], processes: int) -> Iterator
         yield work()
         return
     try:
-        yield _received(work, started[0])
+        yield _receive_items(work, started[0])
     finally:
-        _end(*started)
+        _stop(*started)
 
 
 def _stream(work: Callable[[], Iterator[Any]], connection: "Connection[Any, Any]") -> None:
@@ -89,7 +91,7 @@ def _stream(work: Callable[[], Iterator[Any]], connection: "Connection[Any, Any]
                 sent.popleft().result()
 
 
-def _received(
+def _receive_items(
     work: Callable[[], Iterator[Result]], connection: "Connection[Any, Any]"
 ) -> Iterator[Result]:
     count = 0
@@ -107,9 +109,9 @@ def _send(work: Callable[[], Any], connection: "Connection[Any, Any]") -> None:
 
 def _can_fork() -> bool:
     """Return whether this process has one thread, after a short wait for stopping threads."""
-    until_s = time.monotonic() + ENDING_S
+    until_s = time.monotonic() + THREAD_EXIT_TIMEOUT_S
     while threading.active_count() > 1 and time.monotonic() < until_s:
-        time.sleep(ENDING_S / 50)
+        time.sleep(THREAD_EXIT_TIMEOUT_S / 50)
     return threading.active_count() == 1 and "fork" in get_all_start_methods()
 
 
@@ -119,13 +121,13 @@ def _start(work: Callable[[], Any], send: Callable[..., None] = _send) -> tuple[
     process = context.Process(
         target=_serve, args=(partial(send, work, child_end), parent_end), daemon=True
     )
-    with interrupts_held():
+    with interrupts_blocked():
         process.start()
     child_end.close()
     return parent_end, process
 
 
-def _end(connection: "Connection[Any, Any]", process: Any) -> None:
+def _stop(connection: "Connection[Any, Any]", process: Any) -> None:
     process.kill()
     process.join()
     connection.close()
@@ -140,12 +142,12 @@ def _serve(send: Callable[[], None], parent_end: "Connection[Any, Any]") -> None
         send()
 
 
-def _done(work: Callable[[int], Result], queue: int) -> dict[int, Result]:
+def _run_queued(work: Callable[[int], Result], queue: int) -> dict[int, Result]:
     """Run tasks from the queue until it is empty."""
-    return {task: work(task) for task in _queued(queue)}
+    return {task: work(task) for task in _task_numbers(queue)}
 
 
-def _queued(queue: int) -> Iterator[int]:
+def _task_numbers(queue: int) -> Iterator[int]:
     """Yield task numbers from the shared pipe. Reads of so few bytes are atomic."""
     while number := os.read(queue, _NUMBER.size):
         yield _NUMBER.unpack(number)[0]

@@ -14,7 +14,7 @@ MEGABYTE = 1_000_000
 
 def cores() -> int:
     """Return the number of cores available to this process."""
-    return len(_own_cores()) or os.cpu_count() or 1
+    return len(_allowed_cores()) or os.cpu_count() or 1
 
 
 def free_memory_mb() -> int | None:
@@ -26,7 +26,7 @@ def free_memory_mb() -> int | None:
     return available // MEGABYTE
 
 
-def place(pid: int, role: int, roles: int) -> None:
+def pin_to_core(pid: int, role: int, roles: int) -> None:
     """Pin a process to a core. Roles are assigned to the cores in ascending, then descending order.
 
     The plant is role 0, and the boards follow from the ground up. The plant has the most work, and
@@ -36,13 +36,13 @@ def place(pid: int, role: int, roles: int) -> None:
     Does nothing if every role can have its own core, if there is only one core, or if the system
     does not support pinning.
     """
-    allowed = _own_cores()
+    allowed = _allowed_cores()
     if 1 < len(allowed) < roles:
         # The process has exited or may not be pinned, so it runs on any core.
         with suppress(OSError):
             os.sched_setaffinity(pid, [(allowed + allowed[::-1])[role % (2 * len(allowed))]])
 
 
-def _own_cores() -> list[int]:
+def _allowed_cores() -> list[int]:
     """Return the cores that this process may use; empty without affinity support (macOS)."""
     return sorted(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else []

@@ -25,13 +25,13 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.scenario import BoardAddress, Scenario
 
-PLANT, TERMINAL = "plant", "terminal"
+PLANT, CLIENT_INTERFACE = "plant", "terminal"
 NET = "10.213"
-NETS = 200
+SUBNETS_MAX = 200
 """Maximum number of robots that can have such a network at the same time."""
 BOARDS_MAX = 250
-INTERFACE_LETTERS_MAX = 15
-TAKE_AWAY = """
+INTERFACE_NAME_LENGTH_MAX = 15
+CLEANUP_SCRIPT = """
 import subprocess, sys
 sys.stdin.read()
 for name in sys.argv[1:]:
@@ -49,7 +49,7 @@ class Hosts:
         cables = [(0, 1 + board) for board in range(len(scenario.joints))]
         cables += [
             (1 + other, 1 + board)
-            for board, near in enumerate(scenario.near)
+            for board, near in enumerate(scenario.adjacency)
             for other in near
             if other < board
         ]
@@ -62,9 +62,9 @@ class Hosts:
     def interface(self, number: int) -> str:
         """Return the name of the interfaces whose cables lead to process `number`."""
         name = self.processes[number]
-        if len(name) <= INTERFACE_LETTERS_MAX:
+        if len(name) <= INTERFACE_NAME_LENGTH_MAX:
             return name
-        return f"{name[: INTERFACE_LETTERS_MAX - 4]}.{number}"
+        return f"{name[: INTERFACE_NAME_LENGTH_MAX - 4]}.{number}"
 
     def command(self, process: str, command: Sequence[str]) -> list[str]:
         """Return `command`, prefixed so that it runs in the namespace of `process`."""
@@ -86,7 +86,7 @@ class Hosts:
                 for a, b in self.cables
             ],
         )
-        net = self._connect_terminals()
+        net = self._connect_clients()
         for number, process in enumerate(self.processes):
             others = [a + b - number for a, b in self.cables if number in (a, b)]
             address = f"{net}.{1 + number}"
@@ -97,17 +97,29 @@ class Hosts:
                 lines.append(f"address add {address}/32 peer {net}.{1 + other}/32 dev {interface}")
                 lines.append(f"link set {interface} up")
             _ip("-n", self.host(process), "-batch", "-", lines=lines)
-        _ip("-n", self.host(PLANT), "route", "add", f"{net}.254/32", "dev", TERMINAL)
+        _ip("-n", self.host(PLANT), "route", "add", f"{net}.254/32", "dev", CLIENT_INTERFACE)
         return net
 
-    def _connect_terminals(self) -> str:
+    def _connect_clients(self) -> str:
         """Connect this machine to the plant's host, and return a subnet that is not in use."""
         cable = f"decmesh{os.getpid()}"
         plant = self.host(PLANT)
-        _ip("link", "add", "name", cable, "type", "veth", "peer", "name", TERMINAL, "netns", plant)
-        _ip("-n", plant, "link", "set", TERMINAL, "up")
+        _ip(
+            "link",
+            "add",
+            "name",
+            cable,
+            "type",
+            "veth",
+            "peer",
+            "name",
+            CLIENT_INTERFACE,
+            "netns",
+            plant,
+        )
+        _ip("-n", plant, "link", "set", CLIENT_INTERFACE, "up")
         _ip("link", "set", cable, "up")
-        for number in range(NETS):
+        for number in range(SUBNETS_MAX):
             net = f"{NET}.{number}"
             route = ["ip", "route", "add", f"{net}.1/32", "dev", cable]
             if subprocess.run(route, stderr=subprocess.DEVNULL, check=False).returncode == 0:
@@ -120,7 +132,7 @@ class Hosts:
 
 
 @contextmanager
-def hosts_of(scenario: Scenario) -> Iterator[tuple[Scenario, Hosts]]:
+def virtual_hosts(scenario: Scenario) -> Iterator[tuple[Scenario, Hosts]]:
     """Create the hosts of a robot, and delete them on exit.
 
     Yields the scenario with the hosts' addresses, and the hosts. Raises `FailedError`.
@@ -129,7 +141,7 @@ def hosts_of(scenario: Scenario) -> Iterator[tuple[Scenario, Hosts]]:
     _check(hosts)
     names = [hosts.host(process) for process in hosts.processes]
     cleaner = subprocess.Popen(
-        [sys.executable, "-I", "-S", "-c", TAKE_AWAY, *names],
+        [sys.executable, "-I", "-S", "-c", CLEANUP_SCRIPT, *names],
         stdin=subprocess.PIPE,
         start_new_session=True,  # It must survive signals sent to this process group.
     )

@@ -25,23 +25,23 @@ from types import TracebackType
 from typing import NamedTuple, Self
 
 from decmesh.atomic_file import atomic_file
-from decmesh.children import PIPES, POLL_S, STOP_PATIENCE_S, Children
+from decmesh.children import PIPES, POLL_S, STOP_TIMEOUT_S, Children
 from decmesh.failure import FailedError, writing
-from decmesh.launch.machine import place
+from decmesh.launch.machine import pin_to_core
 from decmesh.launch.namespaces import Hosts
-from decmesh.launch.programs import NoProgramError, board_command, our_command
-from protocol.process.credentials import certificate_trouble
+from decmesh.launch.programs import NoProgramError, board_command, built_in_command
+from protocol.process.credentials import certificate_problem
 from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
 from protocol.process.streams import child_environment
 from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.wiring import RUNTIME_THREADS, rig_of
 
-PLANT_VERDICT_S = 0.5
+PLANT_REACTION_TIMEOUT_S = 0.5
 """Time allowed for the plant to react to a board's exit."""
-END_VERDICT_S = 5.0
+PLANT_EXIT_TIMEOUT_S = 5.0
 """The same for a board that exited normally, since the plant may still be closing its recording."""
-LOOK_EVERY_S = 0.05
+BOARD_CHECK_INTERVAL_S = 0.05
 """Interval between checks for exited boards."""
 SPOOL = "run.spool"
 SCENARIO = "scenario.json"
@@ -96,13 +96,13 @@ class Processes:
         """Joints whose current process the plant knows to have exited."""
         self._modules: dict[str, str] = {}
         """The line of each socket's latest module."""
-        self._last_words: dict[str, str] = {}
+        self._last_errors: dict[str, str] = {}
         self._under_way = False
-        self._look_s = 0.0
+        self._next_check_s = 0.0
 
     def __enter__(self) -> Self:
         allow_descriptors(DESCRIPTORS_MIN + PIPES * (1 + len(self._boards)))
-        self._insist_on_certificates()
+        self._check_certificates()
         with writing(self.folder), atomic_file(self.folder / SCENARIO) as file:
             file.write(canonical(self.scenario))
         module = "decmesh.launch.twin_process" if self._lead == TWIN else "plant_server"
@@ -110,7 +110,7 @@ class Processes:
         first = self._boards[: len(self.scenario.built_in)]
         commands = {joint: self._command(joint) for joint in first}  # Start none if one is invalid.
         scenario = self.folder / SCENARIO
-        self._start(self._lead, our_command(module, *options, scenario=scenario))
+        self._start(self._lead, built_in_command(module, *options, scenario=scenario))
         for joint, command in commands.items():
             self._start(joint, command)
         return self
@@ -129,46 +129,46 @@ class Processes:
         Raises `RunFailedError` if a board exits before the run begins and the plant keeps waiting.
         """
         self.watch.on_start()
-        while (code := self.children.ended(self._lead)) is None:
-            self.children.listen(POLL_S)
+        while (code := self.children.exit_code(self._lead)) is None:
+            self.children.read_output(POLL_S)
             now_s = time.monotonic()
-            if now_s >= self._look_s:
-                self._look_s = now_s + LOOK_EVERY_S
-                self._look_at_boards()
+            if now_s >= self._next_check_s:
+                self._next_check_s = now_s + BOARD_CHECK_INTERVAL_S
+                self._check_boards()
         return code
 
-    def _look_at_boards(self) -> None:
+    def _check_boards(self) -> None:
         """Report exited boards to the plant, or raise `RunFailedError` if the run cannot begin."""
         for joint in self._boards:
-            code = None if joint in self._reported else self.children.ended(joint)
+            code = None if joint in self._reported else self.children.exit_code(joint)
             if code is None:
                 continue
             self._reported.add(joint)
             if not self._under_way:
-                self._insist_on_run(joint, code)
+                self._handle_early_exit(joint, code)
             self._report_end(joint, f"its process ended with code {code}")
 
-    def _insist_on_run(self, joint: str, code: int) -> None:
+    def _handle_early_exit(self, joint: str, code: int) -> None:
         """Handle a board's exit before any progress: fail unless the run begins or ends in time."""
-        timeout_s = END_VERDICT_S if code == ExitCode.OK else PLANT_VERDICT_S
+        timeout_s = PLANT_EXIT_TIMEOUT_S if code == ExitCode.OK else PLANT_REACTION_TIMEOUT_S
         if self.children.wait(self._lead, timeout_s) is None and not self._under_way:
             # The exit codes of external programs have other meanings.
             built_in = joint not in self.scenario.rig.commands
             exit_code = code if built_in and code > ExitCode.OK else ExitCode.PEER_LOST
             raise RunFailedError(exit_code, f"{joint} ended with code {code}")
 
-    def _insist_on_certificates(self) -> None:
+    def _check_certificates(self) -> None:
         """Check the certificates now, so that no process waits for a peer that will be rejected."""
         rig = rig_of(self.scenario)
         for role in [self._lead, *self._boards] if self._lead == PLANT else []:
-            problem = certificate_trouble(rig, role)
+            problem = certificate_problem(rig, role)
             if problem is not None:
                 raise RunFailedError(ExitCode.BAD_INPUT, problem)
 
     def _report_end(self, joint: str, reason: str) -> None:
-        last_error = self._last_words.get(joint)
+        last_error = self._last_errors.get(joint)
         line = reason if last_error is None else f"{reason}: {last_error}"
-        self.children.say(PLANT, f"ended {joint} {self._numbers[joint]} {line}")
+        self.children.send(PLANT, f"ended {joint} {self._numbers[joint]} {line}")
 
     def _command(self, joint: str) -> list[str]:
         """Return the command that starts the board of a joint. Raises `RunFailedError`."""
@@ -189,7 +189,7 @@ class Processes:
                 self.watch.on_line(f"{name}: {line}")  # Built-in boards add the prefix themselves.
 
         def on_error(line: str) -> None:
-            self._last_words[name] = line
+            self._last_errors[name] = line
             log(line)
 
         pid = self.children.start(
@@ -197,37 +197,37 @@ class Processes:
             command,
             child_environment(ZENOH_RUNTIME=RUNTIME_THREADS),
             # A custom controller may print, so only the lead's output is parsed.
-            on_line=self._obey if lead else log,
+            on_line=self._handle_plant_line if lead else log,
             on_error=log if lead else on_error,
         )
         roles = (self._lead, *self._boards)
-        place(pid, roles.index(name), len(roles))
+        pin_to_core(pid, roles.index(name), len(roles))
 
-    def _obey(self, line: str) -> None:
+    def _handle_plant_line(self, line: str) -> None:
         """Handle a line from the plant: a progress report or a request to kill or start a board."""
         word, argument, *module = line.split()
         if word == "kill":
             self._reported.add(argument)  # The plant requested this exit.
-            if argument in self.children.named:  # The user may have started a module.
-                self.children.named[argument].process.kill()
+            if argument in self.children.by_name:  # The user may have started a module.
+                self.children.by_name[argument].process.kill()
         elif word == "start":
             if module:
                 self._modules[argument] = module[0]
-            self._start_anew(argument)
+            self._restart(argument)
         else:
             self.watch.on_tick(int(word))
             self._under_way = True
 
-    def _start_anew(self, joint: str) -> None:
+    def _restart(self, joint: str) -> None:
         """Replace the process of a joint, which has exited or been evicted."""
         self._numbers[joint] += 1
         self._reported.discard(joint)
         try:
-            if old := self.children.named.get(joint):
+            if old := self.children.by_name.get(joint):
                 old.process.kill()  # It may be frozen.
-                old.process.wait(STOP_PATIENCE_S)
-                self.children.forget(joint)
-            self._last_words.pop(joint, None)
+                old.process.wait(STOP_TIMEOUT_S)
+                self.children.remove(joint)
+            self._last_errors.pop(joint, None)
             self._start(joint, self._command(joint))
         except (OSError, subprocess.TimeoutExpired) as error:
             self._reported.add(joint)

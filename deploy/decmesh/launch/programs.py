@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 from decmesh.launch import exit_with_parent
-from decmesh.scenario.programs import filled
+from decmesh.scenario.programs import fill_placeholders
 from module_agent.firmware.config import board_file
 from protocol.process.credentials import with_credentials
 from protocol.process.interpreter import module_command
@@ -27,7 +27,7 @@ class NoProgramError(Exception):
     """A program named in the scenario cannot be started."""
 
 
-def our_command(module: str, *arguments: str, scenario: Path) -> list[str]:
+def built_in_command(module: str, *arguments: str, scenario: Path) -> list[str]:
     """Return the command for a built-in module that takes a scenario and exits at end of input."""
     return module_command(module, *arguments, "--scenario", str(scenario), "--lifeline")
 
@@ -40,7 +40,7 @@ def board_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
     """
     template = scenario.rig.commands.get(joint)
     if template is None:
-        return our_command("module_agent", joint, scenario=file)
+        return built_in_command("module_agent", joint, scenario=file)
     session = file.with_name(SESSION_FILE.format(joint))
     _write_session(scenario, joint, session)
     config = board_file(scenario, joint, session=str(session))
@@ -55,7 +55,7 @@ def board_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
         "listen": config.listen,
         "python": sys.executable,
     }
-    program, *arguments = filled(template, values)
+    program, *arguments = fill_placeholders(template, values)
     executable = shutil.which(program)
     if executable is None:
         line = f"cannot start the board of {joint}: program {program!r} not found or not executable"
@@ -66,7 +66,7 @@ def board_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
 def _write_session(scenario: Scenario, joint: str, path: Path) -> None:
     """Write a board's Zenoh configuration to a file that only its owner can read."""
     rig, number = rig_of(scenario), scenario.joints.index(joint)
-    neighbours = scenario.near[number]
+    neighbours = scenario.adjacency[number]
     access = board_access(rig.name, joint, [scenario.joints[other] for other in neighbours])
     session = with_credentials(board_session(rig, number, neighbours), rig, access)
     path.touch(mode=0o600)

@@ -18,8 +18,8 @@ from typing import Any
 from msgspec.structs import replace
 
 from decmesh.failure import FailedError
-from protocol.process.addresses import Address, address_trouble, addresses, is_free
-from protocol.process.credentials import forget_credentials, prepare_credentials
+from protocol.process.addresses import Address, address_problem, addresses, is_free
+from protocol.process.credentials import delete_credentials, prepare_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.process.rig_folder import (
     describe_rig,
@@ -32,10 +32,10 @@ from protocol.process.rig_folder import (
 from protocol.robot.scenario import Scenario
 from protocol.wire.wiring import Rig, rig_of
 
-PORTS_APART = 32
+PORT_STRIDE = 32
 RIGS_MAX = 200
 PORT_MAX = 65_535
-PLACE_FILE = "rig.json"
+RIG_ADDRESS_FILE = "rig.json"
 """File in a keys folder that holds the robot's name and address."""
 REMEDY = "set XDG_RUNTIME_DIR to a folder that you own"
 
@@ -45,7 +45,7 @@ class NoPortsError(Exception):
 
 
 @contextmanager
-def _remedied() -> Iterator[None]:
+def _rig_folder_errors() -> Iterator[None]:
     """Convert an `OSError` from the rig folder into a `FailedError` that suggests a fix."""
     try:
         yield
@@ -56,7 +56,7 @@ def _remedied() -> Iterator[None]:
         raise FailedError(ExitCode.UNFIT, f"{line}; {REMEDY}") from error
 
 
-@_remedied()
+@_rig_folder_errors()
 def folder() -> Path:
     """Return the user's rig folder. Raises `FailedError` if it is a symlink or another user's."""
     return rig_folder()
@@ -72,7 +72,7 @@ def claim(
     all ports are free. With `by_hand`, the user starts the boards. Raises `NoPortsError`.
     """
     rig = rig_of(scenario)
-    here = [] if apart else _processes_here(scenario)
+    here = [] if apart else _local_processes(scenario)
     # Boards on other machines know only the scenario's ports, so those cannot change.
     fixed = not apart and len(here) <= rig.boards
     if by_hand and scenario.rig.addresses:
@@ -96,7 +96,7 @@ def claim_ports(
     this machine; None means all. With `fixed`, only the rig's base port is tried. Raises
     `NoPortsError`.
     """
-    with _remedied(), folder_locked():
+    with _rig_folder_errors(), folder_locked():
         all_processes = range(rig.boards + 1)
         base_port = _free_base_port(rig, all_processes if here is None else here, fixed=fixed)
         placed = rig._replace(base_port=base_port)
@@ -107,37 +107,37 @@ def claim_ports(
         try:
             yield base_port
         finally:
-            with _remedied(), folder_locked():
+            with _rig_folder_errors(), folder_locked():
                 path.unlink(missing_ok=True)
-                forget_credentials(placed)
+                delete_credentials(placed)
 
 
-def boards_elsewhere(scenario: Scenario) -> list[tuple[str, str]]:
+def remote_boards(scenario: Scenario) -> list[tuple[str, str]]:
     """Return the joint and host of each board whose address is not on this machine."""
     hosts = {
         joint: address.host for joint, address in scenario.rig.addresses.items() if address.host
     }
-    remote_hosts = {host for host in set(hosts.values()) if address_trouble(host) is not None}
+    remote_hosts = {host for host in set(hosts.values()) if address_problem(host) is not None}
     return [(joint, hosts[joint]) for joint in scenario.joints if hosts.get(joint) in remote_hosts]
 
 
-def _processes_here(scenario: Scenario) -> list[int]:
-    remote = [1 + scenario.joints.index(joint) for joint, _ in boards_elsewhere(scenario)]
+def _local_processes(scenario: Scenario) -> list[int]:
+    remote = [1 + scenario.joints.index(joint) for joint, _ in remote_boards(scenario)]
     return [process for process in range(1 + len(scenario.joints)) if process not in remote]
 
 
 def _free_base_port(rig: Rig, here: Sequence[int], *, fixed: bool) -> int:
     count, first = rig.boards + 1, rig.base_port
-    last = min(PORT_MAX - count + 1, first + (RIGS_MAX - 1) * max(PORTS_APART, count))
+    last = min(PORT_MAX - count + 1, first + (RIGS_MAX - 1) * max(PORT_STRIDE, count))
     interfaces: dict[str, list[Address]] = {}
     for host in {rig.address(process).listens_on for process in here}:
-        problem = address_trouble(host)
+        problem = address_problem(host)
         if problem is not None:
             raise NoPortsError(problem)
         interfaces[host] = addresses(host)
-    taken = set(_ports_of_rigs())
+    taken = set(_reserved_ports())
     last = first if fixed else last
-    for base_port in range(first, last + 1, max(PORTS_APART, count)):
+    for base_port in range(first, last + 1, max(PORT_STRIDE, count)):
         ports = range(base_port, base_port + count)
         local = map(rig._replace(base_port=base_port).address, here)
         free = (
@@ -153,13 +153,13 @@ def _free_base_port(rig: Rig, here: Sequence[int], *, fixed: bool) -> int:
     )
 
 
-def _ports_of_rigs() -> Iterator[int]:
+def _reserved_ports() -> Iterator[int]:
     """Yield the ports of all running robots, including ports not yet opened."""
     for path in folder().glob("*.json"):
         with suppress(OSError), open_rig_file(path) as file:
             if try_lock(file.fileno()):
                 continue
-            base_port, count = int(path.stem), PORTS_APART
+            base_port, count = int(path.stem), PORT_STRIDE
             with suppress(ValueError, KeyError):  # Files of other versions may lack the key.
                 count = json.load(file)["ports"]
             yield from range(base_port, base_port + count)

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from decmesh.launch.cable_loss import CableLoss, apply_losses
-from decmesh.launch.namespaces import hosts_of
+from decmesh.launch.namespaces import virtual_hosts
 from decmesh.launch.processes import SCENARIO, LaunchWatch, Processes, RunFailedError
-from decmesh.launch.rigs import NoPortsError, boards_elsewhere, claim
+from decmesh.launch.rigs import NoPortsError, claim, remote_boards
 from protocol.process.exit_codes import ExitCode
 from protocol.process.start_hints import deployed_board_command
 from protocol.robot.scenario import Scenario
@@ -38,14 +38,14 @@ def run(
         with Processes(scenario, folder, watch, twin=True) as processes:
             return processes.wait()
     if namespaces:
-        with hosts_of(scenario) as (isolated, hosts):
+        with virtual_hosts(scenario) as (isolated, hosts):
             apply_losses(hosts, cable_losses)
             with (
                 claim(isolated, folder, apart=True) as placed,
                 Processes(placed, folder, watch, plant_options, hosts=hosts) as processes,
             ):
                 return processes.wait()
-    remote = boards_elsewhere(scenario)
+    remote = remote_boards(scenario)
     if remote and not by_hand:
         joint, host = remote[0]
         raise RunFailedError(
@@ -60,13 +60,13 @@ def run(
             Processes(placed, folder, watch, plant_options, by_hand=by_hand) as processes,
         ):
             if by_hand:
-                watch.on_line(how_to_begin(processes))
+                watch.on_line(start_instructions(processes))
             return processes.wait()
     except NoPortsError as error:
         raise RunFailedError(ExitCode.NO_NETWORK, str(error)) from error
 
 
-def how_to_begin(processes: Processes) -> str:
+def start_instructions(processes: Processes) -> str:
     """Return instructions for starting the boards of a plant that was started without them."""
     joint, *others = processes.scenario.joints
     scenario = processes.folder / SCENARIO
@@ -74,6 +74,6 @@ def how_to_begin(processes: Processes) -> str:
     deployed = deployed_board_command(joint)
     if deployed is not None:
         return f"start the boards that are not running: {deployed}{also}"
-    remote = [f"{joint} at {host}" for joint, host in boards_elsewhere(processes.scenario)]
+    remote = [f"{joint} at {host}" for joint, host in remote_boards(processes.scenario)]
     copies = f"; copy that file for {', '.join(remote)}" if remote else ""
     return f"start the boards: python -m module_agent {joint} --scenario {scenario}{also}{copies}"

@@ -10,7 +10,7 @@ from protocol.wire.floods import FrameFlood
 from protocol.wire.frames import Reason
 
 
-def status_shown(status: dict[str, Any]) -> Iterator[Table | str]:
+def render_status(status: dict[str, Any]) -> Iterator[Table | str]:
     """Yield the plant's status reply as tables and lines of text."""
     yield "; ".join(_headline(status))
     yield from status["to_do"]
@@ -18,7 +18,7 @@ def status_shown(status: dict[str, Any]) -> Iterator[Table | str]:
         yield f"partitioned: {' | '.join(', '.join(side) for side in status['sides'])}"
     yield _boards(status["boards"])
     for board in status["boards"]:
-        for line in _troubles(board):
+        for line in _board_notes(board):
             yield f"{board['joint']}: {line}"
     for sensor_fault in status["sensor_faults"]:
         yield f"{sensor_fault['joint']}: {sensor_fault['sensor']} is {sensor_fault['fault']}"
@@ -77,7 +77,7 @@ def _boards(boards: list[dict[str, Any]]) -> Table:
     return table
 
 
-def _troubles(board: dict[str, Any]) -> Iterator[str]:
+def _board_notes(board: dict[str, Any]) -> Iterator[str]:
     """Yield a board's module, non-zero counters and failures."""
     if board.get("socket"):
         yield "empty socket" if board["module"] is None else f"module {board['module']}"

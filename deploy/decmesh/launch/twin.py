@@ -12,7 +12,7 @@ from functools import partial
 from typing import Generic, Protocol, TypeVar
 
 from decmesh.launch.twin_reports import TwinReports
-from module_agent.assembly import EXECUTED, CustomParts, assemble, build_board
+from module_agent.assembly import SANDBOXED, CustomParts, assemble, build_board
 from module_agent.custom import sandbox
 from module_agent.firmware.board import Board
 from module_agent.firmware.config import BoardConfig, board_config
@@ -21,7 +21,7 @@ from plant_server.session.config import plant_config
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.record import Outcome, TickRecord
-from protocol.robot.events import Plug, Unplug, Why
+from protocol.robot.events import DepartureCause, Plug, Unplug
 from protocol.robot.scenario import Scenario, run_id
 from protocol.wire.frames import Observation, Report, decode_report
 
@@ -43,7 +43,7 @@ class Twin(Generic[F]):
     """One robot in one process.
 
     `tick` and `run` simulate it normally. Replay and fault injection call the individual steps and
-    add their own in between: `boundary`, `lockstep.open`, `take`, `pass_on`, `lockstep.close`.
+    add their own in between: `apply_hotplug`, `lockstep.open`, `take`, `pass_on`, `lockstep.close`.
     """
 
     def __init__(
@@ -52,7 +52,7 @@ class Twin(Generic[F]):
         factory: BoardFactory[F] = assemble,  # type: ignore[assignment]  # F is then Board.
         *,
         empty: bool = False,
-        custom: CustomParts = EXECUTED,
+        custom: CustomParts = SANDBOXED,
     ) -> None:
         """Create the plant and, unless `empty`, plug in a board at every joint.
 
@@ -61,18 +61,18 @@ class Twin(Generic[F]):
         self.scenario = scenario
         self._factory = partial(factory, custom=custom)
         self._configs = [board_config(scenario, joint) for joint in scenario.joints]
-        for config in self._configs if custom is EXECUTED else ():
+        for config in self._configs if custom is SANDBOXED else ():
             sandbox.check(config)
         self.lockstep = Lockstep(Plant(plant_config(scenario), run_id=run_id(scenario.digest)))
         self.boards: list[F | None] = [None] * len(scenario.joints)
         self._incarnations = [0] * len(scenario.joints)
-        adjacency = scenario.near
+        adjacency = scenario.adjacency
         self._cables = [
             [(link, other, adjacency[other].index(board)) for link, other in enumerate(neighbours)]
             for board, neighbours in enumerate(adjacency)
         ]
         """For each link of each board: its index, the neighbour, and its index at the neighbour."""
-        self.thinking = 0
+        self.current_board = 0
         """The board that was called last, for reporting which one hangs."""
         if not empty:
             for board in scenario.built_in:
@@ -80,31 +80,31 @@ class Twin(Generic[F]):
 
     def run(self) -> Iterator[TickRecord]:
         """Yield the record of every tick, including warm-up, until the run is over."""
-        with no_collector():
+        with gc_disabled():
             while not self.lockstep.plant.over:
                 yield self.tick()
 
     def tick(self) -> TickRecord:
         """Run one tick of all boards and the plant. The order of the boards has no effect."""
-        self.think()
+        self.step_boards()
         return self.lockstep.close()
 
-    def think(self) -> None:
+    def step_boards(self) -> None:
         """Open a tick and step every board. It is safe to interrupt a board that hangs here.
 
         The body does not move until `lockstep.close` is called.
         """
-        self.boundary(self.plug)
+        self.apply_hotplug(self.plug)
         for board, payload in self.lockstep.open():
             firmware = self.boards[board]
             assert firmware is not None
-            self.thinking = board
+            self.current_board = board
             firmware.observe(payload)
             actuation = firmware.play()
-            self.take(board, actuation)
-            self.pass_on(board, actuation.links)
+            self.submit_actuation(board, actuation)
+            self.deliver_frames(board, actuation.links)
 
-    def boundary(self, plug: Callable[[int], None]) -> None:
+    def apply_hotplug(self, plug: Callable[[int], None]) -> None:
         """Between two ticks, remove a board or call `plug` for one, as the plant requests."""
         match self.lockstep.plant.begin():
             case None:
@@ -114,30 +114,30 @@ class Twin(Generic[F]):
             case Plug(board):
                 plug(board)
 
-    def answer(self, firmware: Board, observation: Observation) -> Actuation:
+    def step_python_board(self, firmware: Board, observation: Observation) -> Actuation:
         """Step a Python board and pass its output to the plant."""
         actuation = firmware.tick(observation)
-        self.take(firmware.config.index, actuation)
+        self.submit_actuation(firmware.config.index, actuation)
         return actuation
 
-    def take(self, board: int, actuation: Actuation) -> None:
+    def submit_actuation(self, board: int, actuation: Actuation) -> None:
         """Pass a board's faults and torque frame for the open tick to the plant."""
         for fault in actuation.faults:
             self.lockstep.report(board, fault)
         self.lockstep.answer(board, actuation.torque)
 
-    def pass_on(self, sender: int, frames: Sequence[bytes]) -> None:
+    def deliver_frames(self, sender: int, frames: Sequence[bytes]) -> None:
         """Deliver a board's link frames to its neighbours, skipping empty (unknown) frames."""
         for sender_link, receiver, receiver_link in self._cables[sender]:
             firmware = self.boards[receiver]
             if firmware is not None and frames[sender_link]:
-                firmware.hear(receiver_link, frames[sender_link])
+                firmware.receive(receiver_link, frames[sender_link])
 
     def deliver(self, sender: int, receiver: int, frame: bytes) -> None:
         """Deliver one link frame, if the receiving joint has a board."""
         firmware = self.boards[receiver]
         if firmware is not None:
-            firmware.hear(firmware.config.neighbours.index(sender), frame)
+            firmware.receive(firmware.config.neighbours.index(sender), frame)
 
     def plug(self, board: int) -> None:
         """Boot and admit a new board, unless the joint already has one."""
@@ -147,10 +147,10 @@ class Twin(Generic[F]):
     def boot(self, board: int) -> F:
         """Build the next incarnation of a joint's board without admitting it."""
         self._incarnations[board] += 1
-        self.thinking = board
-        return self.assembled(board, self._incarnations[board])
+        self.current_board = board
+        return self.build_incarnation(board, self._incarnations[board])
 
-    def assembled(self, board: int, incarnation: int) -> F:
+    def build_incarnation(self, board: int, incarnation: int) -> F:
         """Build the given incarnation of a joint's board."""
         config, plant = self._configs[board], self.lockstep.plant
         if module := plant.sockets.modules.get(board):
@@ -163,14 +163,14 @@ class Twin(Generic[F]):
         self.boards[board] = firmware
         self.lockstep.plant.admit(board, firmware.incarnation)
 
-    def remove(self, board: int, why: Why) -> None:
+    def remove(self, board: int, why: DepartureCause) -> None:
         """Remove the board of a joint."""
         self.boards[board] = None
         self.lockstep.remove(board, why)
 
 
 @contextmanager
-def no_collector() -> Iterator[None]:
+def gc_disabled() -> Iterator[None]:
     """Disable the cyclic garbage collector within the context.
 
     Ticks create no reference cycles (a test checks this), and the collector would repeatedly scan

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from decmesh.launch.twin import Twin, no_collector
+from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from module_agent.assembly import build_board
 from module_agent.firmware.firmware import Firmware
@@ -24,7 +24,7 @@ from plant_server.spool.facts import facts
 from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
 from protocol.process.exit_codes import ExitCode
-from protocol.process.os_errors import run_among_controllers
+from protocol.process.os_errors import run_main_with_hard_exit
 from protocol.process.scenario_loader import load
 from protocol.process.stop_signals import (
     StoppedError,
@@ -32,27 +32,27 @@ from protocol.process.stop_signals import (
     stop_at_end_of_input,
     stop_on_signals,
 )
-from protocol.process.streams import output_apart
+from protocol.process.streams import reserve_stdout
 from protocol.robot.events import BoardFault
 from protocol.robot.scenario import Scenario, ScenarioError
 
-Tell = Callable[[str], None]
+LogLine = Callable[[str], None]
 
 
 def main() -> int:
     """Run the scenario given on the command line and return the exit code."""
     arguments = _arguments()
-    output = output_apart()  # Keeps the prints of controllers out of the progress output.
+    output = reserve_stdout()  # Keeps the prints of controllers out of the progress output.
     try:
         stop_on_signals()
         if arguments.lifeline:
             stop_at_end_of_input()
         scenario = load(arguments.scenario, [])
         if problem := create_spool_folder(arguments.spool):
-            _tell(f"twin: {problem}")
+            _log(f"twin: {problem}")
             return ExitCode.NO_OUTPUT
         console = Console(output if arguments.progress else None)
-        return play(scenario, arguments.spool, console, _tell)
+        return run_to_spool(scenario, arguments.spool, console, _log)
     except ScenarioError as error:
         print(error, file=sys.stderr)
         return ExitCode.BAD_INPUT
@@ -63,7 +63,7 @@ def main() -> int:
         return ExitCode.STOPPED
 
 
-def play(scenario: Scenario, spool_file: Path, console: Console, log: Tell) -> ExitCode:
+def run_to_spool(scenario: Scenario, spool_file: Path, console: Console, log: LogLine) -> ExitCode:
     """Simulate a whole run, write it to a spool and return its exit code.
 
     Raises `ScenarioError` if a controller's file does not match the scenario.
@@ -77,48 +77,48 @@ def play(scenario: Scenario, spool_file: Path, console: Console, log: Tell) -> E
     cut_short = None
 
     def report_hang(location: str) -> None:
-        log(f"{scenario.joints[twin.thinking]}: stuck in tick {plant.tick}, in {location}")
+        log(f"{scenario.joints[twin.current_board]}: stuck in tick {plant.tick}, in {location}")
 
     with SpoolWriter(spool_file, scenario, facts("twin", scenario), log) as spool:
         try:
             with (
-                Watchdog(lambda: plant.tick * plant.size + twin.thinking, report_hang),
-                no_collector(),
+                Watchdog(lambda: plant.tick * plant.size + twin.current_board, report_hang),
+                gc_disabled(),
             ):
                 for board in scenario.built_in:
                     twin.plug(board)
                 while not plant.over:
                     if plant.tick == 0:
                         released_s = time.monotonic()
-                    twin.think()  # A custom controller may hang, so signals must get through.
+                    twin.step_boards()  # A custom controller may hang, so signals must get through.
                     with signals_deferred:
                         record = twin.lockstep.close()
                         spool.append(record, None)
                         if scenario.emulated:
-                            _keep(reports, spool)
+                            _spool_reports(reports, spool)
                     console.show(record.tick, released_s)
-                    _tell_faults(twin, record, log)
+                    _log_faults(twin, record, log)
         except StoppedError:
             cut_short = STOPPED
         with signals_deferred:
             wall_s = 0.0 if released_s is None else time.monotonic() - released_s
             outcome = plant.outcome(wall_s, cut_short)
-            _keep(reports, spool, final=True)
+            _spool_reports(reports, spool, final=True)
             spool.close(outcome)
-    console.say(f"{outcome.tick} {outcome.wall_s:.6f}")
+    console.send(f"{outcome.tick} {outcome.wall_s:.6f}")
     if outcome.ending not in (COMPLETE, STOPPED):
         log(last_line(outcome, scenario.run.tick_s))
     return exit_code(outcome.ending, plant.lost)
 
 
-def _keep(reports: TwinReports, spool: SpoolWriter, *, final: bool = False) -> None:
+def _spool_reports(reports: TwinReports, spool: SpoolWriter, *, final: bool = False) -> None:
     for board, payload in reports.loads(final=final):
-        spool.keep_report(board, payload)
+        spool.add_report(board, payload)
     for board, payload in reports.forwarded():
-        spool.keep_realtime(board, payload)
+        spool.add_realtime(board, payload)
 
 
-def _tell_faults(twin: Twin[Firmware], record: TickRecord, log: Tell) -> None:
+def _log_faults(twin: Twin[Firmware], record: TickRecord, log: LogLine) -> None:
     """Log the board faults of a tick as a board process would."""
     for event in record.events:
         if isinstance(event, BoardFault):
@@ -130,7 +130,7 @@ def _tell_faults(twin: Twin[Firmware], record: TickRecord, log: Tell) -> None:
             log(f"{joint}: fault {fault.code} in tick {record.tick}\n{fault.trace}")
 
 
-def _tell(line: str) -> None:
+def _log(line: str) -> None:
     print(line, file=sys.stderr, flush=True)
 
 
@@ -152,4 +152,4 @@ def _arguments() -> argparse.Namespace:
 
 
 if __name__ == "__main__":
-    run_among_controllers(main)
+    run_main_with_hard_exit(main)

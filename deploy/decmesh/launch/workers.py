@@ -39,7 +39,7 @@ class LostWorkError(FailedError):
         super().__init__(ExitCode.FAILED, line)
 
 
-def insist(_task: object, error: LostWorkError) -> Any:
+def raise_lost_work(_task: object, error: LostWorkError) -> Any:
     """Raise the `LostWorkError`. This is the default handler for an abandoned task."""
     raise error
 
@@ -51,11 +51,11 @@ class WorkerPool(Protocol[Work, Result]):
 
     def __exit__(self, *_error: object) -> None: ...
 
-    def do(
+    def run_tasks(
         self,
         tasks: Iterable[Work],
         on_result: Callable[[Result], object],
-        on_lost: Callable[[Work, LostWorkError], Result] = insist,
+        on_lost: Callable[[Work, LostWorkError], Result] = raise_lost_work,
     ) -> tuple[list[Result], bool]:
         """Run all tasks; return the results in order of completion, and whether they are complete.
 
@@ -75,7 +75,7 @@ class LocalPool(Generic[Work, Result]):
         self._idle: list[Any] = []
         self._busy: dict[Any, tuple[Work, int]] = {}
         """For each busy connection: its task, and the number of workers that died running it."""
-        self._most = machine.cores()
+        self._workers_max = machine.cores()
 
     def __enter__(self) -> Self:
         return self
@@ -86,11 +86,11 @@ class LocalPool(Generic[Work, Result]):
             worker.join()
             connection.close()
 
-    def do(
+    def run_tasks(
         self,
         tasks: Iterable[Work],
         on_result: Callable[[Result], object],
-        on_lost: Callable[[Work, LostWorkError], Result] = insist,
+        on_lost: Callable[[Work, LostWorkError], Result] = raise_lost_work,
     ) -> tuple[list[Result], bool]:
         """Run all tasks; see `WorkerPool.do`."""
         results: list[Result] = []
@@ -98,12 +98,12 @@ class LocalPool(Generic[Work, Result]):
         retries: list[tuple[Work, int]] = []
         try:
             while True:
-                free_slots = self._most - len(self._busy)
-                for task, deaths in islice(chain(_taken(retries), todo), free_slots):
-                    self._give(task, deaths)
+                free_slots = self._workers_max - len(self._busy)
+                for task, deaths in islice(chain(_drain(retries), todo), free_slots):
+                    self._submit(task, deaths)
                 if not self._busy:
                     return results, True
-                for task, deaths, result in self._answers():
+                for task, deaths, result in self._collect():
                     if not isinstance(result, LostWorkError):
                         results.append(result)
                     elif deaths < DEATHS_MAX:
@@ -115,14 +115,14 @@ class LocalPool(Generic[Work, Result]):
         except StoppedError:
             return results, False
 
-    def _give(self, task: Work, deaths: int) -> None:
+    def _submit(self, task: Work, deaths: int) -> None:
         """Send a task to an idle worker, or to a new one."""
-        connection = self._idle.pop() if self._idle else self._hire()
+        connection = self._idle.pop() if self._idle else self._start_worker()
         self._busy[connection] = task, deaths
         with suppress(BrokenPipeError):  # The worker has died; `_answers` will detect that.
             connection.send(task)
 
-    def _answers(self) -> Iterator[tuple[Work, int, Result | LostWorkError]]:
+    def _collect(self) -> Iterator[tuple[Work, int, Result | LostWorkError]]:
         """Wait for a worker; yield each finished task, its death count and its result or error."""
         ready: list[Any] = wait(list(self._busy))
         for connection in ready:
@@ -139,19 +139,19 @@ class LocalPool(Generic[Work, Result]):
                 deaths = deaths + 1 if killed else DEATHS_MAX
             yield task, deaths, result
 
-    def _hire(self) -> Any:
+    def _start_worker(self) -> Any:
         resource_tracker.ensure_running()  # Starting it unblocks SIGINT, so do that first.
         context = get_context("spawn")
         parent_end, child_end = context.Pipe()
         worker = context.Process(target=_serve, args=(self._work, child_end), daemon=True)
-        with interrupts_held():
+        with interrupts_blocked():
             worker.start()
         child_end.close()
         self._workers[parent_end] = worker
         return parent_end
 
 
-def _taken(tasks: list[Work]) -> Iterator[Work]:
+def _drain(tasks: list[Work]) -> Iterator[Work]:
     """Pop tasks from a list as they are requested."""
     while tasks:
         yield tasks.pop()
@@ -172,7 +172,7 @@ def _serve(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> No
 
 
 @contextmanager
-def interrupts_held() -> Iterator[None]:
+def interrupts_blocked() -> Iterator[None]:
     """Block SIGINT, so that processes started in the context leave Ctrl-C to their parent."""
     old_mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
     try:

@@ -16,7 +16,7 @@ from protocol.wire import keys
 from protocol.wire.wiring import Rig, board_session, plant_session, set_runtime_threads
 
 JOINT = "echo"
-WITHIN_S = 5.0
+TIMEOUT_S = 5.0
 
 
 def main(host: str, port: int) -> int:
@@ -28,7 +28,7 @@ def main(host: str, port: int) -> int:
         for c in (plant_session(rig), board_session(rig, 0, ()))
     ]
     received: SimpleQueue[zenoh.Sample] = SimpleQueue()
-    deadline = time.monotonic() + WITHIN_S
+    deadline = time.monotonic() + TIMEOUT_S
     with zenoh.open(configs[0]) as plant, zenoh.open(configs[1]) as board:
         key = keys.observation(rig.name, JOINT)
         _subscriber = board.declare_subscriber(
@@ -37,15 +37,15 @@ def main(host: str, port: int) -> int:
         sender = publisher(plant, key)
         while not is_up(sender):
             if time.monotonic() > deadline:
-                print(f"two local sessions did not connect within {WITHIN_S:g} s")
+                print(f"two local sessions did not connect within {TIMEOUT_S:g} s")
                 return ExitCode.NO_NETWORK
             time.sleep(0.001)
         sent_ns = time.monotonic_ns()
         sender.put(b"are you there?")
         try:
-            received.get(timeout=WITHIN_S)
+            received.get(timeout=TIMEOUT_S)
         except Empty:
-            print(f"a message did not arrive within {WITHIN_S:g} s")
+            print(f"a message did not arrive within {TIMEOUT_S:g} s")
             return ExitCode.NO_NETWORK
         print(f"{(time.monotonic_ns() - sent_ns) / 1e6:.2f}")
     return ExitCode.OK

@@ -32,7 +32,7 @@ from decmesh.plots.drawing import (
     labelled_rows,
     time_limits_s,
 )
-from decmesh.plots.figures import STYLE, encoded
+from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.plots.legends import add_legend
 from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import bodies
@@ -226,5 +226,5 @@ def write_stills(recording: Recording, times_s: Sequence[float], folder: Path) -
             film.show(round(time_s / film.tick_s))
             paths.append(folder / f"still-{time_s:.10g}s.svg")
             with atomic_file(paths[-1]) as file:
-                file.write(encoded(film.figure, "svg"))
+                file.write(encode_figure(film.figure, "svg"))
     return paths

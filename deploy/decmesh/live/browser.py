@@ -9,7 +9,7 @@ from pathlib import Path
 
 from decmesh.launch.rigs import folder
 
-SCREENS = ("DISPLAY", "WAYLAND_DISPLAY")
+DISPLAY_VARIABLES = ("DISPLAY", "WAYLAND_DISPLAY")
 
 
 def open_browser(address: str) -> None:
@@ -18,7 +18,7 @@ def open_browser(address: str) -> None:
     Command lines are visible to all users of a machine. The browser is therefore started with a
     file that only its owner can read, and that redirects to the URL.
     """
-    if sys.platform != "darwin" and not any(map(os.environ.get, SCREENS)):
+    if sys.platform != "darwin" and not any(map(os.environ.get, DISPLAY_VARIABLES)):
         return
     file = folder() / f"page-{os.getpid()}.html"
     atexit.register(Path.unlink, file, missing_ok=True)

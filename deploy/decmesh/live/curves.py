@@ -14,7 +14,7 @@ LINES_MAX = 12
 Point = list[float | None]
 
 
-def drawn(count: int) -> list[int]:
+def plotted_indices(count: int) -> list[int]:
     """Return the indices of the items that get a line: all, or an evenly spaced subset."""
     lines = min(count, LINES_MAX)
     return sorted({round(index * (count - 1) / max(lines - 1, 1)) for index in range(lines)})
@@ -32,16 +32,20 @@ def curves(
 
     In realtime no frame is due in a fixed tick, so missed deadlines replace packet loss.
     """
-    boards = [joints[index] for index in drawn(len(joints))]
+    boards = [joints[index] for index in plotted_indices(len(joints))]
     plots = [
-        Curves("Segment angles", "°", [segments[index] for index in drawn(len(segments))]),
+        Curves(
+            "Segment angles", "°", [segments[index] for index in plotted_indices(len(segments))]
+        ),
         Curves("Control errors", "°", boards),
         Curves("Joint torques", "N m", boards),
     ]
     if in_realtime:
         plots.append(Curves("Deadlines missed", "%", boards))
     else:
-        link_names = [f"{links[index][0]} → {links[index][1]}" for index in drawn(len(links))]
+        link_names = [
+            f"{links[index][0]} → {links[index][1]}" for index in plotted_indices(len(links))
+        ]
         plots.append(Curves("Packet loss", "%", link_names))
     return [*plots, Curves("Bus load", "%", ["bus"])] if with_bus else plots
 
@@ -54,7 +58,7 @@ def mcu_boards(scenario: Scenario) -> list[int]:
 def timeline_setup(scenario: Scenario) -> dict[str, Any]:
     """Describe the parts of the timeline that depend on the scenario."""
     election, emulated = scenario.election, mcu_boards(scenario)
-    names = [scenario.joints[emulated[index]] for index in drawn(len(emulated))]
+    names = [scenario.joints[emulated[index]] for index in plotted_indices(len(emulated))]
     return {
         "joints": scenario.joints,
         "elections": election.enabled,

@@ -133,7 +133,7 @@ def _sent(run: Trajectory, epoch: int) -> Iterator[tuple[int, int, int, int]]:
         sends &= run.fresh > 0
     for row, sender in np.argwhere(sends).tolist():
         if scenario.bus is None or (run.start_tick + row) % scenario.bus.every_ticks == 0:
-            for receiver in scenario.near[sender]:
+            for receiver in scenario.adjacency[sender]:
                 if run.state[row, receiver]:
                     yield row, int(run.round[row, sender]), sender, receiver
 
@@ -159,7 +159,7 @@ def _repeated_frames(run: Trajectory, epoch: int) -> Iterator[MessageView]:
     for (number, sender, receiver), sent in rows.items():
         period = run.scenario.boards[receiver].ticks_per_period or 1
         receipts = run.receipts[sent[0] + 1 : sent[-1] + 1 + period, receiver]
-        received = (receipts >> run.scenario.near[receiver].index(sender) & 1).any()
+        received = (receipts >> run.scenario.adjacency[receiver].index(sender) & 1).any()
         yield MessageView(number, sender, receiver, RECEIVED if received else LOST, 0, len(sent))
 
 

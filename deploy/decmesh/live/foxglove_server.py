@@ -15,12 +15,12 @@ from decmesh.extras import missing_extra
 from decmesh.failure import FailedError
 from decmesh.live.running_robot import RunningRobot
 from decmesh.live.server import LOOPBACK
-from decmesh.live.view import STATES, TROUBLE
+from decmesh.live.view import PROBLEM, STATES
 from decmesh.recording.mcap import topics, viewer_schema, viewers
 from decmesh.recording.mcap.log_time import log_time_ns
 from protocol.process.exit_codes import ExitCode
 
-NOBODY_S, NEWS_WITHIN_S = 0.2, 1.0
+VIEWER_POLL_S, UPDATE_TIMEOUT_S = 0.2, 1.0
 """The interval between checks for viewers, and the timeout for updates from a paused robot."""
 
 
@@ -65,18 +65,18 @@ class FoxgloveServer:
         points = events = 0
         while not robot.over:
             if not any(channel.has_sinks() for channel in self._channels.values()):
-                time.sleep(NOBODY_S)
+                time.sleep(VIEWER_POLL_S)
                 continue
-            update = robot.news(points, events, NEWS_WITHIN_S)
+            update = robot.wait_for_update(points, events, UPDATE_TIMEOUT_S)
             points, events = update["number"], events + len(update["events"])
             status = robot.status
             for event in update["events"]:
                 time_ns = log_time_ns(event.tick, status["tick_s"])
-                level = viewers.WARNING if event.kind == TROUBLE else viewers.INFORMATION
-                self._say(topics.LOG, viewers.log(time_ns, level, event.words), time_ns)
-            self._show(status)
+                level = viewers.WARNING if event.kind == PROBLEM else viewers.INFORMATION
+                self._publish(topics.LOG, viewers.log(time_ns, level, event.words), time_ns)
+            self._publish_status(status)
 
-    def _show(self, status: dict[str, Any]) -> None:
+    def _publish_status(self, status: dict[str, Any]) -> None:
         boards = status["boards"]
         body = viewers.Skeleton(
             [board["joint"] for board in boards], status["segments"], status["parents"]
@@ -96,11 +96,11 @@ class FoxgloveServer:
         board_states = [(STATES.get(board["state"], 0), int(board["enabled"])) for board in boards]
         if stance.can_be_drawn:
             self._server.broadcast_time(stance.time_ns)
-            self._say(topics.TRANSFORMS, viewers.transforms(body, stance), stance.time_ns)
-            self._say(topics.JOINT_STATES, viewers.joint_states(body, stance), stance.time_ns)
+            self._publish(topics.TRANSFORMS, viewers.transforms(body, stance), stance.time_ns)
+            self._publish(topics.JOINT_STATES, viewers.joint_states(body, stance), stance.time_ns)
         # Send the scene with every update, because a viewer may have just connected.
         scene = viewers.scene(body, stance.lengths_m, board_states)
-        self._say(topics.SCENE, viewers.at(stance.time_ns, scene), stance.time_ns)
+        self._publish(topics.SCENE, viewers.timestamped(stance.time_ns, scene), stance.time_ns)
 
-    def _say(self, topic: str, message: Any, time_ns: int) -> None:
+    def _publish(self, topic: str, message: Any, time_ns: int) -> None:
         self._channels[topic].log(msgspec.json.encode(message), log_time=time_ns)

@@ -7,16 +7,16 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from decmesh.launch.control_client import ControlClient, about_rig
+from decmesh.launch.control_client import ControlClient, rig_file_entry
 from decmesh.launch.folders import CLAIM
 from decmesh.live.finished_runs import FinishedRuns
-from decmesh.live.page_sources import LiveSource, NothingYet, RecordedSource
+from decmesh.live.page_sources import LiveSource, PlaceholderSource, RecordedSource
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.running_robot import RunningRobot
 from decmesh.live.server import PageServer
 from decmesh.recording.files import MCAP
 from decmesh.recording.reading import read_recording
-from protocol.wire.control_requests import GO_ON, PaceOrder
+from protocol.wire.control_requests import RESUME, PaceOrder
 from protocol.wire.wiring import Rig
 
 POLL_S = 0.1
@@ -52,35 +52,37 @@ def follow(
     starts the run again.
     """
     yield_to_robot()
-    rig_info = about_rig(rig)
+    rig_info = rig_file_entry(rig)
     with ControlClient(rig) as client, RunningRobot(client) as robot:
         name = rig_info.get("scenario", f"{rig.host}:{rig.base_port}")
-        page_source = server.exhibit = LiveSource(name, robot, interpreter(client))
+        page_source = server.page_source = LiveSource(name, robot, interpreter(client))
         release = release and "realtime" not in robot.status  # A realtime run is never held.
         # A local robot's rig file disappears seconds before a status request times out.
-        while not robot.over and about_rig(rig) == rig_info:
-            if release and page_source.seen.is_set():
-                client.keep_pace(PaceOrder(hold_after_ticks=GO_ON))
+        while not robot.over and rig_file_entry(rig) == rig_info:
+            if release and page_source.displayed.is_set():
+                client.set_pace(PaceOrder(hold_after_ticks=RESUME))
                 release = False
             time.sleep(POLL_S)
     if "run" in rig_info:
         show_recording(server, Path(rig_info["run"]), repeat)
     else:
-        server.exhibit = NothingYet("The run is over. Its recording is on the plant's machine.")
+        server.page_source = PlaceholderSource(
+            "The run is over. Its recording is on the plant's machine."
+        )
 
 
 def show_recording(server: PageServer, folder: Path, repeat: Callable[[], None] | None) -> None:
     """Wait until the launcher has written the recording of a run, and show it."""
-    server.exhibit = NothingYet("The run is over. Writing the recording…")
+    server.page_source = PlaceholderSource("The run is over. Writing the recording…")
     while (folder / CLAIM).exists() and not (folder / MCAP).exists():
         time.sleep(POLL_S)
     if (folder / MCAP).exists():
-        server.exhibit = recorded_exhibit([folder], repeat)
+        server.page_source = recorded_source([folder], repeat)
     else:
-        server.exhibit = NothingYet("The run is over. No recording was written.")
+        server.page_source = PlaceholderSource("The run is over. No recording was written.")
 
 
-def recorded_exhibit(
+def recorded_source(
     paths: Sequence[Path], repeat: Callable[[], None] | None = None
 ) -> RecordedSource:
     """Read recordings for playback. Raises `UnreadableError`."""

@@ -23,7 +23,7 @@ from decmesh.live.live_leader import LiveTimeToLeader
 from decmesh.live.spool_tail import Answers, SpoolPart, SpoolTail
 from decmesh.metrics.consensus_summary import counted_percentiles
 from decmesh.metrics.election_latency import election_latency
-from decmesh.metrics.indices import NEVER, counted
+from decmesh.metrics.indices import NEVER, count_elections
 from decmesh.metrics.time_to_leader import correct_decisions
 from decmesh.recording.chunk import NO_FRAME
 from decmesh.recording.epochs import epochs
@@ -148,7 +148,7 @@ class LiveElections:
     def _count(self, run: Trajectory) -> None:
         completed = epochs(run)
         assert completed is not None
-        latency, totals = election_latency(run, completed), counted(completed)._asdict()
+        latency, totals = election_latency(run, completed), count_elections(completed)._asdict()
         self._rounds.update(totals.pop("rounds_to_agreement"))
         self._totals.update(totals)
         self._latencies_ms.update(ms for ms in latency.agreement_ms.tolist() if not isnan(ms))
@@ -166,7 +166,7 @@ def _delivery(
     run: Trajectory, frames: list[Frames], sender: int, receiver: int, tick: int
 ) -> tuple[str, int]:
     """Look a frame up in the receipts. The cause of a loss is known only after a replay."""
-    row, link = tick - run.start_tick, run.scenario.near[receiver].index(sender)
+    row, link = tick - run.start_tick, run.scenario.adjacency[receiver].index(sender)
     later = [tick_frames[receiver] for tick_frames in frames[row + 1 : row + 1 + RECEIPT_TICKS]]
     for late_ticks, frame in enumerate(later):
         if frame.incarnation != frames[row][receiver].incarnation:

@@ -6,9 +6,9 @@ from threading import Lock
 from typing import Any
 from weakref import finalize
 
-from decmesh.launch.control_client import about_rig
+from decmesh.launch.control_client import rig_file_entry
 from decmesh.launch.processes import SPOOL
-from decmesh.live.curves import Point, drawn, mcu_boards, timeline_setup
+from decmesh.live.curves import Point, mcu_boards, plotted_indices, timeline_setup
 from decmesh.live.epoch_messages import EpochView
 from decmesh.live.live_elections import LiveElections
 from decmesh.live.server import Request, Routes
@@ -27,7 +27,7 @@ NO_SPOOL = "Elections and MCU load are shown only for a robot that records on th
 
 def local_spool(rig: Rig) -> Path | None:
     """Return the path of a robot's spool, or None if the robot is on another machine."""
-    rig_info = about_rig(rig)
+    rig_info = rig_file_entry(rig)
     return Path(rig_info["run"], SPOOL) if rig_info else None
 
 
@@ -35,13 +35,13 @@ class LiveTimeline:
     """A timeline shared by any number of pages. `spool` is None if there is no local spool."""
 
     def __init__(self, spool: Path | None) -> None:
-        self.routes: Routes = {"GET epochs": self._news, "GET epoch": self._epoch}
+        self.routes: Routes = {"GET epochs": self._updates, "GET epoch": self._epoch}
         self._spool, self._lock, self._problem = spool, Lock(), ""
         self._tail: SpoolTail | None = None
         self._elections: LiveElections | None = None
         self._loads: _PeakLoads | None = None
 
-    def _news(self, request: Request) -> dict[str, Any]:
+    def _updates(self, request: Request) -> dict[str, Any]:
         """Return the totals, and the cells and loads that start in tick `from` or later."""
         first = request.numbers.get("from", 0)
         with self._lock:
@@ -103,7 +103,7 @@ class _PeakLoads:
         self.peak: float | None = None
         """The largest load of any board so far."""
         self._scenario, emulated = scenario, mcu_boards(scenario)
-        self._lines = [emulated[index] for index in drawn(len(emulated))]
+        self._lines = [emulated[index] for index in plotted_indices(len(emulated))]
         self._bins: dict[int, dict[int, float]] = {}
 
     def add(self, part: SpoolPart) -> None:

@@ -12,7 +12,7 @@ from decmesh.live.running_robot import RunningRobot
 from decmesh.live.server import Routes
 from protocol.process.exit_codes import ExitCode
 
-NEWS_WITHIN_S = 1.0
+UPDATE_TIMEOUT_S = 1.0
 """The time that a page's request waits for an update from a paused robot."""
 STALE_ROUTES: Routes = dict.fromkeys(
     ("GET epochs", "GET epoch", "GET range", "GET figures"),
@@ -21,24 +21,24 @@ STALE_ROUTES: Routes = dict.fromkeys(
 """Fallback routes: a timeline request can legitimately arrive just after the source has changed."""
 
 
-class NothingYet:
+class PlaceholderSource:
     """A placeholder shown before a run starts, or while its recording is unavailable."""
 
     def __init__(self, message: str) -> None:
-        self.words = message
+        self.message = message
         self.routes = STALE_ROUTES
 
-    def about(self) -> Any:
+    def describe(self) -> Any:
         """Return the placeholder's message."""
-        return {"kind": "nothing", "words": self.words}
+        return {"kind": "nothing", "words": self.message}
 
-    def now(self, _query: dict[str, int]) -> Any:
+    def poll(self, _query: dict[str, int]) -> Any:
         """Report that there is no run to show."""
         return {"over": True}
 
-    def obey(self, _command: str) -> str:
+    def apply_command(self, _command: str) -> str:
         """Reject the command, because no robot is running."""
-        raise FailedError(ExitCode.REFUSED, "no robot is running")
+        raise FailedError(ExitCode.REJECTED, "no robot is running")
 
 
 class LiveSource:
@@ -47,12 +47,12 @@ class LiveSource:
     def __init__(self, name: str, robot: RunningRobot, interpreter: Callable[[str], str]) -> None:
         self.name = name
         self.robot = robot
-        self.obey = interpreter
-        self.routes = {**STALE_ROUTES, **LiveTimeline(local_spool(robot.terminal.rig)).routes}
-        self.seen = Event()
+        self.apply_command = interpreter
+        self.routes = {**STALE_ROUTES, **LiveTimeline(local_spool(robot.client.rig)).routes}
+        self.displayed = Event()
         """Set once a page has displayed the robot."""
 
-    def about(self) -> Any:
+    def describe(self) -> Any:
         """Return the properties that are constant during the run."""
         status = self.robot.status
         robot = {"name": self.name, "tick_s": status["tick_s"], "curves": self.robot.curves}
@@ -60,12 +60,12 @@ class LiveSource:
         robot["trunk"] = status["segments"][status["trunk"]]
         return {"kind": "live", "realtime": "realtime" in status, "robots": [robot]}
 
-    def now(self, query: dict[str, int]) -> Any:
+    def poll(self, query: dict[str, int]) -> Any:
         """Return the points and events that the page does not have yet."""
         points, events = query.get("points", 0), query.get("events", 0)
-        update = self.robot.news(points, events, NEWS_WITHIN_S)
+        update = self.robot.wait_for_update(points, events, UPDATE_TIMEOUT_S)
         if points:  # The page has drawn its first update.
-            self.seen.set()
+            self.displayed.set()
         return update
 
 
@@ -76,7 +76,7 @@ class RecordedSource:
         self.runs = runs
         self.routes: Routes = {**STALE_ROUTES, **recorded_routes(runs)}
 
-    def about(self) -> Any:
+    def describe(self) -> Any:
         """Return the properties, plots and events of each recording."""
         return {
             "kind": "recorded",
@@ -96,13 +96,13 @@ class RecordedSource:
             ],
         }
 
-    def now(self, query: dict[str, int]) -> Any:
+    def poll(self, query: dict[str, int]) -> Any:
         """Return the state of every run at the requested tick of the first run."""
         time_s = query.get("tick", 0) * self.runs[0].run.tick_s
         return {"robots": [run.at(round(time_s / run.run.tick_s)) for run in self.runs]}
 
-    def obey(self, _command: str) -> str:
+    def apply_command(self, _command: str) -> str:
         """Reject the command, because a recording is read-only."""
         raise FailedError(
-            ExitCode.REFUSED, "a recording is read-only; commands need a running robot"
+            ExitCode.REJECTED, "a recording is read-only; commands need a running robot"
         )

@@ -9,11 +9,11 @@ from math import degrees
 
 import numpy as np
 
-from decmesh.live.curves import Point, curves, drawn
+from decmesh.live.curves import Point, curves, plotted_indices
 from decmesh.live.view import (
     ELECTION,
     EVENT,
-    TROUBLE,
+    PROBLEM,
     BoardView,
     Curves,
     EventView,
@@ -30,10 +30,10 @@ from decmesh.plots.decimation import (
 )
 from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import Boards, bodies
-from decmesh.recording.event_text import election_in_words, faults_in_words
+from decmesh.recording.event_text import describe_election, describe_link_faults
 from decmesh.recording.posture import com_m, joint_positions_m
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.sections.event_timeline import happenings, link_faults, timeline
+from decmesh.report.sections.event_timeline import event_entries, link_faults, timeline
 from decmesh.tabular.columns import (
     BLOCK_ROWS,
     Floats,
@@ -62,7 +62,7 @@ class RecordedRun:
         self.name = name
         self.recording = recording
         self.run = recording.trajectory
-        self.pairs = all_pairs(self.run.scenario.near)
+        self.pairs = all_pairs(self.run.scenario.adjacency)
         self._faults = {pair: list(link_faults(self.run, pair)) for pair in self.pairs}
         self._spans = timeline(self.run)
 
@@ -94,9 +94,11 @@ class RecordedRun:
         return decimated(part, lines)
 
     def _lost(self, rows: slice, window: int) -> list[Floats]:
-        links = [self.recording.links[self.pairs[index]] for index in drawn(len(self.pairs))]
+        links = [
+            self.recording.links[self.pairs[index]] for index in plotted_indices(len(self.pairs))
+        ]
         return [
-            missed_share(replace(link, sent=link.sent[rows], fate=link.fate[rows]), window)
+            missed_share(replace(link, sent=link.sent[rows], delivery=link.delivery[rows]), window)
             for link in links
         ]
 
@@ -105,7 +107,7 @@ class RecordedRun:
         assert self.recording.realtime is not None
         boards, run, shares = self.recording.realtime.boards, self.run, []
         edges = np.append(np.arange(rows.start, rows.stop, window), rows.stop) + run.start_tick
-        for board in (boards[index] for index in drawn(len(boards))):
+        for board in (boards[index] for index in plotted_indices(len(boards))):
             bounds = np.searchsorted(board.due_s, (edges - 0.5) * run.tick_s)
             iterations, counts = slice(bounds[0], bounds[-1]), np.diff(bounds)
             windows, skipped = np.repeat(np.arange(len(counts)), counts), board.skipped[iterations]
@@ -121,10 +123,10 @@ class RecordedRun:
     def events(self) -> list[EventView]:
         """Return the run's events and its failed elections."""
         events = [
-            EventView(max(tick, self.run.start_tick), text, TROUBLE if is_problem else EVENT)
-            for tick, text, is_problem in happenings(self.run)
+            EventView(max(tick, self.run.start_tick), text, PROBLEM if is_problem else EVENT)
+            for tick, text, is_problem in event_entries(self.run)
         ]
-        events += self._wrong_elections()
+        events += self._failed_elections()
         for kind, count in Counter(event.kind for event in events).items():
             if count > EVENTS_MAX:
                 grouped = self._grouped([event for event in events if event.kind == kind])
@@ -138,13 +140,13 @@ class RecordedRun:
             more = f" (and {len(others)} more until tick {others[-1].tick:,})" if others else ""
             yield EventView(first.tick, first.words + more, first.kind)
 
-    def _wrong_elections(self) -> Iterator[EventView]:
+    def _failed_elections(self) -> Iterator[EventView]:
         epochs, joints = self.recording.epochs, self.run.joints
         if epochs is None:
             return
         for row in np.flatnonzero(epochs.failed(self.run.scenario.election)).tolist():
             winners = [joints[board] for board in np.flatnonzero(epochs.enabled[row])]
-            text = election_in_words(epochs.number[row], winners)
+            text = describe_election(epochs.number[row], winners)
             yield EventView(int(epochs.latch_tick[row]), text, ELECTION)
 
     @cached_property
@@ -224,7 +226,7 @@ class RecordedRun:
         sender, receiver = (self.run.joints[board] for board in pair)
         for first, end, parameters in self._faults[pair]:
             if first <= tick < end:
-                text = faults_in_words(parameters._asdict(), self.run.tick_s)
+                text = describe_link_faults(parameters._asdict(), self.run.tick_s)
                 return LinkView(sender, receiver, "cut" if parameters.cut else "lossy", text)
         return LinkView(sender, receiver, "flowing", "")
 
@@ -265,7 +267,7 @@ def _references_rad(run: Trajectory) -> Floats:
 
 def _motion_lines(run: Trajectory) -> list[Floats]:
     """Return the plotted segment angles, control errors and torques, each (T, lines)."""
-    lines, present = drawn(len(run.joints)), run.state > 0
+    lines, present = plotted_indices(len(run.joints)), run.state > 0
     errors_rad = np.abs(run.controlled_rad - _references_rad(run))
     return [
         np.degrees(run.orientations_rad[:-1, lines]),

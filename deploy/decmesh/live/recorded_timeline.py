@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from decmesh.live.curves import Point, drawn, mcu_boards, timeline_setup
+from decmesh.live.curves import Point, mcu_boards, plotted_indices, timeline_setup
 from decmesh.live.epoch_cells import EpochCell, epoch_cells
 from decmesh.live.epoch_messages import EpochView, epoch_view
 from decmesh.live.recorded_run import RecordedRun, decimated
@@ -14,7 +14,7 @@ from decmesh.live.server import Request, Routes
 from decmesh.metrics.bus import bus_summary
 from decmesh.metrics.consensus_summary import latency_summary, leader_summary
 from decmesh.metrics.election_latency import ElectionLatency, election_latency
-from decmesh.metrics.indices import counted
+from decmesh.metrics.indices import count_elections
 from decmesh.metrics.time_to_leader import time_to_leader
 from decmesh.plots.decimation import bin_rows
 from decmesh.recording.delivery_status import DeliveryStatus
@@ -36,7 +36,9 @@ class RecordedTimeline:
         """Return the headline figures, with the values of `summary.json`."""
         run, consensus, failed, bus = self._run, None, 0, bus_summary(self._run)
         if self._epochs is not None:
-            consensus = counted(self._epochs)._asdict() | latency_summary(self._latency)._asdict()
+            consensus = (
+                count_elections(self._epochs)._asdict() | latency_summary(self._latency)._asdict()
+            )
             consensus |= leader_summary(time_to_leader(run, self._epochs))._asdict()
             failed = int(self._epochs.failed(run.scenario.election).sum())
         return {
@@ -80,7 +82,7 @@ class RecordedTimeline:
         part, emulated = self._run.rows(rows), mcu_boards(self._run.scenario)
         if (loads := part.mcu_load) is None:
             return []
-        lines = [emulated[index] for index in drawn(len(emulated))]
+        lines = [emulated[index] for index in plotted_indices(len(emulated))]
         return decimated(part, lambda block: 100.0 * loads[block][:, lines])
 
     def _cells(self, first: int, end: int) -> list[EpochCell]:
@@ -93,8 +95,10 @@ class RecordedTimeline:
 
     def _delivery(self, sender: int, receiver: int, tick: int) -> tuple[str, int]:
         link, row = self._recorded.recording.links[sender, receiver], tick - self._run.start_tick
-        delivery = DeliveryStatus(int(link.fate[row]))
-        late_ticks = int(link.heard_tick[row]) - tick - 1 if delivery is DeliveryStatus.LATE else 0
+        delivery = DeliveryStatus(int(link.delivery[row]))
+        late_ticks = (
+            int(link.consumed_tick[row]) - tick - 1 if delivery is DeliveryStatus.LATE else 0
+        )
         return delivery_label(delivery), late_ticks
 
 

@@ -15,10 +15,10 @@ from types import TracebackType
 from typing import Any, Self
 
 from decmesh.launch.control_client import ControlClient, LiveError
-from decmesh.live.curves import Point, curves, drawn
+from decmesh.live.curves import Point, curves, plotted_indices
 from decmesh.live.view import (
     EVENT,
-    TROUBLE,
+    PROBLEM,
     BoardView,
     Curves,
     EventView,
@@ -29,17 +29,17 @@ from decmesh.live.view import (
     SegmentView,
     foot_view,
 )
-from decmesh.recording.event_text import EventFormatter, Trouble, faults_in_words
+from decmesh.recording.event_text import EventFormatter, ProblemEvent, describe_link_faults
 from plant_server.body.foot_state import FootState
 from protocol.robot.events import Admission, event_of
 from protocol.robot.hardware import FootSpec
 
-ASK_EVERY_S, ASK_UNWATCHED_EVERY_S = 1 / 30, 0.5
+POLL_INTERVAL_S, IDLE_POLL_INTERVAL_S = 1 / 30, 0.5
 WATCHED_FOR_S = 3.0
 """A page is assumed to be open for this long after its last request."""
-SHARE_MAX = 0.1
+POLL_SHARE_MAX = 0.1
 """The largest share of time that is spent on status requests."""
-LAST_ANSWER_WITHIN_S = 1.0
+JOIN_TIMEOUT_S = 1.0
 """The time to wait on exit for a status request that is still in progress."""
 POINTS_KEPT = 30 * 120
 
@@ -51,26 +51,26 @@ class RunningRobot:
     """
 
     def __init__(self, client: ControlClient) -> None:
-        self.terminal = client
+        self.client = client
         self.over = False
         """Whether the plant has exited or polling has been stopped."""
         self.status = client.status()
-        self.wording = EventFormatter(
+        self.formatter = EventFormatter(
             [board["joint"] for board in self.status["boards"]],
             self.status["segments"],
             self.status["tick_s"],
         )
-        self.curves = curves_of(self.status)
-        self._news = Condition()
+        self.curves = status_curves(self.status)
+        self._updated = Condition()
         self._points: deque[Point] = deque(maxlen=POINTS_KEPT)
         self._events: list[EventView] = []
         self._events_seen = 0
         """The number of events that the plant had recorded at the last request for them."""
-        self._number = 0
+        self._point_count = 0
         """The total number of points so far, including those that have been discarded."""
         self._watched_s = 0.0
-        self._take(self.status)
-        self._thread = Thread(target=self._follow, name="status", daemon=True)
+        self._add_status(self.status)
+        self._thread = Thread(target=self._poll, name="status", daemon=True)
         self._thread.start()
 
     def __enter__(self) -> Self:
@@ -83,49 +83,49 @@ class RunningRobot:
         _trace: TracebackType | None,
     ) -> None:
         self._end()
-        self._thread.join(LAST_ANSWER_WITHIN_S)
+        self._thread.join(JOIN_TIMEOUT_S)
 
     def _end(self) -> None:
-        with self._news:
+        with self._updated:
             self.over = True
-            self._news.notify_all()
+            self._updated.notify_all()
 
-    def news(self, after: int, events_after: int, timeout_s: float) -> dict[str, Any]:
+    def wait_for_update(self, after: int, events_after: int, timeout_s: float) -> dict[str, Any]:
         """Return the data after the first `after` points and `events_after` events.
 
         Blocks until there is a new point, the run is over or the timeout expires.
         """
-        with self._news:
+        with self._updated:
             self._watched_s = time.monotonic()
-            self._news.wait_for(lambda: self._number > after or self.over, timeout_s)
-            new = min(max(self._number - after, 0), len(self._points))
+            self._updated.wait_for(lambda: self._point_count > after or self.over, timeout_s)
+            new = min(max(self._point_count - after, 0), len(self._points))
             return {
                 "over": self.over,
-                "number": self._number,
-                "robots": [view_of(self.status, self.wording.tick_s)],
+                "number": self._point_count,
+                "robots": [status_view(self.status, self.formatter.tick_s)],
                 "points": list(self._points)[len(self._points) - new :],
                 "events": self._events[events_after:],
             }
 
-    def _follow(self) -> None:
+    def _poll(self) -> None:
         while not self.over:
             start_s = time.monotonic()
             try:
-                status = self.terminal.status()
+                status = self.client.status()
                 events = self._newest_events(status)
             except LiveError:
                 self._end()
                 return
-            with self._news:
+            with self._updated:
                 self._events += events
-                self._take(status)
-                self._news.notify_all()
+                self._add_status(status)
+                self._updated.notify_all()
             now_s = time.monotonic()
             watched = now_s - self._watched_s < WATCHED_FOR_S
-            interval_s = ASK_EVERY_S if watched else ASK_UNWATCHED_EVERY_S
-            pause_s = max(interval_s - (now_s - start_s), (now_s - start_s) / SHARE_MAX)
-            with self._news:
-                self._news.wait_for(lambda: self.over, pause_s)
+            interval_s = POLL_INTERVAL_S if watched else IDLE_POLL_INTERVAL_S
+            pause_s = max(interval_s - (now_s - start_s), (now_s - start_s) / POLL_SHARE_MAX)
+            with self._updated:
+                self._updated.wait_for(lambda: self.over, pause_s)
 
     def _newest_events(self, status: dict[str, Any]) -> list[EventView]:
         """Fetch the events since the last call, with one entry that counts any that were missed.
@@ -134,27 +134,27 @@ class RunningRobot:
         """
         if status["events"] == self._events_seen:
             return []
-        reply = self.terminal.newest_events()
+        reply = self.client.newest_events()
         new, self._events_seen = reply["recorded"] - self._events_seen, reply["recorded"]
         newest = [(tick, event_of(values, strict=False)) for tick, values in reply["newest"][-new:]]
         events = [
-            EventView(tick, self.wording.event(event), kind)
+            EventView(tick, self.formatter.event(event), kind)
             for tick, event in newest
             if tick >= 0 or not isinstance(event, Admission)
-            for kind in [TROUBLE if isinstance(event, Trouble) else EVENT]
+            for kind in [PROBLEM if isinstance(event, ProblemEvent) else EVENT]
         ]
         if new > len(newest):
             events.insert(0, EventView(newest[0][0], f"{new - len(newest)} more events"))
         return events
 
-    def _take(self, status: dict[str, Any]) -> None:
+    def _add_status(self, status: dict[str, Any]) -> None:
         previous, self.status = self.status, status
-        if status["tick"] != previous["tick"] or self._number == 0:
-            self._points.append(point_of(status, previous))
-            self._number += 1
+        if status["tick"] != previous["tick"] or self._point_count == 0:
+            self._points.append(status_point(status, previous))
+            self._point_count += 1
 
 
-def curves_of(status: dict[str, Any]) -> list[Curves]:
+def status_curves(status: dict[str, Any]) -> list[Curves]:
     """Return the time plots of a robot."""
     return curves(
         status["segments"],
@@ -171,12 +171,15 @@ def _links(status: dict[str, Any]) -> list[dict[str, Any]]:
     return sorted(status["links"], key=lambda link: (index[link["from"]], index[link["to"]]))
 
 
-def point_of(status: dict[str, Any], previous: dict[str, Any]) -> Point:
+def status_point(status: dict[str, Any], previous: dict[str, Any]) -> Point:
     """Return the time of a status and the values of all curves at that time."""
-    boards = [status["boards"][index] for index in drawn(len(status["boards"]))]
+    boards = [status["boards"][index] for index in plotted_indices(len(status["boards"]))]
     return [
         status["tick"] * status["tick_s"],
-        *[degrees(status["orientations_rad"][index]) for index in drawn(len(status["segments"]))],
+        *[
+            degrees(status["orientations_rad"][index])
+            for index in plotted_indices(len(status["segments"]))
+        ],
         *[_error_deg(board) for board in boards],
         *[board.get("torque_nm") for board in boards],
         *(_missed(status, previous) if "realtime" in status else _lost(status, previous)),
@@ -205,7 +208,7 @@ def _lost(status: dict[str, Any], previous: dict[str, Any]) -> list[float | None
     )
     losses: list[float | None] = []
     links, previous_links = _links(status), _links(previous)
-    for index in drawn(len(links)):
+    for index in plotted_indices(len(links)):
         link = links[index]
         last, first = answered[link["to"]], previous_answered[link["to"]]
         sending = answered[link["from"]] is not None and previous_answered[link["from"]] is not None
@@ -220,7 +223,7 @@ def _lost(status: dict[str, Any], previous: dict[str, Any]) -> list[float | None
 def _missed(status: dict[str, Any], previous: dict[str, Any]) -> list[float | None]:
     """Return each board's share of missed deadlines since the previous status, in percent."""
     shares: list[float | None] = []
-    for index in drawn(len(status["boards"])):
+    for index in plotted_indices(len(status["boards"])):
         counters, previous_counters = status["realtime"][index], previous["realtime"][index]
         periods = counters["periods"] - previous_counters["periods"]
         missed = counters["missed"] - previous_counters["missed"]
@@ -228,7 +231,7 @@ def _missed(status: dict[str, Any], previous: dict[str, Any]) -> list[float | No
     return shares
 
 
-def view_of(status: dict[str, Any], tick_s: float) -> RobotView:
+def status_view(status: dict[str, Any], tick_s: float) -> RobotView:
     """Convert the plant's status to a view of the robot."""
     notes = [*status["to_do"]]
     if status["waits_for"] and status["late"]:
@@ -297,7 +300,7 @@ def _board(status: dict[str, Any], board: dict[str, Any]) -> BoardView:
 
 def _link(link: dict[str, Any], tick_s: float) -> LinkView:
     faults = link["faults"]
-    text = faults_in_words(faults, tick_s) if faults else ""
+    text = describe_link_faults(faults, tick_s) if faults else ""
     if link["one_way"] and not text:
         text = "no frames received"
     look = "cut" if faults.get("cut") else "lossy" if text else "flowing"

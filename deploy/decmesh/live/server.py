@@ -22,8 +22,8 @@ from protocol.process.exit_codes import ExitCode
 
 LOOPBACK = "127.0.0.1"
 PAGE = Path(__file__).parent / "page"
-KINDS = {".html": "text/html", ".js": "text/javascript", ".css": "text/css"}
-WORDS_BYTES_MAX = 4096
+CONTENT_TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css"}
+BODY_BYTES_MAX = 4096
 DIGITS_MAX = 18
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:"
@@ -56,13 +56,13 @@ class PageSource(Protocol):
     An optional attribute `routes` provides additional `Routes`.
     """
 
-    def about(self) -> Any:
+    def describe(self) -> Any:
         """Return the properties that are constant while the source is shown."""
 
-    def now(self, query: dict[str, int]) -> Any:
+    def poll(self, query: dict[str, int]) -> Any:
         """Return the next state to display, given the page's integer query parameters."""
 
-    def obey(self, command: str) -> str:
+    def apply_command(self, command: str) -> str:
         """Execute a command and return its output. Raises `FailedError` or ValueError."""
 
 
@@ -73,7 +73,7 @@ class PageServer(ThreadingHTTPServer):
 
     def __init__(self, page_source: PageSource, port: int = 0) -> None:
         """Bind the server. Port 0 selects a free port. Raises `FailedError`."""
-        self.exhibit = page_source
+        self.page_source = page_source
         self.token = secrets.token_urlsafe(18)
         try:
             super().__init__((LOOPBACK, port), PageRequest)
@@ -108,41 +108,43 @@ class PageRequest(BaseHTTPRequestHandler):
         address = urlsplit(self.path)
         name = self._name(address.path)
         if name is None:
-            return self._refuse()
-        source, request = self.server.exhibit, Request(_numbers(address.query))
+            return self._send_not_found()
+        source, request = self.server.page_source, Request(_numbers(address.query))
         if name in ("about", "now"):
-            return self._answer(source.about() if name == "about" else source.now(request.numbers))
+            return self._send_json(
+                source.describe() if name == "about" else source.poll(request.numbers)
+            )
         if handler := self._route(name):
             return self._handle(handler, request)
         file = PAGE / (name or "index.html")
-        if file.suffix not in KINDS or file.parent != PAGE or not file.is_file():
-            return self._refuse()
-        return self._send(file.read_bytes(), KINDS[file.suffix])
+        if file.suffix not in CONTENT_TYPES or file.parent != PAGE or not file.is_file():
+            return self._send_not_found()
+        return self._send(file.read_bytes(), CONTENT_TYPES[file.suffix])
 
     def do_POST(self) -> None:
         """Execute a command, or call a handler of the page source."""
         length, address = int(self.headers.get("Content-Length", 0)), urlsplit(self.path)
         name = self._name(address.path)
         handler = self._route(name) if name else None
-        if (name != "command" and handler is None) or not 0 <= length <= WORDS_BYTES_MAX:
-            return self._refuse()
+        if (name != "command" and handler is None) or not 0 <= length <= BODY_BYTES_MAX:
+            return self._send_not_found()
         body = self.rfile.read(length).decode("utf-8", "replace")
         if handler is not None:
             return self._handle(handler, Request(_numbers(address.query), body))
-        return self._answer(answered(self.server.exhibit.obey, body))
+        return self._send_json(command_response(self.server.page_source.apply_command, body))
 
     def _route(self, name: str) -> Callable[[Request], Any] | None:
-        routes: Routes = getattr(self.server.exhibit, "routes", {})
+        routes: Routes = getattr(self.server.page_source, "routes", {})
         return routes.get(f"{self.command} {name}")
 
     def _handle(self, handler: Callable[[Request], Any], request: Request) -> None:
         try:
             response = handler(request)
         except (FailedError, ValueError) as error:
-            return self._answer({"refused": str(error)}, HTTPStatus.BAD_REQUEST)
+            return self._send_json({"refused": str(error)}, HTTPStatus.BAD_REQUEST)
         if isinstance(response, Download):
             return self._send(response.text.encode(), "text/plain", save_as=response.name)
-        return self._answer(response)
+        return self._send_json(response)
 
     def _name(self, path: str) -> str | None:
         """Return the requested resource name, or None if the token is wrong or missing."""
@@ -150,11 +152,11 @@ class PageRequest(BaseHTTPRequestHandler):
         authorised = secrets.compare_digest(token.encode(), self.server.token.encode())
         return "/".join(names) if authorised else None
 
-    def _refuse(self) -> None:
+    def _send_not_found(self) -> None:
         self.close_connection = True
         self._send(b"Not found.", "text/plain", HTTPStatus.NOT_FOUND)
 
-    def _answer(self, value: Any, status: HTTPStatus = HTTPStatus.OK) -> None:
+    def _send_json(self, value: Any, status: HTTPStatus = HTTPStatus.OK) -> None:
         self._send(msgspec.json.encode(value), "application/json", status)
 
     def _send(
@@ -189,7 +191,7 @@ def _numbers(query: str) -> dict[str, int]:
     }
 
 
-def answered(interpreter: Callable[[str], str], command: str) -> dict[str, str]:
+def command_response(interpreter: Callable[[str], str], command: str) -> dict[str, str]:
     """Execute a command and return the JSON response: its output, or the reason for rejection."""
     try:
         return {"said": interpreter(command)}

@@ -17,7 +17,7 @@ from protocol.robot.states import State
 PointM = tuple[float, float]
 STATES = {state.name.lower(): int(state) for state in State}
 """Board states by their names in a view. `absent` is not a state."""
-EVENT, TROUBLE, ELECTION = "event", "trouble", "election"
+EVENT, PROBLEM, ELECTION = "event", "trouble", "election"
 """Kinds of events."""
 
 

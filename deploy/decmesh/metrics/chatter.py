@@ -30,11 +30,11 @@ SWINGS = 30
 """Fifteen periods. An oscillation that lasts this long is self-sustained."""
 SWING_LEAN = 0.01
 """Lean of the supported mass, in radians, whose gravity torque is the smallest swing counted."""
-REGULAR = 0.9
+REGULAR_SHARE = 0.9
 """Required share of similar swings. Healthy runs reach 0.65, noise 0.8 and chatter 1."""
 PERIOD_RATIO, SIZE_RATIO = 1.25, 2.0
 """A swing is similar if its period and size are within these factors of the median."""
-LASTING = 0.8
+SUSTAINED_RATIO = 0.8
 """Minimum mean size of the second half of the swings, relative to the first half."""
 BLOCK_SWINGS = 4096
 """Swings examined at a time; each needs a window of `SWINGS` values."""
@@ -157,10 +157,10 @@ def _regular(turns: Integers, peaks_nm: Floats) -> Integers:
     if len(sizes_nm) < SWINGS:
         return np.array([], dtype=np.int64)
     sizes = _windows(sizes_nm)
-    similar = _alike(_windows(periods_ticks), PERIOD_RATIO) & _alike(sizes, SIZE_RATIO)
+    similar = _near_median(_windows(periods_ticks), PERIOD_RATIO) & _near_median(sizes, SIZE_RATIO)
     half = SWINGS // 2
-    sustained = sizes[:, half:].mean(axis=1) >= LASTING * sizes[:, :half].mean(axis=1)
-    starts = np.flatnonzero((similar.mean(axis=1) >= REGULAR) & sustained)
+    sustained = sizes[:, half:].mean(axis=1) >= SUSTAINED_RATIO * sizes[:, :half].mean(axis=1)
+    starts = np.flatnonzero((similar.mean(axis=1) >= REGULAR_SHARE) & sustained)
     window, offset = np.nonzero(similar[starts])
     return np.flatnonzero(np.bincount(starts[window] + offset))
 
@@ -170,7 +170,7 @@ def _windows(values: Floats) -> Floats:
     return np.lib.stride_tricks.sliding_window_view(values, SWINGS)
 
 
-def _alike(windows: Floats, ratio: float) -> NDArray[np.bool_]:
+def _near_median(windows: Floats, ratio: float) -> NDArray[np.bool_]:
     median = np.median(windows, axis=1, keepdims=True)
     similar: NDArray[np.bool_] = (windows > median / ratio) & (windows < median * ratio)
     return similar

@@ -14,7 +14,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.metrics.indices import samples
-from decmesh.recording.changing_body import as_it_was
+from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
@@ -43,23 +43,23 @@ class ComPath(NamedTuple):
 def com_path(trajectory: Trajectory) -> ComPath:
     """Measure the path of a run, up to its first non-finite state."""
     sampled = samples(trajectory)
-    points_m = as_it_was(trajectory, sampled.states, sampled.orientations_rad, com_m)
-    return measured(blockwise(len(points_m), lambda block: CM_PER_M * points_m[block]))
+    points_m = measure_body(trajectory, sampled.states, sampled.orientations_rad, com_m)
+    return measure_path(blockwise(len(points_m), lambda block: CM_PER_M * points_m[block]))
 
 
-def measured(points_cm: Floats) -> ComPath:
+def measure_path(points_cm: Floats) -> ComPath:
     """Measure a path given in centimetres."""
     return ComPath(
         max(float(part[:, 0].max()) for part in parts(points_cm)),
-        enclosed(points_cm),
+        enclosed_area(points_cm),
         path_over_chord(points_cm),
         largest_backtrack(points_cm),
     )
 
 
-def enclosed(points: Floats) -> float:
+def enclosed_area(points: Floats) -> float:
     """Return the area between a path and its chord: |sum of x dy - y dx| / 2 (Green's theorem)."""
-    sections = ((section - points[0]).T for section in _pieces(points))
+    sections = ((section - points[0]).T for section in _sections(points))
     return abs(sum(float(np.sum(x[:-1] * y[1:] - x[1:] * y[:-1])) for x, y in sections)) / 2.0
 
 
@@ -92,9 +92,9 @@ def _chord(points: Floats) -> Floats | None:
 
 
 def _length(points: Floats) -> float:
-    return sum(float(np.hypot(*np.diff(section, axis=0).T).sum()) for section in _pieces(points))
+    return sum(float(np.hypot(*np.diff(section, axis=0).T).sum()) for section in _sections(points))
 
 
-def _pieces(points: Floats) -> Iterator[Floats]:
+def _sections(points: Floats) -> Iterator[Floats]:
     """Split a path into sections, each of which ends at the first point of the next."""
     return (points[block.start : block.stop + 1] for block in blocks(len(points)))

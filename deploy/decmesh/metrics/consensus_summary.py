@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.election_latency import ElectionLatency, election_latency
-from decmesh.metrics.indices import counted
+from decmesh.metrics.indices import count_elections
 from decmesh.metrics.latency import spread
 from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
 from decmesh.recording.arrays import Recording
@@ -61,7 +61,7 @@ def consensus_summary(
     """Return the keys of `Elections`, `LatencySummary` and `LeaderSummary`."""
     latency = latency_summary(election_latency(run, epochs, recording))
     leader = leader_summary(time_to_leader(run, epochs))
-    return counted(epochs)._asdict() | latency._asdict() | leader._asdict()
+    return count_elections(epochs)._asdict() | latency._asdict() | leader._asdict()
 
 
 def latency_summary(latency: ElectionLatency) -> LatencySummary:
@@ -115,5 +115,5 @@ def _percentiles(values: Floats, kind: type[float] = float) -> Percentiles | Non
     return {
         "p50": kind(distribution.p50),
         "p99": kind(distribution.p99),
-        "max": kind(distribution.most),
+        "max": kind(distribution.maximum),
     }

@@ -118,26 +118,26 @@ def _weight_n(run: Trajectory, boards: Boards) -> Floats:
     masses_kg = np.array([board.link.mass_kg for board in boards])
     coms_m = np.array([board.link.com_m for board in boards])
     lengths_m = np.array([board.link.length_m for board in boards])
-    above_kg = np.array(run.scenario.structure.above(masses_kg.tolist()))
+    above_kg = np.array(run.scenario.structure.sums_above(masses_kg.tolist()))
     moments_kg_m = masses_kg * coms_m + lengths_m * above_kg
     thetas_rad, rates_rad_s = run.orientations_rad, run.orientation_rates_rad_s
     rise_kg_m_s = -(moments_kg_m * np.sin(thetas_rad) * rates_rad_s).sum(axis=1)
     ahead_kg_m = masses_kg * np.array([board.link.com_forward_m for board in boards])
     if ahead_kg_m.any():
         rise_kg_m_s -= (ahead_kg_m * np.cos(thetas_rad) * rates_rad_s).sum(axis=1)
-    weight_n: Floats = masses_kg.sum() * GRAVITY_M_S2 + _gained_n(run, rise_kg_m_s)
+    weight_n: Floats = masses_kg.sum() * GRAVITY_M_S2 + _momentum_rate_n(run, rise_kg_m_s)
     if run.support is None:
         return weight_n
     tilt_rad, _, _, translation_m_s = run.support.T
     forward_kg_m_s = (moments_kg_m * np.cos(thetas_rad) * rates_rad_s).sum(axis=1)
     if ahead_kg_m.any():
         forward_kg_m_s -= (ahead_kg_m * np.sin(thetas_rad) * rates_rad_s).sum(axis=1)
-    forward_n = _gained_n(run, forward_kg_m_s + masses_kg.sum() * translation_m_s)
+    forward_n = _momentum_rate_n(run, forward_kg_m_s + masses_kg.sum() * translation_m_s)
     across_n: Floats = weight_n * np.cos(tilt_rad[:-1]) + forward_n * np.sin(tilt_rad[:-1])
     return across_n
 
 
-def _gained_n(run: Trajectory, momentum_kg_m_s: Floats) -> Floats:
+def _momentum_rate_n(run: Trajectory, momentum_kg_m_s: Floats) -> Floats:
     """Return the rate of change of a momentum over the previous tick, (T,)."""
     force_n: Floats = np.diff(momentum_kg_m_s, prepend=momentum_kg_m_s[0])[:-1] / run.tick_s
     return force_n

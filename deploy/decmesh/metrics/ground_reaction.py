@@ -43,11 +43,11 @@ def ground_reaction(run: Trajectory) -> GroundReaction:
     with np.errstate(over="ignore", invalid="ignore"):
         for (since, boards), end in zip(versions, ends, strict=True):
             rows = slice(since, end)
-            ankle_nm[rows], normal_n[rows] = _of_one_body(run.rows(rows), boards)
+            ankle_nm[rows], normal_n[rows] = _fixed_body_reaction(run.rows(rows), boards)
     return GroundReaction(ankle_nm, normal_n)
 
 
-def _of_one_body(run: Trajectory, boards: Boards) -> GroundReaction:
+def _fixed_body_reaction(run: Trajectory, boards: Boards) -> GroundReaction:
     links, rates_rad_s = [board.link for board in boards], run.orientation_rates_rad_s
     masses_kg = np.array([link.mass_kg for link in links])
     axes = np.exp(1j * run.orientations_rad)

@@ -18,9 +18,9 @@ from protocol.robot.events import (
     LinkCommand,
     LinkParameters,
     LinkRepair,
-    changed,
-    concerns,
+    applies_to,
     parameters_after,
+    with_changes,
 )
 
 SHOWN_MAX = 8
@@ -82,28 +82,28 @@ def heal_lines(heals: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
     """Describe a summary's `heals`, at most `SHOWN_MAX` of them."""
     for heal in (HealTiming(**entry) for entry in heals[:SHOWN_MAX]):
         links = ", ".join(heal.links) or "all links"
-        yield f"{links} at {heal.tick * tick_s:.3f} s: {after(heal.correct_election_s)}"
+        yield f"{links} at {heal.tick * tick_s:.3f} s: {delay_text(heal.correct_election_s)}"
     if len(heals) > SHOWN_MAX:
         yield f"{len(heals) - SHOWN_MAX} more; see summary.json"
 
 
-def after(time_s: float | None, event_name: str = "correct election") -> str:
+def delay_text(time_s: float | None, event_name: str = "correct election") -> str:
     """Describe the time until an event, or that it never occurred."""
     return f"no {event_name}" if time_s is None else f"{event_name} after {1e3 * time_s:g} ms"
 
 
 def _heals(run: Trajectory) -> Iterator[tuple[int, LinkCommand]]:
     """Yield each heal command, and each change that makes some link better and none worse."""
-    adjacency = run.scenario.near
+    adjacency = run.scenario.adjacency
     links = {(other, board): PERFECT for board, others in enumerate(adjacency) for other in others}
     for fault in run.scenario.link_faults:
-        links[fault.sender, fault.receiver] = changed(PERFECT, fault.changes)
+        links[fault.sender, fault.receiver] = with_changes(PERFECT, fault.changes)
     for tick, event in run.events:
         if isinstance(event, LinkCommand):
             new = {
                 pair: parameters_after(event, links[pair])
                 for pair in links
-                if concerns(event, *pair)
+                if applies_to(event, *pair)
             }
             steps = np.array([_severity(new[pair]) - _severity(links[pair]) for pair in new])
             links |= new

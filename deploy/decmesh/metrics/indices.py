@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.recording.changing_body import Measure, as_it_was
+from decmesh.recording.changing_body import Measure, measure_body
 from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory
@@ -140,7 +140,7 @@ def samples(trajectory: Trajectory) -> Samples:
 def controlled_variables(trajectory: Trajectory) -> list[Variable]:
     """Return the controlled variables from the top down, as in the paper: TS, KNEE, BS."""
     sampled = samples(trajectory)
-    evaluate = partial(as_it_was, trajectory, sampled.states, sampled.orientations_rad)
+    evaluate = partial(measure_body, trajectory, sampled.states, sampled.orientations_rad)
     return _variables(trajectory.scenario, evaluate)
 
 
@@ -215,10 +215,10 @@ def elections(trajectory: Trajectory) -> Elections | None:
     Agreement is the first round after which all members of an epoch agree (see `epochs`).
     """
     run_epochs = epochs(trajectory)
-    return None if run_epochs is None else counted(run_epochs)
+    return None if run_epochs is None else count_elections(run_epochs)
 
 
-def counted(run_epochs: Epochs) -> Elections:
+def count_elections(run_epochs: Epochs) -> Elections:
     """Return the election statistics of the given epochs."""
     round_counts = Counter(run_epochs.rounds_to_agreement.tolist())
     enabled = Counter(run_epochs.enabled_boards.tolist())

@@ -30,12 +30,12 @@ PERCENTILES = (50, 90, 99, 100)
 class Distribution(NamedTuple):
     """Percentiles and maximum of a set of values, in the unit of the values."""
 
-    known: int
+    samples: int
     """Number of values."""
     p50: float
     p90: float
     p99: float
-    most: float
+    maximum: float
 
 
 class WaitCounts(NamedTuple):
@@ -45,14 +45,16 @@ class WaitCounts(NamedTuple):
     """Ticks with known response times of at least two boards, or of the robot's only board."""
     last: Integers
     """Number of these ticks in which each board was last, (N,)."""
-    alone_ns: Floats
+    lag_ns: Floats
     """Time from the second-last response to the last, in each of these ticks."""
-    whose: Integers
+    last_board: Integers
     """Index of the last board in each of these ticks."""
 
-    def of_board_ns(self, board: int) -> Floats:
-        """Return the entries of `alone_ns` that belong to one board."""
-        return blockwise(self.ticks, lambda block: self.alone_ns[block][self.whose[block] == board])
+    def board_lag_ns(self, board: int) -> Floats:
+        """Return the entries of `lag_ns` that belong to one board."""
+        return blockwise(
+            self.ticks, lambda block: self.lag_ns[block][self.last_board[block] == board]
+        )
 
 
 def spread(*columns: Floats) -> Distribution | None:
@@ -86,7 +88,7 @@ def decisions_ns(recording: Recording, epochs: Epochs) -> Floats:
     return np.where(epochs.members, elapsed_ns, np.nan)
 
 
-def ways_ns(link: LinkHistory) -> Floats:
+def transit_times_ns(link: LinkHistory) -> Floats:
     """Return the transit time of each frame, (T,). The two boards must share a clock."""
     return between_ns(link.sent_ns, link.arrived_ns)
 

@@ -18,7 +18,7 @@ from decmesh.tabular.columns import (
     blocks,
 )
 
-FATES = (
+SENT_STATUSES = (
     DeliveryStatus.HEARD,
     DeliveryStatus.LATE,
     DeliveryStatus.LOST,
@@ -47,9 +47,9 @@ class LinkCounts(NamedTuple):
     sender: int
     receiver: int
     sent: int
-    fates: dict[DeliveryStatus, int]
+    deliveries: dict[DeliveryStatus, int]
     """Number of frames for each status in `FATES`; they add up to `sent`."""
-    refused: dict[str, int]
+    rejected: dict[str, int]
     bytes_sent: int
 
 
@@ -60,24 +60,28 @@ def counts(recording: Recording) -> list[LinkCounts]:
             sender,
             receiver,
             integer_sum(link.sent),
-            _fate_counts(link),
-            {reason: number for reason, number in link.refused.items() if number},
+            _delivery_counts(link),
+            {reason: number for reason, number in link.rejected.items() if number},
             integer_sum(link.frame_bytes),
         )
         for (sender, receiver), link in sorted(recording.links.items())
     ]
 
 
-def _fate_counts(link: LinkHistory) -> dict[DeliveryStatus, int]:
+def _delivery_counts(link: LinkHistory) -> dict[DeliveryStatus, int]:
     counted = np.zeros(len(DeliveryStatus), np.int64)
     for block in blocks(len(link.sent)):
-        counted += np.bincount(link.fate[block][link.sent[block]], minlength=len(DeliveryStatus))
-    return {status: int(counted[status]) for status in FATES}
+        counted += np.bincount(
+            link.delivery[block][link.sent[block]], minlength=len(DeliveryStatus)
+        )
+    return {status: int(counted[status]) for status in SENT_STATUSES}
 
 
 def total(links: Sequence[LinkCounts]) -> tuple[int, dict[DeliveryStatus, int]]:
     """Return the number of frames sent and the count of each status, over all links."""
-    deliveries = {status: sum(link.fates[status] for link in links) for status in FATES}
+    deliveries = {
+        status: sum(link.deliveries[status] for link in links) for status in SENT_STATUSES
+    }
     return sum(link.sent for link in links), deliveries
 
 
@@ -91,7 +95,7 @@ def missed_share(link: LinkHistory, bin_ticks: int) -> Floats:
     totals, lost = np.zeros((2, length), np.int64)
     for block in blocks(len(link.sent)):
         bins = np.arange(block.start, block.stop) // bin_ticks
-        sent, status = link.sent[block], link.fate[block]
+        sent, status = link.sent[block], link.delivery[block]
         missed = sent & np.isin(status, MISSED)
         counted = missed | (sent & np.isin(status, (DeliveryStatus.HEARD, DeliveryStatus.LATE)))
         totals += np.bincount(bins[counted], minlength=length)

@@ -47,7 +47,7 @@ def event_name(formatter: EventFormatter, event: ScenarioEvent) -> str:
 
 def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) -> Iterator[str]:
     """Yield a line for each lost event. Pending events are listed only for a `complete` run."""
-    formatter, ticks = EventFormatter.of(scenario), scenario.run.ticks
+    formatter, ticks = EventFormatter.from_scenario(scenario), scenario.run.ticks
     executed, pending = _matched(scenario, timeline)
     lost = list(_without_effect(scenario, timeline, executed))
     for event in pending if complete else ():
@@ -90,7 +90,8 @@ def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
         more = f" and {len(ends) - 1:,} more" if len(ends) > 1 else ""
         yield (
             f"a timed fault outlasts the run of {ticks * scenario.run.tick_s:.10g} s, so its end"
-            f" will not be executed: {event_name(EventFormatter.of(scenario), ends[0])}{more}"
+            " will not be executed:"
+            f" {event_name(EventFormatter.from_scenario(scenario), ends[0])}{more}"
         )
 
 

@@ -7,7 +7,7 @@ from msgspec import structs
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import Admission, Plug, Ready, Sides
-from protocol.robot.scenario import Scenario, meaning
+from protocol.robot.scenario import Scenario, digest_input
 
 PAPERS_SHA256 = {
     "paper": "8a1776d313c33bcc98b0ae7e2b5311eff96bb8fd300b66b12d89384ef852f6c8",
@@ -16,7 +16,7 @@ PAPERS_SHA256 = {
 """The `experiment_sha256` of each scenario that interprets the paper's experiment. A test keeps the
 values current.
 """
-UNDISTURBED = (Admission, Plug, Ready, Sides)
+START_UP_EVENTS = (Admission, Plug, Ready, Sides)
 """The only events of a run without intervention: boards starting up and joining."""
 
 
@@ -29,13 +29,13 @@ def experiment_sha256(scenario: Scenario) -> str:
         run=structs.replace(scenario.run, seed=0, pace=None),
         election=structs.replace(scenario.election, enabled=True),
     )
-    return hashlib.sha256(meaning(experiment)).hexdigest()
+    return hashlib.sha256(digest_input(experiment)).hexdigest()
 
 
-def is_papers(trajectory: Trajectory) -> bool:
+def is_paper_experiment(trajectory: Trajectory) -> bool:
     """Return whether a run is the paper's complete experiment, with either controller."""
     complete = trajectory.ending == COMPLETE and trajectory.ticks == trajectory.scenario.run.ticks
-    only_start_up = all(isinstance(event, UNDISTURBED) for _tick, event in trajectory.events)
+    only_start_up = all(isinstance(event, START_UP_EVENTS) for _tick, event in trajectory.events)
     return (
         complete
         and only_start_up

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.election_latency import decision_tick
-from decmesh.metrics.heals import after, correct_election_tick, decision_ticks
+from decmesh.metrics.heals import correct_election_tick, decision_ticks, delay_text
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS
@@ -72,7 +72,7 @@ def plug_lines(plugs: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
             for milestone, time_s in times.items()
         )
         if plug.first_election_s is not None:
-            result += f", {after(plug.correct_election_s)}"
+            result += f", {delay_text(plug.correct_election_s)}"
         if plug.rejected is not None:
             result = f"rejected: {plug.rejected}"
         yield f"{name} at {plug.tick * tick_s:.3f} s: {result}"

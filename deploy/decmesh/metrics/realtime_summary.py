@@ -159,5 +159,5 @@ def _spread(column: Floats) -> Spread:
     return {
         "p50": round(distribution.p50, 3),
         "p99": round(distribution.p99, 3),
-        "max": round(distribution.most, 3),
+        "max": round(distribution.maximum, 3),
     }

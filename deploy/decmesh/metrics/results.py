@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from decmesh.launch.forks import made_ahead
+from decmesh.launch.forks import prefetch_in_fork
 from decmesh.launch.machine import cores
 from decmesh.launch.processes import SPOOL
 from decmesh.launch.run import SUMMARY
@@ -39,7 +39,7 @@ class FinishedRun(NamedTuple):
         return self.recording.trajectory
 
 
-def recorded(folder: Path) -> RecordSource | None:
+def open_spool(folder: Path) -> RecordSource | None:
     """Open the spool of a run that has ended; None if it has no tick."""
     with suppress(UnreadableError):
         source = RecordSource(folder / SPOOL)
@@ -48,13 +48,13 @@ def recorded(folder: Path) -> RecordSource | None:
     return None
 
 
-def replayed_ahead(source: RecordSource) -> AbstractContextManager[Iterator[list[Series]]]:
+def background_replay(source: RecordSource) -> AbstractContextManager[Iterator[list[Series]]]:
     """Start the replay that `write` needs on another core, if that is worthwhile."""
     processes = cores() if source.scenario.run.ticks >= FORKED_TICKS_MIN else 1
-    return made_ahead(partial(regenerated_messages, source), processes)
+    return prefetch_in_fork(partial(regenerated_messages, source), processes)
 
 
-def summed_up(source: RecordSource, recording: Recording) -> FinishedRun | None:
+def summarise_run(source: RecordSource, recording: Recording) -> FinishedRun | None:
     """Summarise a run; None if it ended during warm-up."""
     if not recording.trajectory.ticks:
         return None

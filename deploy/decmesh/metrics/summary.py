@@ -14,7 +14,7 @@ from decmesh.metrics.com_path import com_path
 from decmesh.metrics.consensus_summary import consensus_summary
 from decmesh.metrics.heals import heal_timings
 from decmesh.metrics.indices import all_indices, energy
-from decmesh.metrics.paper_match import is_papers
+from decmesh.metrics.paper_match import is_paper_experiment
 from decmesh.metrics.plugs import plug_timings
 from decmesh.metrics.realtime_summary import RealtimeKeys, realtime_summary
 from decmesh.metrics.verdicts import RunEvidence, verdicts
@@ -112,7 +112,7 @@ def summary(
     evidence, lost = RunEvidence(trajectory, epochs, realtime), trajectory.lost
     values: SummaryKeys = {
         "scenario": scenario.name,
-        "papers": is_papers(trajectory),
+        "papers": is_paper_experiment(trajectory),
         "seed": scenario.run.seed,
         "mode": mode,
         "controller": "distributed" if scenario.election.enabled else "original",

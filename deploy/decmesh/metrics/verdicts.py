@@ -178,7 +178,8 @@ def _not_reached(run: Trajectory) -> str:
     if not (pending := pending_events(run.scenario, run.events)):
         return ""
     rest = f"and {len(pending) - 1:,} more were" if len(pending) > 1 else "was"
-    return f"; {event_name(EventFormatter.of(run.scenario), pending[0])} {rest} not executed"
+    first = event_name(EventFormatter.from_scenario(run.scenario), pending[0])
+    return f"; {first} {rest} not executed"
 
 
 def _lost_events(evidence: RunEvidence) -> Iterator[RunVerdict]:

@@ -41,22 +41,22 @@ LABELS_MAX, STRIP_LABELS_MAX = 6, 4
 STRIP_LABEL_SIZE = 6.0
 TIME_TICKS_S = (0.1, 0.3, 1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0)
 """Tick positions on the time colour bar, in addition to its two ends."""
-WHOLE_S = 100.0
+WHOLE_SECONDS_FROM_S = 100.0
 """Times from this value on are labelled in whole seconds on the colour bar."""
 
 INK, PALE = "0.25", "0.8"
-LINK_COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
+SEGMENT_COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9")
 """The Okabe-Ito palette, which is distinguishable with all common colour vision deficiencies."""
 MARKERS = "osD^vP"
-LINK_STYLES = ("-", (0, (4, 1.2)), (0, (6, 1, 1.2, 1)), (0, (1, 1)), (0, (8, 2)), (0, (2, 1)))
+SEGMENT_STYLES = ("-", (0, (4, 1.2)), (0, (6, 1, 1.2, 1)), (0, (1, 1)), (0, (8, 2)), (0, (2, 1)))
 TIME_COLOURS = ListedColormap(mpl.colormaps["viridis_r"](np.linspace(0.12, 1.0, 256)))
 
 
-def series_look(order: int) -> dict[str, Any]:
+def series_style(order: int) -> dict[str, Any]:
     """Return the colour, line style and marker of the data series with index `order`."""
     return {
-        "color": LINK_COLOURS[order % len(LINK_COLOURS)],
-        "linestyle": LINK_STYLES[order % len(LINK_STYLES)],
+        "color": SEGMENT_COLOURS[order % len(SEGMENT_COLOURS)],
+        "linestyle": SEGMENT_STYLES[order % len(SEGMENT_STYLES)],
         "marker": MARKERS[order % len(MARKERS)],
     }
 
@@ -98,7 +98,7 @@ class Frame(NamedTuple):
     """The mapping from the time since `start_s` to a colour."""
 
 
-class LegendPlace(NamedTuple):
+class LegendPlacement(NamedTuple):
     """The placement of a legend above a panel."""
 
     columns: int
@@ -118,8 +118,8 @@ def _title(axes: Axes, letter: str, text: str, *, raised_in: float = 0.0) -> Non
 
 def board_colour(segment: int, segments: int) -> Any:
     """Return the colour of a board, and of the segment above its joint, in every figure."""
-    if segments <= len(LINK_COLOURS):
-        return LINK_COLOURS[segment]
+    if segments <= len(SEGMENT_COLOURS):
+        return SEGMENT_COLOURS[segment]
     return mpl.colormaps["viridis"](0.9 * segment / (segments - 1))
 
 
@@ -156,7 +156,7 @@ def labelled_rows(segments: int, limit: int) -> list[int]:
     return sorted({round(i) for i in np.linspace(0, segments - 1, min(segments, limit))})
 
 
-def labelled_links(trajectory: Trajectory) -> dict[int, str]:
+def segment_labels(trajectory: Trajectory) -> dict[int, str]:
     """Return the legend labels of the segments that get one, by index."""
     names = trajectory.scenario.link_names
     return {
@@ -165,17 +165,17 @@ def labelled_links(trajectory: Trajectory) -> dict[int, str]:
     }
 
 
-def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPlace) -> None:
+def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPlacement) -> None:
     """Draw the segment angles over time (panel A), with the legend above."""
-    segments, labels = len(motion.trajectory.scenario.link_names), labelled_links(motion.trajectory)
+    segments, labels = len(motion.trajectory.scenario.link_names), segment_labels(motion.trajectory)
     axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
     for segment in range(segments):
         axes.plot(
             motion.curve_times_s[:, segment],
             motion.orientations_deg[:, segment],
             color=board_colour(segment, segments),
-            linestyle=LINK_STYLES[segment % len(LINK_STYLES)]
-            if segments <= len(LINK_STYLES)
+            linestyle=SEGMENT_STYLES[segment % len(SEGMENT_STYLES)]
+            if segments <= len(SEGMENT_STYLES)
             else "-",
             label=labels.get(segment),
         )
@@ -254,7 +254,7 @@ def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
     axes.axhline(0.0, color=PALE, linewidth=0.6, zorder=0)
     if motion.soles_m is None:
         axes.plot(FOOT_M, (0.0, 0.0), color=INK, linewidth=2.2, solid_capstyle="round", zorder=1)
-    for order, sample in enumerate(evenly_apart(motion.joints_m)):
+    for order, sample in enumerate(equidistant_samples(motion.joints_m)):
         colour = TIME_COLOURS(frame.time_norm(motion.times_s[sample] - frame.start_s))
         if motion.soles_m is not None:
             axes.plot(*motion.soles_m[sample].T, color=colour, linewidth=1.6, zorder=2 + order)
@@ -268,7 +268,7 @@ def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
     _title(axes, "C", "Body poses")
 
 
-def evenly_apart(joints_m: Floats, count: int = POSES) -> list[int]:
+def equidistant_samples(joints_m: Floats, count: int = POSES) -> list[int]:
     """Return the first and last samples, and others between them at equal distances of motion."""
     steps_m = np.linalg.norm(np.diff(joints_m, axis=0), axis=(1, 2))
     distance_m = np.concatenate([[0.0], np.cumsum(steps_m)])
@@ -283,7 +283,10 @@ def draw_time_scale(figure: Figure, axes: Axes, frame: Frame) -> None:
     ticks_s = [0.0, *(tick_s for tick_s in TIME_TICKS_S if tick_s < 0.7 * end_s), end_s]
     bar.set_ticks(
         ticks_s,
-        labels=[f"{tick_s:.3g}" if tick_s < WHOLE_S else f"{tick_s:.0f}" for tick_s in ticks_s],
+        labels=[
+            f"{tick_s:.3g}" if tick_s < WHOLE_SECONDS_FROM_S else f"{tick_s:.0f}"
+            for tick_s in ticks_s
+        ],
     )
     bar.minorticks_off()
     bar.outline.set_visible(False)

@@ -21,16 +21,16 @@ from matplotlib.text import Text
 from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
 
 from decmesh.atomic_file import atomic_file
-from decmesh.launch.forks import divided
+from decmesh.launch.forks import map_in_forks
 from decmesh.launch.machine import cores
 from decmesh.metrics.indices import finite_orientations, samples
 from decmesh.plots import drawing
 from decmesh.plots.decimation import (
     min_max,
 )
-from decmesh.plots.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlace, Motion, Window
-from decmesh.plots.text_size import drawable, legend_columns, names_in, rows_of, shortened
-from decmesh.recording.changing_body import as_it_was
+from decmesh.plots.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlacement, Motion, Window
+from decmesh.plots.text_size import drawable, legend_columns, legend_rows, names_width_in, shortened
+from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m, joint_positions_m, sole_ends_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import (
@@ -108,7 +108,9 @@ class Boxes(NamedTuple):
 BOXES = Boxes()
 
 
-def of_experiment(original: Trajectory, distributed: Trajectory, folder: Path) -> list[Path]:
+def write_experiment_figures(
+    original: Trajectory, distributed: Trajectory, folder: Path
+) -> list[Path]:
     """Draw each controller's panels and their comparison in parallel; return the files written.
 
     Raises OSError.
@@ -118,8 +120,8 @@ def of_experiment(original: Trajectory, distributed: Trajectory, folder: Path) -
         [("", original)],
         [("", distributed)],
     ]
-    comparison_files, original_files, distributed_files = divided(
-        lambda i: _rendered(contents[i]), len(contents), cores()
+    comparison_files, original_files, distributed_files = map_in_forks(
+        lambda i: _render(contents[i]), len(contents), cores()
     )
     paths = []
     for name, files in (
@@ -134,14 +136,16 @@ def of_experiment(original: Trajectory, distributed: Trajectory, folder: Path) -
     return paths
 
 
-def _rendered(runs: Sequence[tuple[str, Trajectory]]) -> dict[str, bytes]:
+def _render(runs: Sequence[tuple[str, Trajectory]]) -> dict[str, bytes]:
     """Render the panels of titled runs in each of `FORMATS`."""
     with style.context(["default", STYLE]):
-        figure = stacked(runs, strip=any(run.scenario.election.enabled for _title, run in runs))
-        return {extension: encoded(figure, extension) for extension in FORMATS}
+        figure = stacked_figure(
+            runs, strip=any(run.scenario.election.enabled for _title, run in runs)
+        )
+        return {extension: encode_figure(figure, extension) for extension in FORMATS}
 
 
-def stacked(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:
+def stacked_figure(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Figure:
     """Draw runs one above the other on the same scales, each below its title if it has one.
 
     `strip` adds a strip that shows when each board was enabled. Like all drawing functions, this
@@ -173,7 +177,7 @@ def _motion(run: Trajectory) -> Motion:
     if run.foot is not None:  # A foot can overturn between two samples.
         states = np.union1d(states, [len(orientations_rad) - 1])
     sampled = run, states, take(orientations_rad, states)
-    joints_m, soles_m = as_it_was(*sampled, joint_positions_m), None
+    joints_m, soles_m = measure_body(*sampled, joint_positions_m), None
     if run.foot is not None and (sole := run.scenario.boards[0].foot) is not None:
         foot = dict(zip(FootState._fields, take(run.foot, states).T, strict=True))
         ankles_m = np.stack([foot["forward_m"], foot["up_m"]], axis=-1)[:, None]
@@ -183,7 +187,7 @@ def _motion(run: Trajectory) -> Motion:
         (run.start_tick + states).astype(np.float64) * run.tick_s,
         (run.start_tick + rows).astype(np.float64) * run.tick_s,
         np.degrees(curves_rad),
-        as_it_was(*sampled, com_m),
+        measure_body(*sampled, com_m),
         joints_m,
         soles_m,
     )
@@ -199,10 +203,10 @@ def _dotted_states(run: Trajectory, orientations_rad: Floats) -> Integers:
         return sampled.states
 
     def path_m(block: slice) -> Floats:
-        return as_it_was(run, np.arange(block.start, block.stop), orientations_rad[block], com_m)
+        return measure_body(run, np.arange(block.start, block.stop), orientations_rad[block], com_m)
 
-    sampled_m = as_it_was(run, sampled.states, sampled.orientations_rad, com_m)
-    spaced = sampled.states[drawing.evenly_apart(sampled_m[:, None], DOTS_MAX)]
+    sampled_m = measure_body(run, sampled.states, sampled.orientations_rad, com_m)
+    spaced = sampled.states[drawing.equidistant_samples(sampled_m[:, None], DOTS_MAX)]
     return np.union1d(spaced, min_max(len(orientations_rad), path_m)[0])
 
 
@@ -249,18 +253,20 @@ def _axes(
 def _left_in(motions: Sequence[Motion]) -> float:
     """Return the left edge of panel A, leaving room for the board names and the axis label."""
     names = [joint for motion in motions for joint in motion.trajectory.scenario.joints]
-    return names_in(names, drawing.STRIP_LABEL_SIZE, BOXES.orientations[0] - LABEL_IN) + LABEL_IN
+    return (
+        names_width_in(names, drawing.STRIP_LABEL_SIZE, BOXES.orientations[0] - LABEL_IN) + LABEL_IN
+    )
 
 
-def _legend(trajectory: Trajectory, left_in: float, width_in: float) -> LegendPlace:
+def _legend(trajectory: Trajectory, left_in: float, width_in: float) -> LegendPlacement:
     """Place the segment legend beside the title of panel A if it fits, or else in rows below it."""
-    labels, size = list(drawing.labelled_links(trajectory).values()), STYLE["legend.fontsize"]
+    labels, size = list(drawing.segment_labels(trajectory).values()), STYLE["legend.fontsize"]
     if legend_columns(labels, size, width_in - TITLE_IN) == len(labels):
-        return LegendPlace(len(labels), 0.0, 0.0)
+        return LegendPlacement(len(labels), 0.0, 0.0)
     edge_in = 0.05
     columns = legend_columns(labels, size, BOXES.com[0] - LABEL_IN - TICKS_IN - edge_in)
-    height_in = LEGEND_ROW_IN * rows_of(labels, columns)
-    return LegendPlace(columns, height_in, (edge_in - left_in) / width_in)
+    height_in = LEGEND_ROW_IN * legend_rows(labels, columns)
+    return LegendPlacement(columns, height_in, (edge_in - left_in) / width_in)
 
 
 def _row(
@@ -287,7 +293,7 @@ def _row(
     drawing.draw_time_scale(figure, _axes(figure, BOXES.time, base_in, PANEL_IN), frame)
 
 
-def encoded(figure: Figure, extension: str) -> bytes:
+def encode_figure(figure: Figure, extension: str) -> bytes:
     """Render a figure in one of `FORMATS`."""
     content = BytesIO()
     options = PNG_OPTIONS if extension == "png" else {}

@@ -46,7 +46,7 @@ def width_in(text: str, size: float, *, bold: bool = False) -> float:
     return max((float(np.ptp(path.vertices[:, 0])) for path in paths), default=0.0) / POINTS_PER_IN
 
 
-def names_in(names: Iterable[str], size: float, min_in: float) -> float:
+def names_width_in(names: Iterable[str], size: float, min_in: float) -> float:
     """Return the width of a column of names in inches, but at least `min_in`."""
     return max(min_in, *(NAME_PAD_IN + width_in(name, size) for name in names))
 
@@ -65,7 +65,7 @@ def legend_columns(labels: Sequence[str], size: float, available_in: float) -> i
     return 1
 
 
-def rows_of(labels: Sequence[Any], columns: int) -> int:
+def legend_rows(labels: Sequence[Any], columns: int) -> int:
     """Return the number of rows of a legend with the given number of columns."""
     return -(-len(labels) // columns)
 

@@ -17,7 +17,7 @@ from decmesh.tabular.columns import Flags, Integers
 
 __all__ = ["DeliveryStatus", "LinkHistory", "Recording"]
 
-NOT_HEARD = -1
+NOT_CONSUMED = -1
 """Value of `LinkHistory.heard_tick` for a frame that was never consumed."""
 
 
@@ -27,9 +27,9 @@ class LinkHistory:
 
     sent: Flags
     """Whether a frame was sent, inferred from the plant receiving the sender's torque, (T,)."""
-    fate: Integers
+    delivery: Integers
     """`DeliveryStatus` of the frame, (T,)."""
-    heard_tick: Integers
+    consumed_tick: Integers
     """Tick in which the frame was first consumed, or `NOT_HEARD`, (T,)."""
     frame_bytes: Integers
     """Size of the frame; 0 if unknown, as for some frames of an external board, (T,)."""
@@ -37,7 +37,7 @@ class LinkHistory:
     """Time at which the sender began to send, on the sender's clock; 0 if unknown, (T,)."""
     arrived_ns: Integers
     """Time of arrival, on the receiver's clock; 0 if unknown, (T,)."""
-    refused: dict[str, int]
+    rejected: dict[str, int]
     """Number of frames that the receiver rejected, by `frames.Reason`, including warm-up. It
     assumes a network that delivers each frame once, and so counts only void frames and those that
     the link model corrupted.
@@ -70,13 +70,13 @@ class Recording:
     """Time at which each board began to process its observation, on its own clock, (T, N)."""
     decided_ns: Integers
     """Time at which each board had computed the tick and began to send, (T, N)."""
-    said_ns: Integers
+    all_sent_ns: Integers
     """Time at which each board had sent all its frames, on its own clock, (T, N)."""
     epochs: Epochs | None
     """The elections; None if they are disabled."""
     links: dict[tuple[int, int], LinkHistory]
     """History of each link, by the board indices (sender, receiver)."""
-    refused_by_network: list[dict[str, int]]
+    network_rejections: list[dict[str, int]]
     """For each board, the number of rejections not caused by the link model, by `Reason`."""
     processes: dict[str, tuple[float, float]]
     """CPU seconds and peak memory in MB of "plant" and each joint's process, or of "twin". For a

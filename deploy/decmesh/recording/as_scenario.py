@@ -28,7 +28,7 @@ from decmesh.scenario.reading import FILE_BYTES_MAX, WrittenScenario
 from decmesh.scenario.writing import EXTENDS, toml
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import build_board
-from plant_server.session.record import BY_ITSELF
+from plant_server.session.record import NATURAL_ENDINGS
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -63,10 +63,10 @@ def saved_scenario(path: Path) -> SavedScenario:
         )
     if run.end_tick < 1:
         raise FailedError(ExitCode.BAD_INPUT, f"{path} ended during warm-up; record a longer run")
-    if run.ending not in BY_ITSELF:
+    if run.ending not in NATURAL_ENDINGS:
         scenario = replace(scenario, run=replace(scenario.run, ticks=run.end_tick), events=())
     schedule = schedule_of(run.events, scenario, run.end_tick)
-    tables, formatter = scenario_tables(scenario), EventFormatter.of(scenario)
+    tables, formatter = scenario_tables(scenario), EventFormatter.from_scenario(scenario)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
     body = toml(tables)
@@ -82,7 +82,7 @@ def saved_scenario(path: Path) -> SavedScenario:
         deviations += _differences(loaded, scenario)
     except ScenarioError as error:
         needs.append(f"the file does not load here: {one_line(str(error))}")
-    if scenario.foreign or named_controllers(scenario):
+    if scenario.external or named_controllers(scenario):
         loaded = None
     origin = f"Saved from a run of {scenario.name}, which has the state_sha256 {run.state_sha256}."
     header = "".join(map(_comment, (origin, *deviations, *needs)))
@@ -152,7 +152,7 @@ def _differences(loaded: Scenario, recorded: Scenario) -> Iterator[str]:
             replace(election, rule=None, params={}) if election.rule else election,
         ),
         "bus": (loaded.bus, recorded.bus),
-        "link": (loaded.standing_links, recorded.standing_links),
+        "link": (loaded.initial_link_faults, recorded.initial_link_faults),
     }
     for loaded_board, recorded_board in zip(loaded.boards, recorded.boards, strict=True):
         mcu = recorded_board.mcu and replace(recorded_board.mcu, elf_sha256=None)

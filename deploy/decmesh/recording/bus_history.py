@@ -53,7 +53,7 @@ class BusHistoryBuilder:
         rows, loads, sent = chunk.rows(self._ticks.start, self._ticks.stop), [], []
         for record, frames in zip(chunk.records.ticks[rows], chunk.answers[rows], strict=True):
             answers = [None if frame is NO_FRAME else frame for frame in frames]
-            for answer, neighbours in zip(answers, bus.layout.near, strict=True):
+            for answer, neighbours in zip(answers, bus.layout.adjacency, strict=True):
                 if answer and len(answer.links) != len(neighbours):
                     raise ValueError(
                         f"expected {len(neighbours)} receipts, got {len(answer.links)}"

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, Integers, blockwise
-from protocol.robot.body_changes import Refit, heard_of
+from protocol.robot.body_changes import Refit, restore_com_forward
 from protocol.robot.scenario import BoardSettings
 
 Boards = Sequence[BoardSettings]
@@ -25,12 +25,12 @@ def bodies(run: Trajectory) -> Iterator[tuple[int, Boards]]:
             if tick - run.start_tick > since:
                 yield since, tuple(boards)
                 since = tick - run.start_tick
-            segment = heard_of(event.sheet, run.scenario.boards[event.link].link)
+            segment = restore_com_forward(event.spec, run.scenario.boards[event.link].link)
             boards[event.link] = replace(boards[event.link], link=segment)
     yield since, tuple(boards)
 
 
-def as_it_was(
+def measure_body(
     run: Trajectory,
     states: Integers,
     orientations_rad: Floats,

@@ -12,7 +12,7 @@ from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import NO_EPOCH, NO_TICK, Report, TorqueFrame, decode
 from protocol.wire.trace import HeardFrame, Trace
-from protocol.wire.trace_differences import decode_account
+from protocol.wire.trace_differences import decode_trace_message
 
 FRAMES_PER_CHUNK = 768
 """Torque frames per chunk, which gives about 1 MB of messages."""
@@ -54,7 +54,7 @@ class RecordChunk:
     def traces(self) -> list[tuple[int, Trace | HeardFrame]]:
         """The decoded traces and forwarded frames, each with the board that sent it."""
         entries = self.records.realtime
-        return [(board, decode_account(frame)) for board, frame in entries if board != PLANT]
+        return [(board, decode_trace_message(frame)) for board, frame in entries if board != PLANT]
 
     @cached_property
     def events(self) -> list[tuple[int, Event]]:
@@ -98,7 +98,7 @@ def chunked(parts: Iterable[Spool]) -> Iterator[RecordChunk]:
 
 
 def _last_tick(scenario: Scenario, board: int, frame: Any) -> int:
-    trace = None if board == PLANT else decode_account(frame)
+    trace = None if board == PLANT else decode_trace_message(frame)
     if not isinstance(trace, Trace):
         return NO_TICK
     return trace.lived[-1].slot * (scenario.boards[board].ticks_per_period or 1)

@@ -43,7 +43,7 @@ class FrameOutcome(Struct, frozen=True, gc=False):
     """A frame whose delivery status is known."""
 
     link: tuple[int, int]
-    said_tick: int
-    fate: DeliveryStatus
-    heard_tick: int
+    sent_tick: int
+    delivery: DeliveryStatus
+    consumed_tick: int
     """Tick in which the frame was first consumed, or `NEVER`."""

@@ -17,7 +17,7 @@ import numpy as np
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
 from decmesh.tabular.columns import ColumnBuffer, Integers
 from decmesh.upgrade.origin import Origin
-from module_agent.firmware.frame_writer import NOTHING_SEEN
+from module_agent.firmware.frame_writer import EMPTY_BODY_FIELDS
 from module_agent.firmware.quorum import encode_votes
 from protocol.robot.quorum import vote_round
 from protocol.robot.scenario import Scenario
@@ -68,7 +68,9 @@ class ElectionTrafficBuilder:
         bus = self._scenario.bus
         if frame.silent or (bus is not None and frame.tick % bus.every_ticks):
             return
-        receivers = [other for other in self._scenario.near[board] if frames[other] is not NO_FRAME]
+        receivers = [
+            other for other in self._scenario.adjacency[board] if frames[other] is not NO_FRAME
+        ]
         payload = self._payload(frame)
         sums[0] += len(receivers)
         if self._scenario.run.link_frame == "compact":
@@ -98,4 +100,4 @@ def _link_frame(frame: TorqueFrame, payload: tuple[float, ...]) -> bytes:
     tick = frame.tick
     head = frame.run_id, frame.incarnation, tick, tick - 1
     vote = frame.epoch, frame.round, 0.0, frame.candidate
-    return encode(LinkFrame._make((*head, *vote, tick, 0, *NOTHING_SEEN, payload, 0)))
+    return encode(LinkFrame._make((*head, *vote, tick, 0, *EMPTY_BODY_FIELDS, payload, 0)))

@@ -93,7 +93,7 @@ def epochs(trajectory: Trajectory) -> Epochs | None:
     if not election.enabled:
         return None
     numbers = epoch_numbers(trajectory)
-    find = _in_lockstep if trajectory.scenario.realtime is None else _without_barrier
+    find = _in_lockstep if trajectory.scenario.realtime is None else _in_realtime
     columns: dict[str, ColumnBuffer] = {}
     for block in blocks(len(numbers), max(1, BLOCK_ROWS // election.period_ticks)):
         part = _by_estimates(trajectory, find(trajectory, np.array(numbers[block], np.int64)))
@@ -162,7 +162,7 @@ def _in_lockstep(trajectory: Trajectory, number: Integers) -> Epochs:
         begun[has_members],
     )
     rows, boards = round_rows(trajectory, number), np.arange(len(trajectory.joints))
-    knows_maximum = _known(trajectory, number, rows, members)
+    knows_maximum = _knows_maximum(trajectory, number, rows, members)
     return Epochs(
         number=number,
         first_tick=start + first,
@@ -189,7 +189,7 @@ def _crashed(
     return np.asarray((failed & members).any(axis=1))
 
 
-def _known(
+def _knows_maximum(
     trajectory: Trajectory, number: Integers, rows: Integers, members: NDArray[np.bool_]
 ) -> NDArray[np.bool_]:
     """Return whether each board knew the maximum after each round, (E, R + 1, N) like `rows`."""
@@ -213,7 +213,7 @@ def _first(flags: NDArray[np.bool_]) -> Integers:
     return np.where(flags.any(axis=1), flags.argmax(axis=1), NOT_KNOWN)
 
 
-def _without_barrier(trajectory: Trajectory, number: Integers) -> Epochs:
+def _in_realtime(trajectory: Trajectory, number: Integers) -> Epochs:
     """Find the epochs of a realtime run.
 
     Boards estimate the plant's tick, so they may begin and leave an epoch a few ticks early.
@@ -230,7 +230,9 @@ def _without_barrier(trajectory: Trajectory, number: Integers) -> Epochs:
     known_after = np.full(members.shape, NOT_KNOWN, np.int64)
     for row, (epoch, last) in enumerate(zip(number, latch, strict=True)):
         window = slice(max(0, int(epoch) * period - start - early), int(last) + 1)
-        w_rad[row], known_after[row] = _heard(trajectory, window, int(epoch), members[row])
+        w_rad[row], known_after[row] = _realtime_progress(
+            trajectory, window, int(epoch), members[row]
+        )
     settled = (known_after != NOT_KNOWN) | ~members
     return Epochs(
         number=number,
@@ -245,7 +247,7 @@ def _without_barrier(trajectory: Trajectory, number: Integers) -> Epochs:
     )
 
 
-def _heard(
+def _realtime_progress(
     trajectory: Trajectory, window: slice, epoch: int, members: NDArray[np.bool_]
 ) -> tuple[Floats, Integers]:
     """Return each member's initial urgency and the rounds until it knew the maximum.

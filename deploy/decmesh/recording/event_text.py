@@ -46,11 +46,13 @@ from protocol.robot.sensors import ALL, OK
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 from protocol.robot.structure import all_pairs
 
-ALL_LINKS, APART, NO_BOARD = "all links", "partitioned", "no board"
+ALL_LINKS, PARTITIONED, NO_BOARD = "all links", "partitioned", "no board"
 Pair = tuple[int, int]
-Trouble = BoardFault | Departure | MidwayDeparture | FrameWaived | StaleTorque | ModuleRejection
+ProblemEvent = (
+    BoardFault | Departure | MidwayDeparture | FrameWaived | StaleTorque | ModuleRejection
+)
 """Uncommanded events that deserve a warning."""
-OfBoard = (
+BoardEvent = (
     Ready
     | Admission
     | Departure
@@ -81,34 +83,36 @@ class EventFormatter:
         """Initial parameters of each directed link."""
 
     @classmethod
-    def of(cls, scenario: Scenario) -> Self:
+    def from_scenario(cls, scenario: Scenario) -> Self:
         """Create a formatter with the names and links of a scenario."""
-        links = {pair: scenario.standing_link(*pair) for pair in all_pairs(scenario.near)}
+        links = {
+            pair: scenario.initial_link_parameters(*pair) for pair in all_pairs(scenario.adjacency)
+        }
         return cls(scenario.joints, scenario.link_names, scenario.run.tick_s, links)
 
-    def standing(self) -> Iterator[str]:
+    def initial_faults(self) -> Iterator[str]:
         """Yield a description of each distinct link fault that is present from the start."""
         for parameters in dict.fromkeys(self.links.values()):
             if parameters == PERFECT:
                 continue
             faulty = [pair for pair, initial in self.links.items() if initial == parameters]
             named = [] if len(faulty) == len(self.links) else faulty
-            text = faults_in_words(parameters._asdict(), self.tick_s)
+            text = describe_link_faults(parameters._asdict(), self.tick_s)
             yield f"{self._links(tuple(named))}, from the start: {text}"
 
     def event(self, event: Event) -> str:
         """Describe an event in one clause."""
         if isinstance(event, LinkCommand):
-            return f"{self._links(event.pairs)}: {self._of_links(event)}"
+            return f"{self._links(event.pairs)}: {self._link_text(event)}"
         if isinstance(event, Disturbance | BodyCommand | Refit):
-            return f"{self.segments[event.link]}: {self._of_body(event)}"
+            return f"{self.segments[event.link]}: {self._body_text(event)}"
         if isinstance(event, SupportCommand):
-            return f"the support begins to {self.moved(event)}"
+            return f"the support begins to {self.support_motion(event)}"
         if isinstance(event, FrameWaived | Sides | Tipping):
-            return self._of_robot(event)
+            return self._robot_text(event)
         if isinstance(event, ReferenceChange | SensorFault | Plugging | Attach):
-            return f"{self.joints[event.board]}: {self._of_command(event)}"
-        return f"{self.joints[event.board]}: {_of_board(event)}"
+            return f"{self.joints[event.board]}: {self._command_text(event)}"
+        return f"{self.joints[event.board]}: {_board_text(event)}"
 
     def label(self, event: Disturbance) -> str:
         """Return a short label for a disturbance, for use in a timeline."""
@@ -120,28 +124,28 @@ class EventFormatter:
             case _:
                 assert_never(event)
 
-    def _of_links(self, event: LinkCommand) -> str:
+    def _link_text(self, event: LinkCommand) -> str:
         match event:
             case LinkChange(_, changes):
-                return faults_in_words(changes, self.tick_s)
+                return describe_link_faults(changes, self.tick_s)
             case LinkRepair():
                 return "faults cleared"
             case _:
                 assert_never(event)
 
-    def _of_body(self, event: Disturbance | BodyCommand | Refit) -> str:
+    def _body_text(self, event: Disturbance | BodyCommand | Refit) -> str:
         match event:
             case Push(_, force_n, ticks):
                 return f"pushed with {force_n:+g} N{self._during(ticks)}"
             case Wrench(_, at_m):
                 point = f"wrench applied {at_m:g} m from its joint"
-                return f"{point}, {_wrench(event)}, {in_words(event.stimulus)}"
+                return f"{point}, {_wrench(event)}, {describe_stimulus(event.stimulus)}"
             case Load(_, mass_kg, at_m):
                 action = "added" if mass_kg >= 0.0 else "removed"
                 return f"{abs(mass_kg):g} kg {action}, {at_m:g} m from its joint"
             case Swap(_, mass_kg):
                 return f"replaced by a segment of {mass_kg:g} kg"
-            case Refit() if event.sheet == PLACEHOLDER:
+            case Refit() if event.spec == PLACEHOLDER:
                 return f"module detached; energy change {event.energy_j:+.3g} J"
             case Refit(_, mass_kg, _, com_m, _, energy_j):
                 segment = f"now {mass_kg:.4g} kg, centre of mass {com_m:.3g} m from its joint"
@@ -149,31 +153,31 @@ class EventFormatter:
             case _:
                 assert_never(event)
 
-    def moved(self, event: SupportCommand) -> str:
+    def support_motion(self, event: SupportCommand) -> str:
         """Describe the kind, amplitude and waveform of a support motion."""
         match event:
             case Tilt(size_rad, stimulus):
-                return f"tilt, {math.degrees(size_rad):g}°, {in_words(stimulus)}"
+                return f"tilt, {math.degrees(size_rad):g}°, {describe_stimulus(stimulus)}"
             case Translation(size_m, stimulus):
-                return f"move forward, {100.0 * size_m:g} cm, {in_words(stimulus)}"
+                return f"move forward, {100.0 * size_m:g} cm, {describe_stimulus(stimulus)}"
             case _:
                 assert_never(event)
 
-    def _of_robot(self, event: FrameWaived | Sides | Tipping) -> str:
+    def _robot_text(self, event: FrameWaived | Sides | Tipping) -> str:
         match event:
             case FrameWaived(sender, receiver):
                 return (
                     f"{self.joints[receiver]}: continues without a frame from {self.joints[sender]}"
                 )
             case Sides(sides):
-                status = APART if len(sides) > 1 else "connected"
-                return f"{status}: {sides_in_words(sides, self.joints) or NO_BOARD}"
+                status = PARTITIONED if len(sides) > 1 else "connected"
+                return f"{status}: {describe_sides(sides, self.joints) or NO_BOARD}"
             case Tipping(begins):
                 return "the foot begins to tip" if begins else "the foot is flat again"
             case _:
                 assert_never(event)
 
-    def _of_command(self, event: ReferenceChange | SensorFault | Plugging | Attach) -> str:
+    def _command_text(self, event: ReferenceChange | SensorFault | Plugging | Attach) -> str:
         match event:
             case ReferenceChange(_, reference_rad):
                 return f"reference {math.degrees(reference_rad):g}°"
@@ -195,10 +199,10 @@ class EventFormatter:
         return f" for {1e3 * ticks * self.tick_s:g} ms" if ticks else ""
 
     def _links(self, pairs: Pairs) -> str:
-        return ", ".join(lanes_in_words(pairs, self.joints)) if pairs else ALL_LINKS
+        return ", ".join(link_lanes(pairs, self.joints)) if pairs else ALL_LINKS
 
 
-def _of_board(event: OfBoard) -> str:
+def _board_text(event: BoardEvent) -> str:
     match event:
         case Ready():
             description = "start-up complete"
@@ -223,7 +227,7 @@ def _of_board(event: OfBoard) -> str:
     return description
 
 
-def faults_in_words(faults: dict[str, float], tick_s: float) -> str:
+def describe_link_faults(faults: dict[str, float], tick_s: float) -> str:
     """List the faulty parameters or, if a change has none, the parameters that it clears."""
     if faults.get("cut"):
         return "cut"
@@ -237,7 +241,7 @@ def faults_in_words(faults: dict[str, float], tick_s: float) -> str:
     return ", ".join(faulty) or f"{', '.join(cleared)} cleared"
 
 
-def election_in_words(epoch: int, elected: Sequence[str]) -> str:
+def describe_election(epoch: int, elected: Sequence[str]) -> str:
     """Describe a failed election by the boards that it enabled."""
     if len(elected) == 1:
         return f"epoch {epoch}: {elected[0]} enabled without agreement"
@@ -245,12 +249,12 @@ def election_in_words(epoch: int, elected: Sequence[str]) -> str:
     return f"epoch {epoch}: {winners}"
 
 
-def sides_in_words(sides: Sequence[Sequence[int]], joints: Sequence[str]) -> str:
+def describe_sides(sides: Sequence[Sequence[int]], joints: Sequence[str]) -> str:
     """List the boards on each side of a partition."""
     return " | ".join(", ".join(joints[board] for board in side) for side in sides)
 
 
-def lanes_in_words(pairs: Sequence[Pair], joints: Sequence[str]) -> dict[str, int]:
+def link_lanes(pairs: Sequence[Pair], joints: Sequence[str]) -> dict[str, int]:
     """Return link names with their sort order. Opposite directions of a link share one name."""
     lanes = {}
     for sender, receiver in pairs:
@@ -263,7 +267,7 @@ def lanes_in_words(pairs: Sequence[Pair], joints: Sequence[str]) -> dict[str, in
     return lanes
 
 
-def in_words(stimulus: Stimulus) -> str:
+def describe_stimulus(stimulus: Stimulus) -> str:
     """Describe the waveform of a stimulus."""
     match stimulus:
         case Prts(states, _, cycles):

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from decmesh.recording.arrays import Recording
-from decmesh.recording.changing_body import as_it_was
+from decmesh.recording.changing_body import measure_body
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.mcap.channels import EVENT
@@ -23,17 +23,17 @@ from decmesh.recording.table_files import Column, Table, sparse
 from decmesh.tabular.columns import Integers, blocks
 from plant_server.body.foot_state import FootState
 from protocol.robot.events import LinkParameters, tag_of, values_of
-from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, named
+from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, fields_with_names
 from protocol.robot.states import State
 
 CELLS_PER_BLOCK = 24_576
 """Rows times joints."""
 CHANGES = "changes"
 """The only event field that is expanded into one column per entry."""
-NOTHING: dict[str, Any] = {"boolean": -1, "integer": -1, "number": nan}
+FILL_VALUES: dict[str, Any] = {"boolean": -1, "integer": -1, "number": nan}
 """Fill value for missing cells in npz, by field type. Other types use the empty string."""
 EVENT_COLUMNS = {
-    name: NOTHING.get(schema["type"], "")
+    name: FILL_VALUES.get(schema["type"], "")
     for name, schema in EVENT.fields.items()
     if name not in ("tick", "what", CHANGES)
 } | dict.fromkeys(LinkParameters._fields, nan)
@@ -72,7 +72,7 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
         yield f"{joint}_rate_rad_s", run.rates_rad_s[:-1, board]
         yield f"{joint}_torque_nm", run.torques_nm[:, board]
         yield f"{joint}_controlled_rad", run.controlled_rad[:, board]
-        yield f"{joint}_state", _words(run.state[:, board], State)
+        yield f"{joint}_state", _enum_names(run.state[:, board], State)
         yield f"{joint}_enabled", run.enabled[:, board]
         yield f"{joint}_epoch", run.epoch[:, board]
         yield f"{joint}_round", run.round[:, board]
@@ -81,14 +81,14 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
         yield f"{joint}_answered_ns", recording.answered_ns[rows, board]
         yield f"{joint}_taken_up_ns", recording.taken_up_ns[rows, board]
         yield f"{joint}_decided_ns", recording.decided_ns[rows, board]
-        yield f"{joint}_said_ns", recording.said_ns[rows, board]
+        yield f"{joint}_said_ns", recording.all_sent_ns[rows, board]
     if run.support is not None:
         for name, values in zip(SupportState._fields, run.support[:-1].T, strict=True):
             yield f"support_{name}", values
     if run.foot is not None:
         for name, values in zip(FootState._fields, run.foot[:-1].T, strict=True):
             yield f"foot_{name}", values
-    com_x_m, com_y_m = as_it_was(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
+    com_x_m, com_y_m = measure_body(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
     yield "com_x_m", com_x_m
     yield "com_y_m", com_y_m
     for link, name in enumerate(run.scenario.link_names):
@@ -97,8 +97,8 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
     yield "plant_closed_ns", recording.closed_ns[rows]
     for (sender, receiver), frames in recording.links.items():
         link_name = f"{run.joints[sender]}_to_{run.joints[receiver]}"
-        yield f"{link_name}_fate", _words(frames.fate[rows], DeliveryStatus)
-        yield f"{link_name}_heard_tick", frames.heard_tick[rows]
+        yield f"{link_name}_fate", _enum_names(frames.delivery[rows], DeliveryStatus)
+        yield f"{link_name}_heard_tick", frames.consumed_tick[rows]
         yield f"{link_name}_size_bytes", frames.frame_bytes[rows]
         yield f"{link_name}_sent_ns", frames.sent_ns[rows]
         yield f"{link_name}_arrived_ns", frames.arrived_ns[rows]
@@ -122,7 +122,7 @@ def _events(recording: Recording) -> Table:
     run = recording.trajectory
     events = [entry for entry in run.events if max(entry[0], 0) >= run.start_tick]
     ticks = np.array([tick for tick, _ in events], np.int64)
-    named_fields = [_flat(named(event, run.scenario)) for _, event in events]
+    named_fields = [_flat(fields_with_names(event, run.scenario)) for _, event in events]
     return {
         "tick": ticks,
         "time_s": ticks * run.tick_s,
@@ -148,7 +148,7 @@ def _flat(fields: dict[str, Any]) -> dict[str, Any]:
     return fields
 
 
-def _words(numbers: Integers, kind: type[IntEnum]) -> Column:
+def _enum_names(numbers: Integers, kind: type[IntEnum]) -> Column:
     """Convert enum values to their lower-case names."""
     names = {0: ABSENT, **{member.value: member.name.lower() for member in kind}}
     return np.array([names[number] for number in range(len(names))], np.str_)[numbers]

@@ -19,9 +19,9 @@ from typing import Any
 import msgspec
 
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
-from decmesh.recording.replay.torque_comparison import REFUSED
+from decmesh.recording.replay.torque_comparison import REJECTION_COUNTERS
 from plant_server.session.record import Outcome
-from protocol.robot.scenario import Scenario, meaning
+from protocol.robot.scenario import Scenario, digest_input
 from protocol.wire.frames import TorqueFrame
 
 _pack = msgspec.msgpack.Encoder().encode
@@ -31,7 +31,7 @@ class LogicalDigest:
     """Hashes a recording chunk by chunk."""
 
     def __init__(self, scenario: Scenario) -> None:
-        self._hash = sha256(_pack([meaning(scenario)]))
+        self._hash = sha256(_pack([digest_input(scenario)]))
         self._outcome: Outcome | None = None
 
     def add(self, chunk: RecordChunk) -> None:
@@ -52,6 +52,6 @@ def _frame(frame: TorqueFrame) -> tuple[Any, ...] | None:
     """Return the fields as on the wire. Unused optional ones would change earlier digests."""
     if frame is NO_FRAME:
         return None
-    counted = 0 if frame.counter in REFUSED else frame.counted
+    counted = 0 if frame.counter in REJECTION_COUNTERS else frame.counted
     receipts: Any = [receipt if receipt.sent_bytes else receipt[:-1] for receipt in frame.links]
     return frame._replace(counted=counted, links=receipts).sent_fields()

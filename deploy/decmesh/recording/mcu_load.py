@@ -98,8 +98,10 @@ class McuLoadBuilder:
 class _BoardLoad:
     def __init__(self, spec: McuSpec, tick_s: float) -> None:
         self.histogram: Counter[int] = Counter()
-        self._sheet, self.budget = spec, spec.budget(tick_s)
-        self._most = self._overruns = self._stack_bytes = self._flash_bytes = self._ram_bytes = 0
+        self._spec, self.budget = spec, spec.budget(tick_s)
+        self._instructions_max = self._overruns = self._stack_bytes = self._flash_bytes = (
+            self._ram_bytes
+        ) = 0
         self._first_overrun_tick: int | None = None
         self._profile: dict[int, FunctionShare] = {}
         self._previous_profile: dict[int, FunctionShare] = {}
@@ -120,14 +122,14 @@ class _BoardLoad:
     def _count(self, tick: int, instructions: int) -> None:
         dropped = max(0, instructions.bit_length() - SIGNIFICANT_BITS)
         self.histogram[instructions >> dropped << dropped] += 1
-        self._most = max(self._most, instructions)
+        self._instructions_max = max(self._instructions_max, instructions)
         if instructions > self.budget:
             self._overruns += 1
             if self._first_overrun_tick is None:
                 self._first_overrun_tick = tick
 
     def finish(self) -> McuLoad:
-        spec = self._sheet
+        spec = self._spec
         profile = max(self._profile, self._previous_profile, key=len)  # The last may be partial.
         return McuLoad(
             core=spec.core,
@@ -139,8 +141,8 @@ class _BoardLoad:
             first_overrun_tick=self._first_overrun_tick,
             load_p50=self._percentile(50) / self.budget,
             load_p99=self._percentile(99) / self.budget,
-            load_max=self._most / self.budget,
-            instructions_max=self._most,
+            load_max=self._instructions_max / self.budget,
+            instructions_max=self._instructions_max,
             stack_bytes=self._stack_bytes,
             flash_bytes=self._flash_bytes,
             ram_bytes=self._ram_bytes,

@@ -9,9 +9,9 @@ from pathlib import Path
 import numpy as np
 
 from decmesh.failure import FailedError
-from decmesh.launch.twin import no_collector
-from decmesh.progress import ticks_shown
-from decmesh.recording.arrays import NOT_HEARD, LinkHistory, Recording
+from decmesh.launch.twin import gc_disabled
+from decmesh.progress import tick_progress
+from decmesh.recording.arrays import NOT_CONSUMED, LinkHistory, Recording
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import NEVER, DeliveryStatus
 from decmesh.recording.epochs import epochs
@@ -22,12 +22,12 @@ from decmesh.recording.replay.regenerated import regenerate
 from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import ALL_TICKS, WHOLE_RUN, TimeRange
 from decmesh.recording.trajectory import Trajectory, TrajectoryBuilder
-from decmesh.recording.wall_times import WallTimeBuilder, clocks_shared, efforts
+from decmesh.recording.wall_times import WallTimeBuilder, clocks_shared, resource_usage
 from decmesh.tabular.columns import ColumnBuffer, Integers, blockwise
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 
-FATES = {status.name.lower(): int(status) for status in DeliveryStatus}
+STATUS_BY_NAME = {status.name.lower(): int(status) for status in DeliveryStatus}
 UNUSED = frozenset(
     kind.name for kind in (channels.OBSERVATION, channels.EPOCH, *viewer_schema.CHANNELS.values())
 )
@@ -37,7 +37,7 @@ UNUSED = frozenset(
 def read_recording(path: Path, time_range: TimeRange = WHOLE_RUN) -> Recording:
     """Read a run folder, an MCAP file or a spool, showing progress. Raises `FailedError`."""
     source = RecordSource(path)
-    with ticks_shown("reading", source.scenario) as on_tick:
+    with tick_progress("reading", source.scenario) as on_tick:
         return collect(source, time_range, on_tick, links=True)
 
 
@@ -58,7 +58,7 @@ def collect(
         chunks = _with_regenerated_links(source)
     else:
         chunks = source.chunks(ticks, UNUSED if links else UNUSED | {channels.LINK.name})
-    with source.validating(), no_collector():
+    with source.validating(), gc_disabled():
         builder = RecordingBuilder(source.scenario, ticks, links=links)
         for chunk in chunks:
             builder.add(chunk)
@@ -97,8 +97,8 @@ class RecordingBuilder:
         for part in (self._motion, self._times, self._digest, self._links, self._realtime):
             if part is not None:
                 part.add(chunk)
-        if stored := chunk.stored.get(topics.REFUSED):
-            self._rejections = channels.REFUSED.decode(stored)[-1]
+        if stored := chunk.stored.get(topics.REJECTIONS):
+            self._rejections = channels.REJECTIONS.decode(stored)[-1]
         self._last = chunk
         if chunk.records.ticks:
             self.next_tick = chunk.records.ticks[-1].tick + 1
@@ -119,10 +119,10 @@ class RecordingBuilder:
             answered_ns=plant_ns[:, 2:],
             taken_up_ns=boards_ns[:-1, :, 0],
             decided_ns=boards_ns[:-1, :, 1],
-            said_ns=boards_ns[:-1, :, 2],
+            all_sent_ns=boards_ns[:-1, :, 2],
             epochs=epochs(run),
             links=self._links.finish(run, boards_ns, rejections) if self._links else {},
-            refused_by_network=[
+            network_rejections=[
                 {
                     entry.reason: entry.frames
                     for entry in rejections.by_network
@@ -130,7 +130,7 @@ class RecordingBuilder:
                 }
                 for joint in run.joints
             ],
-            processes=efforts(run.joints, last.records.facts, self._times.latest),
+            processes=resource_usage(run.joints, last.records.facts, self._times.latest),
             clocks_shared=clocks_shared(last.records.facts, self._times.latest),
             next_tick=self.next_tick,
             realtime=self._realtime.finish(run) if self._realtime else None,
@@ -143,11 +143,13 @@ class _LinkBuilder:
     def __init__(self, scenario: Scenario, ticks: range) -> None:
         self._joints, self._ticks = scenario.joints, ticks
         self._pairs = [
-            (other, board) for board, neighbours in enumerate(scenario.near) for other in neighbours
+            (other, board)
+            for board, neighbours in enumerate(scenario.adjacency)
+            for other in neighbours
         ]
         self._columns = [
             ColumnBuffer(np.int64, len(self._pairs), fill=fill)
-            for fill in (DeliveryStatus.UNSAID, NOT_HEARD, 0)
+            for fill in (DeliveryStatus.UNSAID, NOT_CONSUMED, 0)
         ]
 
     def add(self, chunk: RecordChunk) -> None:
@@ -156,7 +158,13 @@ class _LinkBuilder:
         for link, (sender, receiver) in enumerate(self._pairs):
             stored = chunk.stored.get(topics.link(self._joints[sender], self._joints[receiver]), [])
             rows += [
-                (frame.tick - first, link, FATES[frame.fate], frame.heard_tick, frame.frame_bytes)
+                (
+                    frame.tick - first,
+                    link,
+                    STATUS_BY_NAME[frame.fate],
+                    frame.heard_tick,
+                    frame.frame_bytes,
+                )
                 for frame in channels.LINK.decode(
                     stored, "tick", "fate", "heard_tick", "frame_bytes"
                 )
@@ -164,7 +172,7 @@ class _LinkBuilder:
             ]
         if rows:
             row, links, delivery, consumed_tick, size = np.array(rows, np.int64).T
-            consumed_tick[consumed_tick == NEVER] = NOT_HEARD
+            consumed_tick[consumed_tick == NEVER] = NOT_CONSUMED
             for column, values in zip(self._columns, (delivery, consumed_tick, size), strict=True):
                 column.put(row, links, values)
 
@@ -176,12 +184,14 @@ class _LinkBuilder:
         return {
             (sender, receiver): LinkHistory(
                 sent=present[:, sender],
-                fate=delivery[:, link],
-                heard_tick=consumed_tick[:, link],
+                delivery=delivery[:, link],
+                consumed_tick=consumed_tick[:, link],
                 frame_bytes=size[:, link],
                 sent_ns=boards_ns[:-1, sender, 1],
-                arrived_ns=boards_ns[1:, receiver, 3 + run.scenario.near[receiver].index(sender)],
-                refused={
+                arrived_ns=boards_ns[
+                    1:, receiver, 3 + run.scenario.adjacency[receiver].index(sender)
+                ],
+                rejected={
                     entry.reason: entry.frames
                     for entry in rejections.by_link
                     if (entry.sender, entry.receiver) == (joints[sender], joints[receiver])

@@ -28,7 +28,7 @@ from protocol.wire.frames import NO_TICK
 from protocol.wire.trace import Mark, TickTrace, Trace
 
 US_PER_MS = 1e3
-TURN_FIELDS = ("incarnation", *TickTrace._fields[:-1])
+ITERATION_FIELDS = ("incarnation", *TickTrace._fields[:-1])
 """The columns of a table of loop iterations; the newest tick of each neighbour follows."""
 
 
@@ -115,7 +115,9 @@ class RealtimeBuilder:
 
     def __init__(self, scenario: Scenario, ticks: range) -> None:
         self._scenario, self._ticks, boards = scenario, ticks, len(scenario.boards)
-        self._turns = [ColumnBuffer(np.int64, len(TURN_FIELDS) + len(n)) for n in scenario.near]
+        self._iterations = [
+            ColumnBuffer(np.int64, len(ITERATION_FIELDS) + len(n)) for n in scenario.adjacency
+        ]
         self._sent_ms = ColumnBuffer(float, boards, fill=np.nan)
         """Time at which each board sent the frames that carry each tick."""
         self._torque_tick = ColumnBuffer(np.int64, boards)
@@ -139,9 +141,9 @@ class RealtimeBuilder:
                 rows[board].append((trace.incarnation, *iteration[:-1], *newest))
         stop = min(stop, first + self._torque_tick.rows + AHEAD_TICKS_MAX)
         for board, entries in rows.items():
-            iterations = _Turns(np.array(entries, np.int64), self._scenario, board)
+            iterations = _Iterations(np.array(entries, np.int64), self._scenario, board)
             kept = (iterations.tick >= first) & (iterations.tick < stop)
-            self._turns[board].append(iterations.table[kept])
+            self._iterations[board].append(iterations.table[kept])
             self._sent_ms.put(iterations.tick[kept] - first, board, iterations.sent_ms[kept])
         for board, frames in enumerate(zip(*answers, strict=True)):
             unused = {
@@ -159,7 +161,7 @@ class RealtimeBuilder:
         assert settings is not None
         sent_ms = self._sent_ms.finish(self._sent_ms.rows + 1)
         unused = self._unused.finish(len(sent_ms))
-        tables = [iterations.finish() for iterations in self._turns]
+        tables = [iterations.finish() for iterations in self._iterations]
         traced = [len(table) > 0 for table in tables]
         torque_tick = self._torque_tick.finish(run.ticks)
         analysis = _TimingAnalysis(run, sent_ms, torque_tick, unused, traced)
@@ -177,8 +179,8 @@ class RealtimeBuilder:
         )
 
 
-class _Turns:
-    """Consecutive loop iterations of one board; indexing gives a column of `TURN_FIELDS`."""
+class _Iterations:
+    """Consecutive loop iterations of one board; indexing gives a column of `ITERATION_FIELDS`."""
 
     def __init__(self, table: Integers, scenario: Scenario, board: int) -> None:
         self.table = table
@@ -187,11 +189,11 @@ class _Turns:
         self.sent_ms = self.woke_ms + self["busy_us"] / US_PER_MS
 
     def __getitem__(self, name: str) -> Integers:
-        return self.table[:, TURN_FIELDS.index(name)]
+        return self.table[:, ITERATION_FIELDS.index(name)]
 
     def newest_tick(self, link: int) -> Integers:
         """Return the tick of the newest frame that had arrived on a link."""
-        return self.table[:, len(TURN_FIELDS) + link]
+        return self.table[:, len(ITERATION_FIELDS) + link]
 
 
 class _TimingAnalysis:
@@ -212,9 +214,11 @@ class _TimingAnalysis:
         scenario, tick_ms = self._run.scenario, self.tick_ms
         period_ms = (scenario.boards[board].ticks_per_period or 1) * tick_ms
 
-        def column(compute: Callable[[_Turns], Any], overlap: int = 0) -> Any:
+        def column(compute: Callable[[_Iterations], Any], overlap: int = 0) -> Any:
             def part(rows: slice) -> Any:
-                return compute(_Turns(table[rows.start : rows.stop + overlap], scenario, board))
+                return compute(
+                    _Iterations(table[rows.start : rows.stop + overlap], scenario, board)
+                )
 
             return blockwise(len(table), part)
 
@@ -233,12 +237,14 @@ class _TimingAnalysis:
             ),
             neighbour_age_ms={
                 other: column(self._neighbour_ages_ms(board, link))
-                for link, other in enumerate(scenario.near[board])
+                for link, other in enumerate(scenario.adjacency[board])
             },
             torque_age_ms=blockwise(self._run.ticks, partial(self._torque_ages_ms, board)),
             torque_stale_ticks=self._stale_ticks(board),
             decision_ms=self._decisions_ms(
-                _Turns(column(lambda t: t.table[t["marks"] & Mark.LATCHED > 0]), scenario, board)
+                _Iterations(
+                    column(lambda t: t.table[t["marks"] & Mark.LATCHED > 0]), scenario, board
+                )
             ),
         )
 
@@ -246,13 +252,13 @@ class _TimingAnalysis:
         """Yield the gaps in a board's links, except those that a stalled board explains."""
         run, scenario = self._run, self._run.scenario
         periods = [settings.ticks_per_period or 1 for settings in scenario.boards]
-        for link, other in enumerate(scenario.near[board]):
+        for link, other in enumerate(scenario.adjacency[board]):
             arrivals = (
                 Arrivals(
                     iterations.tick, iterations.newest_tick(link), self._present(other, iterations)
                 )
                 for iterations in (
-                    _Turns(table[rows], scenario, board) for rows in blocks(len(table))
+                    _Iterations(table[rows], scenario, board) for rows in blocks(len(table))
                 )
             )
             sender, receiver = run.joints[other], run.joints[board]
@@ -278,18 +284,18 @@ class _TimingAnalysis:
         ages: Floats = now_ms - np.where(np.isnan(sent_ms), ticks * self.tick_ms, sent_ms)
         return np.maximum(ages, 0.0)  # Two estimates of one clock can differ slightly.
 
-    def _present(self, other: int, iterations: _Turns) -> Flags:
+    def _present(self, other: int, iterations: _Iterations) -> Flags:
         present = np.zeros(len(iterations.table), bool)
         for tick, event in self._run.events:
             if isinstance(event, Admission | Departure) and event.board == other:
                 present[iterations["seen_tick"] >= tick] = isinstance(event, Admission)
         return present
 
-    def _neighbour_ages_ms(self, board: int, link: int) -> Callable[[_Turns], Floats]:
+    def _neighbour_ages_ms(self, board: int, link: int) -> Callable[[_Iterations], Floats]:
         """Return a function that gives the frame ages of consecutive blocks of iterations."""
-        other, carried = self._run.scenario.near[board][link], NO_TICK
+        other, carried = self._run.scenario.adjacency[board][link], NO_TICK
 
-        def ages_ms(iterations: _Turns) -> Floats:
+        def ages_ms(iterations: _Iterations) -> Floats:
             nonlocal carried
             # The trace has the newest frame that arrived; the receipt shows whether it was used.
             # The frames of a board that has left do not age into its successor's time.
@@ -307,7 +313,7 @@ class _TimingAnalysis:
         now_ms = (self._run.start_tick + np.arange(rows.start, rows.stop)) * self.tick_ms
         return self._ages_ms(now_ms, board, self._torque_tick[rows, board])
 
-    def _decisions_ms(self, latches: _Turns) -> Floats:
+    def _decisions_ms(self, latches: _Iterations) -> Floats:
         period, epochs = self._run.scenario.election.period_ticks, self.epochs
         number = latches.tick // period
         kept = (number >= epochs.start) & (number < epochs.stop)
@@ -327,7 +333,7 @@ class _TimingAnalysis:
         return ticks if since is None else ticks + run.end_tick - since
 
 
-def _periods_ms(iterations: _Turns) -> Floats:
+def _periods_ms(iterations: _Iterations) -> Floats:
     """Return the intervals within an incarnation, without those of catch-up iterations."""
     between_us = np.diff(iterations["woke_us"].astype(np.float64))
     kept: Floats = between_us[(between_us > 0.0) & (np.diff(iterations["incarnation"]) == 0)]

@@ -8,12 +8,12 @@ from decmesh.launch.run import SUMMARY
 from decmesh.recording.files import MCAP, recording_file
 from protocol.process.exit_codes import ExitCode
 
-ENDING = ".mcap"
-RECOVERED_ENDING = ".recovered.mcap"
+MCAP_SUFFIX = ".mcap"
+RECOVERED_SUFFIX = ".recovered.mcap"
 """Used for a damaged MCAP file, so that the original is not overwritten."""
 
 
-def places(path: Path, folder: Path | None = None) -> tuple[Path, Path]:
+def recovery_paths(path: Path, folder: Path | None = None) -> tuple[Path, Path]:
     """Return the file to recover and the output file.
 
     The output is placed beside the input, or in `folder`, which becomes a run folder. Raises
@@ -21,9 +21,9 @@ def places(path: Path, folder: Path | None = None) -> tuple[Path, Path]:
     """
     spool = path / SPOOL
     source = spool if spool.exists() else recording_file(path)
-    damaged = source.suffix == ENDING
+    damaged = source.suffix == MCAP_SUFFIX
     if folder is None or folder.resolve() == source.parent.resolve():
-        return source, source.with_suffix(RECOVERED_ENDING if damaged else ENDING)
+        return source, source.with_suffix(RECOVERED_SUFFIX if damaged else MCAP_SUFFIX)
     target = folder / MCAP
     if target.exists():
         line = f"{folder} already contains a recording; choose another --out"
@@ -31,7 +31,7 @@ def places(path: Path, folder: Path | None = None) -> tuple[Path, Path]:
     return source, target
 
 
-def summary_place(recording: Path) -> Path:
+def recovered_summary_path(recording: Path) -> Path:
     """Choose the summary file for a recovered recording; another recording's summary is kept."""
     usual = recording.with_name(SUMMARY)
     if recording.name == MCAP or not usual.exists():

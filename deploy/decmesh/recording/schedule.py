@@ -54,14 +54,14 @@ def schedule_of(events: Sequence[tuple[int, Event]], scenario: Scenario, end_tic
         for tick, event in events
         if (reason := _unschedulable(event, scenario))
     ]
-    for expected, actual in zip_longest(recorded, _played(commands, scenario, end_tick)):
+    for expected, actual in zip_longest(recorded, _simulated_effects(commands, scenario, end_tick)):
         if expected is None or (expected[0], _effect(expected[1])) != actual:
             deviations.append((*(expected or actual), ONE_PER_TICK))
             break
     if not deviations:
         return Schedule(commands, None)
     tick, event, reason = min(deviations, key=lambda entry: entry[0])
-    at_s, text = tick * scenario.run.tick_s, EventFormatter.of(scenario).event(event)
+    at_s, text = tick * scenario.run.tick_s, EventFormatter.from_scenario(scenario).event(event)
     return Schedule(commands, f"not exact from {at_s:.10g} s ({text}): {reason}")
 
 
@@ -139,7 +139,7 @@ def _effect(event: Event) -> Event | None:
     return None
 
 
-def _played(
+def _simulated_effects(
     commands: list[Timed], scenario: Scenario, end_tick: int
 ) -> Iterator[tuple[int, Event]]:
     """Yield the effects of a schedule as the plant would apply it."""

@@ -122,7 +122,7 @@ def _validated(chunks: Iterable[RecordChunk], start_tick: int) -> Iterator[Recor
             if outcome.tick != next_tick or not isinstance(outcome.ending, str):
                 raise ValueError(f"invalid outcome at tick {outcome.tick} of {next_tick}")
         for _, event in chunk.events:
-            check_event(event, records.scenario.joints, records.scenario.near)
+            check_event(event, records.scenario.joints, records.scenario.adjacency)
         _check_facts(records.facts)
         _check_traces(chunk)
         yield chunk
@@ -142,7 +142,7 @@ def _check_facts(facts: dict[str, Any]) -> None:
 
 
 def _check_traces(chunk: RecordChunk) -> None:
-    adjacency = chunk.records.scenario.near
+    adjacency = chunk.records.scenario.adjacency
     for board, frame in chunk.traces:
         if not 0 <= board < len(adjacency):
             raise ValueError(f"invalid trace: there is no board {board}")

@@ -11,7 +11,7 @@ import numpy as np
 from decmesh.recording.chunk import AHEAD_TICKS_MAX, RecordChunk
 from decmesh.tabular.columns import ColumnBuffer
 from protocol.robot.scenario import Scenario
-from protocol.wire.timing import NOT_HEARD, TickTiming, Timing
+from protocol.wire.timing import NOT_RECEIVED, TickTiming, Timing
 
 TWIN = "twin"
 PLANT = "plant"
@@ -23,7 +23,7 @@ class WallTimeBuilder:
 
     def __init__(self, scenario: Scenario, ticks: range) -> None:
         self._ticks, boards = ticks, len(scenario.boards)
-        self._links = max(map(len, scenario.near))
+        self._links = max(map(len, scenario.adjacency))
         self._known_tick = 0
         self.plant = ColumnBuffer(np.int64, 2 + boards)
         """Per tick: the times of opening and closing, and the arrival of each torque."""
@@ -48,7 +48,7 @@ class WallTimeBuilder:
         for board, timing in records.timings:
             self.latest[board, timing.incarnation] = timing
             entries += [
-                (tick - first, board, timing.base_ns, *_of_links(entry, self._links))
+                (tick - first, board, timing.base_ns, *_padded_times(entry, self._links))
                 for tick, entry in enumerate(timing.ticks, timing.tick)
                 if first <= tick <= min(stop, self._known_tick + AHEAD_TICKS_MAX)
             ]
@@ -58,10 +58,10 @@ class WallTimeBuilder:
             self.boards.put(table[:, 0], table[:, 1], np.where(us < 0, 0, base_ns + us * 1000))
 
 
-def _of_links(entry: TickTiming, links: int) -> list[int]:
+def _padded_times(entry: TickTiming, links: int) -> list[int]:
     """Return the times of a tick, with its arrival times cut or padded to `links` entries."""
     *times, arrived = entry
-    return [*times, *arrived[:links], *[NOT_HEARD] * (links - len(arrived))]
+    return [*times, *arrived[:links], *[NOT_RECEIVED] * (links - len(arrived))]
 
 
 def clocks_shared(facts: dict[str, Any], latest: Mapping[tuple[int, int], Timing]) -> bool:
@@ -70,7 +70,7 @@ def clocks_shared(facts: dict[str, Any], latest: Mapping[tuple[int, int], Timing
     return bool(latest) and len(clocks) == 1 and 0 not in clocks
 
 
-def efforts(
+def resource_usage(
     joints: Sequence[str], facts: dict[str, Any], latest: Mapping[tuple[int, int], Timing]
 ) -> dict[str, tuple[float, float]]:
     """Return the CPU seconds and peak memory in MB of each process.

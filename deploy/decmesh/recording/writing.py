@@ -12,7 +12,7 @@ from typing import Any
 import msgspec
 
 from decmesh.atomic_file import atomic_file
-from decmesh.launch.twin import no_collector
+from decmesh.launch.twin import gc_disabled
 from decmesh.recording.arrays import Recording
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.mcap import messages, topics
@@ -22,7 +22,7 @@ from decmesh.recording.mcap.log_time import RELEASE_NS, log_time_ns
 from decmesh.recording.mcap.messages import Series, single
 from decmesh.recording.mcap.non_finite import SUFFIX, find_non_finite, non_finite_schema
 from decmesh.recording.mcap.reader import FORMAT, METADATA, read_batches
-from decmesh.recording.mcap.viewer_messages import Showing
+from decmesh.recording.mcap.viewer_messages import ViewerPublisher
 from decmesh.recording.mcap.writer import MessageWriter
 from decmesh.recording.replay.regenerated import regenerated_messages
 from decmesh.recording.source import RecordSource
@@ -49,9 +49,9 @@ def write_recording(
     regenerate them bit for bit. Raises OSError or `UnreadableError`.
     """
     tick_s = recording.trajectory.tick_s
-    with atomic_file(path) as file, source.validating(), no_collector():
+    with atomic_file(path) as file, source.validating(), gc_disabled():
         writer = MessageWriter(file, library="decmesh")
-        _describe(writer, recording)
+        _write_metadata(writer, recording)
         declared = _DeclaredChannels(writer, recording)
         if source.mcap is not None:
             for _, batch in read_batches(source.mcap, whole=False):
@@ -79,7 +79,7 @@ def description(recording: Recording) -> dict[str, str]:
     }
 
 
-def _describe(writer: MessageWriter, recording: Recording) -> None:
+def _write_metadata(writer: MessageWriter, recording: Recording) -> None:
     encode = msgspec.json.encode
     writer.add_metadata(METADATA, {**description(recording), "version": RELEASE})
     facts = {k: v if isinstance(v, str) else encode(v).decode() for k, v in recording.facts.items()}
@@ -93,9 +93,9 @@ class _DeclaredChannels:
         scenario = recording.trajectory.scenario
         self.kinds = channels(
             scenario.joints,
-            scenario.near,
+            scenario.adjacency,
             in_realtime=scenario.realtime is not None,
-            foreign=scenario.foreign,
+            external=scenario.external,
             emulated=scenario.emulated,
         )
         self._writer = writer
@@ -140,7 +140,7 @@ def _moments(
     on_tick: Callable[[int], None],
 ) -> Moments:
     scenario, support = source.scenario, recording.trajectory.support
-    viewers, first_tick = Showing(scenario), source.head.ticks[0].tick
+    viewers, first_tick = ViewerPublisher(scenario), source.head.ticks[0].tick
     yield from _by_tick(messages.opening(scenario, recording.facts, first_tick))
     yield from _by_tick(single(topic, first_tick, log) for topic, log in viewers.begin(first_tick))
     for chunk, frames in zip(source.chunks(), regenerated, strict=True):
@@ -148,9 +148,9 @@ def _moments(
         if support is not None:  # During warm-up it rests in its initial position.
             states = [*ticks, outcome.tick] if outcome else ticks
             chunk.support = {tick: support[max(tick, 0)].tolist() for tick in states}
-        per_tick = *messages.of_ticks(chunk, frames), *_derived(chunk, recording, viewers)
+        per_tick = *messages.tick_series(chunk, frames), *_derived(chunk, recording, viewers)
         yield from _by_tick(per_tick)
-        for topic, logged_at, data in messages.after_ticks(chunk, ticks[-1]):
+        for topic, logged_at, data in messages.trailing_series(chunk, ticks[-1]):
             yield from (
                 (tick, [(topic, message)]) for tick, message in zip(logged_at, data, strict=True)
             )
@@ -162,7 +162,9 @@ def _moments(
         on_tick(ticks[-1])
 
 
-def _derived(chunk: RecordChunk, recording: Recording, viewers: Showing) -> Iterator[Series]:
+def _derived(
+    chunk: RecordChunk, recording: Recording, viewers: ViewerPublisher
+) -> Iterator[Series]:
     """Yield the messages for viewers and the elections that end within a chunk."""
     ticks, epochs = chunk.records.ticks, recording.epochs
     for record, frames in zip(ticks, chunk.answers, strict=True):
@@ -171,7 +173,7 @@ def _derived(chunk: RecordChunk, recording: Recording, viewers: Showing) -> Iter
     if epochs is None:
         return
     for row in range(*epochs.latch_tick.searchsorted([ticks[0].tick, ticks[-1].tick + 1])):
-        election = messages.of_epoch(epochs, row, recording.trajectory.joints)
+        election = messages.epoch_message(epochs, row, recording.trajectory.joints)
         yield messages.series(topics.EPOCH, [election])
         for topic, body in viewers.election(election):
             yield single(topic, election.tick, body)

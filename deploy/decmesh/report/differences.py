@@ -17,11 +17,11 @@ from protocol.robot.scenario import Scenario
 
 NONE = "-"
 """The value of a trait that a run does not have."""
-HAS = "yes"
-NAMED_BY = 3
+PRESENT = "yes"
+LABEL_TRAITS_MAX = 3
 """The largest number of differences that are used in a run's label."""
 NAME_LETTERS_MAX = 60
-LEFT_OUT = frozenset({"name", "description", "rig", "link_faults", "events", "boards"})
+SKIPPED_FIELDS = frozenset({"name", "description", "rig", "link_faults", "events", "boards"})
 """Scenario fields that are not traits, or that are handled separately."""
 
 
@@ -43,12 +43,12 @@ def differences(recordings: Sequence[Recording]) -> list[Trait]:
     return [trait for trait in candidates if len(set(trait.values)) > 1]
 
 
-def names_of(traits: Sequence[Trait], folders: Sequence[str]) -> list[str]:
+def run_labels(traits: Sequence[Trait], folders: Sequence[str]) -> list[str]:
     """Label the runs by their differences, and by their folders where that is ambiguous."""
     labels = [""] * len(folders)
-    for trait in traits[:NAMED_BY]:
+    for trait in traits[:LABEL_TRAITS_MAX]:
         longer = [
-            ", ".join(filter(None, (name, _as_name(trait.name, value))))
+            ", ".join(filter(None, (name, _trait_label(trait.name, value))))
             for name, value in zip(labels, trait.values, strict=True)
         ]
         if max(map(len, longer)) > NAME_LETTERS_MAX:
@@ -61,11 +61,11 @@ def names_of(traits: Sequence[Trait], folders: Sequence[str]) -> list[str]:
     ]
 
 
-def _as_name(name: str, value: str) -> str:
+def _trait_label(name: str, value: str) -> str:
     if name in ("scenario", "mode"):
         return value
-    if value in (HAS, NONE):
-        return f"{'with' if value == HAS else 'without'} {name}"
+    if value in (PRESENT, NONE):
+        return f"{'with' if value == PRESENT else 'without'} {name}"
     return f"{name.removeprefix('run.').removeprefix('board.')} {value}"
 
 
@@ -74,25 +74,25 @@ def _traits(recording: Recording) -> Iterator[tuple[str, str]]:
     yield "scenario", scenario.name
     in_realtime = recording.realtime is not None
     yield "mode", "realtime" if in_realtime else str(facts.get("mode", NONE))
-    yield from _of_scenario(scenario)
+    yield from _scenario_traits(scenario)
     for name, version in facts.get("versions", {}).items():
         yield f"version of {name}", str(version)
     yield "arithmetic fingerprint", str(facts.get("fingerprint", NONE))
 
 
-def _of_scenario(scenario: Scenario) -> Iterator[tuple[str, str]]:
+def _scenario_traits(scenario: Scenario) -> Iterator[tuple[str, str]]:
     """Yield each scenario value with its key path, and each initial fault and event as text."""
     for name in scenario.__struct_fields__:
-        if name not in LEFT_OUT:
+        if name not in SKIPPED_FIELDS:
             yield from _leaves(name, getattr(scenario, name))
     for board in scenario.boards:
         yield from _leaves(f"board.{board.joint}", board)
-    formatter = EventFormatter.of(scenario)
-    for clause in formatter.standing():
-        yield clause, HAS
+    formatter = EventFormatter.from_scenario(scenario)
+    for clause in formatter.initial_faults():
+        yield clause, PRESENT
     for event in scenario.events:
         at_s = event.tick * scenario.run.tick_s
-        yield f"at {at_s:g} s, {formatter.event(event.command)}", HAS
+        yield f"at {at_s:g} s, {formatter.event(event.command)}", PRESENT
 
 
 def _leaves(path: str, value: Any) -> Iterator[tuple[str, str]]:

@@ -68,7 +68,7 @@ def _elections(run: ReportedRun) -> list[Headline]:
     latency, covered = consensus["latency_ms"], key_coverage_text(consensus, "latency_ms")
     failed = int(epochs.failed(run.recording.trajectory.scenario.election).sum())
     return [
-        Headline(ROUNDS, f"{rounds.p50:g}", f"median; max {rounds.most:g}\n{covered}")
+        Headline(ROUNDS, f"{rounds.p50:g}", f"median; max {rounds.maximum:g}\n{covered}")
         if rounds
         else Headline(ROUNDS, NONE, "never agreed"),
         Headline(

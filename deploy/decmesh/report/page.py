@@ -51,7 +51,7 @@ class Figure:
     """Whether it takes the full page width; otherwise two fit side by side."""
 
     @property
-    def beside(self) -> str:
+    def group_class(self) -> str:
         """The CSS class that groups it with adjacent blocks; empty if it is not grouped."""
         return "" if self.wide or len(self.images) > 1 else "beside"
 
@@ -66,13 +66,13 @@ class PageTable:
     rows: Sequence[Sequence[str]]
     notes: Sequence[tuple[str, str]] = ()
     """Footnotes, as pairs of term and explanation."""
-    texts: frozenset[int] = frozenset({0})
+    text_columns: frozenset[int] = frozenset({0})
     """The indices of the columns that hold text rather than numbers."""
     folded: bool = False
     """Whether the table is collapsed until the reader opens it."""
 
     @property
-    def beside(self) -> str:
+    def group_class(self) -> str:
         """The CSS class that groups it with adjacent blocks; empty if it is not grouped."""
         return "" if self.folded else "tables"
 
@@ -83,7 +83,7 @@ class PageTable:
 
     def cell_kind(self, column: int, text: str) -> str:
         """Return the CSS class of a cell."""
-        if column not in self.texts:
+        if column not in self.text_columns:
             return "n"
         return "short" if len(text) <= SHORT_MAX else "long"
 
@@ -92,7 +92,7 @@ class PageTable:
         """The rows to display, each with a flag that its name repeats the last and is blanked."""
         previous_name = None
         for row in self.rows:
-            repeated = 0 in self.texts and row[0] == previous_name
+            repeated = 0 in self.text_columns and row[0] == previous_name
             previous_name = row[0]
             yield repeated, ["" if repeated else row[0], *row[1:]]
 
@@ -102,7 +102,7 @@ class Remark:
     """A line of text, such as the reason why a figure is missing."""
 
     text: str
-    beside = ""
+    group_class = ""
 
 
 Block = Figure | PageTable | Remark
@@ -119,7 +119,7 @@ class Section:
     @property
     def flow(self) -> Iterator[tuple[str, list[Block]]]:
         """The blocks in order, with adjacent blocks of the same CSS class grouped."""
-        for kind, group in groupby(self.blocks, lambda block: block.beside):
+        for kind, group in groupby(self.blocks, lambda block: block.group_class):
             yield kind, list(group)
 
 

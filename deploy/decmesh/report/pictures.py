@@ -11,9 +11,9 @@ from typing import Any
 from matplotlib import style
 from matplotlib.figure import Figure as Drawing
 
-from decmesh.launch.forks import divided
+from decmesh.launch.forks import map_in_forks
 from decmesh.launch.machine import cores
-from decmesh.plots.figures import STYLE, encoded
+from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.report.page import Figure, Image
 from decmesh.report.runs import ReportedRun
 
@@ -25,16 +25,16 @@ class Pictures:
         self.several = several
         """Whether the report compares several runs, so that each picture needs a run label."""
         self.images: list[Image] = []
-        self.makes: list[Callable[[], Drawing]] = []
+        self.factories: list[Callable[[], Drawing]] = []
         """The function that draws each image."""
 
     def add(self, name: str, make: Callable[[], Drawing], label: str = "") -> Image:
         """Register a picture. The returned image is empty until `draw` is called."""
         self.images.append(Image(name, label))
-        self.makes.append(make)
+        self.factories.append(make)
         return self.images[-1]
 
-    def each(
+    def add_per_run(
         self,
         name: str,
         runs: Sequence[ReportedRun],
@@ -53,10 +53,10 @@ class Pictures:
     def draw(self) -> None:
         """Draw all registered pictures in the common figure style."""
         with style.context(["default", STYLE]):
-            rendered = divided(self._drawn, len(self.images), cores())
+            rendered = map_in_forks(self._render, len(self.images), cores())
         for image, (svg, png) in zip(self.images, rendered, strict=True):
             image.svg, image.png = svg, png
 
-    def _drawn(self, number: int) -> tuple[bytes, ...]:
-        drawing = self.makes[number]()
-        return encoded(drawing, "svg"), encoded(drawing, "png")
+    def _render(self, number: int) -> tuple[bytes, ...]:
+        drawing = self.factories[number]()
+        return encode_figure(drawing, "svg"), encode_figure(drawing, "png")

@@ -10,9 +10,9 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import EXCERPT, WHOLE_RUN, TimeRange
-from decmesh.report.differences import differences, names_of
+from decmesh.report.differences import differences, run_labels
 from decmesh.report.page import Remark
-from decmesh.report.sections.event_timeline import EventEntry, Span, happenings, timeline
+from decmesh.report.sections.event_timeline import EventEntry, Span, event_entries, timeline
 from decmesh.tabular.column_statistics import (
     parts,
 )
@@ -32,8 +32,8 @@ class ReportedRun:
     summary: Summary
     epochs: Epochs | None
     links: Sequence[LinkCounts]
-    happened: Sequence[Span]
-    happenings: Sequence[EventEntry]
+    spans: Sequence[Span]
+    events: Sequence[EventEntry]
 
     @property
     def joints(self) -> list[str]:
@@ -88,16 +88,16 @@ def read_runs(paths: Sequence[Path], time_range: TimeRange = WHOLE_RUN) -> list[
         name = (path.parent if path.is_file() else path).resolve().name
         folders.append(name if name not in folders else f"{name} ({len(folders) + 1})")
     recordings = [read_recording(path, time_range) for path in paths]
-    labels = names_of(differences(recordings), folders)
+    labels = run_labels(differences(recordings), folders)
     return [
-        look_at(recording, label, number, folder)
+        analyse_recording(recording, label, number, folder)
         for number, (recording, label, folder) in enumerate(
             zip(recordings, labels, folders, strict=True), 1
         )
     ]
 
 
-def look_at(
+def analyse_recording(
     recording: Recording, label: str, number: int = 1, folder: str | None = None
 ) -> ReportedRun:
     """Analyse a recording for the report. `folder` defaults to `label`."""
@@ -117,7 +117,7 @@ def look_at(
         recording.epochs,
         counts(recording),
         timeline(trajectory),
-        happenings(trajectory),
+        event_entries(trajectory),
     )
 
 

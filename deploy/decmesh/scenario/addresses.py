@@ -18,37 +18,37 @@ from protocol.process.addresses import is_loopback
 from protocol.robot.scenario import BoardAddress
 
 HOST_PATTERN = r"^[A-Za-z0-9_.:\[\]-]+$"
-HOST_OF_EACH_PATTERN = r"^[A-Za-z0-9_.:\[\]{}-]+$"
+HOST_TEMPLATE_PATTERN = r"^[A-Za-z0-9_.:\[\]{}-]+$"
 PORT_MAX = 65_535
-PLACES = ("n", "joint")
-_PLACE = re.compile(r"\{([^{}]*)\}")
+PLACEHOLDERS = ("n", "joint")
+_PLACEHOLDER = re.compile(r"\{([^{}]*)\}")
 
 
-def _checked(pattern: str) -> str:
-    for name in _PLACE.findall(pattern):
-        if name not in PLACES:
+def _validate_template(pattern: str) -> str:
+    for name in _PLACEHOLDER.findall(pattern):
+        if name not in PLACEHOLDERS:
             raise ValueError(f"unknown placeholder {{{name}}}; use {{n}} or {{joint}}")
-    if set(_PLACE.sub("", pattern)) & set("{}"):
+    if set(_PLACEHOLDER.sub("", pattern)) & set("{}"):
         raise ValueError(f"unmatched brace in {pattern!r}; use {{n}} or {{joint}}")
     return pattern
 
 
 Host = Annotated[str, StringConstraints(pattern=HOST_PATTERN)]
-HostOfEach = Annotated[
-    str, StringConstraints(pattern=HOST_OF_EACH_PATTERN), AfterValidator(_checked)
+HostTemplate = Annotated[
+    str, StringConstraints(pattern=HOST_TEMPLATE_PATTERN), AfterValidator(_validate_template)
 ]
 """A host name in which `{n}` and `{joint}` stand for the board's number and joint."""
 Port = Annotated[int, Field(ge=1024, le=PORT_MAX)]
 
 
-def settle_keys(tree: dict[str, Any], folder: Path) -> None:
+def resolve_keys_folder(tree: dict[str, Any], folder: Path) -> None:
     """Resolve `rig.keys` in place against the folder of the scenario file."""
     rig = tree.get("rig")
     if isinstance(rig, dict) and isinstance(rig.get("keys"), str):
         rig["keys"] = str((folder / rig["keys"]).resolve())
 
 
-class Residence(Protocol):
+class AddressKeys(Protocol):
     """The address keys of a board's table."""
 
     joint: str
@@ -57,7 +57,9 @@ class Residence(Protocol):
     listen: str | None
 
 
-def board_addresses(board_host: str | None, boards: Sequence[Residence]) -> dict[str, BoardAddress]:
+def board_addresses(
+    board_host: str | None, boards: Sequence[AddressKeys]
+) -> dict[str, BoardAddress]:
     """Return the address of each board that does not use the default one, by joint."""
     addresses = {}
     for number, board in enumerate(boards, 1):
@@ -70,8 +72,8 @@ def board_addresses(board_host: str | None, boards: Sequence[Residence]) -> dict
     return addresses
 
 
-def address_misfits(
-    host: str, base_port: int, board_host: str | None, boards: Sequence[Residence]
+def address_conflicts(
+    host: str, base_port: int, board_host: str | None, boards: Sequence[AddressKeys]
 ) -> Iterator[str]:
     """Yield an error, as `path: reason`, for each duplicate address or port out of range."""
     addresses = board_addresses(board_host, boards)
@@ -93,8 +95,8 @@ def address_misfits(
             )
 
 
-def exposure_misfits(
-    host: str, listen: str | None, board_host: str | None, boards: Sequence[Residence]
+def exposure_conflicts(
+    host: str, listen: str | None, board_host: str | None, boards: Sequence[AddressKeys]
 ) -> Iterator[str]:
     """Yield an error, as `path: reason`, for the first address that is not loopback."""
     hosts = {"rig.host": host, "rig.listen": listen, "rig.board_host": board_host}

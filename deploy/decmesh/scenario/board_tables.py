@@ -4,7 +4,7 @@
     [board.stops]      [board.estimators]
 
 All hardware is ideal by default. This module defines the tables and converts them to their resolved
-form. `hardware_misfits` checks the values against each other.
+form. `hardware_conflicts` checks the values against each other.
 """
 
 from collections.abc import Iterator
@@ -187,7 +187,7 @@ class BoardHardware(BaseModel):
     estimators: EstimatorTable | None = None
 
 
-def clock_sheet(clock: ClockTable, tick_ms: float) -> ClockSpec:
+def clock_spec(clock: ClockTable, tick_ms: float) -> ClockSpec:
     """Convert a clock table to seconds and ticks."""
     overruns = {whole_ticks(at_s * 1e3, tick_ms) or 0 for at_s in clock.overrun_at_s}
     return ClockSpec(
@@ -199,7 +199,7 @@ def clock_sheet(clock: ClockTable, tick_ms: float) -> ClockSpec:
     )
 
 
-def sensor_sheet(sensors: SensorTable) -> SensorSpec:
+def sensor_spec(sensors: SensorTable) -> SensorSpec:
     """Convert a sensor table to SI units."""
     return SensorSpec(
         encoder_step_rad=2.0 * pi / 2**sensors.encoder_bits if sensors.encoder_bits else 0.0,
@@ -220,7 +220,7 @@ def sensor_sheet(sensors: SensorTable) -> SensorSpec:
     )
 
 
-def motor_sheet(actuator: ActuatorTable) -> MotorSpec:
+def motor_spec(actuator: ActuatorTable) -> MotorSpec:
     """Convert an actuator table to SI units."""
     return MotorSpec(
         torque_rate_nm_s=actuator.torque_rate_nm_s,
@@ -239,7 +239,7 @@ def passive_element(passive: PassiveTable) -> PassiveElement:
     )
 
 
-def stop_sheet(stops: StopTable) -> StopSpec | None:
+def stop_spec(stops: StopTable) -> StopSpec | None:
     """Convert the end stops to radians. Return None if the joint has none."""
     if stops.low_deg is None and stops.high_deg is None:
         return None
@@ -249,12 +249,12 @@ def stop_sheet(stops: StopTable) -> StopSpec | None:
     )
 
 
-def foot_sheet(foot: FootTable | None) -> FootSpec | None:
+def foot_spec(foot: FootTable | None) -> FootSpec | None:
     """Return the extent of the sole, or None if the board has no foot."""
     return None if foot is None else FootSpec(foot.ahead_m, foot.behind_m)
 
 
-def estimator_sheet(table: EstimatorTable | None, tick_ms: float) -> EstimatorSpec | None:
+def estimator_spec(table: EstimatorTable | None, tick_ms: float) -> EstimatorSpec | None:
     """Convert an estimator table, if there is one, to SI units and ticks."""
     if table is None:
         return None
@@ -279,20 +279,20 @@ def estimator_sheet(table: EstimatorTable | None, tick_ms: float) -> EstimatorSp
 
 def sensor_names(board: BoardHardware) -> tuple[SensorName, ...]:
     """Return the names of a board's sensors."""
-    return sensors_of(sensor_sheet(board.sensors), imu=board.imu, force_plate=board.force_plate)
+    return sensors_of(sensor_spec(board.sensors), imu=board.imu, force_plate=board.force_plate)
 
 
-def hardware_misfits(i: int, board: BoardHardware, context: EventContext) -> Iterator[str]:
+def hardware_conflicts(i: int, board: BoardHardware, context: EventContext) -> Iterator[str]:
     """Yield the conflicts among the hardware values of board `i`, as `path: reason`."""
     path = f"board.{i}"
-    yield from _clock_misfits(f"{path}.clock", board.clock, context)
-    yield from sensor_misfits(f"{path}.sensors", board)
-    yield from _estimator_misfits(path, board, context)
+    yield from _clock_conflicts(f"{path}.clock", board.clock, context)
+    yield from sensor_conflicts(f"{path}.sensors", board)
+    yield from _estimator_conflicts(path, board, context)
     if board.foot is not None and i > 0:
         yield f"{path}.foot: only the lowest board can have a foot; move the table to board.0"
 
 
-def sensor_misfits(path: str, board: BoardHardware) -> Iterator[str]:
+def sensor_conflicts(path: str, board: BoardHardware) -> Iterator[str]:
     """Yield the keys of the sensor table at `path` that do not apply to the board."""
     sensors = board.sensors
     for key in sorted(sensors.model_fields_set):
@@ -315,7 +315,7 @@ def sensor_misfits(path: str, board: BoardHardware) -> Iterator[str]:
         )
 
 
-def _estimator_misfits(path: str, board: BoardHardware, context: EventContext) -> Iterator[str]:
+def _estimator_conflicts(path: str, board: BoardHardware, context: EventContext) -> Iterator[str]:
     if board.estimators is None:
         return
     further_ms, path = board.estimators.further_delay_ms, f"{path}.estimators.further_delay_ms"
@@ -326,7 +326,7 @@ def _estimator_misfits(path: str, board: BoardHardware, context: EventContext) -
         yield f"{path}: {ticks:,} ticks exceed the limit of {LUMPED_DELAY_TICKS_MAX:,} ticks"
 
 
-def _clock_misfits(path: str, clock: ClockTable, context: EventContext) -> Iterator[str]:
+def _clock_conflicts(path: str, clock: ClockTable, context: EventContext) -> Iterator[str]:
     overruns = enumerate(clock.overrun_at_s)
     times_ms = {
         "start_up_ms": clock.start_up_ms,
@@ -346,7 +346,7 @@ def _clock_misfits(path: str, clock: ClockTable, context: EventContext) -> Itera
         )
 
 
-def realtime_clock_misfits(path: str, clock: ClockTable) -> Iterator[str]:
+def realtime_clock_conflicts(path: str, clock: ClockTable) -> Iterator[str]:
     """Yield an error, as `path: reason`, for each clock key that realtime mode rejects."""
     reason = "realtime mode measures jitter and overruns instead of simulating them; remove the key"
     if clock.jitter_ms:

@@ -21,12 +21,12 @@ from protocol.robot.bus import (
 )
 
 
-def _whole(rate: object) -> object:
+def _integer_rate(rate: object) -> object:
     """Accept a whole number with an exponent, such as 1e6."""
     return int(rate) if isinstance(rate, float) and rate.is_integer() else rate
 
 
-BitRate = Annotated[int, Field(ge=BIT_RATE_MIN, le=BIT_RATE_MAX), BeforeValidator(_whole)]
+BitRate = Annotated[int, Field(ge=BIT_RATE_MIN, le=BIT_RATE_MAX), BeforeValidator(_integer_rate)]
 
 
 class BusTable(HardwareTable):

@@ -101,7 +101,7 @@ def _contents(cls: type) -> Iterator[str]:
             value = member.__func__ if isinstance(member, staticmethod | classmethod) else member
             value = value.fget if isinstance(value, property) else value
             if isinstance(value, FunctionType) or not name.startswith("__"):
-                yield f"{name} {_described(value)}"
+                yield f"{name} {_describe(value)}"
 
 
 def _named_constants(function: FunctionType) -> tuple[tuple[str, Any], ...]:
@@ -115,13 +115,13 @@ def _named_constants(function: FunctionType) -> tuple[tuple[str, Any], ...]:
     return tuple(pair for pair in sorted(named.items()) if type(pair[1]) in _PLAIN)
 
 
-def _described(value: Any) -> str:
+def _describe(value: Any) -> str:
     if isinstance(value, FunctionType):
-        return _described((value.__code__, value.__defaults__, _named_constants(value)))
+        return _describe((value.__code__, value.__defaults__, _named_constants(value)))
     if isinstance(value, CodeType):
-        return _described((value.co_code, value.co_names, value.co_consts))
+        return _describe((value.co_code, value.co_names, value.co_consts))
     if isinstance(value, tuple):
-        return f"({', '.join(map(_described, value))})"
+        return f"({', '.join(map(_describe, value))})"
     if isinstance(value, frozenset):
-        return str(sorted(map(_described, value)))
+        return str(sorted(map(_describe, value)))
     return repr(value) if type(value) in _PLAIN else type(value).__name__

@@ -14,20 +14,20 @@ from typing import Any, TypeGuard, TypeVar
 
 from pydantic import TypeAdapter, ValidationError
 
-from decmesh.scenario.addresses import address_misfits, exposure_misfits
-from decmesh.scenario.board_tables import hardware_misfits, realtime_clock_misfits, sensor_names
+from decmesh.scenario.addresses import address_conflicts, exposure_conflicts
+from decmesh.scenario.board_tables import hardware_conflicts, realtime_clock_conflicts, sensor_names
 from decmesh.scenario.event_tables import (
     AnyEvent,
     EventContext,
     commands,
-    standing_links,
+    initial_link_faults,
 )
-from decmesh.scenario.link_fault_tables import StandingLink
+from decmesh.scenario.link_fault_tables import InitialLinkFaultTable
 from decmesh.scenario.mcu_table import mcu_conflicts
 from decmesh.scenario.module_file import read_module
-from decmesh.scenario.parents import parent_misfits, standing_in, structure_from
-from decmesh.scenario.realtime_tables import Rounds, realtime_misfits
-from decmesh.scenario.sockets import socket_misfits, with_sockets
+from decmesh.scenario.parents import parent_conflicts, parent_entries, structure_from
+from decmesh.scenario.realtime_tables import Rounds, realtime_conflicts
+from decmesh.scenario.sockets import socket_conflicts, with_sockets
 from decmesh.scenario.tables import (
     BoardTable,
     ElectionTable,
@@ -38,7 +38,7 @@ from decmesh.scenario.tables import (
 )
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.process.certificates import certificate_name_conflicts
-from protocol.robot.body_changes import BodyCommand, LoadError, refitted
+from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
 from protocol.robot.events import Command
 from protocol.robot.hardware import Segment
 from protocol.wire.access import PLANT
@@ -48,7 +48,7 @@ MUJOCO_BOARDS_MAX = 100
 """MuJoCo's cost grows with the cube of a chain's length."""
 
 
-def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
+def find_conflicts(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
     """Yield all conflicts in a scenario's tables, as `path: reason`.
 
     Files that the scenario names are looked up in `folders`.
@@ -62,29 +62,29 @@ def misfits(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
     socket_errors, with_all_sockets = _sockets(tree, boards, run or RunTable())
     yield from socket_errors
     if rig is not None and all(boards):
-        yield from _rig_misfits(rig, with_all_sockets or valid_boards)
-        yield from _transport_misfits(rig, run, valid_boards, tree)
+        yield from _rig_conflicts(rig, with_all_sockets or valid_boards)
+        yield from _transport_conflicts(rig, run, valid_boards, tree)
     if run is not None:
-        yield from _run_misfits(run, election)
-        yield from _engine_misfits(run, len(boards))
+        yield from _run_conflicts(run, election)
+        yield from _engine_conflicts(run, len(boards))
         for i, board in enumerate(boards):
             if board is not None:
-                yield from hardware_misfits(i, board, body_of(run, [], folders))
+                yield from hardware_conflicts(i, board, event_context(run, [], folders))
                 yield from mcu_conflicts(board)
-    yield from _structure_misfits(tree, boards, run, election)
+    yield from _structure_conflicts(tree, boards, run, election)
     if election is not None:
-        yield from _air_misfits(election)
+        yield from _wireless_conflicts(election)
     if run is not None and run.mode == "realtime":
         indexed_boards = [(i, board) for i, board in enumerate(boards) if board is not None]
-        yield from _realtime_misfits(tree.get("realtime", {}), run, election, indexed_boards)
-    yield from _joint_misfits(entries if _is_list(entries) else [])
+        yield from _realtime_conflicts(tree.get("realtime", {}), run, election, indexed_boards)
+    yield from _joint_conflicts(entries if _is_list(entries) else [])
     if run is not None and with_all_sockets is not None:
         reach = 1 if election is None else election.reach
         sockets = len(with_all_sockets) - len(boards)
-        context = body_of(run, with_all_sockets, folders, reach=reach, sockets=sockets)
-        yield from _event_misfits(tree, context)
-    yield from _posture_misfits(valid_boards, run or RunTable())
-    yield from _stop_misfits(valid_boards)
+        context = event_context(run, with_all_sockets, folders, reach=reach, sockets=sockets)
+        yield from _event_conflicts(tree, context)
+    yield from _posture_conflicts(valid_boards, run or RunTable())
+    yield from _stop_conflicts(valid_boards)
 
 
 def _sockets(
@@ -97,19 +97,19 @@ def _sockets(
         return [], None
     valid, sockets = list(filter(None, boards)), list(filter(None, tables))
     transport = rig.get("transport") if isinstance(rig := tree.get("rig"), dict) else None
-    errors = list(socket_misfits(sockets, valid, run, transport)) if sockets else []
+    errors = list(socket_conflicts(sockets, valid, run, transport)) if sockets else []
     return errors, None if errors else with_sockets(valid, sockets)
 
 
-def _structure_misfits(
+def _structure_conflicts(
     tree: dict[str, Any],
     boards: list[BoardTable | None],
     run: RunTable | None,
     election: ElectionTable | None,
 ) -> Iterator[str]:
     """Yield the conflicts with the body's structure: parents, delays, IMUs and rounds."""
-    entries = standing_in(tree)
-    errors = list(parent_misfits(entries))
+    entries = parent_entries(tree)
+    errors = list(parent_conflicts(entries))
     yield from errors
     if errors or not entries:
         return
@@ -118,7 +118,7 @@ def _structure_misfits(
         if board is None:
             continue
         if run is not None:
-            yield from _delay_misfits(i, board, run, hops_up=structure.heights[i])
+            yield from _delay_conflicts(i, board, run, hops_up=structure.heights[i])
         if not structure.children[i] and not board.imu:
             subject = "the top board" if structure.is_line else "the last board of a branch"
             yield f"board.{i}.imu: {subject} must carry an IMU; set imu = true"
@@ -134,7 +134,7 @@ def _structure_misfits(
         )
 
 
-def _air_misfits(election: ElectionTable) -> Iterator[str]:
+def _wireless_conflicts(election: ElectionTable) -> Iterator[str]:
     if election.medium == "wired":
         return
     if election.noise >= election.weakest / 2:
@@ -154,18 +154,18 @@ def _air_misfits(election: ElectionTable) -> Iterator[str]:
         )
 
 
-def _rig_misfits(rig: RigTable, boards: list[BoardTable]) -> Iterator[str]:
+def _rig_conflicts(rig: RigTable, boards: list[BoardTable]) -> Iterator[str]:
     """Yield the address conflicts and the missing security settings."""
-    yield from address_misfits(rig.host, rig.base_port, rig.board_host, boards)
+    yield from address_conflicts(rig.host, rig.base_port, rig.board_host, boards)
     if rig.security == "secret":
-        yield from exposure_misfits(rig.host, rig.listen, rig.board_host, boards)
+        yield from exposure_conflicts(rig.host, rig.listen, rig.board_host, boards)
     if rig.security == "mtls":
         yield from certificate_name_conflicts(board.joint for board in boards)
     if rig.security == "mtls" and rig.keys is None:
         yield "rig.keys: required with mtls; set it to the folder created by decmesh keys"
 
 
-def _transport_misfits(
+def _transport_conflicts(
     rig: RigTable, run: RunTable | None, boards: list[BoardTable], tree: dict[str, Any]
 ) -> Iterator[str]:
     if rig.transport != "datagram":
@@ -184,7 +184,7 @@ def _transport_misfits(
         )
 
 
-def _realtime_misfits(
+def _realtime_conflicts(
     table: object,
     run: RunTable,
     election: ElectionTable | None,
@@ -194,19 +194,21 @@ def _realtime_misfits(
     if election is not None and election.enabled:
         rounds = Rounds(election.period_s * 1e3, election.rounds)
     rates_hz = [board.rate_hz for _, board in boards]
-    yield from realtime_misfits(table, rates_hz, tick_ms=run.tick_ms, pace=run.pace, rounds=rounds)
+    yield from realtime_conflicts(
+        table, rates_hz, tick_ms=run.tick_ms, pace=run.pace, rounds=rounds
+    )
     for i, board in boards:
-        yield from realtime_clock_misfits(f"board.{i}.clock", board.clock)
+        yield from realtime_clock_conflicts(f"board.{i}.clock", board.clock)
 
 
 ROUNDING_DEG = 1e-9
 _EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
 
 
-def _posture_misfits(boards: list[BoardTable], run: RunTable) -> Iterator[str]:
+def _posture_conflicts(boards: list[BoardTable], run: RunTable) -> Iterator[str]:
     """Yield an error if the initial posture counts as fallen, by the plant's bound (S21)."""
     upright_kg_m = height_kg_m = 0.0
-    carried_kg = structure_from(boards).above([board.link.mass_kg for board in boards])
+    carried_kg = structure_from(boards).sums_above([board.link.mass_kg for board in boards])
     for board, above_kg in zip(boards, carried_kg, strict=True):
         moment_kg_m = board.link.mass_kg * board.link.com_m + above_kg * board.link.length_m
         upright_kg_m += moment_kg_m
@@ -219,9 +221,9 @@ def _posture_misfits(boards: list[BoardTable], run: RunTable) -> Iterator[str]:
         )
 
 
-def _stop_misfits(boards: list[BoardTable]) -> Iterator[str]:
+def _stop_conflicts(boards: list[BoardTable]) -> Iterator[str]:
     """Yield an error for each joint that starts beyond a stop or has its stops reversed."""
-    angles_deg = structure_from(boards).between([board.initial_deg for board in boards])
+    angles_deg = structure_from(boards).joint_angles([board.initial_deg for board in boards])
     for i, (board, angle_deg) in enumerate(zip(boards, angles_deg, strict=True)):
         low_deg, high_deg = board.stops.low_deg, board.stops.high_deg
         path, start = f"board.{i}.stops", f"{board.joint} starts at {angle_deg:g}°"
@@ -239,13 +241,13 @@ def _stop_misfits(boards: list[BoardTable]) -> Iterator[str]:
             )
 
 
-def _event_misfits(tree: dict[str, Any], context: EventContext) -> Iterator[str]:
+def _event_conflicts(tree: dict[str, Any], context: EventContext) -> Iterator[str]:
     """Yield the errors in links and events, such as unknown names and invalid times."""
     links, events = tree.get("link", []), tree.get("event", [])
     for i, entry in enumerate(links if _is_list(links) else []):
         with suppress(ValidationError):  # Validation errors are reported elsewhere.
             try:
-                standing_links(StandingLink.model_validate(entry), context)
+                initial_link_faults(InitialLinkFaultTable.model_validate(entry), context)
             except ResolutionError as error:
                 yield f"link.{i}.{error}"
     scheduled: list[tuple[int, int, Command]] = []
@@ -257,10 +259,10 @@ def _event_misfits(tree: dict[str, Any], context: EventContext) -> Iterator[str]
                 yield f"event.{i}.{error}"
             else:
                 scheduled += ((tick, i, command) for tick, command in event_commands)
-    yield from _load_misfits(scheduled, context)
+    yield from _load_conflicts(scheduled, context)
 
 
-def _load_misfits(events: list[tuple[int, int, Command]], context: EventContext) -> Iterator[str]:
+def _load_conflicts(events: list[tuple[int, int, Command]], context: EventContext) -> Iterator[str]:
     """Yield an error for each load change that is impossible, such as removing an absent load.
 
     Each entry of `events` is a tick, the index of the event and a command.
@@ -269,12 +271,12 @@ def _load_misfits(events: list[tuple[int, int, Command]], context: EventContext)
     for _tick, i, command in sorted(events, key=itemgetter(0)):
         if isinstance(command, BodyCommand) and command.link not in context.sockets:
             try:
-                links = refitted(links, command)
+                links = apply_body_command(links, command)
             except LoadError as error:
                 yield f"event.{i}.mass_kg: {error}"
 
 
-def body_of(
+def event_context(
     run: RunTable,
     boards: list[BoardTable],
     folders: Sequence[Path],
@@ -285,10 +287,10 @@ def body_of(
     """Return the context for resolving events. The last `sockets` boards are sockets."""
     return EventContext(
         joints=[board.joint for board in boards],
-        near=structure_from(boards).within(reach),
+        adjacency=structure_from(boards).within(reach),
         segments=[board.link.name for board in boards],
         sensors=[sensor_names(board) for board in boards],
-        links=[board.link.sheet(run.arithmetic) for board in boards],
+        links=[board.link.segment(run.arithmetic) for board in boards],
         tick_ms=run.tick_ms,
         ticks=whole_ticks(run.duration_s * 1e3, run.tick_ms) or 0,
         folders=folders,
@@ -298,7 +300,7 @@ def body_of(
     )
 
 
-def _joint_misfits(entries: list[Any]) -> Iterator[str]:
+def _joint_conflicts(entries: list[Any]) -> Iterator[str]:
     taken: dict[str, int] = {}
     for i, entry in enumerate(entries):
         joint = entry.get("joint") if isinstance(entry, dict) else None
@@ -313,14 +315,14 @@ def _joint_misfits(entries: list[Any]) -> Iterator[str]:
             )
 
 
-def _run_misfits(run: RunTable, election: ElectionTable | None) -> Iterator[str]:
+def _run_conflicts(run: RunTable, election: ElectionTable | None) -> Iterator[str]:
     if whole_ticks(run.duration_s * 1e3, run.tick_ms) is None:
-        yield _not_whole("run.duration_s", f"{run.duration_s:g} s", run.tick_ms)
+        yield _whole_ticks_error("run.duration_s", f"{run.duration_s:g} s", run.tick_ms)
     if election is None:
         return
     period_ticks = whole_ticks(election.period_s * 1e3, run.tick_ms)
     if period_ticks is None:
-        yield _not_whole("election.period_s", f"{election.period_s:g} s", run.tick_ms)
+        yield _whole_ticks_error("election.period_s", f"{election.period_s:g} s", run.tick_ms)
     elif election.rounds >= period_ticks:
         yield (
             f"election.rounds: {election.rounds} rounds of one tick each must be shorter than the"
@@ -328,7 +330,7 @@ def _run_misfits(run: RunTable, election: ElectionTable | None) -> Iterator[str]
         )
 
 
-def _engine_misfits(run: RunTable, boards: int) -> Iterator[str]:
+def _engine_conflicts(run: RunTable, boards: int) -> Iterator[str]:
     if run.engine != "mujoco":
         if run.ground_friction != RunTable().ground_friction:
             libm = " and run.arithmetic=libm" * (run.arithmetic == "portable")
@@ -352,11 +354,11 @@ def _engine_misfits(run: RunTable, boards: int) -> Iterator[str]:
         )
 
 
-def _delay_misfits(i: int, board: BoardTable, run: RunTable, *, hops_up: int) -> Iterator[str]:
+def _delay_conflicts(i: int, board: BoardTable, run: RunTable, *, hops_up: int) -> Iterator[str]:
     path, delay_ms = f"board.{i}.lumped_delay_ms", board.lumped_delay_ms
     delay_ticks = whole_ticks(delay_ms, run.tick_ms)
     if delay_ticks is None:
-        yield _not_whole(path, f"{delay_ms:g} ms", run.tick_ms)
+        yield _whole_ticks_error(path, f"{delay_ms:g} ms", run.tick_ms)
     elif delay_ticks < hops_up:
         yield (
             f"{path}: {delay_ms:g} ms is too short; use at least {hops_up * run.tick_ms:g} ms,"
@@ -379,5 +381,5 @@ def _is_list(values: object) -> TypeGuard[list[Any]]:
     return isinstance(values, list)
 
 
-def _not_whole(path: str, value: str, tick_ms: float) -> str:
+def _whole_ticks_error(path: str, value: str, tick_ms: float) -> str:
     return f"{path}: {value} is not a whole number of ticks of {tick_ms:g} ms"

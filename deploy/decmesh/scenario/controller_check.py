@@ -18,9 +18,9 @@ from module_agent.firmware.config import Source
 from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
 from protocol.process.interpreter import module_command
-from protocol.process.os_errors import run_among_controllers
+from protocol.process.os_errors import run_main_with_hard_exit
 from protocol.process.stop_signals import stop_at_end_of_input
-from protocol.process.streams import child_environment, output_apart
+from protocol.process.streams import child_environment, reserve_stdout
 from protocol.robot.scenario import ScenarioError
 
 
@@ -31,19 +31,21 @@ class ControllerInterface(NamedTuple):
     argument: str
 
 
-def misfit(source: Source, interface: ControllerInterface, params: Mapping[str, Any]) -> str | None:
+def check_in_subprocess(
+    source: Source, interface: ControllerInterface, params: Mapping[str, Any]
+) -> str | None:
     """Return why a class does not fit an interface or its `params`, or None if it fits."""
     output: list[str] = []
-    with Children(_say) as children:
+    with Children(_log) as children:
         children.start(
             source.reference,
             module_command(__name__, *source, *interface, json.dumps(params)),
             child_environment(),
             on_line=output.append,
-            on_error=_say,
+            on_error=_log,
         )
-        while (code := children.ended(source.reference)) is None:
-            children.listen(POLL_S)
+        while (code := children.exit_code(source.reference)) is None:
+            children.read_output(POLL_S)
     if code != ExitCode.OK or len(output) != 1:
         return (
             f"{source.reference}: the process exited with code {code} while importing the file;"
@@ -55,25 +57,25 @@ def misfit(source: Source, interface: ControllerInterface, params: Mapping[str, 
 
 def main() -> int:
     """Import the class named on the command line, and print its problem, or null, as JSON."""
-    result_stream = output_apart()
+    result_stream = reserve_stdout()
     stop_at_end_of_input()
     source, interface = Source(*sys.argv[1:4]), ControllerInterface(*sys.argv[4:6])
     name = Path(source.path).name
 
     def report_blocked(location: str) -> None:
-        _say(f"{name}: the import has not finished; it is blocked in {location}")
+        _log(f"{name}: the import has not finished; it is blocked in {location}")
 
     with Watchdog(lambda: 0, report_blocked):
-        problem = _trouble(source, interface, json.loads(sys.argv[6]))
+        problem = _import_problem(source, interface, json.loads(sys.argv[6]))
     print(json.dumps(problem), file=result_stream)
     return ExitCode.OK
 
 
-def _say(line: str) -> None:
+def _log(line: str) -> None:
     print(line, file=sys.stderr, flush=True)
 
 
-def _trouble(
+def _import_problem(
     source: Source, interface: ControllerInterface, params: Mapping[str, Any]
 ) -> str | None:
     try:
@@ -111,4 +113,4 @@ def _takes(function: Callable[..., Any], count: int) -> bool:
 
 
 if __name__ == "__main__":
-    run_among_controllers(main)
+    run_main_with_hard_exit(main)

@@ -19,7 +19,11 @@ from typing import Annotated, Any, NamedTuple
 from pydantic import AfterValidator
 
 from decmesh.scenario.class_objects import replace_classes, source_of
-from decmesh.scenario.controller_check import ControllerInterface, interface_problem, misfit
+from decmesh.scenario.controller_check import (
+    ControllerInterface,
+    check_in_subprocess,
+    interface_problem,
+)
 from decmesh.scenario.params import are_valid
 from decmesh.scenario.settings import hint
 from module_agent.custom.parameters import parameter_problem
@@ -27,23 +31,23 @@ from module_agent.firmware.config import Source
 from module_agent.firmware.protocols import PROTOCOLS, NodeConfig
 
 
-def _reference(text: str) -> str:
+def _validate_reference(text: str) -> str:
     if re.fullmatch(r"([A-Za-z_]\w*\.)*[A-Za-z_]\w*:[A-Za-z_]\w*", text) is None:
         raise ValueError(f"invalid class reference {text!r}; expected e.g. my_module:MyClass")
     return text
 
 
-def _protocol(text: str) -> str:
-    return _reference(text) if ":" in text else text  # `find` reports an unknown name.
+def _validate_protocol(text: str) -> str:
+    return _validate_reference(text) if ":" in text else text  # `find` reports an unknown name.
 
 
-def _of_boards(value: Any) -> Any:
+def _validate_controllers(value: Any) -> Any:
     match value:
         case str():
-            _reference(value)
+            _validate_reference(value)
         case dict() if all(isinstance(reference, str) for reference in value.values()):
             for reference in value.values():
-                _reference(reference)
+                _validate_reference(reference)
         case _:
             raise ValueError(
                 "must be a class, such as my_module:MyServo, or a table with one for each joint"
@@ -51,11 +55,11 @@ def _of_boards(value: Any) -> Any:
     return value
 
 
-Reference = Annotated[str, AfterValidator(_reference)]
+Reference = Annotated[str, AfterValidator(_validate_reference)]
 """A reference to a custom class, such as `my_module:MyServo`."""
-ProtocolOrReference = Annotated[str, AfterValidator(_protocol)]
+ProtocolOrReference = Annotated[str, AfterValidator(_validate_protocol)]
 """The name of a built-in election protocol, or a `Reference`."""
-ControllerOfBoards = Annotated[Any, AfterValidator(_of_boards)]
+ControllerReferences = Annotated[Any, AfterValidator(_validate_controllers)]
 """One class for all boards, or a table of classes by joint."""
 
 
@@ -67,7 +71,7 @@ class Controllers(NamedTuple):
 
     sources: dict[str, Source]
     """Sources by reference, such as `my_module:MyServo`."""
-    complaints: list[str]
+    errors: list[str]
     """Errors, each as `path: reason`."""
 
 
@@ -92,20 +96,20 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
     """
     objects = replace_classes(tree)
     controllers = Controllers(
-        {}, [*_strangers(tree), *_protocol_problems(tree), *_unused_params(tree)]
+        {}, [*_unknown_joints(tree), *_protocol_problems(tree), *_unused_params(tree)]
     )
     problems: dict[tuple[Source, ControllerInterface, str], str | None] = {}
     for path, reference, interface, params in _uses(tree):
         if reference in objects:
             controllers.sources[reference] = source_of(reference, objects[reference])
             if problem := interface_problem(objects[reference], interface, params):
-                controllers.complaints.append(f"{path}: {objects[reference].__name__}: {problem}")
+                controllers.errors.append(f"{path}: {objects[reference].__name__}: {problem}")
             continue
         module, _, _name = reference.partition(":")
-        file = _file(module, [*folders, Path.cwd()])
+        file = _find_module(module, [*folders, Path.cwd()])
         if file is None:
             searched = ", ".join(map(str, dict.fromkeys(folders)))
-            controllers.complaints.append(
+            controllers.errors.append(
                 f"{path}: {module.replace('.', '/')}.py not found in {searched}, the working"
                 " directory or the Python path"
             )
@@ -115,10 +119,10 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
         key = source, interface, repr(params)
         if key not in problems:
             usable = may_import(source) and are_valid(params)
-            problems[key] = misfit(source, interface, params) if usable else None
+            problems[key] = check_in_subprocess(source, interface, params) if usable else None
         if problems[key] is not None:
-            controllers.complaints.append(f"{path}: {problems[key]}")
-    return controllers._replace(complaints=list(dict.fromkeys(controllers.complaints)))
+            controllers.errors.append(f"{path}: {problems[key]}")
+    return controllers._replace(errors=list(dict.fromkeys(controllers.errors)))
 
 
 def reference_for(joint: str, board_reference: str | None, common: Any) -> str | None:
@@ -217,7 +221,7 @@ def _boards(tree: dict[str, Any]) -> list[tuple[int, dict[str, Any]]]:
     return [(i, board) for i, board in listed if isinstance(board, dict)]
 
 
-def _strangers(tree: dict[str, Any]) -> Iterator[str]:
+def _unknown_joints(tree: dict[str, Any]) -> Iterator[str]:
     """Yield an error for each unknown joint in the `controller` table."""
     boards, common = tree.get("board"), tree.get("controller")
     if isinstance(common, dict) and isinstance(boards, list):
@@ -228,7 +232,7 @@ def _strangers(tree: dict[str, Any]) -> Iterator[str]:
                 yield f"controller.{joint}: unknown joint; choose from {choices}"
 
 
-def _file(module: str, folders: Sequence[Path]) -> Path | None:
+def _find_module(module: str, folders: Sequence[Path]) -> Path | None:
     """Return a module's file from one of the folders or the Python path, or None."""
     for folder in folders:
         path = folder.joinpath(*module.split(".")).with_suffix(".py")

@@ -18,20 +18,20 @@ from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from decmesh.scenario.link_fault_tables import LinkFaultTable, LinkName, StandingLink
-from decmesh.scenario.segment_tables import SegmentSpecTable, link_of
+from decmesh.scenario.link_fault_tables import InitialLinkFaultTable, LinkFaultTable, LinkName
+from decmesh.scenario.segment_tables import SegmentSpecTable, segment_of
 from decmesh.scenario.sensor_faults import FaultAmounts, fault_amount
-from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, sized
-from decmesh.scenario.ticks import ResolutionError, whole
+from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, resolve_stimulus
+from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
-from protocol.robot.body_changes import Load, Swap, said_of
+from protocol.robot.body_changes import Load, Swap, segment_values
 from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command, EventError, Pairs
 from protocol.robot.hardware import Segment
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import LinkFaults
 from protocol.robot.sensors import ALL, Faultable, FaultKind
-from protocol.robot.structure import Near, all_pairs
+from protocol.robot.structure import Adjacency, all_pairs
 
 Seconds = Annotated[float, Field(ge=0, le=100_000)]
 
@@ -168,7 +168,7 @@ class PlugTable(EventTable):
     """For unplug: time until the board or module is plugged in again. Default: never."""
 
     @model_validator(mode="after")
-    def _brought(self) -> Self:
+    def _check_keys(self) -> Self:
         if self.do == "unplug" and self.link is not None:
             raise ValueError(
                 "link (a replacement segment) is not allowed with unplug; move it to the plug event"
@@ -223,7 +223,7 @@ class EventContext(NamedTuple):
     """The facts about a robot that are needed to resolve the names and times in events."""
 
     joints: Sequence[str]
-    near: Near
+    adjacency: Adjacency
     """Neighbour indices of each board."""
     segments: Sequence[str]
     sensors: Sequence[Sequence[str]]
@@ -241,7 +241,9 @@ class EventContext(NamedTuple):
     """
 
 
-def directed_pairs(link: str, joints: Sequence[str], adjacency: Near, *, one_way: bool) -> Pairs:
+def directed_pairs(
+    link: str, joints: Sequence[str], adjacency: Adjacency, *, one_way: bool
+) -> Pairs:
     """Return the directed links (sender, receiver) for a link name; an empty tuple means all.
 
     A dash may stand for an underscore, as the first one in `left-knee-hip` does for `left_knee`.
@@ -268,14 +270,14 @@ def directed_pairs(link: str, joints: Sequence[str], adjacency: Near, *, one_way
     return (forward,) if one_way else (forward, reverse)
 
 
-def changes(table: LinkFaultTable, context: EventContext) -> dict[str, float]:
+def link_parameters(table: LinkFaultTable, context: EventContext) -> dict[str, float]:
     """Convert a fault table's values to the names and units of `events.LinkParameters`."""
     parameters = {}
     for name, value in table.model_dump(include=set(LinkFaultTable.model_fields)).items():
         if value is None:
             continue
         if name.endswith("_ms"):
-            ticks = whole(value, context.tick_ms, name)
+            ticks = require_whole_ticks(value, context.tick_ms, name)
             if ticks > DELAY_TICKS_MAX:
                 raise ResolutionError(
                     f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}"
@@ -286,17 +288,22 @@ def changes(table: LinkFaultTable, context: EventContext) -> dict[str, float]:
     return parameters
 
 
-def standing_links(table: StandingLink, context: EventContext) -> list[LinkFaults]:
+def initial_link_faults(table: InitialLinkFaultTable, context: EventContext) -> list[LinkFaults]:
     """Resolve a `[[link]]` table to the faults of each directed link."""
-    pairs = directed_pairs(table.link, context.joints, context.near, one_way=table.one_way)
-    return [LinkFaults(*pair, changes(table, context)) for pair in pairs or all_pairs(context.near)]
+    pairs = directed_pairs(table.link, context.joints, context.adjacency, one_way=table.one_way)
+    return [
+        LinkFaults(*pair, link_parameters(table, context))
+        for pair in pairs or all_pairs(context.adjacency)
+    ]
 
 
-def merged_links(tables: Sequence[StandingLink], context: EventContext) -> list[LinkFaults]:
+def merged_links(
+    tables: Sequence[InitialLinkFaultTable], context: EventContext
+) -> list[LinkFaults]:
     """Resolve all `[[link]]` tables to one entry per directed link. Later tables take priority."""
     faults: dict[tuple[int, int], dict[str, float]] = {}
     for table in tables:
-        for link in standing_links(table, context):
+        for link in initial_link_faults(table, context):
             faults.setdefault((link.sender, link.receiver), {}).update(link.changes)
     return [LinkFaults(*pair, parameters) for pair, parameters in sorted(faults.items())]
 
@@ -305,35 +312,35 @@ def commands(
     event: "AnyEvent", initial_faults: Sequence[LinkFaults], context: EventContext
 ) -> list[tuple[int, Command]]:
     """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`."""
-    tick = whole(event.at_s * 1e3, context.tick_ms, "at_s")
+    tick = require_whole_ticks(event.at_s * 1e3, context.tick_ms, "at_s")
     if tick >= context.ticks:
         raise ResolutionError(
             f"at_s: {event.at_s:g} s is not before the end of the run; use an earlier time or"
             " increase run.duration_s"
         )
     if isinstance(event, CutTable | LinkFaultEventTable):
-        scheduled = _for_a_while(event, tick, initial_faults, context)
+        scheduled = _link_commands(event, tick, initial_faults, context)
     else:
         scheduled = [(tick, _command(event, context))]
         if isinstance(event, PlugTable) and event.link is not None:
             board = _index(event.joint, context.joints, "joint")
             scheduled.insert(
-                0, (tick, Swap(board, *said_of(link_of(event.link, context.arithmetic))))
+                0, (tick, Swap(board, *segment_values(segment_of(event.link, context.arithmetic))))
             )
         if isinstance(event, PlugTable) and event.duration_s is not None:
-            end = tick + whole(event.duration_s * 1e3, context.tick_ms, "duration_s")
+            end = tick + require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
             if end < context.ticks:
                 scheduled.append((end, events.Plug(_index(event.joint, context.joints, "joint"))))
     try:
         for _, command in scheduled:
-            events.check_event(command, list(context.joints), context.near)
+            events.check_event(command, list(context.joints), context.adjacency)
     except EventError as error:
         key = "command" if isinstance(event, ResolvedCommandTable) else "do"
         raise ResolutionError(f"{key}: {error}") from error
     return scheduled
 
 
-Commanding = (
+SingleCommandTable = (
     HealTable
     | PushTable
     | WrenchTable
@@ -348,13 +355,13 @@ Commanding = (
 """The event tables that `_command` converts."""
 
 
-def _command(event: Commanding, context: EventContext) -> Command:
+def _command(event: SingleCommandTable, context: EventContext) -> Command:
     """Convert an event table to its command."""
     command: Command
     match event:
         case HealTable():
             command = events.LinkRepair(
-                directed_pairs(event.link, context.joints, context.near, one_way=event.one_way)
+                directed_pairs(event.link, context.joints, context.adjacency, one_way=event.one_way)
             )
         case PushTable():
             link = _index(event.segment, context.segments, "segment")
@@ -372,7 +379,7 @@ def _command(event: Commanding, context: EventContext) -> Command:
         case LoadTable():
             command = _load(event, context)
         case PlugTable():
-            command = _plugging(event, context)
+            command = _plug_command(event, context)
         case ResolvedCommandTable():
             command = _resolved_command(event.command, context)
         case _:
@@ -392,7 +399,7 @@ def _resolved_command(text: str, context: EventContext) -> Command:
     return command
 
 
-def _plugging(event: PlugTable, context: EventContext) -> events.Plugging | Attach:
+def _plug_command(event: PlugTable, context: EventContext) -> events.Plugging | Attach:
     board = _index(event.joint, context.joints, "joint")
     if event.module is None:
         return events.Plug(board) if event.do == "plug" else events.Unplug(board)
@@ -419,7 +426,7 @@ def _wrench(event: WrenchTable, context: EventContext) -> events.Wrench:
     if not any(components):
         raise ResolutionError("forward_n: a wrench needs a non-zero forward_n, up_n or moment_nm")
     amplitude = Amplitude(1.0, None, max(map(abs, components)))
-    _, stimulus = sized(event.stimulus, amplitude, unit="", folders=context.folders)
+    _, stimulus = resolve_stimulus(event.stimulus, amplitude, unit="", folders=context.folders)
     return events.Wrench(link, float(at_m), *components, stimulus)
 
 
@@ -439,7 +446,9 @@ def _motion(event: TiltTable | TranslationTable, context: EventContext) -> event
         unit, suffixes = "m", ("_m", "_m_s")
         amplitude = Amplitude(event.peak_to_peak_m, event.velocity_m_s)
     try:
-        size, stimulus = sized(event.stimulus, amplitude, unit=unit, folders=context.folders)
+        size, stimulus = resolve_stimulus(
+            event.stimulus, amplitude, unit=unit, folders=context.folders
+        )
     except ResolutionError as error:
         key, colon, reason = str(error).partition(":")
         full_key = {"peak_to_peak": f"{key}{suffixes[0]}", "velocity": f"{key}{suffixes[1]}"}.get(
@@ -455,7 +464,7 @@ def _rad(degrees: float | None) -> float | None:
     return None if degrees is None else math.radians(degrees)
 
 
-def _for_a_while(
+def _link_commands(
     event: CutTable | LinkFaultEventTable,
     tick: int,
     initial_faults: Sequence[LinkFaults],
@@ -465,15 +474,15 @@ def _for_a_while(
 
     The restored values are those of the scenario's `[[link]]` tables.
     """
-    pairs = directed_pairs(event.link, context.joints, context.near, one_way=event.one_way)
-    new_values = {"cut": 1.0} if isinstance(event, CutTable) else changes(event, context)
+    pairs = directed_pairs(event.link, context.joints, context.adjacency, one_way=event.one_way)
+    new_values = {"cut": 1.0} if isinstance(event, CutTable) else link_parameters(event, context)
     scheduled: list[tuple[int, Command]] = [(tick, events.LinkChange(pairs, new_values))]
     if event.duration_s is None:
         return scheduled
-    end = tick + whole(event.duration_s * 1e3, context.tick_ms, "duration_s")
+    end = tick + require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
     initial = {(link.sender, link.receiver): link.changes for link in initial_faults}
     restored: dict[tuple[float, ...], list[tuple[int, int]]] = {}
-    for pair in pairs or all_pairs(context.near):
+    for pair in pairs or all_pairs(context.adjacency):
         old = initial.get(pair, {})
         values = tuple(old.get(name, getattr(PERFECT, name)) for name in new_values)
         restored.setdefault(values, []).append(pair)
@@ -499,9 +508,9 @@ def _sensor_fault(event: SensorFaultTable, context: EventContext) -> events.Sens
 
 def _duration_ticks(duration_s: float, context: EventContext) -> int:
     """Convert a duration that is stored in the command to ticks. Raises `ResolutionError`."""
-    ticks = whole(duration_s * 1e3, context.tick_ms, "duration_s")
-    if ticks > events.LAST_TICKS_MAX:
-        limit_s = events.LAST_TICKS_MAX * context.tick_ms / 1e3
+    ticks = require_whole_ticks(duration_s * 1e3, context.tick_ms, "duration_s")
+    if ticks > events.DURATION_TICKS_MAX:
+        limit_s = events.DURATION_TICKS_MAX * context.tick_ms / 1e3
         raise ResolutionError(
             f"duration_s: {duration_s:g} s is too long; use at most {limit_s:g} s"
         )

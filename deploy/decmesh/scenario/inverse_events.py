@@ -32,7 +32,7 @@ from protocol.robot.scenario import Scenario
 from protocol.robot.stimuli import Stimulus
 from protocol.robot.structure import all_pairs
 
-Timed = tuple[int, Command]
+TimedCommand = tuple[int, Command]
 _EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
 
 
@@ -40,18 +40,22 @@ def normalised(command: Command, scenario: Scenario) -> Command:
     """List a command's links in one order, so that commands with the same effect are equal."""
     if not isinstance(command, LinkCommand):
         return command
-    return replace(command, pairs=tuple(sorted({*(command.pairs or all_pairs(scenario.near))})))
+    return replace(
+        command, pairs=tuple(sorted({*(command.pairs or all_pairs(scenario.adjacency))}))
+    )
 
 
-def event_tables(schedule: Sequence[Timed], scenario: Scenario) -> Iterator[tuple[Table, Command]]:
+def event_tables(
+    schedule: Sequence[TimedCommand], scenario: Scenario
+) -> Iterator[tuple[Table, Command]]:
     """Yield a table for each command. A fault and its end become one, with `duration_s`."""
-    context, tick_s = _body(scenario), scenario.run.tick_s
-    ends, merged = _ends(schedule, scenario), set()
+    context, tick_s = _event_context(scenario), scenario.run.tick_s
+    ends, merged = _end_indices(schedule, scenario), set()
     for index, (tick, command) in enumerate(schedule):
         if index in merged:
             continue
         time_key: Table = {"at_s": duration(tick, tick_s)}
-        table = time_key | _usual(command, scenario)
+        table = time_key | _usual_keys(command, scenario)
         if index in ends:
             end = schedule[ends[index]]
             timed = table | {"duration_s": duration(end[0] - tick, tick_s)}
@@ -64,7 +68,7 @@ def event_tables(schedule: Sequence[Timed], scenario: Scenario) -> Iterator[tupl
         yield table, command
 
 
-def _ends(schedule: Sequence[Timed], scenario: Scenario) -> dict[int, int]:
+def _end_indices(schedule: Sequence[TimedCommand], scenario: Scenario) -> dict[int, int]:
     """Map each link change or unplug to the command that ends it, if that has its own tick.
 
     This is the next change of the same link parameters, or the next plug of the same joint.
@@ -88,7 +92,7 @@ def _ends(schedule: Sequence[Timed], scenario: Scenario) -> dict[int, int]:
 
 
 def _resolves_to(
-    table: Table, expected: list[Timed], scenario: Scenario, context: EventContext
+    table: Table, expected: list[TimedCommand], scenario: Scenario, context: EventContext
 ) -> bool:
     try:
         actual = commands(_EVENT.validate_python(table), scenario.link_faults, context)
@@ -101,11 +105,11 @@ def _resolves_to(
     return actual_commands == expected_commands
 
 
-def _body(scenario: Scenario) -> EventContext:
+def _event_context(scenario: Scenario) -> EventContext:
     tick_ms = in_ms(scenario.run.tick_s)
     return EventContext(
         joints=scenario.joints,
-        near=scenario.near,
+        adjacency=scenario.adjacency,
         segments=scenario.link_names,
         sensors=[board.sensor_names for board in scenario.boards],
         links=[board.link for board in scenario.boards],
@@ -118,7 +122,7 @@ def _body(scenario: Scenario) -> EventContext:
     )
 
 
-def _usual(command: Command, scenario: Scenario) -> Table:
+def _usual_keys(command: Command, scenario: Scenario) -> Table:
     """Return the keys that a user would write for a command. They may be inexact or invalid."""
     if isinstance(command, LinkCommand):
         link = link_keys(set(command.pairs), scenario)
@@ -132,13 +136,13 @@ def _usual(command: Command, scenario: Scenario) -> Table:
     if isinstance(command, events.Translation):
         return {"do": "translation", "peak_to_peak_m": command.size_m} | _stimulus(command.stimulus)
     if isinstance(command, events.Disturbance | Load | Swap):
-        keys = _on_segment(command, scenario.run.tick_s)
+        keys = _segment_event_keys(command, scenario.run.tick_s)
         return {"do": keys["do"], "segment": scenario.link_names[command.link]} | keys
-    keys = _on_board(command, in_ms(scenario.run.tick_s))
+    keys = _board_event_keys(command, in_ms(scenario.run.tick_s))
     return {"do": keys["do"], "joint": scenario.joints[command.board]} | keys
 
 
-def _on_segment(command: events.Disturbance | Load | Swap, tick_s: float) -> Table:
+def _segment_event_keys(command: events.Disturbance | Load | Swap, tick_s: float) -> Table:
     match command:
         case events.Push(_, force_n, ticks):
             return {"do": "push", "force_n": force_n, "duration_s": duration(ticks, tick_s)}
@@ -157,7 +161,7 @@ def _on_segment(command: events.Disturbance | Load | Swap, tick_s: float) -> Tab
             assert_never(command)
 
 
-def _on_board(
+def _board_event_keys(
     command: events.ReferenceChange | events.SensorFault | events.Plugging | Attach, tick_ms: float
 ) -> Table:
     match command:

@@ -97,7 +97,7 @@ def scenario_tables(scenario: Scenario) -> Table:
             {"name": names[socket], "segment": names[scenario.structure.parents[socket]]}
             for socket in sorted(scenario.sockets)
         ],
-        "link": _standing_links(scenario),
+        "link": _initial_link_tables(scenario),
     }
     return {key: value for key, value in tables.items() if value}
 
@@ -125,20 +125,20 @@ def fault_keys(changes: dict[str, float], tick_ms: float) -> Table:
 
 def link_keys(pairs: set[tuple[int, int]], scenario: Scenario) -> Table:
     """Name all links, or else the first of the directed links with its reverse, if included."""
-    if not pairs or pairs == set(all_pairs(scenario.near)):
+    if not pairs or pairs == set(all_pairs(scenario.adjacency)):
         return {"link": "all"}
     sender, receiver = min(pairs)
     name = f"{scenario.joints[sender]}-{scenario.joints[receiver]}"
     return {"link": name} if (receiver, sender) in pairs else {"link": name, "one_way": True}
 
 
-def _standing_links(scenario: Scenario) -> list[Table]:
+def _initial_link_tables(scenario: Scenario) -> list[Table]:
     faults = {(link.sender, link.receiver): link.changes for link in scenario.link_faults}
     tables = []
     while faults:
         pair, changes = next(iter(faults.items()))
         pairs = {other for other in faults if faults[other] == changes}
-        if pairs != set(all_pairs(scenario.near)):
+        if pairs != set(all_pairs(scenario.adjacency)):
             pairs &= {pair, (pair[1], pair[0])}
         tables.append(link_keys(pairs, scenario) | fault_keys(changes, in_ms(scenario.run.tick_s)))
         faults = {other: faults[other] for other in faults if other not in pairs}

@@ -35,7 +35,7 @@ class LinkFaultTable(BaseModel):
     """Probability that a frame is corrupted."""
 
 
-class StandingLink(LinkFaultTable):
+class InitialLinkFaultTable(LinkFaultTable):
     """Link faults that apply from the start of the run.
 
     By default a link has no faults: burst_end and burst_loss are 1, all other values 0.

@@ -18,27 +18,27 @@ from pydantic import ValidationError
 from decmesh.scenario import controllers
 from decmesh.scenario.addresses import (
     board_addresses,
-    settle_keys,
+    resolve_keys_folder,
 )
 from decmesh.scenario.board_tables import (
-    clock_sheet,
-    estimator_sheet,
-    foot_sheet,
-    motor_sheet,
+    clock_spec,
+    estimator_spec,
+    foot_spec,
+    motor_spec,
     passive_element,
-    sensor_sheet,
-    stop_sheet,
+    sensor_spec,
+    stop_spec,
 )
 from decmesh.scenario.bus_table import resolve_bus
-from decmesh.scenario.conflicts import body_of, misfits
+from decmesh.scenario.conflicts import event_context, find_conflicts
 from decmesh.scenario.event_tables import commands, merged_links
-from decmesh.scenario.mcu_table import mcu_sheet, settle_elf_paths
+from decmesh.scenario.mcu_table import mcu_spec, resolve_elf_paths
 from decmesh.scenario.parents import structure_from
-from decmesh.scenario.programs import settle
+from decmesh.scenario.programs import resolve_here
 from decmesh.scenario.radio_range import check_radio_range
-from decmesh.scenario.reading import WrittenScenario, explained, written
+from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario
 from decmesh.scenario.realtime_tables import resolve_realtime
-from decmesh.scenario.settings import change
+from decmesh.scenario.settings import apply_setting
 from decmesh.scenario.sockets import with_sockets
 from decmesh.scenario.stimulus_file import check_total_rows
 from decmesh.scenario.tables import (
@@ -50,7 +50,7 @@ from decmesh.scenario.tables import (
     servo_gains,
 )
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
-from decmesh.scenario.validation_errors import complaints_of
+from decmesh.scenario.validation_errors import error_lines
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
 from plant_server.session.engines import check_engine
@@ -78,7 +78,7 @@ from protocol.robot.scenario import (
 from protocol.robot.scenario_conflicts import ConflictError
 from protocol.robot.sole import plausible_sole
 
-COMPLAINTS_MAX = 100
+ERRORS_MAX = 100
 """Limit on the errors that are listed. A file that is not a scenario can have many more."""
 
 
@@ -102,7 +102,7 @@ def load(
             )
         return scenario_loader.load(source, [])
     try:
-        return resolved(written(source), overrides or [], may_import)
+        return resolved(read_scenario(source), overrides or [], may_import)
     except RecursionError as error:
         raise ScenarioError(f"{source}: tables or arrays are nested too deeply") from error
 
@@ -114,31 +114,31 @@ def resolved(
 ) -> Scenario:
     """Validate and resolve a parsed scenario, as `load` does. Modifies `source.tree`."""
     try:
-        return _checked(source, overrides, may_import)
+        return _validate_and_resolve(source, overrides, may_import)
     except ScenarioError as error:
-        raise ScenarioError(explained(error, source.path)) from error
+        raise ScenarioError(explain_error(error, source.path)) from error
 
 
-def _checked(
+def _validate_and_resolve(
     source: WrittenScenario, overrides: Sequence[str], may_import: controllers.MayImport
 ) -> Scenario:
     path, tree, folders = source
-    errors = [line for override in overrides for line in change(tree, override)]
-    settle(tree, Path())
-    settle_keys(tree, Path())
-    settle_elf_paths(tree, Path())
+    errors = [line for override in overrides for line in apply_setting(tree, override)]
+    resolve_here(tree, Path())
+    resolve_keys_folder(tree, Path())
+    resolve_elf_paths(tree, Path())
     _check_size(path, tree, folders)
     custom = controllers.find(tree, folders, may_import)
     table = None
     try:
         table = ScenarioTable.model_validate(tree)
     except ValidationError as error:
-        errors += (f"{path}: {line}" for line in complaints_of(error, ScenarioTable))
-    errors += (f"{path}: {line}" for line in (*misfits(tree, folders), *custom.complaints))
+        errors += (f"{path}: {line}" for line in error_lines(error, ScenarioTable))
+    errors += (f"{path}: {line}" for line in (*find_conflicts(tree, folders), *custom.errors))
     if errors:
-        omitted = len(errors) - COMPLAINTS_MAX
+        omitted = len(errors) - ERRORS_MAX
         note = [f"{path}: and {omitted} more errors"] if omitted > 0 else []
-        raise ScenarioError("\n".join([*errors[:COMPLAINTS_MAX], *note]))
+        raise ScenarioError("\n".join([*errors[:ERRORS_MAX], *note]))
     assert table is not None
     try:
         scenario = _resolve(path.stem, table, custom.sources, folders)
@@ -159,7 +159,7 @@ def _checked(
         check_engine(scenario.run)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
-    scenario = _in_steps(path, table, scenario)
+    scenario = _with_substeps(path, table, scenario)
     try:
         check_socket_events(scenario)
     except ScenarioError as error:
@@ -192,7 +192,7 @@ def _resolve(
     """Build the resolved scenario, in SI units and ticks, from validated tables."""
     built_in = len(table.board)
     table = table.model_copy(update={"board": with_sockets(table.board, table.socket)})
-    context = body_of(
+    context = event_context(
         table.run, table.board, folders, reach=table.election.reach, sockets=len(table.socket)
     )
     link_faults = merged_links(table.link, context)
@@ -222,7 +222,7 @@ def _resolve(
             security=Security(table.rig.security),
             keys=table.rig.keys,
             transport=table.rig.transport,
-            sources=_files(sources),
+            sources=_module_paths(sources),
             commands={board.joint: tuple(board.command) for board in table.board if board.command},
             firmware={
                 board.joint: board.mcu.elf for board in table.board if board.mcu and board.mcu.elf
@@ -238,7 +238,7 @@ def _resolve(
     )
 
 
-def _in_steps(path: Path, table: ScenarioTable, resolved: Scenario) -> Scenario:
+def _with_substeps(path: Path, table: ScenarioTable, resolved: Scenario) -> Scenario:
     """Choose or validate the number of integration substeps. Raises `ScenarioError`."""
     try:
         if table.run.substeps == AUTO:
@@ -278,7 +278,7 @@ def _election(
         rounds=_rounds(table, round_ticks),
         disabled_holds=election.disabled_holds,
         incomplete=election.incomplete,
-        rule=_outside(election.custom_rule, sources),
+        rule=_custom_class(election.custom_rule, sources),
         protocol="max-consensus" if election.custom_rule else cast(ProtocolName, election.protocol),
         params=election.params,
         air=_air(election),
@@ -317,12 +317,12 @@ def _ticks(time_ms: float, run: RunTable) -> int:
     return ticks
 
 
-def _files(sources: dict[str, Source]) -> dict[str, str]:
+def _module_paths(sources: dict[str, Source]) -> dict[str, str]:
     """Return the local path of each custom module, by module name."""
     return {reference.partition(":")[0]: source.path for reference, source in sources.items()}
 
 
-def _outside(reference: str | None, sources: dict[str, Source]) -> CustomClass | None:
+def _custom_class(reference: str | None, sources: dict[str, Source]) -> CustomClass | None:
     """Return a custom class's reference with the hash of its file, or None."""
     if reference is None:
         return None
@@ -347,21 +347,21 @@ def _board(
         lumped_delay_ticks=_ticks(board.lumped_delay_ms, table.run),
         imu=board.imu,
         force_plate=board.force_plate,
-        controller=_outside(controller, sources),
+        controller=_custom_class(controller, sources),
         params=table.params | board.params if controller else {},
         servo=servo_gains(board.servo, table.format),
         unattended=UnattendedJoint(
             unattended.how, unattended.stiffness_nm_rad, unattended.damping_nm_s_rad
         ),
-        link=board.link.sheet(table.run.arithmetic),
-        clock=clock_sheet(board.clock, table.run.tick_ms),
-        sensors=sensor_sheet(board.sensors),
-        actuator=motor_sheet(board.actuator),
+        link=board.link.segment(table.run.arithmetic),
+        clock=clock_spec(board.clock, table.run.tick_ms),
+        sensors=sensor_spec(board.sensors),
+        actuator=motor_spec(board.actuator),
         passive=passive_element(board.passive),
         friction_nm=board.passive.friction_nm,
-        stops=stop_sheet(board.stops),
-        foot=foot_sheet(board.foot),
+        stops=stop_spec(board.stops),
+        foot=foot_spec(board.foot),
         ticks_per_period=ticks_per_period,
-        estimators=estimator_sheet(board.estimators, table.run.tick_ms),
-        mcu=mcu_sheet(board.mcu),
+        estimators=estimator_spec(board.estimators, table.run.tick_ms),
+        mcu=mcu_spec(board.mcu),
     )

@@ -36,7 +36,7 @@ class McuTable(HardwareTable):
     """Firmware file, relative to this file. Default: the built-in firmware, built on demand."""
 
 
-def settle_elf_paths(tree: dict[str, Any], folder: Path) -> None:
+def resolve_elf_paths(tree: dict[str, Any], folder: Path) -> None:
     """Make the paths of firmware files absolute while the scenario file's folder is known."""
     boards = tree.get("board")
     for board in boards if isinstance(boards, list) else []:
@@ -45,7 +45,7 @@ def settle_elf_paths(tree: dict[str, Any], folder: Path) -> None:
             mcu["elf"] = str((folder / mcu["elf"]).absolute())
 
 
-def mcu_sheet(table: McuTable | None) -> McuSpec | None:
+def mcu_spec(table: McuTable | None) -> McuSpec | None:
     """Resolve a table that has no conflicts."""
     if table is None:
         return None

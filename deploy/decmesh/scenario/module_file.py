@@ -16,16 +16,16 @@ from decmesh.scenario.board_tables import (
     ActuatorTable,
     BoardHardware,
     SensorTable,
-    motor_sheet,
-    sensor_misfits,
-    sensor_sheet,
+    motor_spec,
+    sensor_conflicts,
+    sensor_spec,
 )
 from decmesh.scenario.formats import CURRENT_FORMAT
-from decmesh.scenario.reading import SCENARIOS, explained, read_toml
-from decmesh.scenario.segment_tables import SegmentSpecTable, link_of
+from decmesh.scenario.reading import SCENARIOS, explain_error, read_toml
+from decmesh.scenario.segment_tables import SegmentSpecTable, segment_of
 from decmesh.scenario.tables import Name, ServoTable, StrictTable, servo_gains
-from decmesh.scenario.ticks import ResolutionError, whole
-from decmesh.scenario.validation_errors import complaints_of
+from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
+from decmesh.scenario.validation_errors import error_lines
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.modules import Module, ModuleError, decode_module, encode_module
 from protocol.robot.scenario import ScenarioError
@@ -66,7 +66,7 @@ def read_module(source: str | dict[str, Any], tick_ms: float, folders: Sequence[
     except ScenarioError as error:
         raise ModuleError(str(error)) from error
     except ModuleError as error:
-        raise ModuleError(f"{path}: {explained(error, path)}") from error
+        raise ModuleError(f"{path}: {explain_error(error, path)}") from error
     except OSError as error:
         raise ModuleError(f"{path}: cannot be read: {error.strerror}") from error
     except (ValueError, RecursionError) as error:
@@ -91,13 +91,13 @@ def _resolved(tree: dict[str, Any], tick_ms: float) -> str:
     try:
         table = ModuleTable.model_validate(tree)
     except ValidationError as error:
-        raise ModuleError("; ".join(list(complaints_of(error, ModuleTable))[:5])) from error
+        raise ModuleError("; ".join(list(error_lines(error, ModuleTable))[:5])) from error
     if not table.imu:
         raise ModuleError("imu: a module ends a branch, so it must carry an IMU; set imu = true")
-    for conflict in sensor_misfits("sensors", BoardHardware(imu=True, sensors=table.sensors)):
+    for conflict in sensor_conflicts("sensors", BoardHardware(imu=True, sensors=table.sensors)):
         raise ModuleError(conflict)
     try:
-        delay_ticks = whole(table.lumped_delay_ms, tick_ms, "lumped_delay_ms")
+        delay_ticks = require_whole_ticks(table.lumped_delay_ms, tick_ms, "lumped_delay_ms")
     except ResolutionError as error:
         raise ModuleError(str(error)) from error
     module = Module(
@@ -105,10 +105,10 @@ def _resolved(tree: dict[str, Any], tick_ms: float) -> str:
         controls=table.controls,
         reference_rad=radians(table.reference_deg),
         lumped_delay_ticks=delay_ticks,
-        link=link_of(table.link, "portable"),  # Every host must resolve the same line.
+        link=segment_of(table.link, "portable"),  # Every host must resolve the same line.
         servo=servo_gains(table.servo, CURRENT_FORMAT),
-        sensors=sensor_sheet(table.sensors),
-        actuator=motor_sheet(table.actuator),
+        sensors=sensor_spec(table.sensors),
+        actuator=motor_spec(table.actuator),
     )
     try:
         line = encode_module(module)

@@ -14,32 +14,32 @@ GROUND_NAME = "ground"
 """The value of `parent` that the first board may use."""
 
 
-class Standing(NamedTuple):
+class ParentEntry(NamedTuple):
     """A joint and its parent joint; None if the file does not specify one."""
 
     joint: str
     parent: str | None
 
 
-def standing_in(tree: dict[str, Any]) -> list[Standing]:
+def parent_entries(tree: dict[str, Any]) -> list[ParentEntry]:
     """Return the joint and parent of each board, even if its other keys are invalid."""
     boards = tree.get("board")
     entries = boards if isinstance(boards, list) else []
     tables = [entry if isinstance(entry, dict) else {} for entry in entries]
     return [
-        Standing(str(table.get("joint", "")), parent if isinstance(parent, str) else None)
+        ParentEntry(str(table.get("joint", "")), parent if isinstance(parent, str) else None)
         for table in tables
         for parent in [table.get("parent")]
     ]
 
 
-def structure_from(boards: Sequence[BoardTable] | Sequence[Standing]) -> Structure:
-    """Return the body's structure, or a simple chain if `parent_misfits` reports an error."""
-    entries = [Standing(board.joint, board.parent) for board in boards]
-    return in_line(len(boards)) if any(parent_misfits(entries)) else _structure(entries)
+def structure_from(boards: Sequence[BoardTable] | Sequence[ParentEntry]) -> Structure:
+    """Return the body's structure, or a simple chain if `parent_conflicts` reports an error."""
+    entries = [ParentEntry(board.joint, board.parent) for board in boards]
+    return in_line(len(boards)) if any(parent_conflicts(entries)) else _structure(entries)
 
 
-def parent_misfits(boards: Sequence[Standing]) -> Iterator[str]:
+def parent_conflicts(boards: Sequence[ParentEntry]) -> Iterator[str]:
     """Yield the errors in the `parent` keys, as `path: reason`."""
     joints = [board.joint for board in boards]
     has_error = False
@@ -48,13 +48,13 @@ def parent_misfits(boards: Sequence[Standing]) -> Iterator[str]:
             continue
         has_error = True
         yield f"board.{i}.parent: {_reason(boards, joint, parent, joints)}"
-        if parent in joints and _circle(boards, i):
+        if parent in joints and _cycle(boards, i):
             return  # Every board of a cycle would report the same error.
     if not has_error:
-        yield from _crowds(boards, joints)
+        yield from _neighbour_limit_errors(boards, joints)
 
 
-def _reason(boards: Sequence[Standing], joint: str, parent: str, joints: Sequence[str]) -> str:
+def _reason(boards: Sequence[ParentEntry], joint: str, parent: str, joints: Sequence[str]) -> str:
     if parent == GROUND_NAME and parent not in joints:
         return (
             f"only one joint can stand on the ground, and {joints[0]} already does; model two legs"
@@ -63,7 +63,7 @@ def _reason(boards: Sequence[Standing], joint: str, parent: str, joints: Sequenc
     if parent not in joints:
         choices = ", ".join(other for other in joints if other != joint)
         return f"unknown joint {parent!r}; choose from {choices}"
-    cycle = _circle(boards, joints.index(joint))
+    cycle = _cycle(boards, joints.index(joint))
     if cycle:
         chain = " on ".join([*cycle, joint])
         return (
@@ -73,7 +73,7 @@ def _reason(boards: Sequence[Standing], joint: str, parent: str, joints: Sequenc
     return f"{parent} comes after {joint}; list the board of {parent} first"
 
 
-def _circle(boards: Sequence[Standing], start: int) -> list[str]:
+def _cycle(boards: Sequence[ParentEntry], start: int) -> list[str]:
     """Return the joints on a cycle of parents through `start`; empty if there is none."""
     joints, visited, index = [board.joint for board in boards], list[str](), start
     while 0 <= index < len(boards) and joints[index] not in visited:
@@ -88,9 +88,9 @@ def _circle(boards: Sequence[Standing], start: int) -> list[str]:
     return visited if index == start else []
 
 
-def _crowds(boards: Sequence[Standing], joints: Sequence[str]) -> Iterator[str]:
+def _neighbour_limit_errors(boards: Sequence[ParentEntry], joints: Sequence[str]) -> Iterator[str]:
     """Yield an error for each board that has too many neighbours."""
-    for i, others in enumerate(_structure(boards).near):
+    for i, others in enumerate(_structure(boards).adjacency):
         if len(others) > NEIGHBOURS_MAX:
             yield (
                 f"board.{i}.joint: {joints[i]} has {len(others)} neighbours, but the limit is"
@@ -98,7 +98,7 @@ def _crowds(boards: Sequence[Standing], joints: Sequence[str]) -> Iterator[str]:
             )
 
 
-def _structure(boards: Sequence[Standing]) -> Structure:
+def _structure(boards: Sequence[ParentEntry]) -> Structure:
     joints = [joint for joint, _ in boards]
     return Structure(
         tuple(

@@ -89,13 +89,13 @@ def _suspect(text: str, number: int) -> str:
     for token in _TOKEN.finditer(line):
         character = token[0]
         if token.lastgroup == "character" and character not in _REPLACEMENTS:
-            return _described(character)
+            return _describe(character)
         if token.lastgroup == "character" and character in _SPACES:
             before, after = line[token.start() - 1 : token.start()], line[token.end() :][:1]
             if before.isdigit() and after.isdigit():
-                return f"{_named(character)} inside a number; delete it"
+                return f"{_code_point_name(character)} inside a number; delete it"
     control = next((char for char in line if char != "\t" and (char < " " or char == "\x7f")), None)
-    return _described(control) if control else ""
+    return _describe(control) if control else ""
 
 
 def with_character_hints(message: str, text: str = "", *, ignored: str = "") -> str:
@@ -121,7 +121,7 @@ def with_character_hints(message: str, text: str = "", *, ignored: str = "") -> 
         source = next(sources, None)
         number = source and text.count("\n", 0, source.start()) + 1
         location = f"line {number}" if number else "the text"
-        lines.append(f"{line}; {location} contains {_described(look_alike)}")
+        lines.append(f"{line}; {location} contains {_describe(look_alike)}")
     return "\n".join(lines)
 
 
@@ -129,7 +129,7 @@ def _quotes(message: str, text: str) -> bool:
     return text in message or repr(text)[1:-1] in message
 
 
-def _described(character: str) -> str:
+def _describe(character: str) -> str:
     fix = _FIXES.get(character)
     if fix is None:
         advice = "delete it or type the ASCII character instead"
@@ -137,8 +137,8 @@ def _described(character: str) -> str:
         advice = f"replace it with {({' ': 'a space', chr(10): 'a line break'}).get(fix, fix)}"
     else:
         advice = "delete it"
-    return f"{_named(character)}; {advice}"
+    return f"{_code_point_name(character)}; {advice}"
 
 
-def _named(character: str) -> str:
+def _code_point_name(character: str) -> str:
     return f"U+{ord(character):04X} ({unicodedata.name(character, 'control character').lower()})"

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 HERE = "{here}"
-PLACES = {
+PLACEHOLDERS = {
     "board": "path of the board configuration (chapter 17 of the wire specification)",
     "scenario": "path of the resolved scenario, a JSON file",
     "joint": "the joint that the board drives",
@@ -21,15 +21,15 @@ PLACES = {
     "here": "folder of the scenario file that names the command",
 }
 """The description of each placeholder, by name."""
-_PLACE = re.compile(r"\{([a-z]+)\}")
+_PLACEHOLDER = re.compile(r"\{([a-z]+)\}")
 
 
-def filled(argv: Iterable[str], values: dict[str, str]) -> list[str]:
+def fill_placeholders(argv: Iterable[str], values: dict[str, str]) -> list[str]:
     """Return the command with its placeholders replaced by `values`."""
-    return [_PLACE.sub(lambda match: values[match[1]], argument) for argument in argv]
+    return [_PLACEHOLDER.sub(lambda match: values[match[1]], argument) for argument in argv]
 
 
-def settle(tree: dict[str, Any], folder: Path) -> None:
+def resolve_here(tree: dict[str, Any], folder: Path) -> None:
     """Replace `{here}` in place, before the file is merged into one that extends it."""
     boards = tree.get("board")
     for board in boards if isinstance(boards, list) else []:
@@ -42,11 +42,11 @@ def settle(tree: dict[str, Any], folder: Path) -> None:
             ]
 
 
-def checked(argv: list[str]) -> list[str]:
+def validate_command(argv: list[str]) -> list[str]:
     """Return the command unchanged. Raises ValueError if it has an unknown placeholder."""
     for argument in argv:
-        for name in _PLACE.findall(argument):
-            if name not in PLACES:
-                choices = ", ".join(f"{{{placeholder}}}" for placeholder in PLACES)
+        for name in _PLACEHOLDER.findall(argument):
+            if name not in PLACEHOLDERS:
+                choices = ", ".join(f"{{{placeholder}}}" for placeholder in PLACEHOLDERS)
                 raise ValueError(f"unknown placeholder {{{name}}}; choose from {choices}")
     return argv

@@ -40,6 +40,6 @@ def rule_factory(
         raise ScenarioError(f"{name}: {error}") from error
     tree = {"election": {"protocol": name, "params": params}}
     custom = controllers.find(tree, folders, lambda _source: True)
-    if custom.complaints:
-        raise ScenarioError("\n".join(line.partition(": ")[2] for line in custom.complaints))
+    if custom.errors:
+        raise ScenarioError("\n".join(line.partition(": ")[2] for line in custom.errors))
     return RuleFactory(name, params, custom.sources.get(name))

@@ -13,7 +13,7 @@ _SHORT_TICKS_MAX = 2**16
 def check_radio_range(scenario: Scenario) -> None:
     """Raise `ScenarioError` if a board has more neighbours than its observation can list."""
     limit = RADIO_NEIGHBOURS_MAX - (scenario.run.ticks > _SHORT_TICKS_MAX)
-    for joint, others in zip(scenario.joints, scenario.near, strict=True):
+    for joint, others in zip(scenario.joints, scenario.adjacency, strict=True):
         if len(others) > limit:
             raise ScenarioError(
                 f"election.range: {joint} has {len(others)} boards in range, above the limit of"

@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from decmesh.scenario.addresses import settle_keys
+from decmesh.scenario.addresses import resolve_keys_folder
 from decmesh.scenario.formats import CURRENT_FORMAT, inherited_format, supported_format
-from decmesh.scenario.mcu_table import settle_elf_paths
+from decmesh.scenario.mcu_table import resolve_elf_paths
 from decmesh.scenario.pasted_text import parse_pasted, plain_syntax, with_character_hints
-from decmesh.scenario.programs import settle
-from decmesh.scenario.settings import change, drop_replaced_protocol, hint, protocol_key
+from decmesh.scenario.programs import resolve_here
+from decmesh.scenario.settings import apply_setting, drop_replaced_protocol, hint, protocol_key
 from protocol.process.text_file import TextFileError, read_text
 from protocol.robot.scenario import ScenarioError
 
@@ -44,19 +44,19 @@ def available(*, emulated: bool = False) -> list[str]:
     return [name for name in names if emulated or name not in EMULATED]
 
 
-def written(source: str) -> WrittenScenario:
+def read_scenario(source: str) -> WrittenScenario:
     """Read a scenario by name or path. Raises `ScenarioError`."""
     path, folders = find(source), list[Path]()
     try:
         return WrittenScenario(path, _read(path, folders), folders)
     except ScenarioError as error:
-        raise ScenarioError(explained(error, path)) from error
+        raise ScenarioError(explain_error(error, path)) from error
 
 
 def tree_of(source: str, overrides: Sequence[str] = ()) -> dict[str, Any]:
     """Return the tables of a scenario with overrides applied. Raises `ScenarioError`."""
-    tree = written(source).tree
-    errors = [line for override in overrides for line in change(tree, override)]
+    tree = read_scenario(source).tree
+    errors = [line for override in overrides for line in apply_setting(tree, override)]
     if errors:
         raise ScenarioError(with_character_hints("\n".join(errors)))
     return tree
@@ -75,9 +75,9 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
         supported_format(tree.get("format", CURRENT_FORMAT))
     except ValueError as error:
         raise ScenarioError(f"{path}: format: {error}") from error
-    settle(tree, path.parent)
-    settle_keys(tree, path.parent)
-    settle_elf_paths(tree, path.parent)
+    resolve_here(tree, path.parent)
+    resolve_keys_folder(tree, path.parent)
+    resolve_elf_paths(tree, path.parent)
     base_name, election = tree.get("extends"), tree.get("election")
     if isinstance(election, str):
         tree["election"] = {protocol_key(election): election}
@@ -107,7 +107,7 @@ def read_toml(path: Path) -> dict[str, Any]:
     return parse_pasted(text)
 
 
-def explained(error: Exception, path: Path) -> str:
+def explain_error(error: Exception, path: Path) -> str:
     """Return the message of an error in a file, with any look-alike character in it named."""
     try:
         text = read_text(path, FILE_BYTES_MAX) if path.is_file() else ""

@@ -39,7 +39,7 @@ class Rounds(NamedTuple):
     rounds: int
 
 
-def realtime_misfits(
+def realtime_conflicts(
     table: object,
     rates_hz: Sequence[float | None],
     *,

@@ -7,7 +7,7 @@ from itertools import pairwise
 from decmesh.tabular.table_rows import TableError
 
 INTERVAL_S_MIN, INTERVAL_S_MAX = 1e-4, 1e5
-UNEVEN = 1e-3
+SPACING_TOLERANCE = 1e-3
 """Tolerance for any time stamp, as a fraction of the interval."""
 LONG_ROWS = 20
 COARSE, COARSE_IF_LONG = 0.15, 0.5
@@ -25,7 +25,7 @@ def interval_s(times: Sequence[float], unit_s: float, locate: Callable[[int], st
             )
     interval = (times[-1] - times[0]) / len(steps)
     offset = max(abs(time - times[0] - i * interval) for i, time in enumerate(times))
-    if offset > UNEVEN * interval and not _is_rounding(times, steps, interval, offset):
+    if offset > SPACING_TOLERANCE * interval and not _is_rounding(times, steps, interval, offset):
         median_step = sorted(steps)[(len(steps) - 1) // 2]
         row = max(range(len(steps)), key=lambda i: round(abs(steps[i] / median_step - 1.0), 6))
         raise TableError(
@@ -51,7 +51,7 @@ def _is_rounding(
     digit = _last_digit(times)
     coarse = COARSE_IF_LONG if len(times) >= LONG_ROWS else COARSE
     error = max(offset, max(steps) - min(steps))
-    return digit <= coarse * interval and error <= digit + UNEVEN * interval
+    return digit <= coarse * interval and error <= digit + SPACING_TOLERANCE * interval
 
 
 def _last_digit(times: Sequence[float]) -> float:

@@ -26,7 +26,7 @@ class SegmentSpecTable(BaseModel):
     """Moment of inertia about the centre of mass. Default: a slender rod, m l² / 12."""
 
     @model_validator(mode="after")
-    def _com_on_the_link(self) -> Self:
+    def _check_com(self) -> Self:
         if self.com_m > self.length_m:
             raise ValueError(f"com_m {self.com_m} must not exceed length_m {self.length_m}")
         return self
@@ -38,12 +38,12 @@ class BodyLinkTable(SegmentSpecTable):
     com_forward_m: Annotated[float, Field(ge=-1000, le=1000)] = 0.0
     """Forward offset of the centre of mass from the joint-to-joint axis of the upright segment."""
 
-    def sheet(self, arithmetic: ArithmeticName) -> Segment:
+    def segment(self, arithmetic: ArithmeticName) -> Segment:
         """Return the segment's dimensions and mass properties."""
-        return replace(link_of(self, arithmetic), com_forward_m=self.com_forward_m)
+        return replace(segment_of(self, arithmetic), com_forward_m=self.com_forward_m)
 
 
-def link_of(table: SegmentSpecTable, arithmetic: ArithmeticName) -> Segment:
+def segment_of(table: SegmentSpecTable, arithmetic: ArithmeticName) -> Segment:
     """Convert a segment table. The inertia defaults to that of a slender rod."""
     rod_inertia = table.mass_kg * ARITHMETICS[arithmetic].square(table.length_m) / 12.0
     return Segment(

@@ -5,8 +5,8 @@ from typing import Annotated
 from pydantic import BaseModel, Field
 
 from decmesh.scenario.fault_amount import amount_of
-from decmesh.scenario.ticks import ResolutionError, whole
-from protocol.robot.sensors import FaultKind, amount_trouble
+from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
+from protocol.robot.sensors import FaultKind, amount_problem
 
 
 class FaultAmounts(BaseModel):
@@ -31,8 +31,8 @@ def fault_amount(fault: FaultKind, amounts: FaultAmounts, *, tick_ms: float) -> 
     value = getattr(amounts, parameter.key)
     amount = parameter.default if value is None else float(value)
     if parameter.in_ms:
-        amount = float(whole(amount, tick_ms, parameter.key))
-    problem = amount_trouble(fault, amount)
+        amount = float(require_whole_ticks(amount, tick_ms, parameter.key))
+    problem = amount_problem(fault, amount)
     if problem is not None:
         raise ResolutionError(f"{parameter.key}: {problem}")
     return amount

@@ -20,7 +20,7 @@ from typing import Any
 
 from decmesh.scenario.pasted_text import INVISIBLE, plain_syntax
 
-EVERY = "*"
+WILDCARD = "*"
 NAMED_BY = {"board": "joint", "event": "do"}
 """The lists whose entries can be selected by name, and the key that holds the name."""
 LINK, ALL_LINKS = "link", "all"
@@ -31,11 +31,11 @@ _LITERAL = re.compile(rf"{QUOTED}|(?<![^\s\[,=])({NUMBER}|(?i:true|false))(?![^\
 """A string, or else a number or boolean that is a whole value."""
 
 
-class NoPlaceError(LookupError):
+class KeyPathError(LookupError):
     """A key's path does not exist. The message, if any, lists the alternatives."""
 
 
-def change(tree: dict[str, Any], setting: str) -> Iterator[str]:
+def apply_setting(tree: dict[str, Any], setting: str) -> Iterator[str]:
     """Apply `key=value` to the tables of a scenario, or yield an error if that fails."""
     key, separator, text = (part.strip() for part in setting.partition("="))
     if not separator:
@@ -44,7 +44,7 @@ def change(tree: dict[str, Any], setting: str) -> Iterator[str]:
     key = plain_syntax(key).strip()
     try:
         put(tree, key, _free_text(text) if key == FREE_TEXT_KEY else value_of(text))
-    except NoPlaceError as error:
+    except KeyPathError as error:
         yield f"--set {setting}: unknown key {key!r}{error}"
 
 
@@ -53,16 +53,16 @@ def value_of(text: str) -> Any:
 
     Typographic signs, spaces and quotes are accepted outside strings.
     """
-    value = _parsed(plain_syntax(text))
+    value = _parse_toml_value(plain_syntax(text))
     return text.strip(INVISIBLE) if value is None else value
 
 
 def _free_text(text: str) -> str:
-    value = _parsed(text)
+    value = _parse_toml_value(text)
     return value if isinstance(value, str) else text
 
 
-def _parsed(text: str) -> Any:
+def _parse_toml_value(text: str) -> Any:
     """Parse a TOML value. Return None if it is invalid."""
     try:
         return tomllib.loads(f"value = {_LITERAL.sub(_as_toml, text)}")["value"]
@@ -80,25 +80,25 @@ def _as_toml(match: re.Match[str]) -> str:
 
 
 def put(tree: dict[str, Any], key: str, value: Any) -> None:
-    """Set a value in the tables of a scenario. Raises `NoPlaceError`."""
+    """Set a value in the tables of a scenario. Raises `KeyPathError`."""
     if key == "election" and isinstance(value, str | type):
         key = f"election.{protocol_key(value)}"
     first, *inner = key.split(".")
     try:
         if first == LINK and inner and not _is_number(inner[0]):
             *link_names, parameter = inner
-            (name,) = link_names or [EVERY]
-            entry = {LINK: ALL_LINKS if name == EVERY else name, parameter: value}
+            (name,) = link_names or [WILDCARD]
+            entry = {LINK: ALL_LINKS if name == WILDCARD else name, parameter: value}
             tree.setdefault(LINK, []).append(entry)
         else:
-            for container, last in _places(tree, [first, *inner]):
+            for container, last in _targets(tree, [first, *inner]):
                 container[last] = deepcopy(value) if isinstance(value, dict | list) else value
             if first == "election" and len(inner) == 1:
                 drop_replaced_protocol(tree[first], inner)
-    except NoPlaceError:
+    except KeyPathError:
         raise
     except (IndexError, ValueError, TypeError, AttributeError) as error:
-        raise NoPlaceError from error
+        raise KeyPathError from error
 
 
 def protocol_key(value: str | type) -> str:
@@ -116,13 +116,15 @@ def drop_replaced_protocol(election: dict[str, Any], new_keys: Container[str]) -
 def value_at(tree: dict[str, Any], key: str) -> Any:
     """Return a value as written. Raises KeyError if the key matches none or several."""
     try:
-        ((container, last),) = _places(deepcopy(tree), key.split("."))  # The lookup creates tables.
+        ((container, last),) = _targets(
+            deepcopy(tree), key.split(".")
+        )  # The lookup creates tables.
         return container[last]
     except (LookupError, ValueError, TypeError, AttributeError) as error:
         raise KeyError(key) from error
 
 
-def _places(node: Any, keys: Sequence[str], name: str = "") -> Iterator[tuple[Any, Any]]:
+def _targets(node: Any, keys: Sequence[str], name: str = "") -> Iterator[tuple[Any, Any]]:
     """Yield each container (a table or a list) that `keys` leads to, with the final key.
 
     `name` is the key under which `node` itself is stored.
@@ -130,26 +132,26 @@ def _places(node: Any, keys: Sequence[str], name: str = "") -> Iterator[tuple[An
     key, *inner = keys
     if not isinstance(node, list):
         if inner:
-            yield from _places(node.setdefault(key, {}), inner, name=key)
+            yield from _targets(node.setdefault(key, {}), inner, name=key)
         else:
             yield node, key
         return
     for index in _entries(node, key, name):
         if inner:
-            yield from _places(node[index], inner)
+            yield from _targets(node[index], inner)
         else:
             yield node, index
 
 
 def _entries(entries: list[Any], key: str, list_name: str) -> Sequence[int]:
     """Return the indices of the list entries that `key` selects."""
-    if key == EVERY:
+    if key == WILDCARD:
         return range(len(entries))
     if list_name not in NAMED_BY or _is_number(key):
         return [int(key)]
     names = [entry.get(NAMED_BY[list_name]) for entry in entries]
     if key not in names:
-        raise NoPlaceError(f"; {hint(key, [str(name) for name in dict.fromkeys(names)])}")
+        raise KeyPathError(f"; {hint(key, [str(name) for name in dict.fromkeys(names)])}")
     return [index for index, name in enumerate(names) if name == key]
 
 

@@ -18,7 +18,7 @@ from protocol.robot.structure import NEIGHBOURS_MAX
 from protocol.wire.access import PLANT
 
 
-def socket_misfits(
+def socket_conflicts(
     sockets: Sequence[SocketTable], boards: Sequence[BoardTable], run: RunTable, transport: object
 ) -> Iterator[str]:
     """Yield the errors of the sockets, each as `path: reason`."""
@@ -30,7 +30,7 @@ def socket_misfits(
         return
     segments = [board.link.name for board in boards]
     taken = {PLANT, *segments, *(board.joint for board in boards)}
-    neighbours = [len(others) for others in structure_from(boards).near]
+    neighbours = [len(others) for others in structure_from(boards).adjacency]
     for i, socket in enumerate(sockets):
         if socket.name in taken:
             yield f"socket.{i}.name: {socket.name!r} is already in use; choose another name"

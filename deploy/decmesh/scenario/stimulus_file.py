@@ -22,7 +22,7 @@ from protocol.robot.stimuli import VALUES_MAX
 
 TOTAL_ROWS_MAX = 10 * VALUES_MAX
 """Limit over all events. A value takes up to 25 bytes, so they fit into `SCENARIO_BYTES_MAX`."""
-TIMES = {"time_s": 1.0, "time_ms": 1e-3}
+TIME_COLUMNS = {"time_s": 1.0, "time_ms": 1e-3}
 FACTORS = {
     "rad": {"_deg": radians(1.0), "_rad": 1.0},
     "m": {"_mm": 1e-3, "_cm": 1e-2, "_m": 1.0},
@@ -46,7 +46,7 @@ class SampledColumn(NamedTuple):
 def read_column(name: str, column: str, *, unit: str, folders: Sequence[Path]) -> SampledColumn:
     """Read a column of the file `name`, by default the one in `unit`. Raises `ResolutionError`."""
     try:
-        return _read(_found(name, folders), name, column, unit)
+        return _read(_find_file(name, folders), name, column, unit)
     except OSError as error:
         raise ResolutionError(f"stimulus.file: {name} cannot be read: {error.strerror}") from error
     except TableError as error:
@@ -60,7 +60,7 @@ def check_total_rows(names: Iterable[str], folders: Sequence[Path]) -> None:
         return
     for name, count in uses.items():
         try:
-            table = read_named_table(_found(name, folders), TIMES, VALUES_MAX)
+            table = read_named_table(_find_file(name, folders), TIME_COLUMNS, VALUES_MAX)
         except (OSError, TableError, ResolutionError):
             continue  # Reported with its event.
         rows += count * sum(any(map(is_number, row.cells)) for row in table.rows) if table else 0
@@ -72,15 +72,19 @@ def check_total_rows(names: Iterable[str], folders: Sequence[Path]) -> None:
 
 
 def _read(path: Path, name: str, column: str, unit: str) -> SampledColumn:
-    table = read_named_table(path, TIMES, VALUES_MAX)
+    table = read_named_table(path, TIME_COLUMNS, VALUES_MAX)
     if table is None:
         raise TableError(
             "no header row with a column time_s or time_ms; name the columns with their units,"
             " e.g. time_s,tilt_deg"
         )
     keys = list(map(column_key, table.names))
-    time_index = next(keys.index(key) for key in TIMES if key in keys)
-    value_index = _named(table, column, name) if column else _default(table, time_index, unit, name)
+    time_index = next(keys.index(key) for key in TIME_COLUMNS if key in keys)
+    value_index = (
+        _named_column(table, column, name)
+        if column
+        else _default_column(table, time_index, unit, name)
+    )
     factor = _factor(table.names[value_index], unit)
     if factor is None:
         raise ResolutionError(
@@ -94,12 +98,14 @@ def _read(path: Path, name: str, column: str, unit: str) -> SampledColumn:
     if len(table.rows) <= 1:
         raise TableError(f"the table has {len(table.rows)} rows; expected 2 to {VALUES_MAX}")
     times, values = table.numbers([time_index, value_index])
-    step_s = interval_s(times, TIMES[keys[time_index]], lambda row: table.place(row, time_index))
+    step_s = interval_s(
+        times, TIME_COLUMNS[keys[time_index]], lambda row: table.place(row, time_index)
+    )
     origin = f"{name}: column {table.names[value_index]}"
     return SampledColumn(origin, step_s, [value * factor for value in values], factor)
 
 
-def _found(name: str, folders: Sequence[Path]) -> Path:
+def _find_file(name: str, folders: Sequence[Path]) -> Path:
     for folder in [*folders, Path.cwd()]:
         if (folder / name).is_file():
             return folder / name
@@ -112,7 +118,7 @@ def _factor(column: str, unit: str) -> float | None:
     return next((factor for suffix, factor in FACTORS[unit].items() if key.endswith(suffix)), None)
 
 
-def _named(table: NumberTable, column: str, name: str) -> int:
+def _named_column(table: NumberTable, column: str, name: str) -> int:
     if column in table.names:
         return table.names.index(column)
     matches = [i for i, other in enumerate(table.names) if column_key(other) == column_key(column)]
@@ -124,10 +130,10 @@ def _named(table: NumberTable, column: str, name: str) -> int:
     return matches[0]
 
 
-def _default(table: NumberTable, time_index: int, unit: str, name: str) -> int:
+def _default_column(table: NumberTable, time_index: int, unit: str, name: str) -> int:
     """Choose the second column if it suits and follows the time, or else the only suitable one."""
     others = [
-        i for i, column in enumerate(table.names) if column_key(column) not in {"", *TIMES}
+        i for i, column in enumerate(table.names) if column_key(column) not in {"", *TIME_COLUMNS}
     ] or [i for i in range(len(table.names)) if i != time_index]
     suitable = [
         i

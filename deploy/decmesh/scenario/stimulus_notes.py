@@ -16,7 +16,7 @@ def stimulus_notes(scenario: Scenario) -> Iterator[str]:
     for event in scenario.events:
         command, at = event.command, f"at {event.tick * scenario.run.tick_s:g} s"
         if isinstance(command, Wrench) and isinstance(command.stimulus, AbsolutePoints):
-            yield from (f"wrench {at}: {line}" for line in _forces(command, command.stimulus))
+            yield from (f"wrench {at}: {line}" for line in _force_notes(command, command.stimulus))
         if not (isinstance(command, Tilt | Translation) and isinstance(command.stimulus, Points)):
             continue
         first = command.stimulus.values[0]
@@ -32,7 +32,7 @@ def stimulus_notes(scenario: Scenario) -> Iterator[str]:
             )
 
 
-def _forces(wrench: Wrench, samples: AbsolutePoints) -> Iterator[str]:
+def _force_notes(wrench: Wrench, samples: AbsolutePoints) -> Iterator[str]:
     factors = {"forward_n": wrench.forward_n, "up_n": wrench.up_n, "moment_nm": wrench.moment_nm}
     key = max(factors, key=lambda name: abs(factors[name]))
     factor, unit = factors[key], "N m" if key == "moment_nm" else "N"

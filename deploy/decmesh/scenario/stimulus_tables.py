@@ -29,8 +29,8 @@ from protocol.robot.stimuli import (
     Stimulus,
 )
 
-Some = Annotated[float, Field(ge=0.001, le=100_000)]
-Hold = Annotated[float, Field(ge=0, le=100_000)]
+PositiveSeconds = Annotated[float, Field(ge=0.001, le=100_000)]
+HoldSeconds = Annotated[float, Field(ge=0, le=100_000)]
 Seed = Annotated[int, Field(ge=0, lt=2**31)]
 
 
@@ -53,7 +53,7 @@ class PrtsTable(StimulusTable):
     """Duration of each state. COMTEST halves it for translations."""
     cycles: Annotated[int, Field(ge=1, le=10_000)] = 1
     """Number of periods."""
-    rise_s: Some = RISE_S
+    rise_s: PositiveSeconds = RISE_S
     """Rise time of each velocity step, at constant acceleration."""
     seed: Seed = 0
     """Offset into the published sequence, in states."""
@@ -63,9 +63,9 @@ class RaisedCosineTable(StimulusTable):
     """A movement with a raised-cosine velocity profile. Set `out_s` or the velocity."""
 
     kind: Literal["raised-cosine"]
-    out_s: Some | None = None
+    out_s: PositiveSeconds | None = None
     """Duration of the outward movement. Default: derived from the peak velocity."""
-    hold_s: Hold | None = None
+    hold_s: HoldSeconds | None = None
     """Hold time before the return movement. Default: no return."""
 
 
@@ -73,11 +73,11 @@ class RampTable(StimulusTable):
     """A movement at constant velocity. Set `out_s` or the velocity."""
 
     kind: Literal["ramp"]
-    out_s: Some | None = None
+    out_s: PositiveSeconds | None = None
     """Duration of the outward movement minus one rise time. Default: derived from the velocity."""
-    rise_s: Some = RISE_S
+    rise_s: PositiveSeconds = RISE_S
     """Rise time of each velocity step, at constant acceleration."""
-    hold_s: Hold | None = None
+    hold_s: HoldSeconds | None = None
     """Hold time before the return movement. Default: no return."""
 
 
@@ -89,9 +89,9 @@ class SinesTable(StimulusTable):
     """Frequencies of the sines."""
     weights: list[Annotated[float, Field(ge=-1000, le=1000)]] = []
     """Amplitude factor for each frequency. Default: 1 for all."""
-    length_s: Some
+    length_s: PositiveSeconds
     """Total duration, including fade-in and fade-out."""
-    fade_s: Some = 1.0
+    fade_s: PositiveSeconds = 1.0
     """Duration of the fade-in and of the fade-out."""
     seed: Seed = 0
     """Seed for the phases; 0 sets all phases to zero."""
@@ -134,7 +134,7 @@ class SizedStimulus(NamedTuple):
     stimulus: Stimulus
 
 
-def sized(
+def resolve_stimulus(
     table: "AnyStimulus", amplitude: Amplitude, *, unit: str, folders: Sequence[Path]
 ) -> SizedStimulus:
     """Resolve a stimulus. `unit` is the SI unit of a file's values: "rad", "m" or "".
@@ -142,26 +142,26 @@ def sized(
     Raises `ResolutionError`.
     """
     try:
-        return _sized(table, amplitude, unit=unit, folders=folders)
+        return _resolve_stimulus(table, amplitude, unit=unit, folders=folders)
     except ResolutionError:
         raise
     except ValueError as error:  # The stimulus rejected conflicting parameters.
         raise ResolutionError(f"stimulus: {error}") from error
 
 
-def _sized(
+def _resolve_stimulus(
     table: "AnyStimulus", amplitude: Amplitude, *, unit: str, folders: Sequence[Path]
 ) -> SizedStimulus:
     match table:
         case PrtsTable():
             prts = Prts(table.states, table.state_s, table.cycles, table.rise_s, table.seed)
-            return SizedStimulus(_either(amplitude, 1.0 / prts.speed_per_s), prts)
+            return SizedStimulus(_peak_to_peak(amplitude, 1.0 / prts.speed_per_s), prts)
         case RaisedCosineTable():
-            size = _extent(amplitude)
+            size = _required_amplitude(amplitude)
             out_s = _time_s(table.out_s, amplitude, 2.0 * abs(size))
             return SizedStimulus(size, RaisedCosine(out_s, table.hold_s))
         case RampTable():
-            size = _extent(amplitude)
+            size = _required_amplitude(amplitude)
             ramp_s = _time_s(table.out_s, amplitude, abs(size))
             return SizedStimulus(size, Ramp(ramp_s, table.rise_s, table.hold_s))
         case SinesTable():
@@ -193,7 +193,7 @@ def _motion(column: SampledColumn, amplitude: Amplitude, size_max: float) -> Siz
             f"stimulus.file: {column.origin} spans {extent / column.factor:g}, above the limit of"
             f" {size_max / column.factor:.4g}; check its unit, or set the peak-to-peak amplitude"
         )
-    size = extent if amplitude.peak_to_peak is None else _extent(amplitude)
+    size = extent if amplitude.peak_to_peak is None else _required_amplitude(amplitude)
     return SizedStimulus(size, Points(column.interval_s, values))
 
 
@@ -222,7 +222,7 @@ def _normalised(column: SampledColumn) -> tuple[float, tuple[float, ...]]:
 def _sines(table: SinesTable, amplitude: Amplitude) -> SizedStimulus:
     """Resolve a sum of sines. With a common velocity, the amplitudes fall with frequency."""
     first, frequencies = table.frequencies_hz[0], tuple(table.frequencies_hz)
-    size = _either(amplitude, 1.0 / (pi * first))
+    size = _peak_to_peak(amplitude, 1.0 / (pi * first))
     weights = tuple(table.weights)
     if amplitude.velocity is not None:
         factors = weights or (1.0,) * len(frequencies)
@@ -234,13 +234,13 @@ def _sines(table: SinesTable, amplitude: Amplitude) -> SizedStimulus:
     )
 
 
-def _extent(amplitude: Amplitude) -> float:
+def _required_amplitude(amplitude: Amplitude) -> float:
     if not amplitude.peak_to_peak:
         raise ResolutionError("peak_to_peak: a non-zero amplitude is required")
     return amplitude.peak_to_peak
 
 
-def _either(amplitude: Amplitude, extent_per_speed: float) -> float:
+def _peak_to_peak(amplitude: Amplitude, extent_per_speed: float) -> float:
     """Return the peak-to-peak amplitude, either as specified or derived from the velocity."""
     if (amplitude.peak_to_peak is None) == (amplitude.velocity is None):
         raise ResolutionError(
@@ -248,7 +248,7 @@ def _either(amplitude: Amplitude, extent_per_speed: float) -> float:
         )
     if amplitude.velocity is not None:
         return amplitude.velocity * extent_per_speed
-    return _extent(amplitude)
+    return _required_amplitude(amplitude)
 
 
 def _time_s(out_s: float | None, amplitude: Amplitude, distance: float) -> float:

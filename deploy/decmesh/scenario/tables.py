@@ -20,18 +20,18 @@ from pydantic import (
     model_validator,
 )
 
-from decmesh.scenario.addresses import Host, HostOfEach, Port
+from decmesh.scenario.addresses import Host, HostTemplate, Port
 from decmesh.scenario.board_tables import BoardHardware
 from decmesh.scenario.bus_table import BusTable
-from decmesh.scenario.controllers import ControllerOfBoards, ProtocolOrReference, Reference
+from decmesh.scenario.controllers import ControllerReferences, ProtocolOrReference, Reference
 from decmesh.scenario.event_tables import (
     AnyEvent,
 )
 from decmesh.scenario.formats import FIRST_FORMAT, supported_format
-from decmesh.scenario.link_fault_tables import StandingLink
+from decmesh.scenario.link_fault_tables import InitialLinkFaultTable
 from decmesh.scenario.mcu_table import McuTable
 from decmesh.scenario.params import ParamsTable
-from decmesh.scenario.programs import checked
+from decmesh.scenario.programs import validate_command
 from decmesh.scenario.realtime_tables import Rate, RealtimeTable
 from decmesh.scenario.segment_tables import BodyLinkTable
 from protocol.arithmetic.functions import ArithmeticName
@@ -72,7 +72,7 @@ Substeps = Annotated[
 Command = Annotated[
     list[Annotated[str, Field(max_length=4096)]],
     Field(min_length=1, max_length=256),
-    AfterValidator(checked),
+    AfterValidator(validate_command),
 ]
 """A program and its arguments."""
 
@@ -119,7 +119,7 @@ class RigTable(StrictTable):
     """Host of the plant, and default host of the boards: a name, IPv4 or IPv6 address."""
     base_port: Port = 17_700
     """Port of the plant. Board n, counted from 1, uses base_port + n."""
-    board_host: HostOfEach | None = None
+    board_host: HostTemplate | None = None
     """Pattern for board hosts, e.g. 10.0.{n}.1 or {joint}.local; n starts at 1. Default: `host`."""
     listen: Host | None = None
     """Address that the plant binds to, e.g. 0.0.0.0. Default: `host`."""
@@ -205,7 +205,7 @@ class ServoTable(StrictTable):
     """Initial delay line: filled with the initial posture, or empty (no torque for one delay)."""
 
     @model_validator(mode="after")
-    def _gains_of_one_kind(self) -> Self:
+    def _check_gains(self) -> Self:
         if self.kp_nm_rad is None:
             for key in ("kd_nm_s_rad", "load_stiffness_nm_rad"):
                 if getattr(self, key) is not None:
@@ -303,13 +303,13 @@ class ScenarioTable(StrictTable):
     bus: BusTable | None = None
     unattended: UnattendedTable = UnattendedTable()
     """The default for boards without an `unattended` table."""
-    controller: ControllerOfBoards = None
+    controller: ControllerReferences = None
     """Custom servo class for all boards, or a table of classes by joint."""
     params: ParamsTable = {}
     """Keyword arguments for the constructors of all custom servos."""
     board: Annotated[list[BoardTable], Field(min_length=1, max_length=BOARDS_MAX)]
     socket: Annotated[list[SocketTable], Field(max_length=BOARDS_MAX)] = []
-    link: list[StandingLink] = []
+    link: list[InitialLinkFaultTable] = []
     event: list[AnyEvent] = []
 
 

@@ -14,7 +14,7 @@ def whole_ticks(duration_ms: float, tick_ms: float) -> int | None:
     return ticks if abs(ticks * tick_ms - duration_ms) <= WHOLE_TOLERANCE * duration_ms else None
 
 
-def whole(duration_ms: float, tick_ms: float, key: str) -> int:
+def require_whole_ticks(duration_ms: float, tick_ms: float, key: str) -> int:
     """Return a duration in ticks. Raises `ResolutionError` if it is not a whole number."""
     ticks = whole_ticks(duration_ms, tick_ms)
     if ticks is None:

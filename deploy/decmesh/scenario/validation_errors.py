@@ -6,23 +6,23 @@ from typing import Any, get_args
 
 from pydantic import BaseModel, ValidationError
 
-from decmesh.scenario.addresses import HOST_OF_EACH_PATTERN, HOST_PATTERN
+from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
 from decmesh.scenario.link_fault_tables import LINK_PATTERN
 from decmesh.scenario.settings import hint
 from decmesh.scenario.tables import NAME_PATTERN
 
-WRITTEN = {
+PATTERN_ERRORS = {
     LINK_PATTERN: "is not a valid link; expected e.g. ankle-knee, or all",
     NAME_PATTERN: "is not a valid name; use up to 16 of a-z, 0-9 and _, with a letter first",
     HOST_PATTERN: "is not a valid address; use a name, 10.0.0.1 or [fd00::1], without a port",
-    HOST_OF_EACH_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",
+    HOST_TEMPLATE_PATTERN: "is not a valid address; expected e.g. 10.0.{n}.1 or {joint}.local",
 }
 """The error text for a string that does not match a pattern, by pattern."""
 UNION_MEMBER = re.compile(r"bool|int|float|str|constrained-\w+|[\w-]+\[.*\]")
 """The labels that pydantic adds to a path for the members of a union of plain types."""
 
 
-def complaints_of(error: ValidationError, root: type[BaseModel]) -> Iterator[str]:
+def error_lines(error: ValidationError, root: type[BaseModel]) -> Iterator[str]:
     """Yield the errors of a `root` table, each as `path: reason`."""
     for issue in error.errors():
         path = ".".join(map(str, _follow(root, issue["loc"])[0]))
@@ -31,7 +31,9 @@ def complaints_of(error: ValidationError, root: type[BaseModel]) -> Iterator[str
             *parents, key = issue["loc"]
             message = f"unknown key; {hint(str(key), _keys_at(root, parents))}"
         elif issue["type"] == "string_pattern_mismatch":
-            message = f"{issue['input']!r} {WRITTEN.get(issue['ctx']['pattern'], 'is invalid')}"
+            message = (
+                f"{issue['input']!r} {PATTERN_ERRORS.get(issue['ctx']['pattern'], 'is invalid')}"
+            )
         elif issue["type"] == "float_type" and str(issue["input"]).endswith("%"):
             message = f"{issue['input']!r:.20} is not a number; write a fraction, e.g. 0.2 for 20%"
         elif issue["type"] in ("float_type", "int_type"):
@@ -59,7 +61,7 @@ def _follow(
     tables: list[type[BaseModel]] = [root]
     for key in location:
         if isinstance(key, str):
-            members = [table for table in tables if _is_called(table, key)]
+            members = [table for table in tables if _has_tag(table, key)]
             if len(tables) > 1 and members:
                 tables = members
                 continue
@@ -78,7 +80,7 @@ def _tables_in(annotation: Any) -> list[type[BaseModel]]:
     return [table for inner in get_args(annotation) for table in _tables_in(inner)]
 
 
-def _is_called(table: type[BaseModel], name: str) -> bool:
+def _has_tag(table: type[BaseModel], name: str) -> bool:
     """Return whether a table's tag (its `do` or `kind`) can have this value."""
     tags = (table.model_fields.get(key) for key in ("do", "kind"))
     return any(name in get_args(tag.annotation) for tag in tags if tag is not None)

@@ -29,7 +29,7 @@ def scenario_text(tables: Mapping[str, Any], base: Path | None, folder: Path) ->
     changed = version | differences(complete, base_tables)
     if extended(base_tables, changed) != complete:  # An extending file cannot remove a key.
         return toml(complete)
-    return toml({EXTENDS: _named(base, folder), **changed})
+    return toml({EXTENDS: _extends_value(base, folder), **changed})
 
 
 def differences(tables: Mapping[str, Any], base: Mapping[str, Any]) -> dict[str, Any]:
@@ -100,7 +100,7 @@ def _without_extends(tables: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in tables.items() if key != EXTENDS}
 
 
-def _named(path: Path, folder: Path) -> str:
+def _extends_value(path: Path, folder: Path) -> str:
     """Return the `extends` value with which a file in `folder` refers to `path`."""
     if path.parent == SCENARIOS:
         return path.stem

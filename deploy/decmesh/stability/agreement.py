@@ -19,7 +19,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from decmesh.stability import wireless_elections
-from decmesh.stability.bus import BusForecast, behind_bus, bus_forecast, without_bus
+from decmesh.stability.bus import BusForecast, bus_forecast, with_bus_delay, without_bus
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.election_network import (
     Booleans,
@@ -38,7 +38,7 @@ from decmesh.stability.switched import BOARDS_MAX, LARGE_STATES, not_modelled, p
 from decmesh.stability.switched_loop import SwitchedLoop
 from plant_server.bus.links import largest_frame_sizes
 from protocol.robot.compact_limits import ROUND_MAX
-from protocol.robot.events import PERFECT, LinkChange, LinkRepair, changed
+from protocol.robot.events import PERFECT, LinkChange, LinkRepair, with_changes
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from protocol.robot.quorum import rounds_min
 from protocol.robot.scenario import Scenario
@@ -91,7 +91,7 @@ def agreement(scenario: Scenario) -> Agreement | None:
     if bus is not None:  # Sockets take part in the bus, but not in this analysis.
         kept = tuple(link for link in bus.links if max(link[:2]) < len(scenario.boards))
         bus = bus._replace(links=kept)
-        phases = [Phase(tick, _behind(bus, links)) for tick, links in phases]
+        phases = [Phase(tick, _with_bus_delays(bus, links)) for tick, links in phases]
     slowest = _slowest(phases)
     starved = bus is not None and any(link.starved for link in bus.links)
     needed = None if starved else _rounds_needed(scenario, slowest)
@@ -111,7 +111,7 @@ def agreement(scenario: Scenario) -> Agreement | None:
     if not result.fails and not _severity(worst.links)[0]:
         share, basis = 0.0, "every vote arrives in time"
     else:
-        share, basis = _share(scenario, worst.links)
+        share, basis = _failure_estimate(scenario, worst.links)
         if bus is not None:
             basis += ", with delay and jitter in place of the bus"
         if worst.tick:
@@ -161,23 +161,23 @@ def _rounds_with_modules(scenario: Scenario) -> int:
 
 
 def _phases(scenario: Scenario) -> Iterator[Phase]:
-    links = dict(scenario.standing_links)
+    links = dict(scenario.initial_link_faults)
     yield Phase(0, dict(links))
     for tick, events in groupby(scenario.events, key=lambda event: event.tick):
         commands = [event.command for event in events]
         for command in commands:
             if isinstance(command, LinkChange | LinkRepair):
-                for pair in command.pairs or all_pairs(scenario.near):
+                for pair in command.pairs or all_pairs(scenario.adjacency):
                     before = links.pop(pair, PERFECT)
                     if isinstance(command, LinkChange):
-                        links[pair] = changed(before, command.changes)._replace(cut=before.cut)
+                        links[pair] = with_changes(before, command.changes)._replace(cut=before.cut)
         if any(isinstance(command, LinkChange) for command in commands):
             yield Phase(tick, dict(links))
 
 
-def _behind(bus: BusForecast, links: Links) -> Links:
+def _with_bus_delays(bus: BusForecast, links: Links) -> Links:
     return {
-        forecast[:2]: behind_bus(links.get(forecast[:2], PERFECT), forecast)
+        forecast[:2]: with_bus_delay(links.get(forecast[:2], PERFECT), forecast)
         for forecast in bus.links
     }
 
@@ -209,7 +209,7 @@ def _rounds_needed(scenario: Scenario, links: Links) -> int | None:
     return None if failed[-1] else max(crossing, int(failed.sum()) + 1)
 
 
-def _share(scenario: Scenario, links: Links) -> tuple[float, str]:
+def _failure_estimate(scenario: Scenario, links: Links) -> tuple[float, str]:
     if scenario.election.air is not None:
         rounds = min(scenario.election.rounds, WIRELESS_ROUNDS_MAX)
         counts = wireless_elections.winners(scenario, links, rounds)[:, -1]
@@ -226,7 +226,7 @@ def _share(scenario: Scenario, links: Links) -> tuple[float, str]:
 def _share_with_body(system: SwitchedLoop, network: Deliveries) -> float:
     scenario = system.loop.scenario
     initial_rad = np.array([board.initial_rad for board in scenario.boards])
-    bent_rad = scenario.structure.between(
+    bent_rad = scenario.structure.joint_angles(
         (initial_rad - standing_posture_rad(scenario.boards)).tolist()
     )
     starts_rad = (

@@ -96,7 +96,7 @@ def bus_forecast(scenario: Scenario) -> BusForecast | None:
     return BusForecast(bus.title, load, max(delays_ms, default=None), tuple(links))
 
 
-def behind_bus(link: LinkParameters, forecast: LinkForecast) -> LinkParameters:
+def with_bus_delay(link: LinkParameters, forecast: LinkForecast) -> LinkParameters:
     """Add the effect of the bus to a link's faults. A starved link counts as cut."""
     if forecast.starved:
         return link._replace(cut=1.0)
@@ -113,8 +113,9 @@ def without_bus(scenario: Scenario) -> Scenario:
         return scenario
     faults = []
     for link_forecast in forecast.links:
-        link = behind_bus(
-            scenario.standing_link(link_forecast.sender, link_forecast.receiver), link_forecast
+        link = with_bus_delay(
+            scenario.initial_link_parameters(link_forecast.sender, link_forecast.receiver),
+            link_forecast,
         )._asdict()
         if changes := {key: value for key, value in link.items() if value != getattr(PERFECT, key)}:
             faults.append(LinkFaults(link_forecast.sender, link_forecast.receiver, changes))
@@ -204,7 +205,7 @@ def _simulated(layout: BusLayout, sizes: dict[Link, int]) -> tuple[RobotBus, dic
             incarnation=1,
             links=tuple(LinkUse(0, 0, 0, sizes[board, neighbour]) for neighbour in neighbours),
         )
-        for board, neighbours in enumerate(layout.near)
+        for board, neighbours in enumerate(layout.adjacency)
     ]
     robot, newest = RobotBus(layout), dict.fromkeys(sizes, -1)
     ages: dict[Link, set[int]] = {link: set() for link in sizes}

@@ -120,7 +120,7 @@ class ClosedLoop:
         target, rate = plant.controlled.copy(), plant.controlled_rates.copy()
         if self.scenario.election.disabled_holds == "link-orientation":
             for i in set(range(len(boards))).difference(mode.enabled):
-                target[i], rate[i] = plant.links[i], plant.link_rates[i]
+                target[i], rate[i] = plant.segments[i], plant.segment_rates[i]
         gains = upright_gains(boards)
         weight = _column([servo.g_servo for servo in gains])
         kp = _column([servo.kp_nm_rad for servo in gains])

@@ -120,7 +120,7 @@ def rounds_needed(scenario: Scenario, links: Links) -> int:
 
 def crossing_rounds(scenario: Scenario, links: Links) -> int:
     """Return the rounds after which every candidate has reached every board, if none is lost."""
-    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.near), len(scenario.boards)
+    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.adjacency), len(scenario.boards)
     if not pairs:
         return 1
     rounds = [timing.rounds_for(late_ticks_max(links.get(pair, PERFECT))) for pair in pairs]
@@ -130,7 +130,7 @@ def crossing_rounds(scenario: Scenario, links: Links) -> int:
 
 def deliveries(scenario: Scenario, links: Links) -> Deliveries:
     """Sample epochs under constant link parameters; a single one if nothing is random."""
-    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.near), len(scenario.boards)
+    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.adjacency), len(scenario.boards)
     random = any(
         loss_rate(link) or late_ticks_max(link) > link.delay_ticks for link in links.values()
     )
@@ -172,7 +172,7 @@ def _paths(scenario: Scenario) -> Booleans:
     """Mark the boards on each path, including its ends. A wired network is a tree."""
     n = len(scenario.boards)
     adjacent = np.zeros((n, n))
-    for pair in all_pairs(scenario.near):
+    for pair in all_pairs(scenario.adjacency):
         adjacent[pair] = 1.0
     hops = shortest_path(adjacent)
     on_path: Booleans = hops[:, None, :] + hops[None, :, :] == hops[:, :, None]
@@ -184,16 +184,16 @@ def _newest_rounds(
 ) -> Integers:
     """Return the sending round of the newest arriving frame, by epoch and round; -1 if none."""
     timing, link = epoch_timing(scenario), links.get(pair, PERFECT)
-    model = LinkModel(seed=scenario.run.seed, sender=pair[0], receiver=pair[1], standing=link)
+    model = LinkModel(seed=scenario.run.seed, sender=pair[0], receiver=pair[1], initial_faults=link)
     newest = np.full((epochs, rounds + 1), -1)
     for epoch in range(epochs):
         opening_tick = (epoch + 1) * timing.epoch_ticks
         if link.burst_start:  # Start in a burst with its long-run probability: independent epochs.
             model.change(link._replace(burst_start=_burst_share(link)))
-            model.fate(opening_tick - 1)
+            model.delivery(opening_tick - 1)
             model.parameters = link
         for tick in range(0, rounds * timing.round_ticks, timing.frame_ticks):
-            for late_ticks in model.fate(opening_tick + tick).late_ticks:
+            for late_ticks in model.delivery(opening_tick + tick).late_ticks:
                 arrival = timing.rounds_for(tick + late_ticks)
                 if arrival <= rounds:
                     newest[epoch, arrival] = tick // timing.round_ticks

@@ -22,7 +22,7 @@ Complexes = NDArray[np.complex128]
 ANGLES = 1500
 SLOWEST_RAD_S = 1e-3
 """The lowest non-zero frequency of the grid."""
-TURN_MAX_RAD = 1.0
+PHASE_STEP_MAX_RAD = 1.0
 """The grid is refined until the phase changes by at most this between adjacent angles."""
 REFINEMENTS = 40
 
@@ -32,18 +32,20 @@ class Response(NamedTuple):
 
     scale: Complexes
     """S, (a, n, 1)."""
-    through: Complexes
+    loop_gain: Complexes
     """The loop gain z^-delay W P, (a, n, n)."""
     damping: Complexes
     """The part of the loop gain that is due to K_d."""
-    own: Complexes
+    characteristic: Complexes
     """The plant's characteristic matrix zI - A, (a, N, N)."""
 
     @property
-    def turn(self) -> Complexes:
+    def phasor(self) -> Complexes:
         """The phase of det Q(z) det(zI - A) as complex numbers of magnitude 1, (a,)."""
-        closed = closing(self.scale, self.through)
-        directions: Complexes = np.linalg.slogdet(self.own)[0] * np.linalg.slogdet(closed)[0]
+        closed = return_difference(self.scale, self.loop_gain)
+        directions: Complexes = (
+            np.linalg.slogdet(self.characteristic)[0] * np.linalg.slogdet(closed)[0]
+        )
         return directions
 
 
@@ -61,13 +63,13 @@ def response(loop: ClosedLoop, mode: LoopMode, tuning: Tuning, angles: Floats) -
     return Response(scale, loop_gain, (delayed * damping) @ plant_response, characteristic)
 
 
-def closing(scale: Complexes, loop_gain: Complexes) -> Complexes:
+def return_difference(scale: Complexes, loop_gain: Complexes) -> Complexes:
     """Return the return difference Q(z), (a, n, n)."""
     difference: Complexes = scale * np.eye(loop_gain.shape[-1]) + loop_gain
     return difference
 
 
-def octaves(loop: ClosedLoop) -> Floats:
+def angle_grid(loop: ClosedLoop) -> Floats:
     """Return 0 followed by logarithmically spaced angles up to pi."""
     slowest = min(SLOWEST_RAD_S * loop.scenario.run.tick_s, 0.1)
     return np.concatenate([[0.0], np.geomspace(slowest, pi, ANGLES)])
@@ -79,15 +81,15 @@ def growing_roots(loop: ClosedLoop, mode: LoopMode, tuning: Tuning) -> int:
     Along the upper half of the circle, each root inside adds half a turn to the phase of the
     characteristic function, and a root outside adds none.
     """
-    angles = octaves(loop)[:: ANGLES // 300]
-    phasors = response(loop, mode, tuning, angles).turn
+    angles = angle_grid(loop)[:: ANGLES // 300]
+    phasors = response(loop, mode, tuning, angles).phasor
     for _ in range(REFINEMENTS):
         steps = np.angle(phasors[1:] / phasors[:-1])
-        coarse = np.flatnonzero(np.abs(steps) > TURN_MAX_RAD)
+        coarse = np.flatnonzero(np.abs(steps) > PHASE_STEP_MAX_RAD)
         if not len(coarse):
             break
         midpoints = (angles[coarse] + angles[coarse + 1]) / 2.0
-        midpoint_phasors = response(loop, mode, tuning, midpoints).turn
+        midpoint_phasors = response(loop, mode, tuning, midpoints).phasor
         angles = np.insert(angles, coarse + 1, midpoints)
         phasors = np.insert(phasors, coarse + 1, midpoint_phasors)
     integrals = int(np.count_nonzero(loop.servo_rows(mode).integral_nm_rad_s))

@@ -11,18 +11,18 @@ from protocol.robot.scenario import BoardSettings, Scenario, structure_of
 def load_stiffness_nm_rad(boards: Sequence[BoardSettings]) -> list[float]:
     """Return the gravitational stiffness m g h of the mass above each joint, in N m/rad."""
     structure, links = structure_of(boards), [board.link for board in boards]
-    above_kg = structure.above([link.mass_kg for link in links])
+    above_kg = structure.sums_above([link.mass_kg for link in links])
     moments_kg_m = [
         link.mass_kg * link.com_m + carried_kg * link.length_m
         for link, carried_kg in zip(links, above_kg, strict=True)
     ]
-    return [GRAVITY_M_S2 * moment for moment in structure.gathered(moments_kg_m)]
+    return [GRAVITY_M_S2 * moment for moment in structure.subtree_sums(moments_kg_m)]
 
 
 def upright_gains(boards: Sequence[BoardSettings]) -> list[ServoGains]:
     """Return each board's gains on an upright body, as constants independent of received loads."""
     loads = load_stiffness_nm_rad(boards)
-    return [_written_out(board.servo, load) for board, load in zip(boards, loads, strict=True)]
+    return [_constant_gains(board.servo, load) for board, load in zip(boards, loads, strict=True)]
 
 
 def with_upright_gains(scenario: Scenario) -> Scenario:
@@ -32,7 +32,7 @@ def with_upright_gains(scenario: Scenario) -> Scenario:
     return structs.replace(scenario, boards=boards)
 
 
-def _written_out(gains: ServoGains, load_nm_rad: float) -> ServoGains:
+def _constant_gains(gains: ServoGains, load_nm_rad: float) -> ServoGains:
     if gains.heard == "nothing":
         given_nm_rad = gains.load_stiffness_nm_rad
         load_nm_rad = gains.kp_nm_rad if given_nm_rad is None else given_nm_rad

@@ -29,7 +29,7 @@ from protocol.robot.scenario import BoardSettings, Controls, Scenario, structure
 from protocol.robot.structure import GROUND
 
 NEWTON_STEPS = 30
-POSTURE_RAD = 1e-12
+POSTURE_TOLERANCE_RAD = 1e-12
 """The tolerance on each controlled variable when solving for the standing posture."""
 DIFFERENCE_RAD = 1e-5
 """The step of the central differences for the derivative of the gravity torques."""
@@ -46,9 +46,9 @@ class LinearPlant(NamedTuple):
     """The map from z to each board's controlled variable, (n, N)."""
     controlled_rates: Floats
     """The map to the measured rates of the controlled variables, (n, N)."""
-    links: Floats
+    segments: Floats
     """The map to the orientation in space of the segment above each joint, (n, N)."""
-    link_rates: Floats
+    segment_rates: Floats
     """The map to the measured rates of the segments, (n, N)."""
     sways: Floats
     """The map to the sway of the mass that each joint supports, (n, N)."""
@@ -63,7 +63,7 @@ def standing_posture_rad(boards: Sequence[BoardSettings]) -> Floats:
     segments_rad = np.zeros(len(boards))
     for _ in range(NEWTON_STEPS):
         residual_rad = references_rad - _controlled_rad(boards, segments_rad)
-        if np.abs(residual_rad).max() < POSTURE_RAD:
+        if np.abs(residual_rad).max() < POSTURE_TOLERANCE_RAD:
             return segments_rad
         gradient = _controlled_gradient(boards, _sway_gradient(boards, segments_rad))
         try:
@@ -82,8 +82,8 @@ def linear_plant(scenario: Scenario) -> LinearPlant:
     step, torques, joint_rates = _measured_rates(boards, step, torques, tick_s)
     size = len(step)
     angles = np.eye(n, size)
-    to_segments = _carries(boards).T
-    segment_rates = _known_link_rates(boards, to_segments @ np.eye(n, size, n), joint_rates)
+    to_segments = _support_matrix(boards).T
+    segment_rates = _measured_segment_rates(boards, to_segments @ np.eye(n, size, n), joint_rates)
     sway = _sway_gradient(boards, segments_rad)
     gradient = _controlled_gradient(boards, sway)
     controlled_rates = gradient @ segment_rates
@@ -108,7 +108,7 @@ def _motion(
     n = len(boards)
     structure = structure_of(boards)
     chain = chain_of([board.link for board in boards], structure=structure)
-    angles_rad = np.array(structure.between(segments_rad.tolist()))
+    angles_rad = np.array(structure.joint_angles(segments_rad.tolist()))
     stiffness = _gravity_nm_rad(chain, angles_rad)
     stiffness += np.diag([board.passive.stiffness_nm_rad for board in boards])
     damping = np.diag([board.passive.damping_nm_s_rad for board in boards])
@@ -170,7 +170,7 @@ def _measured_rates(
     return extended, np.vstack([torques, np.zeros((len(filter_states), n))]), rates
 
 
-def _known_link_rates(
+def _measured_segment_rates(
     boards: Sequence[BoardSettings], segment_rates: Floats, joint_rates: Floats
 ) -> Floats:
     """Return the segment rates as measured: by a board's own IMU, or from the board above."""
@@ -182,7 +182,7 @@ def _known_link_rates(
     return measured
 
 
-def _carries(boards: Sequence[BoardSettings]) -> Floats:
+def _support_matrix(boards: Sequence[BoardSettings]) -> Floats:
     """Return a matrix that is 1 where a joint supports a segment and 0 elsewhere, (n, n)."""
     structure, supports = structure_of(boards), np.zeros((len(boards), len(boards)))
     for joint in range(len(boards)):
@@ -193,14 +193,16 @@ def _carries(boards: Sequence[BoardSettings]) -> Floats:
 def _moments_kg_m(boards: Sequence[BoardSettings]) -> Floats:
     """Return the first moment of each segment and its load about its joint, (n,)."""
     masses_kg = np.array([board.link.mass_kg for board in boards])
-    above_kg = np.array(structure_of(boards).above(masses_kg.tolist()))
+    above_kg = np.array(structure_of(boards).sums_above(masses_kg.tolist()))
     coms_m = np.array([board.link.com_m for board in boards])
     lengths_m = np.array([board.link.length_m for board in boards])
     moments: Floats = masses_kg * coms_m + above_kg * lengths_m
     return moments
 
 
-def _turned_kg_m(boards: Sequence[BoardSettings], segments_rad: Floats) -> tuple[Floats, Floats]:
+def _rotated_moments_kg_m(
+    boards: Sequence[BoardSettings], segments_rad: Floats
+) -> tuple[Floats, Floats]:
     """Return the forward and upward components of the first moments in a posture, each (n,)."""
     moments = _moments_kg_m(boards)
     x, y = moments * np.sin(segments_rad), moments * np.cos(segments_rad)
@@ -212,18 +214,22 @@ def _turned_kg_m(boards: Sequence[BoardSettings], segments_rad: Floats) -> tuple
 
 def _sway_gradient(boards: Sequence[BoardSettings], segments_rad: Floats) -> Floats:
     """Return the derivative of each joint's body sway by the segment orientations, (n, n)."""
-    x, y = _carried_kg_m(boards, segments_rad)
-    forward, up = _turned_kg_m(boards, segments_rad)
+    x, y = _supported_moments_kg_m(boards, segments_rad)
+    forward, up = _rotated_moments_kg_m(boards, segments_rad)
     numerator = np.outer(y, up) + np.outer(x, forward)
-    gradient: Floats = _carries(boards) * numerator / (x * x + y * y)[:, None]
+    gradient: Floats = _support_matrix(boards) * numerator / (x * x + y * y)[:, None]
     return gradient
 
 
-def _carried_kg_m(boards: Sequence[BoardSettings], segments_rad: Floats) -> tuple[Floats, Floats]:
+def _supported_moments_kg_m(
+    boards: Sequence[BoardSettings], segments_rad: Floats
+) -> tuple[Floats, Floats]:
     """Return the forward and upward first moments of the mass that each joint supports."""
-    forward, up = _turned_kg_m(boards, segments_rad)
+    forward, up = _rotated_moments_kg_m(boards, segments_rad)
     structure = structure_of(boards)
-    return np.array(structure.gathered(forward.tolist())), np.array(structure.gathered(up.tolist()))
+    return np.array(structure.subtree_sums(forward.tolist())), np.array(
+        structure.subtree_sums(up.tolist())
+    )
 
 
 def _controlled_gradient(boards: Sequence[BoardSettings], sway: Floats) -> Floats:
@@ -243,9 +249,9 @@ def _controlled_gradient(boards: Sequence[BoardSettings], sway: Floats) -> Float
 
 def _controlled_rad(boards: Sequence[BoardSettings], segments_rad: Floats) -> Floats:
     """Return each controlled variable in a posture, (n,)."""
-    x, y = _carried_kg_m(boards, segments_rad)
+    x, y = _supported_moments_kg_m(boards, segments_rad)
     sways_rad = np.arctan2(x, y)
-    joints_rad = np.array(structure_of(boards).between(segments_rad.tolist()))
+    joints_rad = np.array(structure_of(boards).joint_angles(segments_rad.tolist()))
     by_kind = {
         Controls.BODY_SWAY: sways_rad,
         Controls.JOINT_ANGLE: joints_rad,

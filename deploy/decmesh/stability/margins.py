@@ -18,18 +18,18 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.stability.closed_loop import ClosedLoop, LoopMode
-from decmesh.stability.frequency_response import Complexes, closing, octaves, response
+from decmesh.stability.frequency_response import Complexes, angle_grid, response, return_difference
 from decmesh.tabular.columns import Floats
 
 Kappa = Callable[[Floats], Complexes]
 """A function from angles on the unit circle, (a,), to the kappa of each joint, (a, n)."""
 
-NARROW = np.concatenate([-np.geomspace(8.0, 0.05, 12), [0.0], np.geomspace(0.05, 8.0, 12)])
+ROOT_OFFSETS = np.concatenate([-np.geomspace(8.0, 0.05, 12), [0.0], np.geomspace(0.05, 8.0, 12)])
 """Offsets of extra angles around each root near the circle, in units of its distance from it."""
 ROOT_MIN = 1e-9
 """Smaller roots decay within one tick and are ignored."""
-HALVINGS = 40
-REAL = 1e-6
+BISECTIONS = 40
+REAL_TOLERANCE = 1e-6
 """Kappa counts as real if its imaginary part is at most this fraction of its magnitude."""
 FACTOR_MAX = 1e6
 """Larger factors are rounding artefacts."""
@@ -60,9 +60,11 @@ def joint_edges(loop: ClosedLoop, mode: LoopMode) -> list[JointEdges]:
 
 def _kappa(loop: ClosedLoop, mode: LoopMode, damping_alone: bool, angles: Floats) -> Complexes:
     loop_response = response(loop, mode, loop.tuning, angles)
-    part = loop_response.damping if damping_alone else loop_response.through
+    part = loop_response.damping if damping_alone else loop_response.loop_gain
     sensitivity = np.einsum(
-        "aij,aji->ai", part, np.linalg.inv(closing(loop_response.scale, loop_response.through))
+        "aij,aji->ai",
+        part,
+        np.linalg.inv(return_difference(loop_response.scale, loop_response.loop_gain)),
     )
     with np.errstate(divide="ignore", invalid="ignore"):
         kappa: Complexes = 1.0 - 1.0 / sensitivity
@@ -74,8 +76,8 @@ def _angles(loop: ClosedLoop, mode: LoopMode) -> Floats:
     values = np.linalg.eigvals(loop.step(mode, loop.tuning))
     roots = np.log(values[np.abs(values) > ROOT_MIN] + 0j)
     near_circle = roots[np.abs(roots.real) < np.abs(roots.imag)]
-    extra = (near_circle.imag[:, None] + np.abs(near_circle.real)[:, None] * NARROW).ravel()
-    grid = octaves(loop)
+    extra = (near_circle.imag[:, None] + np.abs(near_circle.real)[:, None] * ROOT_OFFSETS).ravel()
+    grid = angle_grid(loop)
     extra = extra[(extra > grid[1]) & (extra < pi)]
     return np.unique(np.concatenate([grid, extra]))
 
@@ -92,19 +94,19 @@ def _real_edges(kappa: Kappa, angles: Floats) -> list[tuple[float, ...]]:
 
 
 def _real_factor(value: complex) -> float:
-    real = isfinite(value.real) and abs(value.imag) <= REAL * abs(value)
+    real = isfinite(value.real) and abs(value.imag) <= REAL_TOLERANCE * abs(value)
     return float(value.real) if real and 0.0 < value.real <= FACTOR_MAX else NONE
 
 
 def _further_delays(kappa: Kappa, angles: Floats) -> list[float]:
     delays = [inf] * kappa(angles[:1]).shape[1]
-    for joint, angle in _crossings(kappa, angles, _logarithm):
+    for joint, angle in _crossings(kappa, angles, _log_magnitude):
         phase_lag = float(-np.angle(kappa(np.array([angle]))[0, joint]) % (2.0 * pi))
         delays[joint] = min(delays[joint], phase_lag / angle)
     return delays
 
 
-def _logarithm(values: Complexes) -> Floats:
+def _log_magnitude(values: Complexes) -> Floats:
     with np.errstate(divide="ignore"):
         sizes: Floats = np.log(np.abs(values))
     return sizes
@@ -119,7 +121,7 @@ def _crossings(
     inner = before > 0  # Kappa is always real at z = 1; that is not a crossing.
     before, joints = before[inner], joints[inner]
     low, high, sign = angles[before], angles[before + 1], signs[before, joints]
-    for _ in range(HALVINGS if len(joints) else 0):
+    for _ in range(BISECTIONS if len(joints) else 0):
         middle = (low + high) / 2.0
         same = np.sign(function(kappa(middle)[range(len(joints)), joints])) == sign
         low, high = np.where(same, middle, low), np.where(same, high, middle)

@@ -136,15 +136,15 @@ def _linear_stability(scenario: Scenario) -> Stability:
         return Stability(None, reason)
     try:
         with np.errstate(all="ignore"):
-            return _judged(ClosedLoop(with_upright_gains(scenario)))
+            return _analyse_loop(ClosedLoop(with_upright_gains(scenario)))
     except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
         return Stability(None, "the model is numerically ill-conditioned")
 
 
-def _judged(loop: ClosedLoop) -> Stability:
+def _analyse_loop(loop: ClosedLoop) -> Stability:
     scenario, dominant = loop.scenario, loop.worst(loop.tuning)
     edges_by_mode = [joint_edges(loop, mode) for mode in loop.modes]
-    edges = [_of_all_modes(mode_edges) for mode_edges in zip(*edges_by_mode, strict=True)]
+    edges = [_merge_edges(mode_edges) for mode_edges in zip(*edges_by_mode, strict=True)]
     bounds = _margins if dominant.stable else _remedies
     joints = tuple(bounds(loop, i, mode_edges) for i, mode_edges in enumerate(edges))
     if dominant.stable:
@@ -162,7 +162,7 @@ def _judged(loop: ClosedLoop) -> Stability:
     )
 
 
-def _of_all_modes(edges: tuple[JointEdges, ...]) -> JointEdges:
+def _merge_edges(edges: tuple[JointEdges, ...]) -> JointEdges:
     return JointEdges(
         tuple(sorted(factor for mode_edges in edges for factor in mode_edges.gains)),
         tuple(sorted(factor for mode_edges in edges for factor in mode_edges.dampings)),
@@ -177,8 +177,8 @@ def _margins(loop: ClosedLoop, board: int, edges: JointEdges) -> JointStability:
     whole_ticks = ceil(further_ticks) - 1 if further_ticks < inf else inf
     return JointStability(
         settings.joint,
-        _about(1.0, edges.gains),
-        _scaled(_about(1.0, edges.dampings), settings.servo.kd_nm_s_rad),
+        _range_around(1.0, edges.gains),
+        _scaled(_range_around(1.0, edges.dampings), settings.servo.kd_nm_s_rad),
         (settings.lumped_delay_ticks + whole_ticks) * loop.scenario.run.tick_s,
     )
 
@@ -188,10 +188,10 @@ def _remedies(loop: ClosedLoop, board: int, edges: JointEdges) -> JointStability
     settings, tuning = loop.scenario.boards[board], loop.tuning
 
     def with_gain(factor: float) -> Tuning:
-        return tuning._replace(gains=_with(tuning.gains, board, factor))
+        return tuning._replace(gains=_with_factor(tuning.gains, board, factor))
 
     def with_damping(factor: float) -> Tuning:
-        return tuning._replace(dampings=_with(tuning.dampings, board, factor))
+        return tuning._replace(dampings=_with_factor(tuning.dampings, board, factor))
 
     kd = _stable_range(loop, edges.dampings, with_damping) if settings.servo.kd_nm_s_rad else None
     return JointStability(
@@ -202,7 +202,7 @@ def _remedies(loop: ClosedLoop, board: int, edges: JointEdges) -> JointStability
     )
 
 
-def _about(value: float, edges: tuple[float, ...]) -> Bounds:
+def _range_around(value: float, edges: tuple[float, ...]) -> Bounds:
     below = [edge for edge in edges if edge < value]
     above = [edge for edge in edges if edge > value]
     return Bounds(max(below, default=0.0), min(above, default=inf))
@@ -212,7 +212,7 @@ def _scaled(bounds: Bounds | None, unit: float) -> Bounds | None:
     return None if bounds is None else Bounds(bounds.low * unit, bounds.high * unit)
 
 
-def _with(factors: Floats, board: int, factor: float) -> Floats:
+def _with_factor(factors: Floats, board: int, factor: float) -> Floats:
     changed = factors.copy()
     changed[board] = factor
     return changed
@@ -227,12 +227,12 @@ def _stable_range(
     below = [bounds for bounds in reversed(ranges) if bounds.high <= 1.0][:TRIED_MAX]
     above = [bounds for bounds in ranges if bounds.low >= 1.0][:TRIED_MAX]
     for bounds in sorted(below + above, key=lambda bounds: _change(1.0, bounds)):
-        if stable(loop, tuned(_within(bounds))):
+        if stable(loop, tuned(_interior_value(bounds))):
             return bounds
     return None
 
 
-def _within(bounds: Bounds) -> float:
+def _interior_value(bounds: Bounds) -> float:
     if bounds.high == inf:
         return 2.0 * bounds.low
     return sqrt(bounds.low * bounds.high) if bounds.low else 0.5 * bounds.high

@@ -12,12 +12,12 @@ from decmesh.stability.stability import Bounds, JointStability, Stability
 from protocol.robot.hardware import ServoGains
 from protocol.robot.scenario import BoardSettings, Scenario
 
-DOUBLED = log(2.0)
-SWAYS_HZ = 0.1
+LOG_2 = log(2.0)
+OSCILLATION_MIN_HZ = 0.1
 """Slower modes are described as leaning rather than oscillating."""
 
 
-NEVER = "—"
+NO_VALUE = "—"
 THOUSAND = 1000.0
 TITLES = ("Joint", "K_d", "stable K_d", "stable gain factor", "delay", "max delay")
 
@@ -46,9 +46,9 @@ def elections_verdict(scenario: Scenario, result: Stability) -> str:
     if result.stable_with_elections is None:
         outcome = "undecided: small deviations neither clearly decay nor clearly grow"
     elif result.stable_with_elections:
-        outcome = f"stable: small deviations halve every {_time(-DOUBLED / growth_per_s)}"
+        outcome = f"stable: small deviations halve every {_time(-LOG_2 / growth_per_s)}"
     elif growth_per_s:
-        outcome = f"not stable: small deviations double every {_time(DOUBLED / growth_per_s)}"
+        outcome = f"not stable: small deviations double every {_time(LOG_2 / growth_per_s)}"
     else:
         outcome = "not stable: small deviations persist"
     return f"with elections: {outcome} ({basis})"
@@ -150,11 +150,11 @@ def _growth(result: Stability) -> str:
     assert result.dominant is not None
     growth_per_s, frequency_hz = result.dominant
     doubled = (
-        f"doubling in amplitude every {_time(DOUBLED / growth_per_s)}"
+        f"doubling in amplitude every {_time(LOG_2 / growth_per_s)}"
         if growth_per_s
         else "without decay"
     )
-    if frequency_hz < SWAYS_HZ:
+    if frequency_hz < OSCILLATION_MIN_HZ:
         return f"the body leans over, {doubled}"
     return f"{result.culprit or 'the body'} oscillates at {frequency_hz:.3g} Hz, {doubled}"
 
@@ -209,7 +209,7 @@ def _bounds(bounds: Bounds) -> str:
 def _range(bounds: Bounds | None) -> str:
     """Format bounds for a table cell."""
     if bounds is None:
-        return NEVER
+        return NO_VALUE
     return (
         f"{_number(bounds.low)} to {_number(bounds.high)}"
         if bounds.high < inf
@@ -219,7 +219,7 @@ def _range(bounds: Bounds | None) -> str:
 
 def _time(time_s: float | None) -> str:
     if time_s is None:
-        return NEVER
+        return NO_VALUE
     if time_s == inf:
         return "any"
     return f"{1e3 * time_s:.3g} ms" if time_s < 1.0 else f"{time_s:.3g} s"

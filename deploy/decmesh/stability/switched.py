@@ -34,10 +34,10 @@ FIRST_EPOCHS = 200
 """The first decision is made after `FIRST_S` or this many epochs, whichever is longer."""
 EPOCHS_MAX = 16_000
 FLOPS_MAX = 6e10
-DECISIVE = log(1000.0)
-EXPLODES = log(1e30)
-SHRINKS = log(4.0)
-CONSTANT = 1e-3
+DECISIVE_LOG_CHANGE = log(1000.0)
+DIVERGED_LOG_SIZE = log(1e30)
+SHRINK_LOG_MIN = log(4.0)
+CONSTANT_LOG_CHANGE = 1e-3
 """A smaller logarithmic change over half of the simulation counts as none."""
 LOSS_MAX = 0.5
 """With more loss, boards often act on old samples, which the model omits."""
@@ -93,7 +93,7 @@ def _stale_samples(scenario: Scenario) -> str | None:
     ages = [0.0] * len(scenario.boards)
     for i, board in reversed(list(enumerate(scenario.boards))):
         for child in scenario.structure.children[i]:
-            link = scenario.standing_link(child, i)
+            link = scenario.initial_link_parameters(child, i)
             if link.cut or loss_rate(link) > LOSS_MAX:
                 return f"most frames from {scenario.joints[child]} to {board.joint} are lost"
             ages[i] = max(ages[i], ages[child] + 1 + link.delay_ticks + link.jitter_ticks / 2)
@@ -115,7 +115,7 @@ def _simulated(system: SwitchedLoop) -> SwitchedStability:
     epoch_s = system.timing.epoch_ticks * scenario.run.tick_s
     starts = STARTS if system.size <= LARGE_STATES else LARGE_STARTS
     states = system.at_rest(postures_rad(starts, len(scenario.boards)))
-    epochs = system.epochs(states, deliveries(scenario, scenario.standing_links))
+    epochs = system.epochs(states, deliveries(scenario, scenario.initial_link_faults))
     next_decision = min(max(ceil(FIRST_S / epoch_s), FIRST_EPOCHS), EPOCHS_MAX)
     sizes = [np.zeros(starts)]
     for growth, _enabled in islice(epochs, EPOCHS_MAX):
@@ -123,7 +123,9 @@ def _simulated(system: SwitchedLoop) -> SwitchedStability:
             return SwitchedStability(stable=False, basis="overflow in one epoch", growth_per_s=inf)
         sizes.append(sizes[-1] + growth)
         count = len(sizes) - 1
-        last = count == EPOCHS_MAX or system.flops > FLOPS_MAX or sizes[-1].max() > EXPLODES
+        last = (
+            count == EPOCHS_MAX or system.flops > FLOPS_MAX or sizes[-1].max() > DIVERGED_LOG_SIZE
+        )
         if count == next_decision or last:
             stable, per_epoch = _decision(np.array(sizes))
             if stable is not None or last:
@@ -149,12 +151,12 @@ def _decision(sizes: Floats) -> tuple[bool | None, float]:
     """
     if len(sizes) < FIRST_EPOCHS:
         largest = float(sizes[-1].max())
-        return (False if largest > EXPLODES else None), largest / (len(sizes) - 1)
+        return (False if largest > DIVERGED_LOG_SIZE else None), largest / (len(sizes) - 1)
     half, window = len(sizes) // 2, len(sizes) // 8
     peaks = sizes[-window:].max(axis=0)
     change = float((peaks - sizes[-half - window : -half].max(axis=0)).max())
-    if change < -SHRINKS and peaks.max() < -DECISIVE:
+    if change < -SHRINK_LOG_MIN and peaks.max() < -DECISIVE_LOG_CHANGE:
         return True, change / half
-    if abs(change) < CONSTANT:
+    if abs(change) < CONSTANT_LOG_CHANGE:
         return False, 0.0
-    return (False if change > DECISIVE else None), change / half
+    return (False if change > DECISIVE_LOG_CHANGE else None), change / half

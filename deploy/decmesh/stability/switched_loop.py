@@ -65,7 +65,7 @@ class SwitchedLoop:
         """
         plant, random = self.loop.plant, np.random.default_rng(0)
         controlled = self._delayed(plant.controlled)
-        held = self._delayed(plant.links) if self._holds_orientation else controlled
+        held = self._delayed(plant.segments) if self._holds_orientation else controlled
         states = states / np.linalg.norm(states, axis=1, keepdims=True)
         urgencies = np.abs(states @ controlled.T)
         enabled = np.full(urgencies.shape, network.votes is None)
@@ -115,9 +115,9 @@ class SwitchedLoop:
         plant, scenario = self.loop.plant, self.loop.scenario
         n, size, unit = len(enabled), len(plant.step), np.eye(self.size)
         moves = enabled[:, None]
-        errors = self._delayed(np.where(moves, plant.controlled, plant.links))
+        errors = self._delayed(np.where(moves, plant.controlled, plant.segments))
         errors -= unit[self._setpoints]
-        rates = self._delayed(np.where(moves, plant.controlled_rates, plant.link_rates))
+        rates = self._delayed(np.where(moves, plant.controlled_rates, plant.segment_rates))
         integrals = unit[self._integrals] + scenario.run.tick_s * errors
         sways = self._delayed(plant.sways)
         step, start, end = np.zeros_like(unit), self._torques.start, self._torques.stop
@@ -138,10 +138,10 @@ class SwitchedLoop:
 
     def _delayed(self, rows: Floats) -> Floats:
         """Map one measurement per board (n, N) to its value one lumped delay ago, (n, S)."""
-        return np.array([row @ past for row, past in zip(rows, self._pasts, strict=True)])
+        return np.array([row @ past for row, past in zip(rows, self._delay_maps, strict=True)])
 
     @cached_property
-    def _pasts(self) -> list[Floats]:
+    def _delay_maps(self) -> list[Floats]:
         """Each board's map from the state to the plant's state one lumped delay ago, (N, S)."""
         plant, delays = self.loop.plant, self.loop.tuning.delay_ticks.tolist()
         size, n = plant.torques.shape

@@ -22,7 +22,7 @@ FRAMES_MAX = 120_000
 
 def winners(scenario: Scenario, links: Links, rounds: int) -> Integers:
     """Return the number of winners after each round of a sample of epochs, (e, rounds)."""
-    settings, adjacency, seed = scenario.election.air, scenario.near, scenario.run.seed
+    settings, adjacency, seed = scenario.election.air, scenario.adjacency, scenario.run.seed
     assert settings is not None
     air, timing = Air(settings.weakest, settings.noise), epoch_timing(scenario)
     antennas = [
@@ -31,7 +31,7 @@ def winners(scenario: Scenario, links: Links, rounds: int) -> Integers:
     models = [
         (
             link_index,
-            LinkModel(seed=seed, sender=j, receiver=i, standing=links.get((j, i), PERFECT)),
+            LinkModel(seed=seed, sender=j, receiver=i, initial_faults=links.get((j, i), PERFECT)),
         )
         for i, senders in enumerate(adjacency)
         for link_index, j in enumerate(senders)
@@ -45,10 +45,10 @@ def winners(scenario: Scenario, links: Links, rounds: int) -> Integers:
             slot = epoch * rounds + number
             for link_index, model in models:
                 sender = boards[model.sender]
-                for late_ticks in model.fate(slot).late_ticks if sender.authorised else ():
+                for late_ticks in model.delivery(slot).late_ticks if sender.authorised else ():
                     due = number + timing.rounds_for(late_ticks) - 1
-                    arriving[due, model.receiver].append((link_index, sender.known))
+                    arriving[due, model.receiver].append((link_index, sender.estimate))
             for i, board in enumerate(boards):
-                board.hear(antennas[i].receive(slot, arriving.pop((number, i), [])))
+                board.receive(antennas[i].receive(slot, arriving.pop((number, i), [])))
             counts[epoch, number] = sum(board.enabled for board in boards)
     return counts

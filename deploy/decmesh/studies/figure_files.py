@@ -5,7 +5,7 @@ from pathlib import Path
 from matplotlib.figure import Figure
 
 from decmesh.atomic_file import atomic_file
-from decmesh.plots.figures import encoded
+from decmesh.plots.figures import encode_figure
 
 
 def save_figure(figure: Figure, stem: Path) -> list[Path]:
@@ -13,5 +13,5 @@ def save_figure(figure: Figure, stem: Path) -> list[Path]:
     paths = {extension: stem.with_name(f"{stem.name}.{extension}") for extension in ("svg", "png")}
     for extension, path in paths.items():
         with atomic_file(path) as file:
-            file.write(encoded(figure, extension))
+            file.write(encode_figure(figure, extension))
     return list(paths.values())

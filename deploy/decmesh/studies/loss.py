@@ -40,6 +40,6 @@ def points(
     return [{LOSS: loss, ROUNDS: count} for loss, count in product(losses, rounds)]
 
 
-def summed_up(rows: Iterable[Row]) -> list[StudyGroup]:
+def loss_groups(rows: Iterable[Row]) -> list[StudyGroup]:
     """Summarise the seeds of each combination of loss and R."""
     return grouped(rows, (LOSS, ROUNDS), MEASURED)

@@ -14,7 +14,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import PercentFormatter
 
-from decmesh.plots.drawing import INK, series_look
+from decmesh.plots.drawing import INK, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.consensus.theory import several_enabled
@@ -31,9 +31,9 @@ CLOSED_FORMS = (
     ("R = 2, middle: 1 - (1 - q²)²", (0, (2, 1.5)), False),
 )
 """Label, dashes, and whether maximum and runner-up sit at the two ends."""
-STANDING = f"filled: from upright, after {STANDING_FROM_S:g} s"
-ASTRAY = "hollow: from the loss-free run"
-ASIDE = 0.004
+STANDING_LABEL = f"filled: from upright, after {STANDING_FROM_S:g} s"
+DEVIATION_LABEL = "hollow: from the loss-free run"
+OFFSET = 0.004
 """Horizontal offset between lines, in units of loss, so that their bars do not overlap."""
 
 
@@ -67,7 +67,7 @@ def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
     for order, (rounds, line) in enumerate(_lines(groups)):
         spreads = _spreads(line, "several_enabled")
         means = [spread.mean for spread in spreads.values()]
-        axes.plot(list(spreads), means, label=f"R = {rounds}", **_look(order))
+        axes.plot(list(spreads), means, label=f"R = {rounds}", **_line_style(order))
         _mark(axes, line, "several_enabled", 0.0, order)
     axes.set(ylabel="Elections with several winners", ylim=(-0.02, 0.82))
     axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
@@ -79,16 +79,18 @@ def draw_balance(axes: Axes, groups: Sequence[StudyGroup]) -> None:
     """Draw the deviation from upright and from the loss-free motion (B)."""
     lines, top = _lines(groups), 0.1
     for order, (_rounds, line) in enumerate(lines):
-        offset = ASIDE * (order - (len(lines) - 1) / 2)
+        offset = OFFSET * (order - (len(lines) - 1) / 2)
         for name, hollow in (("standing_deg", False), ("astray_deg", True)):
             spreads = _spreads(line, name)
             _draw_spreads(axes, spreads, offset, order, hollow=hollow)
             _mark(axes, line, name, offset, order)
             top = max([top, *(spread.most for spread in spreads.values())])
         fallen = [group.values[LOSS] + offset for group in line if group.complete < group.runs]
-        axes.plot(fallen, [0.0] * len(fallen), "x", color=_look(order)["color"], markersize=6.0)
+        axes.plot(
+            fallen, [0.0] * len(fallen), "x", color=_line_style(order)["color"], markersize=6.0
+        )
     axes.set(ylabel="Largest segment deviation, RMS (°)", ylim=(-0.02 * top, 1.25 * top))
-    for text, height in ((STANDING, 1.14), (ASTRAY, 0.8)):
+    for text, height in ((STANDING_LABEL, 1.14), (DEVIATION_LABEL, 0.8)):
         axes.text(0.0, height * top, text, color=INK, size=6.5, va="center")
     axes.set_title(r"$\bf{B}$  Balance", loc="left", parse_math=True)
 
@@ -97,9 +99,9 @@ def draw_falls(axes: Axes, groups: Sequence[StudyGroup]) -> None:
     """Draw the fall rate, one line per R (C)."""
     lines = _lines(groups)
     for order, (_rounds, line) in enumerate(lines):
-        offset = ASIDE * (order - (len(lines) - 1) / 2)
+        offset = OFFSET * (order - (len(lines) - 1) / 2)
         rates = [(group.values[LOSS] + offset, group.fall_rate) for group in line]
-        draw_fall_rates(axes, rates, **_look(order))
+        draw_fall_rates(axes, rates, **_line_style(order))
     axes.set_title(rf"$\bf{{C}}$  {TITLE}", loc="left", parse_math=True)
 
 
@@ -108,14 +110,14 @@ def _mark(axes: Axes, line: Sequence[StudyGroup], name: str, offset: float, orde
     for group in line:
         if (spread := group.spreads[name]) is not None:
             x = group.values[LOSS] + offset
-            mark_point(axes, x, spread.mean, marks(group, name), _look(order)["color"])
+            mark_point(axes, x, spread.mean, marks(group, name), _line_style(order)["color"])
 
 
 def _draw_spreads(
     axes: Axes, spreads: Mapping[float, MeasureSpread], offset: float, order: int, *, hollow: bool
 ) -> None:
     """Draw a line through the means, with a bar from each minimum to its maximum."""
-    line_style = _look(order, hollow=hollow)
+    line_style = _line_style(order, hollow=hollow)
     xs = [loss + offset for loss in spreads]
     for x, spread in zip(xs, spreads.values(), strict=True):
         axes.plot((x, x), (spread.least, spread.most), color=line_style["color"], linewidth=0.8)
@@ -137,7 +139,7 @@ def _lines(groups: Sequence[StudyGroup]) -> list[tuple[int, list[StudyGroup]]]:
     ]
 
 
-def _look(order: int, *, hollow: bool = False) -> dict[str, Any]:
-    line_style = series_look(order)
+def _line_style(order: int, *, hollow: bool = False) -> dict[str, Any]:
+    line_style = series_style(order)
     face = "white" if hollow else line_style["color"]
     return {**line_style, "markersize": 3.4, "markerfacecolor": face, "markeredgewidth": 0.8}

@@ -33,7 +33,7 @@ class StandingVerdict(NamedTuple):
     stability_basis: str
 
 
-def standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
+def verify_standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
     """Run the scenario's own boards for this long, and analyse the loop with its elections."""
     run = simulate(scenario, duration_s)
     warnings = verdicts(RunEvidence(run, epochs(run)))

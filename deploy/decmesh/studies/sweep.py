@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from decmesh.launch.emulation import built_in_firmware_hashes
-from decmesh.launch.workers import LostWorkError, WorkerPool, insist
+from decmesh.launch.workers import LostWorkError, WorkerPool, raise_lost_work
 from decmesh.studies import user_inputs
 from decmesh.studies.study.journal import Entry, Journal
 from protocol.robot.canonical_json import canonical_json
@@ -22,7 +22,7 @@ from protocol.robot.scenario import Scenario
 
 Case = TypeVar("Case")
 Result = TypeVar("Result")
-Done = tuple[int, Result, user_inputs.Inputs | None]
+FinishedCase = tuple[int, Result, user_inputs.Inputs | None]
 """The number of a case, its result, and the inputs of its custom code if it has any."""
 INPUTS = "custom_inputs"
 
@@ -55,7 +55,7 @@ class Experiment(Generic[Case, Result]):
     decode: Callable[[Case, Entry], Result]
     """The inverse of `encode`. If it raises KeyError, TypeError or ValueError, the case runs again.
     """
-    lost: Callable[[Case, LostWorkError], Result] = insist
+    lost: Callable[[Case, LostWorkError], Result] = raise_lost_work
     """The result of a case that kills its workers. By default, the sweep fails."""
     scenario: Callable[[Case], Scenario] | None = None
     """The scenario of a case. It is required if a case can have custom code, and must be picklable.
@@ -69,7 +69,7 @@ class Experiment(Generic[Case, Result]):
         return self.custom_folder or partial(_scenario_folder, self.scenario)
 
     @property
-    def work(self) -> Callable[[tuple[int, Case]], Done[Result]]:
+    def work(self) -> Callable[[tuple[int, Case]], FinishedCase[Result]]:
         """The function for the worker pool of a `Sweep`."""
         return partial(_run_case, self.task, self.folder_of)
 
@@ -82,7 +82,7 @@ def _run_case(
     task: Callable[[Case], Result],
     folder_of: Callable[[Case], Path | None],
     numbered_case: tuple[int, Case],
-) -> Done[Result]:
+) -> FinishedCase[Result]:
     number, case = numbered_case
     folder = folder_of(case)
     if folder is None:
@@ -99,7 +99,7 @@ class Sweep(Generic[Case, Result]):
         self,
         experiment: Experiment[Case, Result],
         journal: Journal,
-        pool: WorkerPool[tuple[int, Case], Done[Result]],
+        pool: WorkerPool[tuple[int, Case], FinishedCase[Result]],
         on_change: Callable[[str], object] = lambda _name: None,
     ) -> None:
         """Prepare a sweep. `on_change` is called once per changed input of stored results."""
@@ -107,7 +107,7 @@ class Sweep(Generic[Case, Result]):
         """Whether the last `run` finished without being interrupted."""
         self._experiment = experiment
         self._journal = journal
-        self._crew = pool
+        self._pool = pool
         self._on_change = on_change
         self._changed: set[str] = set()
 
@@ -137,7 +137,7 @@ class Sweep(Generic[Case, Result]):
                     results[number] = stored
                     on_result(case, stored)
 
-        def finish(done: Done[Result]) -> None:
+        def finish(done: FinishedCase[Result]) -> None:
             number, result, inputs = done
             case, key = running.pop(number)
             if (entry := self._experiment.encode(result)) is not None:
@@ -145,11 +145,11 @@ class Sweep(Generic[Case, Result]):
             results[number] = result
             on_result(case, result)
 
-        def lost(numbered_case: tuple[int, Case], error: LostWorkError) -> Done[Result]:
+        def lost(numbered_case: tuple[int, Case], error: LostWorkError) -> FinishedCase[Result]:
             number, case = numbered_case
             return number, self._experiment.lost(case, error), None
 
-        _, self.complete = self._crew.do(pending(), finish, lost)
+        _, self.complete = self._pool.run_tasks(pending(), finish, lost)
         return [results[number] for number in sorted(results)]
 
     def _stored(self, case: Case, key: str) -> Result | None:
@@ -158,11 +158,15 @@ class Sweep(Generic[Case, Result]):
         entry = dict(stored)
         inputs = entry.pop(INPUTS, None)
         try:
-            return self._experiment.decode(case, entry) if self._current(case, inputs) else None
+            return (
+                self._experiment.decode(case, entry)
+                if self._inputs_unchanged(case, inputs)
+                else None
+            )
         except (KeyError, TypeError, ValueError):
             return None
 
-    def _current(self, case: Case, inputs: object) -> bool:
+    def _inputs_unchanged(self, case: Case, inputs: object) -> bool:
         """Return whether the stored inputs of a case's custom code are known and unchanged."""
         folder = self._experiment.folder_of(case)
         if folder is None:

@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection
 from typing import Any, NamedTuple
 
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.studies.standing import StandingVerdict, standing
+from decmesh.studies.standing import StandingVerdict, verify_standing
 from decmesh.studies.tuning_cost import (
     FELL,
     INVALID,
@@ -36,13 +36,13 @@ VERIFIED_MAX, VERIFY_BUDGET = 3, 400_000
 class Progress(NamedTuple):
     """The state of a search after an evaluation."""
 
-    share: float
+    fraction: float
     """The fraction of the budget that is spent, from 0 to 1."""
     candidates: int
     best_cost: float
 
 
-class Tuned(NamedTuple):
+class TuningResult(NamedTuple):
     """The best gains found, and whether the robot stands with them."""
 
     tree: dict[str, Any]
@@ -55,13 +55,13 @@ class Tuned(NamedTuple):
     standing: StandingVerdict
 
 
-def tuned(
+def tune_gains(
     source: WrittenScenario,
     kinds: Collection[Kind] = KINDS,
     *,
     budget: int = BUDGET,
     on_progress: Callable[[Progress], None] = lambda _progress: None,
-) -> Tuned:
+) -> TuningResult:
     """Tune a valid lockstep scenario. The result depends only on the arguments."""
     gains = tunable_gains(source.tree, kinds)
 
@@ -77,8 +77,8 @@ def tuned(
 
     search = Search(gains, evaluated, budget)
     search.run()
-    best, verdict = _verified(search, lambda values: scenario_with(source, gains, values))
-    return Tuned(
+    best, verdict = _verify(search, lambda values: scenario_with(source, gains, values))
+    return TuningResult(
         tree_with(source.tree, gains, best),
         [(gain, value) for gain, value in zip(gains, best, strict=True) if value != gain.start],
         search.costs[search.accepted[0]],
@@ -88,7 +88,7 @@ def tuned(
     )
 
 
-def _verified(
+def _verify(
     search: Search, resolve: Callable[[Values], Scenario]
 ) -> tuple[Values, StandingVerdict]:
     """Return the best candidate that passes verification, or else the one that stays up longest.
@@ -104,7 +104,9 @@ def _verified(
     for values in dict.fromkeys([best, *(fallbacks[place] for place in places)]):
         scenario = resolve(values)
         duration_s = scenario.run.ticks * scenario.run.tick_s
-        verdicts[values] = standing(scenario, min(max(duration_s, VERIFY_MIN_S), VERIFY_MAX_S))
+        verdicts[values] = verify_standing(
+            scenario, min(max(duration_s, VERIFY_MIN_S), VERIFY_MAX_S)
+        )
         if verdicts[values].stands:
             return values, verdicts[values]
         work += verdicts[values].simulated_s / scenario.run.tick_s * tick_work(scenario)

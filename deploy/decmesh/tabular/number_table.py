@@ -51,7 +51,7 @@ class NumberTable:
     def is_index(self, column: int) -> bool:
         """Return whether a column is named like an index and counts the rows."""
         named = _INDEX_NAME.fullmatch(column_key(self.names[column])) is not None
-        return named and _counts([row.cell(column) for row in self.rows])
+        return named and _is_counter([row.cell(column) for row in self.rows])
 
     def place(self, row: int, column: int) -> str:
         """Describe the position of a cell in the file."""
@@ -161,7 +161,7 @@ def read_matrix(path: Path, width: int, rows_max: int) -> NumberTable | None:
 
 def _matrix(above: list[str], rows: list[TableRow], delimiter: str, width: int) -> NumberTable:
     first = rows[0].cells
-    if len(first) >= width and _counts(first[-width:]):  # pandas numbers unnamed columns.
+    if len(first) >= width and _is_counter(first[-width:]):  # pandas numbers unnamed columns.
         return _table(first, rows[1:], delimiter)
     return _table(above if len(above) >= len(first) else [""] * len(first), rows, delimiter)
 
@@ -197,7 +197,7 @@ def _rows(lines: Sequence[TextLine], delimiter: str, rows_max: int) -> list[Tabl
 def _table(names: list[str], rows: list[TableRow], delimiter: str) -> NumberTable:
     """Reject rows whose cells may have shifted into other columns."""
     longer = delimiter != "," and all(len(row.cells) == len(names) + 1 for row in rows)
-    if longer and _counts([row.cells[0] for row in rows]) and rows[0].cells[0] == "1":
+    if longer and _is_counter([row.cells[0] for row in rows]) and rows[0].cells[0] == "1":
         names = ["", *names]  # R writes no header cell for its row names.
     table = NumberTable(names, rows, delimiter)
     width = len(names)
@@ -219,7 +219,7 @@ def _table(names: list[str], rows: list[TableRow], delimiter: str) -> NumberTabl
     return table
 
 
-def _counts(cells: Sequence[str]) -> bool:
+def _is_counter(cells: Sequence[str]) -> bool:
     """Return whether cells are consecutive integers."""
     if len(cells) < _PAIR or not re.fullmatch(r"[0-9]{1,18}", cells[0]):
         return False

@@ -87,7 +87,9 @@ PATH_ROWS = (
 )
 """Additional rows. The paper describes the shape of the path but does not quantify it."""
 
-NOT_THE_PAPERS = "This run differs from the paper's experiment, so published values are not shown."
+DIFFERS_FROM_PAPER = (
+    "This run differs from the paper's experiment, so published values are not shown."
+)
 
 
 class ColumnRun(NamedTuple):
@@ -144,7 +146,7 @@ def notes_on(runs: Sequence[ColumnRun]) -> list[Footnote]:
         run.summary["scenario"] in PAPERS_SHA256 and not run.summary["papers"] for run in runs
     ]
     if any(changed):
-        footnotes.append(Footnote("Note", NOT_THE_PAPERS))
+        footnotes.append(Footnote("Note", DIFFERS_FROM_PAPER))
     return footnotes
 
 
@@ -252,7 +254,7 @@ def cells(name: str, row: IndexRow, run: ColumnRun) -> tuple[Text, Text]:
     published = _published(name, row.key, run)
     if published is None:
         return Text(), cell.append("\u00a0\u00a0")
-    paper = Text(written(row, published), style="dim")
+    paper = Text(format_value(row, published), style="dim")
     if meets(row.key, value, published):
         return paper, cell.append(f" {MET}", style="green")
     return paper, cell.append(f" {NOT_MET}", style="yellow")
@@ -262,10 +264,10 @@ def measured(name: str, row: IndexRow, run: ColumnRun) -> str:
     """Format a measured value. A run that fell or diverged has no settling time."""
     if row.key.startswith("settling") and run.summary["ending"] in (FELL, DIVERGED):
         return NOT_SETTLED
-    return written(row, value_of(name, row.key, run))
+    return format_value(row, value_of(name, row.key, run))
 
 
-def written(row: IndexRow, value: float | None) -> str:
+def format_value(row: IndexRow, value: float | None) -> str:
     """Format a value with its unit."""
     return MISSING if value is None else f"{value:.{row.decimals}f}{row.unit}"
 

@@ -15,7 +15,7 @@ from decmesh.upgrade import wire1
 from decmesh.upgrade.origin import RECORDED_WIRE
 from plant_server.spool.spool import recorded_scenario
 from protocol.robot.events import MidwayDeparture, event_of
-from protocol.robot.named_events import named
+from protocol.robot.named_events import fields_with_names
 from protocol.robot.scenario import Scenario
 from protocol.wire.fields import fields
 from protocol.wire.frames import NO_TICK, VERSION, LinkFrame
@@ -82,18 +82,18 @@ class MessageUpgrade:
 
     def _event(self, topic: str, body: Body) -> Converted:
         event, joints = event_of(json.loads(body.pop("event"))), self.scenario.joints
-        yield topic, body | named(event, self.scenario)
+        yield topic, body | fields_with_names(event, self.scenario)
         if isinstance(event, MidwayDeparture) and self.scenario.realtime is None:
             # Format 1 has no message for the frames of a tick that the sender did not complete.
             void = {"tick": body["tick"], "fate": "void", "heard_tick": NO_TICK, "frame_bytes": 0}
-            for neighbour in self.scenario.near[event.board]:
+            for neighbour in self.scenario.adjacency[event.board]:
                 yield f"/{joints[event.board]}/link/{joints[neighbour]}", void
 
     def _board_timing(self, topic: str, body: Body) -> Converted:
         board = self.scenario.joints.index(topic.split("/")[1])
         for entry in body["ticks"]:
             arrivals = entry.pop("first_arrived_us"), entry.pop("second_arrived_us")
-            entry["arrived_us"] = arrivals[: len(self.scenario.near[board])]
+            entry["arrived_us"] = arrivals[: len(self.scenario.adjacency[board])]
         yield topic, body
 
     def _outcome(self, topic: str, body: Body) -> Converted:

@@ -16,13 +16,15 @@ def upgrade_records(records: Records) -> Records:
         case [spool.SCENARIO, scenario]:  # Only the first release omits the wire version.
             yield [spool.SCENARIO, scenario, VERSION]
             yield [spool.FACTS, canonical_json({RECORDED_WIRE: wire1.OLD_VERSION})]
-            yield from _converted(records, [*map(len, spool.recorded_scenario(scenario).near)])
+            yield from _convert_records(
+                records, [*map(len, spool.recorded_scenario(scenario).adjacency)]
+            )
         case first:
             yield first
             yield from records
 
 
-def _converted(records: Records, neighbours: list[int]) -> Records:
+def _convert_records(records: Records, neighbours: list[int]) -> Records:
     for record in records:
         match record:
             case [spool.TICK, *state, answers, events, walls]:

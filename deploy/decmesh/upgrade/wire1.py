@@ -25,7 +25,7 @@ from protocol.wire.frames import (
 )
 from protocol.wire.timing import TickTiming, Timing
 from protocol.wire.trace import HeardFrame, TakenFrames, TickTrace, Trace
-from protocol.wire.trace_differences import TraceWriter, summed
+from protocol.wire.trace_differences import TraceWriter, accumulate_deltas
 
 OLD_VERSION = 1
 LINK_FIELDS = (
@@ -50,7 +50,7 @@ def pack(kind: type, fields: Sequence[Any]) -> bytes:
 
 def unpack(kind: type, payload: bytes) -> list[Any]:
     """Return the fields of a wire-1 frame."""
-    (fields,) = _typed(_elements(kind, payload), tuple[list[Any]])
+    (fields,) = _validate(_elements(kind, payload), tuple[list[Any]])
     return list(fields)
 
 
@@ -87,7 +87,7 @@ def with_receipts_of(torque: bytes, links: Sequence[bytes]) -> bytes:
 
 def upgrade_timing(payload: bytes, neighbours: int) -> Timing:
     """Decode a timing frame. The result may be too long for one current frame."""
-    *head, entries = _typed(unpack(Timing, payload), _OldTiming)
+    *head, entries = _validate(unpack(Timing, payload), _OldTiming)
     ticks = tuple(TickTiming._make((*entry[:3], entry[3:][:neighbours])) for entry in entries)
     return Timing._make((*head, ticks))
 
@@ -95,19 +95,19 @@ def upgrade_timing(payload: bytes, neighbours: int) -> Timing:
 def upgrade_trace(payload: bytes) -> list[bytes]:
     """Convert a trace or a forwarded link frame. A full trace needs two current frames."""
     if unseal(payload)[1:2] == (KINDS[HeardFrame],):
-        *head, link = _typed(_elements(HeardFrame, payload), tuple[int, int, int, bytes])
+        *head, link = _validate(_elements(HeardFrame, payload), tuple[int, int, int, bytes])
         fields = (*head, upgrade_link(link))
         return [seal(msgspec.msgpack.encode((VERSION, KINDS[HeardFrame], fields)))]
     elements = _elements(Trace, payload)
-    run_id, incarnation, links = _typed(elements[:3], tuple[int, int, int])
-    numbers, size = _typed(elements[3:], list[int]), _TRACE_FIELDS + 2 * links
+    run_id, incarnation, links = _validate(elements[:3], tuple[int, int, int])
+    numbers, size = _validate(elements[3:], list[int]), _TRACE_FIELDS + 2 * links
     if links not in (0, 1, 2) or not numbers or len(numbers) % size:
         raise ProtocolError(Reason.MALFORMED, f"trace of {len(numbers)} values, {links} links")
     steps = tuple(
         _trace_entry(numbers[start : start + size]) for start in range(0, len(numbers), size)
     )
     writer = TraceWriter(run_id=run_id, incarnation=incarnation, links=links)
-    return list(filter(None, [*map(writer.add, summed(steps)), writer.flush()]))
+    return list(filter(None, [*map(writer.add, accumulate_deltas(steps)), writer.flush()]))
 
 
 def _trace_entry(numbers: list[int]) -> TickTrace:
@@ -125,7 +125,7 @@ def _elements(kind: type, payload: bytes) -> tuple[Any, ...]:
     return elements[2:]
 
 
-def _typed(values: Any, layout: Any) -> Any:
+def _validate(values: Any, layout: Any) -> Any:
     try:
         return msgspec.convert(values, layout)
     except msgspec.ValidationError as error:

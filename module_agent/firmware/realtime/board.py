@@ -16,8 +16,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.election import NOTHING_MARKED
-from module_agent.firmware.firmware import Actuation, AnsweredError
+from module_agent.firmware.election import NO_MARKS
+from module_agent.firmware.firmware import Actuation, RepeatedObservationError
 from module_agent.firmware.realtime.mailbox import Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.wire.frames import NO_TICK, Neighbour, Observation, ProtocolError, Reason
@@ -39,13 +39,13 @@ class RealtimeBoard:
         self, board: Board, translator: SlotTranslator, mailboxes: Sequence[Mailbox]
     ) -> None:
         self.board = board
-        self.own_time = translator
-        self.heard_frames: list[HeardFrame] = []
+        self.translator = translator
+        self.received_frames: list[HeardFrame] = []
         """Frames of departed or external neighbours, for the runtime to forward to the plant."""
         self._mailboxes = mailboxes
         self._latest: Observation | None = None
         self._commands: list[bytes] = []
-        self._there: tuple[int, ...] = ()
+        self._incarnations: tuple[int, ...] = ()
         """Incarnations of the neighbours in the last slot."""
 
     @property
@@ -57,11 +57,11 @@ class RealtimeBoard:
         """Store an observation and queue its command.
 
         Raises `ProtocolError` if it is invalid or outdated, `ReplacedError` if it is for another
-        incarnation, or `AnsweredError` if it repeats the latest one.
+        incarnation, or `RepeatedObservationError` if it repeats the latest one.
         """
-        observation = self.board.read_any(payload)
+        observation = self.board.decode_any(payload)
         if observation.tick == self.seen_tick:
-            raise AnsweredError
+            raise RepeatedObservationError
         if observation.tick < self.seen_tick:
             raise ProtocolError(
                 Reason.TICK, f"tick {observation.tick} is older than the latest observation"
@@ -71,22 +71,24 @@ class RealtimeBoard:
         if observation.command:
             self._commands.append(observation.command)
 
-    def hear(self, link: int, payload: bytes) -> int:
+    def receive(self, link: int, payload: bytes) -> int:
         """Buffer a link frame; see `Board.hear`."""
-        return self.board.hear(link, payload)
+        return self.board.receive(link, payload)
 
-    def play(self, slot: int) -> Actuation:
+    def step(self, slot: int) -> Actuation:
         """Run one loop period. Slots must be ascending, but need not be consecutive."""
         board, latest = self.board, self._latest
         assert latest is not None, "the loop begins with an observation"
         assert board.next_tick is None or slot >= board.next_tick
         for command in self._commands:
-            board.obey(command)
+            board.apply_command(command)
         self._commands.clear()
         self._collect_last_frames(latest.neighbours)
-        actuation = board.step(slot, self.own_time.round(slot), self.own_time.observation(latest))
+        actuation = board.step(
+            slot, self.translator.round(slot), self.translator.observation(latest)
+        )
         for link in board.config.foreign_links:
-            self.heard_frames += board.heard_frames(link)
+            self.received_frames += board.received_frames(link)
         return actuation
 
     @property
@@ -94,19 +96,19 @@ class RealtimeBoard:
         """The inputs that the last slot used."""
         taken = tuple(mailbox.taken for mailbox in self._mailboxes)
         election = self.board.election
-        marks = NOTHING_MARKED if election is None else election.marks
+        marks = NO_MARKS if election is None else election.marks
         return SlotInputs(self.seen_tick, taken, marks)
 
     def link_state(self, link: int) -> tuple[int, bool]:
         """Return the tick of a link's newest frame, and whether its sender is on the roster."""
-        return self._mailboxes[link].taken.newest_tick, bool(self._there[link])
+        return self._mailboxes[link].taken.newest_tick, bool(self._incarnations[link])
 
     def _collect_last_frames(self, roster: tuple[Neighbour, ...]) -> None:
         """Keep the last frames of neighbours that have left the roster."""
         incarnations = tuple(neighbour.incarnation for neighbour in roster)
-        if incarnations == self._there:
+        if incarnations == self._incarnations:
             return
-        for link, (before, now) in enumerate(zip(self._there, incarnations, strict=False)):
+        for link, (before, now) in enumerate(zip(self._incarnations, incarnations, strict=False)):
             if before not in (0, now):
-                self.heard_frames += self.board.heard_frames(link)
-        self._there = incarnations
+                self.received_frames += self.board.received_frames(link)
+        self._incarnations = incarnations

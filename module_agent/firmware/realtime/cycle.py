@@ -14,9 +14,9 @@ This module reads no clock. The caller supplies the time, sleeps, and does all I
 
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.realtime.board import RealtimeBoard
-from module_agent.firmware.realtime.deadline_reporter import DeadlineReporter, TurnAccount
+from module_agent.firmware.realtime.deadline_reporter import DeadlineReporter, IterationTiming
 from module_agent.firmware.realtime.link_watch import LinkWatch
-from module_agent.firmware.realtime.pacing import LoopTurn, PeriodicLoop
+from module_agent.firmware.realtime.pacing import LoopIteration, PeriodicLoop
 from protocol.wire.frames import encode
 from protocol.wire.trace import Mark, TickTrace
 from protocol.wire.trace_differences import TraceWriter
@@ -27,7 +27,7 @@ class Cycle:
 
     def __init__(self, board: RealtimeBoard, config: BoardConfig) -> None:
         """Set up the loop. The times in `config` are in plant ticks, not in slots."""
-        translator, tick_ns = board.own_time, round(config.tick_s * 1e9)
+        translator, tick_ns = board.translator, round(config.tick_s * 1e9)
         self.board = board
         self.loop = PeriodicLoop(
             tick_ns=tick_ns,
@@ -46,7 +46,7 @@ class Cycle:
             links=len(config.neighbours),
         )
         self._woke_ns = 0
-        self._turn = LoopTurn((), 0, 0, 0)
+        self._iteration = LoopIteration((), 0, 0, 0)
         self._skipped = 0
         self._missed = 0
 
@@ -55,23 +55,23 @@ class Cycle:
         """The next wake-up time; None before the first observation."""
         return self.loop.next_ns
 
-    def observed(self, payload: bytes, arrived_ns: int) -> None:
+    def observe(self, payload: bytes, arrived_ns: int) -> None:
         """Pass an observation to the board and the loop. Raises like `RealtimeBoard.observe`."""
         self.board.observe(payload)
-        self.loop.observed(self.board.seen_tick, arrived_ns)
+        self.loop.observe(self.board.seen_tick, arrived_ns)
         self._observed_ns = arrived_ns
 
-    def wake(self, now_ns: int) -> LoopTurn | None:
+    def wake(self, now_ns: int) -> LoopIteration | None:
         """Start a loop iteration and return it, or return None if no period is due."""
         iteration = self.loop.wake(now_ns)
         if iteration is not None:
-            self._woke_ns, self._turn = now_ns, iteration
+            self._woke_ns, self._iteration = now_ns, iteration
             self._skipped = self._missed = iteration.skipped
         return iteration
 
-    def said(self, slot: int, now_ns: int) -> bytes | None:
+    def record_slot(self, slot: int, now_ns: int) -> bytes | None:
         """Trace a slot whose torque has just been sent. Return a trace frame if one is full."""
-        iteration, last = self._turn, self._turn.slots[-1]
+        iteration, last = self._iteration, self._iteration.slots[-1]
         assert self.loop.next_ns is not None
         used = self.board.used
         late = slot != last or now_ns > self.loop.next_ns
@@ -90,12 +90,12 @@ class Cycle:
         self._skipped = 0
         return self._writer.add(trace)
 
-    def turned(self, now_ns: int, computing_ns: int) -> str | None:
+    def end_iteration(self, now_ns: int, computing_ns: int) -> str | None:
         """End a loop iteration. Return a warning for the user if one is due."""
-        late_ns = self._turn.late_ns + now_ns - self._woke_ns - self.loop.period_ns
+        late_ns = self._iteration.late_ns + now_ns - self._woke_ns - self.loop.period_ns
         silent_ns = now_ns - self._observed_ns
-        return self.deadline_reporter.turned(
-            TurnAccount(now_ns, self._missed, late_ns, computing_ns, silent_ns)
+        return self.deadline_reporter.add_iteration(
+            IterationTiming(now_ns, self._missed, late_ns, computing_ns, silent_ns)
         )
 
     def link_reports(self) -> list[str]:
@@ -108,14 +108,14 @@ class Cycle:
                 lines.append(line)
         return lines
 
-    def heard_frames(self) -> list[bytes]:
+    def received_frames(self) -> list[bytes]:
         """Remove and encode the frames of departed or external neighbours, for the plant."""
-        frames = self.board.heard_frames
+        frames = self.board.received_frames
         if not frames:
             return []
-        self.board.heard_frames = []
+        self.board.received_frames = []
         return [encode(frame) for frame in frames]
 
-    def rest(self) -> bytes | None:
+    def flush_trace(self) -> bytes | None:
         """Return a trace frame with the slots that have not been reported yet, if any."""
         return self._writer.flush()

@@ -11,13 +11,13 @@
 from collections.abc import Iterator
 from typing import NamedTuple
 
-SHORTEST_NS = 1_000_000_000
-LONGEST_NS = 8 * SHORTEST_NS
+INTERVAL_NS_MIN = 1_000_000_000
+INTERVAL_NS_MAX = 8 * INTERVAL_NS_MIN
 MS = 1e-6
 """Milliseconds per nanosecond."""
 
 
-class TurnAccount(NamedTuple):
+class IterationTiming(NamedTuple):
     """The timing of one completed loop iteration."""
 
     done_ns: int
@@ -41,12 +41,12 @@ class DeadlineReporter:
         """Total number of missed deadlines."""
         self._reported = 0
         self._since_ns: int | None = None
-        self._quiet_ns = SHORTEST_NS
+        self._interval_ns = INTERVAL_NS_MIN
         self._worst_ns = 0
         self._computing_ns = 0
         self._silent_ns = 0
 
-    def turned(self, iteration: TurnAccount) -> str | None:
+    def add_iteration(self, iteration: IterationTiming) -> str | None:
         """Add a loop iteration. Return a warning if one is due."""
         self.missed += iteration.missed
         if iteration.missed:
@@ -57,10 +57,12 @@ class DeadlineReporter:
         if self._since_ns is None:
             self._since_ns = iteration.done_ns
         since_ns = iteration.done_ns - self._since_ns
-        if since_ns < self._quiet_ns:
+        if since_ns < self._interval_ns:
             return None
         lines = [*self._missed_lines(since_ns), *self._silent_lines()]
-        self._quiet_ns = min(2 * self._quiet_ns, LONGEST_NS) if lines else SHORTEST_NS
+        self._interval_ns = (
+            min(2 * self._interval_ns, INTERVAL_NS_MAX) if lines else INTERVAL_NS_MIN
+        )
         self._reported, self._since_ns = self.missed, iteration.done_ns
         self._worst_ns = self._computing_ns = self._silent_ns = 0
         return "; ".join(lines) or None

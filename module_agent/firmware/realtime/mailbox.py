@@ -17,8 +17,8 @@ from module_agent.firmware.link_model import LinkModel
 from module_agent.firmware.link_receiver import LinkEnd
 from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.wire.frames import (
+    ECHO_AGE_TICKS_MAX,
     NO_TICK,
-    UNHEARD_TICKS_MAX,
     LinkFrame,
     Neighbour,
     ProtocolError,
@@ -51,7 +51,7 @@ class Mailbox(LinkEnd):
     ) -> None:
         super().__init__(link, run_id=run_id, boards=boards)
         self.taken = TakenFrames(NO_TICK, 0)
-        self._own_time = translator
+        self._translator = translator
         self._sender_period_ticks = translator.cadence.ticks_per_period[link.sender]
         self._arrived: dict[int, dict[int, ArrivedFrame]] = {}
         """Buffered frames by incarnation and tick."""
@@ -69,7 +69,7 @@ class Mailbox(LinkEnd):
             del frames[min(frames)]
         if len(self._arrived) > INCARNATIONS_MAX:
             del self._arrived[max(self._arrived)]
-            self.refused[Reason.INCARNATION] += 1
+            self.rejected[Reason.INCARNATION] += 1
         return frame.tick
 
     def has(self, tick: int, neighbour: Neighbour) -> bool:
@@ -81,7 +81,7 @@ class Mailbox(LinkEnd):
         if neighbour.incarnation != self.incarnation and neighbour.incarnation:
             self._replace(neighbour.incarnation)
         frames = self._arrived.pop(neighbour.incarnation, {})
-        now_tick = self._own_time.plant_tick(tick)
+        now_tick = self._translator.plant_tick(tick)
         current = [
             arrived for _, arrived in sorted(frames.items()) if self._is_current(arrived, now_tick)
         ]
@@ -91,15 +91,15 @@ class Mailbox(LinkEnd):
             ages = {self._age(arrived, newest): arrived for arrived in current}
             used = {age: arrived for age, arrived in ages.items() if age <= BEFORE_PERIODS_MAX}
             if len(used) < len(ages):
-                self.refused[Reason.TICK] += len(ages) - len(used)
+                self.rejected[Reason.TICK] += len(ages) - len(used)
             self.taken = TakenFrames(newest, sum(1 << (age - 1) for age in used if age))
             for arrived in used.values():
-                self.kept.append(arrived.payload)
-                self._meet_fate(arrived, tick)
+                self.recent_frames.append(arrived.payload)
+                self._apply_faults(arrived, tick)
         due = [frame for slot in sorted(self._late) if slot <= tick for frame in self._late[slot]]
         for slot in [slot for slot in self._late if slot <= tick]:
             del self._late[slot]
-        consumed = [self._use(frame, tick) for frame in due if frame.tick > self.newest_tick]
+        consumed = [self._consume(frame, tick) for frame in due if frame.tick > self.newest_tick]
         self.heard_mask = int(bool(consumed))
         return consumed
 
@@ -126,30 +126,30 @@ class Mailbox(LinkEnd):
         if sent_tick <= self.taken.newest_tick:
             return False  # A retransmitted or overtaken frame is not an error.
         stale = sent_tick < now_tick - STALE_PERIODS * self._sender_period_ticks
-        if stale or sent_tick > now_tick + self._own_time.cadence.ahead_ticks_max:
-            self.refused[Reason.TICK] += 1
+        if stale or sent_tick > now_tick + self._translator.cadence.ahead_ticks_max:
+            self.rejected[Reason.TICK] += 1
             return False
         return True
 
-    def _meet_fate(self, arrived: ArrivedFrame, tick: int) -> None:
+    def _apply_faults(self, arrived: ArrivedFrame, tick: int) -> None:
         """Apply the link faults: schedule a frame for now, later, twice or never."""
         frame, payload = arrived
         if frame.tick < 0:
             self._late.setdefault(tick, []).append(frame)  # There are no faults during warm-up.
             return
-        delivery = self.link.fate(frame.tick)
+        delivery = self.link.delivery(frame.tick)
         if delivery.flipped_bit is not None:
-            self.damage(payload, delivery.flipped_bit)
+            self.corrupt(payload, delivery.flipped_bit)
         for late_ticks in delivery.late_ticks:
-            due_slot = tick + self._own_time.whole_periods(late_ticks)
+            due_slot = tick + self._translator.whole_periods(late_ticks)
             self._late.setdefault(due_slot, []).append(frame)
 
-    def _use(self, frame: LinkFrame, tick: int) -> LinkFrame:
+    def _consume(self, frame: LinkFrame, tick: int) -> LinkFrame:
         """Mark a frame as consumed, and return it with its sample tick in local periods."""
         self.newest_tick = frame.tick
         if frame.heard_tick == NO_TICK:
-            self.unheard_ticks = UNHEARD_TICKS_MAX
+            self.unheard_ticks = ECHO_AGE_TICKS_MAX
         else:
-            ack_age = tick - 1 - self._own_time.slot(frame.heard_tick)
-            self.unheard_ticks = min(max(ack_age, 0), UNHEARD_TICKS_MAX)
-        return self._own_time.heard(frame)
+            ack_age = tick - 1 - self._translator.slot(frame.heard_tick)
+            self.unheard_ticks = min(max(ack_age, 0), ECHO_AGE_TICKS_MAX)
+        return self._translator.incoming(frame)

@@ -79,7 +79,7 @@ class Slots:
         return slot
 
 
-class LoopTurn(NamedTuple):
+class LoopIteration(NamedTuple):
     """The work of one loop iteration."""
 
     slots: tuple[int, ...]
@@ -115,15 +115,15 @@ class PeriodicLoop:
         """The next wake-up time and current deadline; None before the first observation."""
         return None if self._deadlines is None else self._deadlines.next_ns
 
-    def observed(self, tick: int, arrived_ns: int) -> None:
+    def observe(self, tick: int, arrived_ns: int) -> None:
         """Record the arrival of an observation. The first one starts the loop."""
-        self.clock.hear(tick, arrived_ns)
+        self.clock.observe(tick, arrived_ns)
         if self._deadlines is None:
             into_period_ns = tick % self._ticks_per_period * self.clock.tick_ns
             start_ns = arrived_ns - into_period_ns + self._phase_ns
             self._deadlines = Deadlines(start_ns=start_ns, period_ns=self.period_ns)
 
-    def wake(self, now_ns: int) -> LoopTurn | None:
+    def wake(self, now_ns: int) -> LoopIteration | None:
         """Return the iteration that is due, or None if it is too early."""
         due = None if self._deadlines is None else self._deadlines.wake(now_ns)
         if due is None:
@@ -132,11 +132,11 @@ class PeriodicLoop:
         before = self.slots.last
         slot = self.slots.after(due.periods, position)
         if slot is None:
-            return LoopTurn((), due.periods - 1, due.late_ns, 0)
+            return LoopIteration((), due.periods - 1, due.late_ns, 0)
         first = slot
         if self._catches_up and before is not None:
             first = max(before + 1, slot - CATCH_UP_MAX + 1)
         slots = tuple(range(first, slot + 1))
         skipped = max(0, due.periods - len(slots))
         phase_ns = round((position - slot) * self.period_ns)
-        return LoopTurn(slots, skipped, due.late_ns, phase_ns)
+        return LoopIteration(slots, skipped, due.late_ns, phase_ns)

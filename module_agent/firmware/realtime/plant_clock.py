@@ -26,7 +26,7 @@ class PlantClock:
         """The same for the current bucket, and for the newest observation alone."""
         self._bucket_ends_ns: int | None = None
 
-    def hear(self, tick: int, arrived_ns: int) -> None:
+    def observe(self, tick: int, arrived_ns: int) -> None:
         """Add an observation's tick and arrival time. Ticks must be ascending."""
         self._newest_ns = zero_ns = arrived_ns - tick * self.tick_ns
         if self._bucket_ends_ns is None or arrived_ns >= self._bucket_ends_ns:

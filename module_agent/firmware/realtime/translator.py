@@ -24,11 +24,11 @@ class SlotTranslator:
         assert config.cadence is not None, "requires a realtime scenario"
         self.cadence: Cadence = config.cadence
         self.ticks_per_period = self.cadence.ticks_per_period[config.index]
-        self.config = self._in_own_periods(config)
+        self.config = self._in_slots(config)
         """The board's configuration with all times in slots, and election times in rounds."""
         self._epoch_ticks = 0 if config.election is None else config.election.period_rounds
 
-    def _in_own_periods(self, config: BoardConfig) -> BoardConfig:
+    def _in_slots(self, config: BoardConfig) -> BoardConfig:
         period, election, estimators = self.ticks_per_period, config.election, config.estimators
         if estimators is not None:
             estimators = estimators.in_periods(period)
@@ -73,14 +73,14 @@ class SlotTranslator:
         """Convert an observation's tick to a slot, and remove its separately applied command."""
         return observation._replace(tick=self.slot(observation.tick), command=b"")
 
-    def heard(self, frame: LinkFrame) -> LinkFrame:
+    def incoming(self, frame: LinkFrame) -> LinkFrame:
         """Convert a received frame's sample tick to the nearest slot."""
         period = self.ticks_per_period
         if frame.sample_tick == NO_TICK:
             return frame
         return frame._replace(sample_tick=(frame.sample_tick + period // 2) // period)
 
-    def said(self, frame: LinkFrame) -> LinkFrame:
+    def outgoing(self, frame: LinkFrame) -> LinkFrame:
         """Convert an outgoing frame's slots to plant ticks."""
         sample_tick = frame.sample_tick
         if sample_tick != NO_TICK:

@@ -10,13 +10,13 @@ from tests.bench import job, knobs
 def main() -> None:
     """Run one role."""
     system, role, folder = sys.argv[1], int(sys.argv[2]), Path(sys.argv[3])
-    setup = job.Place.read(folder)
-    knobs.turn(setup.options, role, 1 + setup.boards)
+    setup = job.JobSetup.read(folder)
+    knobs.apply(setup.options, role, 1 + setup.boards)
     module = importlib.import_module(f"tests.bench.peers.{system}")
     endpoint: job.Endpoint = module.open_endpoint(setup, role)
     try:
-        job.meet(setup, role)
-        job.work(setup, role, endpoint)
+        job.wait_until_ready(setup, role)
+        job.run_role(setup, role, endpoint)
     finally:
         endpoint.close()
 

@@ -20,18 +20,20 @@ import zenoh
 
 from protocol.robot.structure import in_line
 from protocol.wire.wiring import Rig, board_session, plant_session, set_runtime_threads
-from tests.bench.job import LOOK_EVERY_S, PLANT, Place, partners
+from tests.bench.job import PLANT, POLL_INTERVAL_S, JobSetup, partners
 
 
 class BareZenoh:
     """A session with a publisher and a subscriber for each partner."""
 
-    def __init__(self, setup: Place, role: int) -> None:
+    def __init__(self, setup: JobSetup, role: int) -> None:
         options = setup.options
         self._session = zenoh.open(zenoh.Config.from_json5(json.dumps(_config(setup, role))))
         others = partners(role, setup.boards)
         self._declared: list[Any] = []
-        self._get = {other: self._heard(_key(options, other, role), options) for other in others}
+        self._get = {
+            other: self._subscribe(_key(options, other, role), options) for other in others
+        }
         keys = {other: _key(options, role, other) for other in others}
         express = options.get("express", True)
         publishers = {key: self._publisher(key, express=express) for key in set(keys.values())}
@@ -40,7 +42,7 @@ class BareZenoh:
         }
         if len(publishers) < len(others):  # With a shared key, only the last put of a tick sends.
             last = others[-1] if role == PLANT else PLANT
-            self._put = {other: self._put[other] if other == last else _silent for other in others}
+            self._put = {other: self._put[other] if other == last else _skip for other in others}
         # Declared last and on the same link, so a peer that matches it has matched the others.
         hello: Any = zenoh.handlers.RingChannel(1)
         for other in others:
@@ -62,7 +64,7 @@ class BareZenoh:
         time.sleep(0.1)  # Let frames in flight arrive.
         self._session.close()  # type: ignore[no-untyped-call]
 
-    def _heard(self, key: str, options: dict[str, Any]) -> Callable[[], zenoh.Sample]:
+    def _subscribe(self, key: str, options: dict[str, Any]) -> Callable[[], zenoh.Sample]:
         if options.get("hear") == "queue":
             queue: SimpleQueue[zenoh.Sample] = SimpleQueue()
             callback = zenoh.handlers.Callback(queue.put, indirect=False)
@@ -86,12 +88,12 @@ def _key(options: dict[str, Any], sender: int, receiver: int) -> str:
     return f"dec/{sender}" if shared else f"dec/{sender}/{receiver}"
 
 
-def _config(setup: Place, role: int) -> dict[str, Any]:
+def _config(setup: JobSetup, role: int) -> dict[str, Any]:
     options, rig = setup.options, Rig("bare", "127.0.0.1", setup.port, setup.boards)
     config = (
         plant_session(rig)
         if role == PLANT
-        else board_session(rig, role - 1, in_line(setup.boards).near[role - 1])
+        else board_session(rig, role - 1, in_line(setup.boards).adjacency[role - 1])
     )
     unicast = config["transport"]["unicast"]
     if options.get("tuned"):
@@ -106,7 +108,7 @@ def _config(setup: Place, role: int) -> dict[str, Any]:
     return config
 
 
-def _silent(_frame: bytes) -> None:
+def _skip(_frame: bytes) -> None:
     """Send nothing, because the put to another partner reaches this one too."""
 
 
@@ -114,7 +116,7 @@ def _wait_for(publisher: zenoh.Publisher) -> None:
     """Wait until a publisher has its subscriber."""
     status: Any = publisher.matching_status  # The type stub wrongly declares a bool.
     while not status.matching:
-        time.sleep(LOOK_EVERY_S)
+        time.sleep(POLL_INTERVAL_S)
         status = publisher.matching_status
 
 

@@ -15,7 +15,7 @@ from cyclonedds.sub import DataReader
 from cyclonedds.topic import Topic
 from cyclonedds.util import duration
 
-from tests.bench.job import FRAME_BYTES, LOOK_EVERY_S, Place, partners
+from tests.bench.job import FRAME_BYTES, POLL_INTERVAL_S, JobSetup, partners
 
 LOOPBACK = (
     '<CycloneDDS><Domain><General><Interfaces><NetworkInterface name="lo"/></Interfaces>'
@@ -37,7 +37,7 @@ class Frame(IdlStruct):
 class CycloneDds:
     """A writer to each partner, and a reader with a wait set for each."""
 
-    def __init__(self, setup: Place, role: int) -> None:
+    def __init__(self, setup: JobSetup, role: int) -> None:
         os.environ["CYCLONEDDS_URI"] = LOOPBACK
         participant = DomainParticipant(1 + setup.port % DOMAINS)
         qos = Qos(Policy.Reliability.Reliable(duration(seconds=10)), Policy.History.KeepAll)
@@ -57,9 +57,9 @@ class CycloneDds:
         }
         for other in others:
             while not self._writers[other].get_matched_subscriptions():
-                time.sleep(LOOK_EVERY_S)
+                time.sleep(POLL_INTERVAL_S)
             while not self._inboxes[other].reader.get_matched_publications():
-                time.sleep(LOOK_EVERY_S)
+                time.sleep(POLL_INTERVAL_S)
 
     def put(self, receiver: int, frame: bytes) -> None:
         """Write a sample."""
@@ -80,17 +80,17 @@ class _Inbox:
 
     def __init__(self, participant: DomainParticipant, reader: DataReader[Frame]) -> None:
         self.reader = reader
-        self._waiting = WaitSet(participant)
+        self._wait_set = WaitSet(participant)
         self._any = ReadCondition(reader, SampleState.Any | ViewState.Any | InstanceState.Any)
-        self._waiting.attach(self._any)
-        self._heard: deque[Frame] = deque()
+        self._wait_set.attach(self._any)
+        self._received: deque[Frame] = deque()
 
     def get(self) -> bytes:
-        received = self._heard
+        received = self._received
         while not received:
             received.extend(self.reader.take(N=8))
             if not received:
-                self._waiting.wait(duration(seconds=10))
+                self._wait_set.wait(duration(seconds=10))
         return bytes(received.popleft().content)
 
 

@@ -5,15 +5,15 @@ from collections import deque
 import dora
 import pyarrow as pa
 
-from tests.bench.job import Place, partners
+from tests.bench.job import JobSetup, partners
 
 
 class Dora:
     """A single-threaded node that reads events until the requested frame has arrived."""
 
-    def __init__(self, setup: Place, role: int) -> None:
+    def __init__(self, setup: JobSetup, role: int) -> None:
         self._node = dora.Node()
-        self._heard: dict[str, deque[bytes]] = {
+        self._received: dict[str, deque[bytes]] = {
             f"from_{other}": deque() for other in partners(role, setup.boards)
         }
 
@@ -23,13 +23,13 @@ class Dora:
 
     def get(self, sender: int) -> bytes:
         """Wait for an input."""
-        received = self._heard[f"from_{sender}"]
+        received = self._received[f"from_{sender}"]
         while not received:
             event = self._node.next()
             if event is None:
                 raise EOFError("the dataflow is over")
             if event["type"] == "INPUT":
-                self._heard[event["id"]].append(event["value"].to_numpy().tobytes())
+                self._received[event["id"]].append(event["value"].to_numpy().tobytes())
         return received.popleft()
 
     def close(self) -> None:

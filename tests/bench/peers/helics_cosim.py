@@ -4,7 +4,7 @@ from collections import deque
 
 import helics as h
 
-from tests.bench.job import PLANT, Place, partners
+from tests.bench.job import PLANT, JobSetup, partners
 
 PERIOD = 2.0
 """A message sent at one time step is received at the next, so a tick takes two."""
@@ -13,7 +13,7 @@ PERIOD = 2.0
 class Helics:
     """A federate with an endpoint for each partner. It waits by requesting the next time step."""
 
-    def __init__(self, setup: Place, role: int) -> None:
+    def __init__(self, setup: JobSetup, role: int) -> None:
         info = h.helicsCreateFederateInfo()
         h.helicsFederateInfoSetCoreTypeFromString(info, "zmq")
         broker = f"--federates=1 --broker_address=tcp://127.0.0.1 --brokerport={setup.port}"
@@ -29,7 +29,7 @@ class Helics:
         }
         for other, end in self._ends.items():
             h.helicsEndpointSetDefaultDestination(end, f"{other}/{role}")
-        self._heard: dict[int, deque[bytes]] = {other: deque() for other in others}
+        self._received: dict[int, deque[bytes]] = {other: deque() for other in others}
         h.helicsFederateEnterExecutingMode(self._federate)
 
     def put(self, receiver: int, frame: bytes) -> None:
@@ -38,13 +38,13 @@ class Helics:
 
     def get(self, sender: int) -> bytes:
         """Advance the time until a message from `sender` has arrived, and return it."""
-        received = self._heard[sender]
+        received = self._received[sender]
         while not received:
             h.helicsFederateRequestNextStep(self._federate)
             for other, end in self._ends.items():
                 while h.helicsEndpointHasMessage(end):
                     message = h.helicsEndpointGetMessage(end)
-                    self._heard[other].append(h.helicsMessageGetBytes(message))
+                    self._received[other].append(h.helicsMessageGetBytes(message))
         return received.popleft()
 
     def close(self) -> None:

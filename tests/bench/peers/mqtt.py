@@ -9,26 +9,26 @@ from typing import Any
 from paho.mqtt.client import Client, MQTTMessage
 from paho.mqtt.enums import CallbackAPIVersion
 
-from tests.bench.job import LOOK_EVERY_S, Place, partners
+from tests.bench.job import POLL_INTERVAL_S, JobSetup, partners
 
 
 class Mqtt:
     """A single-threaded client that reads messages until the requested frame has arrived."""
 
-    def __init__(self, setup: Place, role: int) -> None:
+    def __init__(self, setup: JobSetup, role: int) -> None:
         others = partners(role, setup.boards)
-        self._heard: dict[str, deque[bytes]] = {f"{other}/{role}": deque() for other in others}
-        self._from = {other: self._heard[f"{other}/{role}"] for other in others}
+        self._received: dict[str, deque[bytes]] = {f"{other}/{role}": deque() for other in others}
+        self._from = {other: self._received[f"{other}/{role}"] for other in others}
         self._topics = {other: f"{role}/{other}" for other in others}
         self._subscribed = 0
         client = self._client = Client(CallbackAPIVersion.VERSION2, client_id=str(role))
-        client.on_message = self._hear
-        client.on_subscribe = self._count
+        client.on_message = self._on_message
+        client.on_subscribe = self._on_subscribe
         while True:
             try:
                 client.connect("127.0.0.1", setup.port, keepalive=600)
             except ConnectionRefusedError:
-                time.sleep(LOOK_EVERY_S)
+                time.sleep(POLL_INTERVAL_S)
             else:
                 break
         link = client.socket()
@@ -37,9 +37,9 @@ class Mqtt:
         self._link = link
         while not client.is_connected():
             self._read()
-        for topic in self._heard:
+        for topic in self._received:
             client.subscribe(topic)
-        while self._subscribed < len(self._heard):
+        while self._subscribed < len(self._received):
             self._read()
 
     def put(self, receiver: int, frame: bytes) -> None:
@@ -63,10 +63,10 @@ class Mqtt:
         if self._client.want_write():
             self._client.loop_write()
 
-    def _hear(self, _client: Client, _user: Any, message: MQTTMessage) -> None:
-        self._heard[message.topic].append(message.payload)
+    def _on_message(self, _client: Client, _user: Any, message: MQTTMessage) -> None:
+        self._received[message.topic].append(message.payload)
 
-    def _count(self, *_args: Any) -> None:
+    def _on_subscribe(self, *_args: Any) -> None:
         self._subscribed += 1
 
 

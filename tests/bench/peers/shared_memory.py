@@ -9,7 +9,7 @@ import mmap
 import os
 import time
 
-from tests.bench.job import FRAME_BYTES, LOOK_EVERY_S, Place, partners
+from tests.bench.job import FRAME_BYTES, POLL_INTERVAL_S, JobSetup, partners
 
 SEMAPHORE_BYTES = 64
 SLOTS = 2
@@ -22,7 +22,7 @@ _libc = ctypes.CDLL(None, use_errno=True)
 class SharedMemory:
     """A memory-mapped file with a region for each directed pair."""
 
-    def __init__(self, setup: Place, role: int) -> None:
+    def __init__(self, setup: JobSetup, role: int) -> None:
         roles = setup.boards + 1
         path = setup.folder / "memory"
         if role == 0:
@@ -30,7 +30,7 @@ class SharedMemory:
             part.write_bytes(bytes(roles * roles * PAIR_BYTES))
             part.rename(path)
         while not path.exists():
-            time.sleep(LOOK_EVERY_S)
+            time.sleep(POLL_INTERVAL_S)
         descriptor = os.open(path, os.O_RDWR)
         self._memory = mmap.mmap(descriptor, roles * roles * PAIR_BYTES)
         os.close(descriptor)
@@ -64,19 +64,19 @@ class _Pair:
 
     def __init__(self, memory: SharedMemory, number: int) -> None:
         self._slots, self.semaphore = memory.at(number)
-        self._turn = 0
+        self._slot = 0
 
     def put(self, frame: bytes) -> None:
-        start = self._turn * FRAME_BYTES
+        start = self._slot * FRAME_BYTES
         self._slots[start : start + FRAME_BYTES] = frame
-        self._turn ^= 1
+        self._slot ^= 1
         _libc.sem_post(self.semaphore)
 
     def get(self) -> bytes:
         while _libc.sem_wait(self.semaphore) != 0:  # Interrupted by a signal.
             pass
-        start = self._turn * FRAME_BYTES
-        self._turn ^= 1
+        start = self._slot * FRAME_BYTES
+        self._slot ^= 1
         return bytes(self._slots[start : start + FRAME_BYTES])
 
 

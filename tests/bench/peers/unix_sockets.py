@@ -3,13 +3,13 @@
 import socket
 import time
 
-from tests.bench.job import FRAME_BYTES, LOOK_EVERY_S, Place, partners
+from tests.bench.job import FRAME_BYTES, POLL_INTERVAL_S, JobSetup, partners
 
 
 class UnixSockets:
     """`SOCK_SEQPACKET` sockets, which preserve frame boundaries."""
 
-    def __init__(self, setup: Place, role: int) -> None:
+    def __init__(self, setup: JobSetup, role: int) -> None:
         listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         listener.bind(str(setup.folder / f"socket-{role}"))
         listener.listen()
@@ -37,13 +37,13 @@ class UnixSockets:
             link.close()
 
 
-def _dial(setup: Place, other: int) -> socket.socket:
+def _dial(setup: JobSetup, other: int) -> socket.socket:
     link = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     while True:
         try:
             link.connect(str(setup.folder / f"socket-{other}"))
         except (FileNotFoundError, ConnectionRefusedError):
-            time.sleep(LOOK_EVERY_S)
+            time.sleep(POLL_INTERVAL_S)
         else:
             return link
 

@@ -2,13 +2,13 @@
 
 import zmq
 
-from tests.bench.job import Place, partners
+from tests.bench.job import JobSetup, partners
 
 
 class ZeroMq:
     """PAIR sockets; the lower role binds and the higher one connects."""
 
-    def __init__(self, setup: Place, role: int) -> None:
+    def __init__(self, setup: JobSetup, role: int) -> None:
         self._context = zmq.Context()
         self._links: dict[int, zmq.Socket[bytes]] = {}
         for other in partners(role, setup.boards):

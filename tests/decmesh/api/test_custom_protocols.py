@@ -13,8 +13,8 @@ from decmesh.recording.epochs import epochs
 from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenarios.hysteresis import Hysteresis
-from tests.decmesh.cli.test_recordings import typed
-from tests.decmesh.spools import played
+from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.spools import run_to_spool
 from tests.realtime.robot import Host, RealtimeRobot
 from tests.recorded import first_difference, replay
 
@@ -67,7 +67,7 @@ def test_a_saved_run_keeps_its_agreement_and_replays_without_the_class(tmp_path)
     assert decmesh.load(folder).summary["logical_sha256"] == result.summary["logical_sha256"]
     consensus = json.loads((folder / "summary.json").read_text())["consensus"]
     assert consensus["rounds_to_agreement"] == {str(ROUNDS): 3, "never": 0}
-    replayed = typed("replay", folder, "--controllers", tmp_path)
+    replayed = invoke("replay", folder, "--controllers", tmp_path)
     assert replayed.exit_code == 22
     assert "--controllers" not in replayed.output
     with pytest.raises(decmesh.ScenarioError, match="__memory__:Average"):
@@ -86,8 +86,8 @@ def test_a_saved_run_keeps_its_agreement_and_replays_without_the_class(tmp_path)
 def test_payload_and_silence_replay_from_the_recording(tmp_path, monkeypatch, settings):
     (tmp_path / "average.py").write_text(AVERAGE)
     monkeypatch.chdir(tmp_path)
-    spool = played(averaging("average:Average", **settings).resolved())
-    assert RecordedParts(spool).standing_in
+    spool = run_to_spool(averaging("average:Average", **settings).resolved())
+    assert RecordedParts(spool).substituted
     assert first_difference(spool) is None
 
 
@@ -249,5 +249,5 @@ def test_a_new_protocol_replaces_an_inherited_rule(tmp_path):
 def test_a_study_rejects_a_misspelt_parameter_before_any_run(tmp_path):
     vary = "--vary", "election.params.repeets=1,2", "--out", tmp_path / "study"
     with pytest.raises(decmesh.ScenarioError, match=r"'repeets'.*'repeats'"):
-        typed("study", "paper", "--set", "election=event-triggered", *vary)
+        invoke("study", "paper", "--set", "election=event-triggered", *vary)
     assert not (tmp_path / "study").exists()

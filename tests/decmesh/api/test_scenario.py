@@ -15,7 +15,7 @@ from decmesh.api.scenario import resolve
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import SCENARIOS
 from decmesh.scenario.writing import toml
-from protocol.robot.scenario import Scenario, canonical, meaning
+from protocol.robot.scenario import Scenario, canonical, digest_input
 
 VALUES: st.SearchStrategy[Any] = st.recursive(
     st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(),
@@ -26,7 +26,7 @@ VALUES: st.SearchStrategy[Any] = st.recursive(
 
 def nameless(scenario: Scenario) -> bytes:
     """Return a scenario's canonical form without its name, which comes from the file name."""
-    return meaning(structs.replace(scenario, name=""))
+    return digest_input(structs.replace(scenario, name=""))
 
 
 @given(st.dictionaries(st.text(), VALUES, max_size=4))

@@ -42,13 +42,13 @@ def commands(group: typer.Typer, prefix: tuple[str, ...] = ()) -> Iterator[tuple
 
 
 COMMANDS = list(commands(app))
-TO_LOOK_AT = [("live",), ("top",)]
+INTERACTIVE = [("live",), ("top",)]
 """Commands that run until the user quits. They have no `--json`; scripts use `status`."""
 WIDTH = 76
 """Usable line width in an 80-column terminal, without the margins."""
 
 
-def shown(*argv: str) -> str:
+def help_text(*argv: str) -> str:
     """Return the help of a command as it is printed to a pipe."""
     result = CliRunner().invoke(app_for(argv), [*argv, "--help"], prog_name="decmesh")
     assert result.exit_code == ExitCode.OK
@@ -79,7 +79,7 @@ def test_every_command_has_a_valid_example(
 ) -> None:
     """The example is parsed but not run."""
     command = f"decmesh {' '.join(argv)}"
-    (example,) = re.findall(r"Example: (decmesh .*)", shown(*argv))
+    (example,) = re.findall(r"Example: (decmesh .*)", help_text(*argv))
     assert example.startswith(command.removesuffix(" SCENARIO"))
     context = typer.main.get_command(app).make_context("decmesh", shlex.split(example)[1:])
     arguments = [*context._protected_args, *context.args]
@@ -94,16 +94,16 @@ def test_every_command_has_a_valid_example(
 
 @pytest.mark.parametrize("argv", COMMANDS, ids=" ".join)
 def test_help_text_fits_80_columns(argv: tuple[str, ...]) -> None:
-    lines = shown(*argv).splitlines()
+    lines = help_text(*argv).splitlines()
     text = [line for line in lines if line.startswith(" ") and "Usage:" not in line]
     assert all(len(line.rstrip()) <= WIDTH + 1 for line in text)
 
 
 @pytest.mark.parametrize(
-    "argv", [argv for argv in COMMANDS if argv not in TO_LOOK_AT], ids=" ".join
+    "argv", [argv for argv in COMMANDS if argv not in INTERACTIVE], ids=" ".join
 )
 def test_every_non_interactive_command_has_json_output(argv: tuple[str, ...]) -> None:
-    assert "--json" in shown(*argv)
+    assert "--json" in help_text(*argv)
 
 
 @pytest.mark.parametrize(
@@ -276,7 +276,7 @@ def test_a_one_tick_run_works_in_a_folder_with_brackets(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("argv", [(), ("study",), ("measure",), *COMMANDS], ids=" ".join)
 def test_help_shows_no_flag_type_and_loses_no_text_to_markup(argv: tuple[str, ...]) -> None:
-    assert "<bool>" not in shown(*argv)
+    assert "<bool>" not in help_text(*argv)
     command: Any = typer.main.get_command(app_for(argv))
     for word in argv:
         command = command.commands[word]

@@ -17,11 +17,11 @@ from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 
-ORDINARY = dict(os.environ)
+ORIGINAL_ENVIRONMENT = dict(os.environ)
 """The original environment. Its rig folder lists the ports in use by concurrent tests."""
-FINE = Check("cores", "ok", "2")
-MIND = Check("ports", "mind", "17700 is taken", "take another")
-WRONG = Check("numpy", "wrong", "not installed", "pip install 'numpy>=2.0'")
+PASSED = Check("cores", "ok", "2")
+WARNING = Check("ports", "mind", "17700 is taken", "take another")
+ERROR = Check("numpy", "wrong", "not installed", "pip install 'numpy>=2.0'")
 
 
 @pytest.fixture(autouse=True)
@@ -31,7 +31,7 @@ def runtime_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "decmesh"
 
 
-def written(checks: list[Check]) -> str:
+def rendered(checks: list[Check]) -> str:
     console = Console(width=80)
     with console.capture() as capture:
         console.print(doctor.report(checks))
@@ -39,7 +39,7 @@ def written(checks: list[Check]) -> str:
 
 
 def test_requirements_come_from_pyproject() -> None:
-    requirements = doctor_checks.needs()
+    requirements = doctor_checks.read_requirements()
     assert requirements.python == "3.11"
     assert requirements.packages["eclipse-zenoh"] == "1.10.2"
     assert set(requirements.packages) >= {
@@ -57,7 +57,7 @@ def test_requirements_fall_back_to_the_installed_metadata(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(doctor_checks, "ROOT", tmp_path)
-    requirements = doctor_checks.needs()
+    requirements = doctor_checks.read_requirements()
     assert requirements.python == "3.11"
     assert requirements.packages["eclipse-zenoh"] == "1.10.2"
     assert "pytest" not in requirements.packages
@@ -87,7 +87,7 @@ def test_a_missing_package_gets_an_install_command() -> None:
         raise PackageNotFoundError(name)
 
     check = doctor_checks.package("numpy", "2.0", missing)
-    assert check == WRONG
+    assert check == ERROR
     assert doctor_checks.package("msgpack", "1.0").found == version("msgpack")
 
 
@@ -104,7 +104,7 @@ def test_unavailable_system_information_is_a_warning(monkeypatch: pytest.MonkeyP
 
 def test_problems_that_do_not_prevent_a_run_are_warnings() -> None:
     assert [doctor_checks.cores(n).verdict for n in (1, 2, 64)] == ["mind", "ok", "ok"]
-    assert [doctor_checks.boards_in_c(there=compiled).verdict for compiled in (True, False)] == [
+    assert [doctor_checks.boards_in_c(compiled=compiled).verdict for compiled in (True, False)] == [
         "ok",
         "mind",
     ]
@@ -157,13 +157,13 @@ def test_a_zenoh_failure_is_reported_without_a_traceback() -> None:
 
 
 def test_the_worst_verdict_determines_the_conclusion() -> None:
-    assert doctor.fit([FINE, MIND])
-    assert not doctor.fit([FINE, MIND, WRONG])
-    assert "passed" in written([FINE])
-    assert "warnings" in written([FINE, MIND])
-    assert "cannot run" in written([FINE, MIND, WRONG])
-    for check in (MIND, WRONG):
-        assert f"fix: {check.do}" in written([FINE, MIND, WRONG])
+    assert doctor.can_run([PASSED, WARNING])
+    assert not doctor.can_run([PASSED, WARNING, ERROR])
+    assert "passed" in rendered([PASSED])
+    assert "warnings" in rendered([PASSED, WARNING])
+    assert "cannot run" in rendered([PASSED, WARNING, ERROR])
+    for check in (WARNING, ERROR):
+        assert f"fix: {check.do}" in rendered([PASSED, WARNING, ERROR])
 
 
 def run_doctor(
@@ -175,13 +175,13 @@ def run_doctor(
 @pytest.mark.slow
 def test_the_test_machine_passes_all_checks() -> None:
     """The checks include a real Zenoh connection."""
-    process = run_doctor("--json", env=ORDINARY)
+    process = run_doctor("--json", env=ORIGINAL_ENVIRONMENT)
     assert process.stderr == ""
     output = json.loads(process.stdout)
     assert output["fit"] is True
     assert process.returncode == ExitCode.OK
     subjects = {check["about"] for check in output["checks"]}
-    packages = set(doctor_checks.needs().packages)
+    packages = set(doctor_checks.read_requirements().packages)
     assert subjects == packages | {
         "Python",
         "boards in C",

@@ -38,7 +38,7 @@ pytestmark = pytest.mark.slow
 Change = Callable[[dict[str, Any]], dict[str, Any]]
 
 
-def typed(*argv: str | Path) -> Result:
+def invoke(*argv: str | Path) -> Result:
     """Run a command in this process. Errors that `main` would print are raised instead."""
     result = CliRunner().invoke(app_for([str(argv[0])]), [str(word) for word in argv])
     if result.exception is not None and not isinstance(result.exception, SystemExit):
@@ -46,19 +46,19 @@ def typed(*argv: str | Path) -> Result:
     return result
 
 
-def of_here() -> Spool:
+def local_spool() -> Spool:
     return timed(spool("storm"))._replace(facts={"mode": "twin", "fingerprint": fingerprint()})
 
 
 @pytest.fixture(scope="module")
-def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def run_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Write the recording of a complete run, and return its folder."""
     folder = tmp_path_factory.mktemp("run")
-    filed(of_here(), folder)
+    write_mcap_file(local_spool(), folder)
     return folder
 
 
-def spooled(recorded: Spool, folder: Path) -> Path:
+def write_spool_file(recorded: Spool, folder: Path) -> Path:
     """Write a spool file in chunks, as the plant does."""
     folder.mkdir(exist_ok=True)
     path = folder / "run.spool"
@@ -69,7 +69,7 @@ def spooled(recorded: Spool, folder: Path) -> Path:
     return path
 
 
-def filed(recorded: Spool, folder: Path) -> Path:
+def write_mcap_file(recorded: Spool, folder: Path) -> Path:
     """Write the MCAP file of a run."""
     path = folder / "run.mcap"
     write_mcap(recorded, path)
@@ -78,7 +78,7 @@ def filed(recorded: Spool, folder: Path) -> Path:
 
 def test_an_inconsistent_run_keeps_its_summary_and_spool(tmp_path: Path) -> None:
     """An external board could cause such events. The error is reported and the spool is kept."""
-    recorded = of_here()
+    recorded = local_spool()
     ticks = [
         *recorded.ticks[:50],
         recorded.ticks[50]._replace(
@@ -86,9 +86,9 @@ def test_an_inconsistent_run_keeps_its_summary_and_spool(tmp_path: Path) -> None
         ),
         *recorded.ticks[51:],
     ]
-    spooled(recorded._replace(ticks=ticks), tmp_path)
+    write_spool_file(recorded._replace(ticks=ticks), tmp_path)
     source = RecordSource(tmp_path)
-    finished = results.summed_up(source, collect(source))
+    finished = results.summarise_run(source, collect(source))
     assert finished is not None
     with pytest.raises(UnreadableError, match=r"invalid event Excuse"):
         list(results.write(finished, tmp_path, lambda _tick: None))
@@ -97,13 +97,13 @@ def test_an_inconsistent_run_keeps_its_summary_and_spool(tmp_path: Path) -> None
 
 @pytest.mark.parametrize("command", ["replay", "recover", "export"])
 def test_every_command_has_an_example(command: str) -> None:
-    assert f"Example: decmesh {command} runs/" in typed(command, "--help").output
+    assert f"Example: decmesh {command} runs/" in invoke(command, "--help").output
 
 
-def test_replay_reports_identical_and_the_tick_count(whole: Path) -> None:
-    assert typed("replay", whole).output == "identical: 500 ticks\n"
-    assert typed("replay", whole / "run.mcap").exit_code == ExitCode.OK
-    facts = json.loads(typed("replay", whole, "--json").stdout)
+def test_replay_reports_identical_and_the_tick_count(run_folder: Path) -> None:
+    assert invoke("replay", run_folder).output == "identical: 500 ticks\n"
+    assert invoke("replay", run_folder / "run.mcap").exit_code == ExitCode.OK
+    facts = json.loads(invoke("replay", run_folder, "--json").stdout)
     assert facts == {
         "identical": True,
         "ticks": 500,
@@ -121,18 +121,21 @@ def test_replay_reports_identical_and_the_tick_count(whole: Path) -> None:
 
 
 def test_a_spool_can_be_replayed(tmp_path: Path) -> None:
-    assert typed("replay", spooled(of_here(), tmp_path)).output == "identical: 500 ticks\n"
+    assert (
+        invoke("replay", write_spool_file(local_spool(), tmp_path)).output
+        == "identical: 500 ticks\n"
+    )
 
 
 def test_replay_warns_about_a_different_arithmetic_fingerprint(tmp_path: Path) -> None:
-    recorded = of_here()._replace(facts={"mode": "twin", "fingerprint": "0123456789abcdef"})
-    result = typed("replay", spooled(recorded, tmp_path))
+    recorded = local_spool()._replace(facts={"mode": "twin", "fingerprint": "0123456789abcdef"})
+    result = invoke("replay", write_spool_file(recorded, tmp_path))
     assert "fingerprint of plant" in result.stderr
     assert "run.arithmetic" in result.stderr
     assert result.stdout == "identical: 500 ticks\n"
 
 
-def tampered(source: Path, target: Path, topic: str, tick: int, change: Change) -> None:
+def write_tampered(source: Path, target: Path, topic: str, tick: int, change: Change) -> None:
     """Copy an MCAP file with one message changed and all checksums valid."""
     with source.open("rb") as old, target.open("wb") as new:
         reader, writer = make_reader(old), Writer(new)
@@ -154,7 +157,7 @@ def tampered(source: Path, target: Path, topic: str, tick: int, change: Change) 
         writer.finish()
 
 
-def of_each(lowest: Any, others: Any) -> dict[str, Any]:
+def per_joint(lowest: Any, others: Any) -> dict[str, Any]:
     """Return a value per joint: `lowest` for the ankle and `others` for knee and hip."""
     return {"ankle": lowest, "knee": others, "hip": others}
 
@@ -162,33 +165,33 @@ def of_each(lowest: Any, others: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("topic", "tick", "change", "message"),
     [
-        ("/plant/tick", 77, {"angles_rad": of_each(0.1, 0.2)}, "tick 77: angles_rad of ankle: "),
-        ("/plant/tick", 78, {"torques_nm": of_each("NaN", 0)}, "tick 78: torques_nm of ankle: "),
+        ("/plant/tick", 77, {"angles_rad": per_joint(0.1, 0.2)}, "tick 77: angles_rad of ankle: "),
+        ("/plant/tick", 78, {"torques_nm": per_joint("NaN", 0)}, "tick 78: torques_nm of ankle: "),
         ("/knee/torque", 79, {"torque_nm": -0.0}, "tick 79: torque_nm of the torque frame of knee"),
         ("/hip/observation", 80, {"imu_rad": 0.0}, "tick 80: imu_rad on /hip/observation: "),
         ("/knee/link/hip", 81, {"urgency": 9.0}, "tick 81: urgency on /knee/link/hip: "),
         ("/knee/link/hip", 82, {"fate": "stolen"}, "tick 82: fate on /knee/link/hip: "),
-        ("/epoch", 108, {"y": of_each(2, 0)}, "tick 108: y on /epoch: "),
+        ("/epoch", 108, {"y": per_joint(2, 0)}, "tick 108: y on /epoch: "),
         ("/outcome", 500, {"ending": "fell"}, "tick 500: ending of the outcome: "),
     ],
 )
 def test_replay_reports_a_tampered_value_with_its_tick(
-    tmp_path: Path, whole: Path, topic: str, tick: int, change: dict[str, Any], message: str
+    tmp_path: Path, run_folder: Path, topic: str, tick: int, change: dict[str, Any], message: str
 ) -> None:
     path = tmp_path / "run.mcap"
-    tampered(whole / "run.mcap", path, topic, tick, lambda body: {**body, **change})
-    result = typed("replay", path)
+    write_tampered(run_folder / "run.mcap", path, topic, tick, lambda body: {**body, **change})
+    result = invoke("replay", path)
     assert result.exit_code == ExitCode.FAILED
     assert result.stdout.startswith(message)
     assert len(result.stdout.splitlines()) == 1
-    difference = json.loads(typed("replay", path, "--json").stdout)["difference"]
+    difference = json.loads(invoke("replay", path, "--json").stdout)["difference"]
     assert difference["tick"] == tick
 
 
-def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, whole: Path) -> None:
+def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, run_folder: Path) -> None:
     """The report shows the stored hash, so a wrong one would mislead the reader."""
     path = tmp_path / "run.mcap"
-    with (whole / "run.mcap").open("rb") as old, path.open("wb") as new:
+    with (run_folder / "run.mcap").open("rb") as old, path.open("wb") as new:
         reader, writer = make_reader(old), Writer(new)
         writer.start()
         for metadata in reader.iter_metadata():
@@ -202,19 +205,21 @@ def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, whole: Path) -
                 numbers[channel.topic] = writer.register_channel(channel.topic, "json", number)
             writer.add_message(numbers[channel.topic], message.log_time, message.data, 0)
         writer.finish()
-    result = typed("replay", path)
+    result = invoke("replay", path)
     assert result.exit_code == ExitCode.FAILED
     assert result.stdout.startswith("tick -10: logical_sha256 in the metadata: recorded '0000")
 
 
-def test_a_re_encoded_recording_replays_identically(tmp_path: Path, whole: Path) -> None:
+def test_a_re_encoded_recording_replays_identically(tmp_path: Path, run_folder: Path) -> None:
     """Whitespace, key order and container layout differ; only the content is compared."""
     path = tmp_path / "run.mcap"
-    tampered(whole / "run.mcap", path, "/knee/torque", 7, lambda body: dict(sorted(body.items())))
-    assert typed("replay", path).output == "identical: 500 ticks\n"
+    write_tampered(
+        run_folder / "run.mcap", path, "/knee/torque", 7, lambda body: dict(sorted(body.items()))
+    )
+    assert invoke("replay", path).output == "identical: 500 ticks\n"
 
 
-def drop_chunks(path: Path, share: float) -> None:
+def truncate(path: Path, share: float) -> None:
     """Truncate a spool, so that its last chunk is incomplete."""
     content = path.read_bytes()
     path.write_bytes(content[: int(share * len(content))])
@@ -228,11 +233,11 @@ def small_chunks(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("share", [0.1, 0.5, 0.99])
 @pytest.mark.usefixtures("small_chunks")
 def test_the_intact_part_of_a_truncated_spool_is_recovered(tmp_path: Path, share: float) -> None:
-    recorded = of_here()
-    path = spooled(recorded, tmp_path / "run")
-    drop_chunks(path, share)
+    recorded = local_spool()
+    path = write_spool_file(recorded, tmp_path / "run")
+    truncate(path, share)
     truncated = path.read_bytes()
-    result = typed("recover", path.parent)
+    result = invoke("recover", path.parent)
     recovered = read_spool_of(path.with_suffix(".mcap"))
     ticks = len(recovered.ticks) - 10
     assert result.stdout.endswith(f"run.mcap: {ticks} ticks; the recording is incomplete\n")
@@ -240,16 +245,16 @@ def test_the_intact_part_of_a_truncated_spool_is_recovered(tmp_path: Path, share
     assert 0.9 * share * 500 - 50 < ticks < 500
     assert not recovered.complete
     assert path.read_bytes() == truncated, "the input is unchanged"
-    replayed = typed("replay", path.parent)
+    replayed = invoke("replay", path.parent)
     assert replayed.stdout == f"identical: {ticks} ticks; the recording is incomplete\n"
 
 
 @pytest.mark.usefixtures("small_chunks")
 def test_a_recovered_run_has_indices_up_to_the_truncation(tmp_path: Path) -> None:
-    recorded = of_here()
-    path = spooled(recorded, tmp_path / "run")
-    drop_chunks(path, 0.5)
-    typed("recover", path.parent)
+    recorded = local_spool()
+    path = write_spool_file(recorded, tmp_path / "run")
+    truncate(path, 0.5)
+    invoke("recover", path.parent)
     recovered = read_recording(path.parent)
     run = recovered.trajectory
     assert (run.ending, recovered.complete) == (CUT_OFF, False)
@@ -260,67 +265,71 @@ def test_a_recovered_run_has_indices_up_to_the_truncation(tmp_path: Path) -> Non
     assert np.array_equal(run.torques_nm, original.torques_nm[: run.ticks])
     assert run.wall_s == pytest.approx(run.ticks / 1000), "taken from the plant's clock"
     assert set(all_indices(run)) == {"TS", "KNEE", "BS"}
-    assert all(len(frames.fate) == run.ticks for frames in recovered.links.values())
+    assert all(len(frames.delivery) == run.ticks for frames in recovered.links.values())
 
 
-def test_a_complete_spool_is_recovered_completely(tmp_path: Path, whole: Path) -> None:
+def test_a_complete_spool_is_recovered_completely(tmp_path: Path, run_folder: Path) -> None:
     """A plant that was started by hand leaves such a spool."""
-    recorded = of_here()._replace(reports=[])
-    path = spooled(recorded, tmp_path / "run")
-    facts = json.loads(typed("recover", path, "--json").stdout)
+    recorded = local_spool()._replace(reports=[])
+    path = write_spool_file(recorded, tmp_path / "run")
+    facts = json.loads(invoke("recover", path, "--json").stdout)
     assert facts == {
         "summary": str(path.with_name("summary.json")),
         "file": str(path.with_suffix(".mcap")),
         "ticks": 500,
         "complete": True,
-        "logical_sha256": logical_sha256(read_spool_of(whole / "run.mcap")),
+        "logical_sha256": logical_sha256(read_spool_of(run_folder / "run.mcap")),
     }
 
 
-def test_the_beginning_of_a_damaged_mcap_file_is_recovered(tmp_path: Path, whole: Path) -> None:
+def test_the_beginning_of_a_damaged_mcap_file_is_recovered(
+    tmp_path: Path, run_folder: Path
+) -> None:
     path = tmp_path / "run.mcap"
-    path.write_bytes((whole / "run.mcap").read_bytes()[:-20_000])
+    path.write_bytes((run_folder / "run.mcap").read_bytes()[:-20_000])
     with pytest.raises(UnreadableError, match="decmesh recover"):
-        typed("replay", path)
+        invoke("replay", path)
     damaged = path.read_bytes()
-    typed("recover", path)
+    invoke("recover", path)
     assert path.read_bytes() == damaged
     assert not read_spool_of(tmp_path / "run.recovered.mcap").complete
 
 
 def test_recovery_into_another_folder_gives_a_normal_run_folder(
-    tmp_path: Path, whole: Path
+    tmp_path: Path, run_folder: Path
 ) -> None:
     """A second recovery does not overwrite it."""
     (tmp_path / "cut").mkdir()
-    (tmp_path / "cut" / "run.mcap").write_bytes((whole / "run.mcap").read_bytes()[:-20_000])
+    (tmp_path / "cut" / "run.mcap").write_bytes((run_folder / "run.mcap").read_bytes()[:-20_000])
     other = tmp_path / "whole"
-    typed("recover", tmp_path / "cut", "--out", other)
-    assert typed("replay", other).exit_code == ExitCode.OK
-    assert typed("export", other, "--to", "csv").exit_code == ExitCode.OK
-    assert typed("recover", other).exit_code == ExitCode.OK
+    invoke("recover", tmp_path / "cut", "--out", other)
+    assert invoke("replay", other).exit_code == ExitCode.OK
+    assert invoke("export", other, "--to", "csv").exit_code == ExitCode.OK
+    assert invoke("recover", other).exit_code == ExitCode.OK
     with pytest.raises(FailedError, match="--out") as caught:
-        typed("recover", tmp_path / "cut", "--out", other)
+        invoke("recover", tmp_path / "cut", "--out", other)
     assert caught.value.code == ExitCode.NO_OUTPUT
 
 
-def test_a_file_truncated_before_its_first_tick_is_unreadable(tmp_path: Path, whole: Path) -> None:
+def test_a_file_truncated_before_its_first_tick_is_unreadable(
+    tmp_path: Path, run_folder: Path
+) -> None:
     path = tmp_path / "run.mcap"
-    path.write_bytes((whole / "run.mcap").read_bytes()[:100])
+    path.write_bytes((run_folder / "run.mcap").read_bytes()[:100])
     for command in ("replay", "recover"):
         with pytest.raises(UnreadableError, match="before its first tick"):
-            typed(command, path)
+            invoke(command, path)
 
 
 @pytest.mark.parametrize(
     "argv", [("recover",), ("export", "--to", "csv"), ("export", "--to", "npz")]
 )
 def test_an_unwritable_output_gives_a_one_line_error(
-    tmp_path: Path, whole: Path, argv: tuple[str, ...]
+    tmp_path: Path, run_folder: Path, argv: tuple[str, ...]
 ) -> None:
     (tmp_path / "file").write_text("no folder")
     with pytest.raises(FailedError, match=r"^cannot write to .*; choose another --out$") as caught:
-        typed(*argv, whole, "--out", tmp_path / "file")
+        invoke(*argv, run_folder, "--out", tmp_path / "file")
     assert caught.value.code == ExitCode.NO_OUTPUT
 
 
@@ -332,9 +341,9 @@ def test_an_unwritable_output_gives_a_one_line_error(
     ],
 )
 def test_a_missing_or_unknown_format_gives_a_one_line_error(
-    whole: Path, argv: tuple[str, ...], message: str
+    run_folder: Path, argv: tuple[str, ...], message: str
 ) -> None:
-    result = decmesh("export", str(whole), *argv)
+    result = decmesh("export", str(run_folder), *argv)
     assert result.returncode == ExitCode.BAD_INPUT
     assert result.stderr.startswith(message)
     assert len(result.stderr.splitlines()) == 1
@@ -346,12 +355,12 @@ def read_csv(path: Path) -> dict[str, list[str]]:
     return dict(zip(names, (list(column) for column in zip(*rows, strict=True)), strict=True))
 
 
-def test_tables_have_a_row_for_each_tick_epoch_and_event(tmp_path: Path, whole: Path) -> None:
-    result = typed("export", whole, "--to", "csv", "--out", tmp_path)
+def test_tables_have_a_row_for_each_tick_epoch_and_event(tmp_path: Path, run_folder: Path) -> None:
+    result = invoke("export", run_folder, "--to", "csv", "--out", tmp_path)
     names = ["ticks", "epochs", "events"]
     assert result.stdout.split() == [str(tmp_path / f"{name}.csv") for name in names]
     ticks, epochs, events = (read_csv(tmp_path / f"{name}.csv") for name in names)
-    recorded = of_here()
+    recorded = local_spool()
     released = [record for record in recorded.ticks if record.tick >= 0]
     assert ticks["tick"] == [str(record.tick) for record in released]
     exact = [float(text) for text in ticks["knee_angle_rad"]]
@@ -371,10 +380,10 @@ def test_tables_have_a_row_for_each_tick_epoch_and_event(tmp_path: Path, whole: 
     assert events["what"] == [tag_of(event) for _, event in recorded_events]
 
 
-def test_npz_and_parquet_contain_the_same_data(tmp_path: Path, whole: Path) -> None:
-    recording = read_recording(whole)
+def test_npz_and_parquet_contain_the_same_data(tmp_path: Path, run_folder: Path) -> None:
+    recording = read_recording(run_folder)
     for file_format in ("npz", "parquet"):
-        typed("export", whole, "--to", file_format, "--out", tmp_path)
+        invoke("export", run_folder, "--to", file_format, "--out", tmp_path)
     with np.load(tmp_path / "ticks.npz") as file:
         arrays = dict(file)
     assert np.array_equal(arrays["knee_angle_rad"], recording.trajectory.angles_rad[:-1, 1])
@@ -386,17 +395,17 @@ def test_npz_and_parquet_contain_the_same_data(tmp_path: Path, whole: Path) -> N
 
 
 def test_parquet_without_pyarrow_gives_an_install_hint(
-    tmp_path: Path, whole: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, run_folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(__import__("sys").modules, "pyarrow", None)
     with pytest.raises(FailedError, match=r"pip install 'pyarrow"):
-        typed("export", whole, "--to", "parquet", "--out", tmp_path / "new")
+        invoke("export", run_folder, "--to", "parquet", "--out", tmp_path / "new")
     assert not (tmp_path / "new").exists()
 
 
 def test_a_run_without_elections_has_no_epochs_table(tmp_path: Path) -> None:
     recorded = spool("paper", "run.duration_s=0.05", "election.enabled=false")
-    typed("export", filed(recorded, tmp_path), "--to", "npz")
+    invoke("export", write_mcap_file(recorded, tmp_path), "--to", "npz")
     assert {path.name for path in tmp_path.iterdir()} == {"run.mcap", "ticks.npz", "events.npz"}
 
 
@@ -417,19 +426,19 @@ def test_an_invalid_recording_gives_a_one_line_error(
     if content is not None:
         path.write_bytes(content)
     with pytest.raises(UnreadableError, match=line) as caught:
-        typed(command[0], path, *command[1:])
+        invoke(command[0], path, *command[1:])
     assert caught.value.code == ExitCode.BAD_INPUT
     assert "\n" not in str(caught.value)
 
 
 def test_a_folder_without_a_recording_lists_those_in_its_subfolders(tmp_path: Path) -> None:
     with pytest.raises(UnreadableError, match=r"neither run\.mcap nor run\.spool$"):
-        typed("replay", tmp_path)
+        invoke("replay", tmp_path)
     for name in ("original", "distributed"):
-        spooled(of_here(), tmp_path / name)
+        write_spool_file(local_spool(), tmp_path / name)
     inner = f"{tmp_path / 'distributed'}, {tmp_path / 'original'}"
     with pytest.raises(UnreadableError, match=rf"; found recordings in {inner}$"):
-        typed("replay", tmp_path)
+        invoke("replay", tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -442,18 +451,18 @@ def test_a_folder_without_a_recording_lists_those_in_its_subfolders(tmp_path: Pa
 def test_a_spool_without_ticks_is_rejected(
     tmp_path: Path, change: dict[str, Any], message: str
 ) -> None:
-    path = spooled(of_here()._replace(**change), tmp_path)
+    path = write_spool_file(local_spool()._replace(**change), tmp_path)
     with pytest.raises(UnreadableError, match=message):
-        typed("replay", path)
+        invoke("replay", path)
 
 
 def test_a_tick_with_the_wrong_joint_count_is_rejected(tmp_path: Path) -> None:
-    recorded = of_here()
+    recorded = local_spool()
     ticks = list(recorded.ticks)
     ticks[20] = ticks[20]._replace(angles_rad=(1.0, 2.0))
-    path = spooled(recorded._replace(ticks=ticks), tmp_path)
+    path = write_spool_file(recorded._replace(ticks=ticks), tmp_path)
     with pytest.raises(UnreadableError, match=r"tick 10 .* 3 joints"):
-        typed("replay", path)
+        invoke("replay", path)
 
 
 @pytest.mark.parametrize("version", [VERSION - 1, VERSION + 1])
@@ -466,26 +475,29 @@ def test_a_recording_of_another_wire_version_is_rejected(
     """Its frames might decode but have a different meaning."""
     monkeypatch.setattr(spool_module, "VERSION", version)
     monkeypatch.setattr(writing, "VERSION", version)
-    spool, file = spooled(of_here(), tmp_path), filed(of_here(), tmp_path)
+    spool, file = (
+        write_spool_file(local_spool(), tmp_path),
+        write_mcap_file(local_spool(), tmp_path),
+    )
     monkeypatch.undo()
     for path in (spool, file):
         with pytest.raises(UnreadableError) as caught:
-            typed(command[0], path, *command[1:])
+            invoke(command[0], path, *command[1:])
         assert f"wire version {version}" in str(caught.value)
         assert caught.value.code == ExitCode.BAD_INPUT
 
 
 @pytest.mark.parametrize("command", [("report",), ("export", "--to", "csv")])
 def test_a_spool_opens_without_recovery(tmp_path: Path, command: tuple[str, ...]) -> None:
-    path = spooled(of_here(), tmp_path / "run")
-    assert typed(command[0], path.parent, *command[1:]).exit_code == ExitCode.OK
+    path = write_spool_file(local_spool(), tmp_path / "run")
+    assert invoke(command[0], path.parent, *command[1:]).exit_code == ExitCode.OK
 
 
 def test_replay_as_a_process_prints_one_line_and_sets_the_exit_code(
-    tmp_path: Path, whole: Path
+    tmp_path: Path, run_folder: Path
 ) -> None:
     result = decmesh("replay", str(tmp_path))
     assert (result.returncode, result.stdout) == (ExitCode.BAD_INPUT, "")
     assert len(result.stderr.splitlines()) == 1
-    result = decmesh("replay", str(whole))
+    result = decmesh("replay", str(run_folder))
     assert (result.returncode, result.stdout, result.stderr) == (0, "identical: 500 ticks\n", "")

@@ -11,7 +11,7 @@ from tests.commands import decmesh
 pytestmark = pytest.mark.slow
 
 SHORT = ("--set", "run.duration_s=0.3")
-RAISES = """
+RAISING_SERVO = """
 class Servo:
     def __init__(self, config):
         self.broken = config.gains.kd_nm_s_rad < 10
@@ -24,8 +24,8 @@ class Servo:
 KD = "board.hip.servo.kd_nm_s_rad"
 
 
-def raising(folder, base="paper"):
-    (folder / "raising.py").write_text(RAISES)
+def raising_scenario(folder, base="paper"):
+    (folder / "raising.py").write_text(RAISING_SERVO)
     (folder / "s.toml").write_text(f'extends = "{base}"\n[controller]\nhip = "raising:Servo"\n')
     return str(folder / "s.toml")
 
@@ -45,14 +45,14 @@ def test_strict_turns_a_warning_into_an_exit_code(tmp_path, command, options, co
 
 def test_a_fault_keeps_its_exit_code_and_is_printed_once(tmp_path):
     options = ("--twin", "--strict", *SHORT, "--set", f"{KD}=5")
-    process = decmesh("run", raising(tmp_path), *options, cwd=tmp_path)
+    process = decmesh("run", raising_scenario(tmp_path), *options, cwd=tmp_path)
     assert process.returncode == ExitCode.FAULTED
     assert (process.stdout + process.stderr).count("hip failed at") == 1
 
 
 def test_a_study_marks_a_controller_fault_and_excludes_it(tmp_path):
     options = ("--vary", f"{KD}=5,20", "--measure", "energy_j", "--json", "--out", "out", *SHORT)
-    process = decmesh("study", raising(tmp_path), *options, cwd=tmp_path)
+    process = decmesh("study", raising_scenario(tmp_path), *options, cwd=tmp_path)
     failed, healthy = json.loads(process.stdout)["groups"]
     assert (failed["complete"], failed["failed"], failed["spreads"]["energy_j"]) == (0, 1, None)
     assert (healthy["complete"], healthy["failed"]) == (1, 0)
@@ -65,7 +65,9 @@ def test_a_study_marks_a_controller_fault_and_excludes_it(tmp_path):
 
 def test_an_optimisation_of_failing_runs_has_no_result(tmp_path):
     options = ("--vary", f"{KD}=1:9", "--optimise", "energy_j", "--samples", "5", *SHORT)
-    process = decmesh("study", raising(tmp_path), *options, "--json", "--out", "out", cwd=tmp_path)
+    process = decmesh(
+        "study", raising_scenario(tmp_path), *options, "--json", "--out", "out", cwd=tmp_path
+    )
     assert process.returncode == ExitCode.FAULTED
     assert json.loads(process.stdout)["best"] is None
     assert not (tmp_path / "out/best.toml").exists()

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import pytest
 from rich.table import Table
 
-from decmesh.cli.terminal import print_json, print_table, tell
+from decmesh.cli.terminal import print_json, print_result, print_table
 from decmesh.failure import FailedError
 from decmesh.progress import progress
 from protocol.process.exit_codes import ExitCode
@@ -61,7 +61,7 @@ def test_the_result_is_printed_even_if_the_disk_is_full(
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), "out/te.csv")
 
     with pytest.raises(FailedError, match=r"^cannot write to out/te\.csv: No space left") as caught:
-        tell({"runs": [1, 2]}, [table(), "A legend."], write, as_json=as_json)
+        print_result({"runs": [1, 2]}, [table(), "A legend."], write, as_json=as_json)
     assert caught.value.code == ExitCode.NO_OUTPUT
     output = capsys.readouterr().out
     if as_json:

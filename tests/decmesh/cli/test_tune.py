@@ -29,7 +29,7 @@ class Servo:
 @pytest.fixture(autouse=True)
 def _short_search(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(tuning, "tuned", partial(search.tuned, budget=40_000))
+    monkeypatch.setattr(tuning, "tune_gains", partial(search.tune_gains, budget=40_000))
     monkeypatch.setattr(search, "VERIFY_MIN_S", 2.0)
     monkeypatch.setattr(search, "VERIFY_MAX_S", 2.0)
 
@@ -79,7 +79,7 @@ def test_a_failing_controller_is_named_and_its_output_stays_out_of_the_json():
 @pytest.mark.parametrize("argv", [["tune", "paper"], ["new", "--tune"]])
 @pytest.mark.parametrize("name", ["mine.toml", "missing/new.toml"])
 def test_an_unusable_output_is_rejected_before_the_search(argv, name, monkeypatch):
-    monkeypatch.delattr(tuning, "tuned")
+    monkeypatch.delattr(tuning, "tune_gains")
     Path("mine.toml").write_text("# Mine.")
     error = decmesh(*argv, "--out", name).exception
     assert error.code == ExitCode.NO_OUTPUT

@@ -10,7 +10,7 @@ from decmesh.failure import FailedError
 from decmesh.hosts import folders
 from decmesh.hosts.compose import compose_obstacle, containers
 from decmesh.hosts.libraries import pinned
-from decmesh.hosts.parts import HostPart, keys_of, parts, placed
+from decmesh.hosts.parts import HostPart, keys_of, parts, with_named_hosts
 from decmesh.launch.certificates import key_files
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config
@@ -22,14 +22,14 @@ HOSTS = ("rig.board_host=10.0.{n}.1", "rig.host=10.0.0.1", "rig.security=open")
 
 
 def on_hosts(*settings: str, source: str = "paper") -> Scenario:
-    return placed(load(source, ["rig.security=open", *settings]))
+    return with_named_hosts(load(source, ["rig.security=open", *settings]))
 
 
-def divided(scenario: Scenario) -> list[HostPart]:
+def host_parts(scenario: Scenario) -> list[HostPart]:
     return parts(scenario, keys_of(scenario, now=datetime.now(UTC), valid_days=1))
 
 
-def written(folder: Path, files: dict[str, bytes]) -> Path:
+def write_files(folder: Path, files: dict[str, bytes]) -> Path:
     for name, content in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(content)
@@ -38,13 +38,13 @@ def written(folder: Path, files: dict[str, bytes]) -> Path:
 
 def test_a_deployed_board_configuration_matches_the_scenario(tmp_path: Path) -> None:
     scenario = on_hosts(*HOSTS, source="human-delay")
-    for part in divided(scenario)[1:]:
-        loaded = configuration.load(written(tmp_path / part.name, part.files))
+    for part in host_parts(scenario)[1:]:
+        loaded = configuration.load(write_files(tmp_path / part.name, part.files))
         assert loaded.board == board_config(scenario, part.name)
 
 
 def test_a_board_gets_only_the_addresses_of_the_plant_and_its_neighbours() -> None:
-    ankle = divided(on_hosts(*HOSTS))[1].files["board.json"].decode()
+    ankle = host_parts(on_hosts(*HOSTS))[1].files["board.json"].decode()
     assert "10.0.0.1" in ankle
     assert "10.0.2.1" in ankle
     assert "10.0.3.1" not in ankle, "the ankle does not connect to the hip"
@@ -56,12 +56,12 @@ def test_default_hosts_are_named_after_their_processes() -> None:
     assert scenario.rig.host == "plant"
     assert [scenario.rig.addresses[joint].host for joint in scenario.joints] == scenario.joints
     assert scenario.digest == load("paper").digest
-    assert placed(scenario) == scenario
+    assert with_named_hosts(scenario) == scenario
 
 
 def test_each_host_has_its_own_certificate_and_no_other() -> None:
-    scenario = placed(load("paper"))
-    plant, ankle, *_ = divided(scenario)
+    scenario = with_named_hosts(load("paper"))
+    plant, ankle, *_ = host_parts(scenario)
     assert {name for name in ankle.files if "keys" in name} == {"keys/ca.pem", "keys/ankle.pem"}
     assert "keys/operator.pem" in plant.files
     assert not any(f"keys/{joint}.pem" in plant.files for joint in scenario.joints)
@@ -70,12 +70,12 @@ def test_each_host_has_its_own_certificate_and_no_other() -> None:
 def test_existing_keys_are_distributed(tmp_path: Path) -> None:
     scenario = load("paper", [*HOSTS[:2], "rig.security=mtls", f"rig.keys={tmp_path}"])
     with pytest.raises(FailedError, match=r"ca\.pem: No such file or directory.*decmesh keys"):
-        divided(scenario)
+        host_parts(scenario)
     keys = key_files(scenario, now=datetime.now(UTC), valid_days=1)
-    written(tmp_path, keys)
-    knee = divided(scenario)[2]
+    write_files(tmp_path, keys)
+    knee = host_parts(scenario)[2]
     assert knee.files["keys/knee.pem"] == keys["knee.pem"]
-    loaded = configuration.load(written(tmp_path / "knee", knee.files))
+    loaded = configuration.load(write_files(tmp_path / "knee", knee.files))
     assert loaded.rig.keys == str(tmp_path / "knee" / "keys")
 
 
@@ -83,9 +83,9 @@ def test_existing_keys_are_distributed(tmp_path: Path) -> None:
 def test_a_custom_controller_file_is_included(tmp_path: Path) -> None:
     scenario = on_hosts(source="computed-torque")
     part = next(
-        part for part in divided(scenario) if "controllers/computed_torque.py" in part.files
+        part for part in host_parts(scenario) if "controllers/computed_torque.py" in part.files
     )
-    controller = configuration.load(written(tmp_path, part.files)).board.controller
+    controller = configuration.load(write_files(tmp_path, part.files)).board.controller
     assert controller is not None
     assert Path(controller.path) == tmp_path / "controllers" / "computed_torque.py"
     assert Path(controller.path).is_file()
@@ -94,7 +94,7 @@ def test_a_custom_controller_file_is_included(tmp_path: Path) -> None:
 def test_an_external_board_is_rejected() -> None:
     command = 'board.0.command=["./ankle"]'
     with pytest.raises(FailedError, match="program of ankle"):
-        divided(on_hosts(command))
+        host_parts(on_hosts(command))
 
 
 @pytest.mark.parametrize(
@@ -117,7 +117,7 @@ def test_an_invalid_board_configuration_gives_a_one_line_error(
 
 
 def test_another_wire_version_is_rejected(tmp_path: Path) -> None:
-    file = written(tmp_path, divided(on_hosts())[1].files)
+    file = write_files(tmp_path, host_parts(on_hosts())[1].files)
     file.write_bytes(file.read_bytes().replace(b"[\n 3,", b"[\n 2,", 1))
     with pytest.raises(ScenarioError, match="run decmesh deploy again"):
         configuration.load(file)
@@ -140,7 +140,7 @@ def test_fixed_addresses_get_no_compose_file_and_boards_restart_without_root(tmp
     scenario, robot = on_hosts(*HOSTS), tmp_path / "robot"
     assert compose_obstacle(on_hosts()) is None
     assert "10.0.0.1" in compose_obstacle(scenario)
-    folders.write(scenario, [part._replace(packages=()) for part in divided(scenario)], robot)
+    folders.write(scenario, [part._replace(packages=()) for part in host_parts(scenario)], robot)
     assert not (robot / "compose.yaml").exists()
     unit = (robot / "knee" / "decmesh-knee.service").read_text().splitlines()
     assert {"Restart=always", "User=decmesh"} <= set(unit)

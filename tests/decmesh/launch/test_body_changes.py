@@ -17,7 +17,7 @@ from protocol.robot.scenario import Scenario
 pytestmark = pytest.mark.slow
 
 ANKLE, KNEE, HIP = range(3)
-PUT_ON = 1000
+LOAD_TICK = 1000
 DELAY_TICKS = 10
 BEFORE_NM_RAD, AFTER_NM_RAD = (465.975, 245.25, 73.575), (664.6275, 370.3275, 125.0775)
 """m g h above each joint, before and after the load is added.
@@ -27,7 +27,7 @@ The trunk has 30 kg at 0.25 m and each segment below it 10 kg. The load is 15 kg
 
 
 def backpack(*settings: str) -> Scenario:
-    return load("backpack", [f"event.0.at_s={PUT_ON / 1000}", "run.duration_s=4", *settings])
+    return load("backpack", [f"event.0.at_s={LOAD_TICK / 1000}", "run.duration_s=4", *settings])
 
 
 def stiffness_nm_rad(twin: Twin) -> list[float]:
@@ -35,7 +35,7 @@ def stiffness_nm_rad(twin: Twin) -> list[float]:
     stiffnesses = []
     for board in twin.boards:
         assert board is not None
-        sample, _ = board.view.at(twin.lockstep.plant.tick - 1 - DELAY_TICKS)
+        sample, _ = board.view.sample_at(twin.lockstep.plant.tick - 1 - DELAY_TICKS)
         stiffnesses.append(load_stiffness_nm_rad(sample.supported))
     return stiffnesses
 
@@ -45,8 +45,8 @@ def test_gains_follow_the_load_without_commands_to_the_neighbours() -> None:
     twin = Twin(backpack())
     refitted: dict[int, set[int]] = {}
     gains_by_tick = {}
-    for tick in range(-DELAY_TICKS, PUT_ON + 200):
-        twin.think()
+    for tick in range(-DELAY_TICKS, LOAD_TICK + 200):
+        twin.step_boards()
         for board, firmware in enumerate(twin.boards):
             assert firmware is not None
             if firmware.view.link != twin.scenario.boards[board].link:
@@ -54,11 +54,11 @@ def test_gains_follow_the_load_without_commands_to_the_neighbours() -> None:
         twin.lockstep.close()
         if tick > 0:
             gains_by_tick[tick] = stiffness_nm_rad(twin)
-    assert min(refitted) == PUT_ON
+    assert min(refitted) == LOAD_TICK
     assert set.union(*refitted.values()) == {HIP}
     # The body leans by a degree, so m g h is a little less than upright.
-    np.testing.assert_allclose(gains_by_tick[PUT_ON - 1], BEFORE_NM_RAD, rtol=2e-3)
-    np.testing.assert_allclose(gains_by_tick[PUT_ON + 199], AFTER_NM_RAD, rtol=2e-3)
+    np.testing.assert_allclose(gains_by_tick[LOAD_TICK - 1], BEFORE_NM_RAD, rtol=2e-3)
+    np.testing.assert_allclose(gains_by_tick[LOAD_TICK + 199], AFTER_NM_RAD, rtol=2e-3)
     changed = [
         next(
             tick
@@ -68,7 +68,7 @@ def test_gains_follow_the_load_without_commands_to_the_neighbours() -> None:
         for board in (HIP, KNEE, ANKLE)
     ]
     assert all(0 <= later - sooner <= 1 for sooner, later in pairwise(changed))
-    assert changed[-1] <= PUT_ON + DELAY_TICKS + 2
+    assert changed[-1] <= LOAD_TICK + DELAY_TICKS + 2
 
 
 def test_adapted_gains_hold_a_load_that_fixed_gains_cannot() -> None:
@@ -81,8 +81,8 @@ def test_adapted_gains_hold_a_load_that_fixed_gains_cannot() -> None:
     for settings in ([], fixed):
         scenario = backpack(*settings)
         run = trajectory(scenario, *run_twin(scenario))
-        assert np.degrees(np.abs(run.orientations_rad[:PUT_ON]).max()) < 5.0
-        leans_deg.append(np.degrees(np.abs(run.orientations_rad[PUT_ON:]).max()))
+        assert np.degrees(np.abs(run.orientations_rad[:LOAD_TICK]).max()) < 5.0
+        leans_deg.append(np.degrees(np.abs(run.orientations_rad[LOAD_TICK:]).max()))
     assert leans_deg[0] < 5.0
     assert leans_deg[1] > 45.0
 
@@ -102,12 +102,12 @@ def test_segment_plugged_in_with_a_board_remains_for_its_successor() -> None:
     (swap, refit), (plug, admitted) = records[200].events, records[201].events[:2]
     assert swap == Swap(HIP, 40.0, 0.6, 0.3, new_trunk.inertia_kg_m2)
     assert isinstance(refit, Refit)
-    assert refit.sheet == new_trunk
+    assert refit.spec == new_trunk
     assert (plug, admitted) == (Plug(HIP), Admission(HIP, 2))
     hip = twin.boards[HIP]
     assert hip is not None
     assert (hip.incarnation, hip.view.link) == (3, new_trunk)
-    assert twin.lockstep.plant.body.chain.links[HIP] == new_trunk
+    assert twin.lockstep.plant.body.chain.segments[HIP] == new_trunk
     changes = [event for record in records.values() for event in record.events]
     assert sum(isinstance(event, Refit) for event in changes) == 1
     assert all(isinstance(event, Scheduled) for event in (swap, plug))

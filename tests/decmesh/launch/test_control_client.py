@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from decmesh.launch import rigs
-from decmesh.launch.control_client import LiveError, find_rig, index_of, link_of, pairs_of
-from decmesh.launch.status import status_shown
+from decmesh.launch.control_client import LiveError, find_rig, index_of, link_pairs, segment_index
+from decmesh.launch.status import render_status
 
 STATUS: dict[str, Any] = {
     "boards": [{"joint": name} for name in ("ankle", "knee", "hip")],
@@ -34,7 +34,7 @@ STATUS: dict[str, Any] = {
 )
 def test_invalid_link_is_rejected_in_one_line(link: str, line: str) -> None:
     with pytest.raises(LiveError, match=line):
-        pairs_of(link, STATUS, one_way=False)
+        link_pairs(link, STATUS, one_way=False)
 
 
 def test_dash_in_a_name_is_read_as_underscore() -> None:
@@ -48,16 +48,16 @@ def test_dash_in_a_name_is_read_as_underscore() -> None:
     ]
     status = {"boards": [{"joint": joint} for joint in joints], "links": links}
     for link in ("left-knee-hip", "left_knee-hip"):
-        assert pairs_of(link, status, one_way=False) == ((0, 1), (1, 0))
-    assert pairs_of("hip-right-knee", status, one_way=True) == ((1, 2),)
+        assert link_pairs(link, status, one_way=False) == ((0, 1), (1, 0))
+    assert link_pairs("hip-right-knee", status, one_way=True) == ((1, 2),)
     assert index_of("right-knee", list(joints), "joint") == 2
 
 
 def test_push_defaults_to_the_trunk() -> None:
     """In a branching body, the last segment is an arm and not the trunk."""
     status = {"segments": ["shank", "trunk", "left_arm", "right_arm"], "trunk": 1}
-    assert link_of(None, status) == 1
-    assert link_of("right-arm", status) == 3
+    assert segment_index(None, status) == 1
+    assert segment_index("right-arm", status) == 3
 
 
 @pytest.fixture
@@ -97,13 +97,13 @@ def test_status_shows_cut_links_support_and_partitions() -> None:
     keys = ("waits_for", "to_do", "boards", "sides", "sensor_faults", "storms")
     empty: dict[str, Any] = {key: [] for key in keys}
     status = {"tick": 1, "tick_s": 0.001, **empty, "links": [link]}
-    *_, table = status_shown(status)
+    *_, table = render_status(status)
     assert not isinstance(table, str)
     assert list(table.columns[1].cells) == ["cut, loss 0.2"]
     support = {"tilt_rad": -0.0174533, "translation_m": 0.02}
-    *_, line = status_shown({**status, "support": support})
+    *_, line = render_status({**status, "support": support})
     assert line == "support: tilt -1.00°, translation +2.00 cm"
     parts = [["ankle", "knee"], ["left_elbow"], ["right_elbow"]]
-    assert "partitioned: ankle, knee | left_elbow | right_elbow" in status_shown(
+    assert "partitioned: ankle, knee | left_elbow | right_elbow" in render_status(
         {**status, "sides": parts}
     )

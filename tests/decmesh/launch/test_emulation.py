@@ -13,7 +13,7 @@ from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.replay.verification import verify
 from decmesh.recording.source import RecordSource
 from decmesh.scenario.load import load
-from decmesh.studies.study.run import StudyTask, play
+from decmesh.studies.study.run import StudyTask, run_task
 from decmesh.studies.sweep import journal_key
 from module_agent.mcu.build import ROOT, build_firmware, source_files
 from protocol.process.exit_codes import ExitCode
@@ -24,7 +24,7 @@ from tests.decmesh.emulation import needs_emulator
 pytestmark = [needs_emulator, pytest.mark.slow]
 
 SHORT = {"run.duration_s": 0.15}
-TROUBLE = {
+WITH_FAULTS = {
     **SHORT,
     "link.loss": 0.3,
     "event": [
@@ -51,14 +51,14 @@ def custom_elf(tmp_path_factory):
 @pytest.fixture(scope="module")
 def marginal():
     """Settings with which the knee overruns about half of its ticks, between native boards."""
-    settings = {**TROUBLE, "board.knee.mcu.clock_mhz": 100.0}
+    settings = {**WITH_FAULTS, "board.knee.mcu.clock_mhz": 100.0}
     load_p50 = run("paper", set=settings).summary["mcu"]["knee"]["load_p50"]
     return {**settings, "board.knee.mcu.clock_mhz": 100.0 * load_p50}
 
 
 def replayed(result, folder, monkeypatch):
     result.save(folder)
-    monkeypatch.setattr("module_agent.emulation.emulated", None)
+    monkeypatch.setattr("module_agent.emulation.build_emulated_board", None)
     assert load_run(folder).summary["mcu"] == result.summary["mcu"]
     source = RecordSource(folder)
     return verify(source, RecordedParts(source.head))
@@ -107,14 +107,14 @@ def test_custom_elf_faults_alone_and_replays_from_its_recorded_output(
     assert [board["ticks"] for board in result.summary["mcu"].values()] == [100, 150]
     verification = replayed(result, tmp_path / "run", monkeypatch)
     assert (verification.mismatches, verification.exit_code) == ([], ExitCode.PARTLY_PROVED)
-    assert [(board.joint, board.program) for board in verification.foreign] == [
+    assert [(board.joint, board.program) for board in verification.external] == [
         ("knee", "custom.elf")
     ]
 
 
 def test_a_study_measures_the_load_and_keys_on_the_built_firmware():
     scenario = load("paper", ["run.duration_s=0.05", "board.hip.mcu.clock_mhz=1"])
-    row = play(StudyTask(0, scenario, further=False))
+    row = run_task(StudyTask(0, scenario, further=False))
     assert row["overruns"] == 1.0
     assert row["cpu_load_max"] >= row["cpu_load_p50"] > 1
     assert "overrun" in row["verdicts"]

@@ -9,9 +9,9 @@ import pytest
 
 pytestmark = pytest.mark.processes
 
-DIVIDED = """
+MAP_SCRIPT = """
 import json, os, signal, sys, time
-from decmesh.launch.forks import divided
+from decmesh.launch.forks import map_in_forks
 
 def work(number):
     if number in {killed} and os.getpid() != parent:
@@ -20,10 +20,10 @@ def work(number):
     return [number, os.getpid()]
 
 parent = os.getpid()
-print(json.dumps([parent, divided(work, 12, {processes})]))
+print(json.dumps([parent, map_in_forks(work, 12, {processes})]))
 """
 
-ENDING = """
+EXITING_THREAD = """
 import threading, time
 threading.Thread(target=time.sleep, args=(0.01,), daemon=True).start()
 """
@@ -39,34 +39,34 @@ def run(script: str) -> Any:
     return json.loads(process.stdout)
 
 
-def play(processes: int, killed: tuple[int, ...] = ()) -> tuple[int, list[list[int]]]:
+def run_map(processes: int, killed: tuple[int, ...] = ()) -> tuple[int, list[list[int]]]:
     """Return the parent's PID, and the number and PID of each task."""
-    parent, results = run(DIVIDED.format(processes=processes, killed=killed))
+    parent, results = run(MAP_SCRIPT.format(processes=processes, killed=killed))
     return parent, results
 
 
 @pytest.mark.parametrize("processes", [1, 2, 3])
 def test_every_task_runs_once_and_results_are_in_order(processes: int) -> None:
-    parent, results = play(processes)
+    parent, results = run_map(processes)
     assert [number for number, _ in results] == list(range(12))
     assert parent in {pid for _, pid in results}
     assert len({pid for _, pid in results}) == processes
 
 
 def test_exiting_thread_does_not_prevent_forking() -> None:
-    _parent, results = run(ENDING + DIVIDED.format(processes=2, killed=()))
+    _parent, results = run(EXITING_THREAD + MAP_SCRIPT.format(processes=2, killed=()))
     assert len({pid for _, pid in results}) == 2
 
 
 def test_tasks_of_a_killed_fork_are_repeated_in_the_parent() -> None:
-    parent, results = play(2, tuple(range(4, 12)))
+    parent, results = run_map(2, tuple(range(4, 12)))
     assert [number for number, _ in results] == list(range(12))
     assert {pid for _, pid in results} == {parent}
 
 
-AHEAD = """
+PREFETCH_SCRIPT = """
 import json, os, signal
-from decmesh.launch.forks import made_ahead
+from decmesh.launch.forks import prefetch_in_fork
 
 def work():
     for number in range(20_000):
@@ -75,14 +75,14 @@ def work():
         yield number, os.getpid() != parent
 
 parent = os.getpid()
-with made_ahead(work, 2) as items:
+with prefetch_in_fork(work, 2) as items:
     print(json.dumps(list(items)))
 """
 
 
 @pytest.mark.parametrize("failure", ["pass", "1 / 0", "os.kill(os.getpid(), signal.SIGKILL)"])
 def test_prefetched_items_arrive_once_and_in_order_even_if_the_fork_fails(failure: str) -> None:
-    command = [sys.executable, "-c", AHEAD.format(failure=failure)]
+    command = [sys.executable, "-c", PREFETCH_SCRIPT.format(failure=failure)]
     process = subprocess.run(command, capture_output=True, check=True, timeout=120)
     numbers, from_fork = zip(*json.loads(process.stdout), strict=True)
     assert numbers == tuple(range(20_000))
@@ -91,6 +91,8 @@ def test_prefetched_items_arrive_once_and_in_order_even_if_the_fork_fails(failur
 
 def test_prefetching_fork_exits_with_its_parent() -> None:
     """A surviving fork would keep the output pipe open, and this test would time out."""
-    killed = AHEAD.format(failure="pass").replace("print(json.dumps(list(items)))", "os._exit(7)")
+    killed = PREFETCH_SCRIPT.format(failure="pass").replace(
+        "print(json.dumps(list(items)))", "os._exit(7)"
+    )
     command = [sys.executable, "-c", killed.replace("20_000", "10**12")]
     assert subprocess.run(command, capture_output=True, check=False, timeout=120).returncode == 7

@@ -12,7 +12,7 @@ from tests.work import lines_run
 pytestmark = pytest.mark.slow
 
 
-def lines_of_ticks(boards: int, ticks: int) -> int:
+def executed_lines(boards: int, ticks: int) -> int:
     """Count the lines executed in `ticks` ticks after warm-up, with all boards electing."""
     twin = Twin(hanging(boards))
     while twin.lockstep.plant.tick <= 0:
@@ -26,7 +26,7 @@ def test_tick_cost_is_linear_in_the_number_of_boards() -> None:
     The tolerance is 1 %, because the end boards have only one neighbour and the code path of an
     election depends on when the winning urgency arrives.
     """
-    first, second, third = (lines_of_ticks(boards, 4) for boards in (16, 32, 64))
+    first, second, third = (executed_lines(boards, 4) for boards in (16, 32, 64))
     assert third - second == pytest.approx(2 * (second - first), rel=0.01)
 
 

@@ -8,7 +8,7 @@ import pytest
 from decmesh.launch.twin import Twin, run_twin
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
-from module_agent.firmware.sensing import BACK_TICKS, HOLD_TICKS_MAX
+from module_agent.firmware.sensing import HOLD_TICKS_MAX, RECOVERY_TICKS
 from plant_server.session.record import COMPLETE, FELL
 from protocol.robot.states import State
 from tests.decmesh.recordings import run as run_of
@@ -124,7 +124,7 @@ def test_failed_sensor_causes_hold_then_safe_state_then_recovery(joint: str, fau
     assert 0 <= detection_ticks <= (15 if fault == "stuck" else 1)
     assert all(b == a + 1 for a, b in pairwise(safe))
     recovery_ticks = safe[-1] + 1 - 500
-    assert BACK_TICKS + DELAY_TICKS - 1 <= recovery_ticks <= BACK_TICKS + DELAY_TICKS + 25
+    assert RECOVERY_TICKS + DELAY_TICKS - 1 <= recovery_ticks <= RECOVERY_TICKS + DELAY_TICKS + 25
     assert (run.torques_nm[safe, board] == 0.0).all()
     assert (run.enabled[safe, board] == 0).all()
     assert State.RUNNING in run.state[safe[-1] + 1 :, board]

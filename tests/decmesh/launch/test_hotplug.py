@@ -22,7 +22,7 @@ ANKLE, KNEE, HIP = range(3)
 JOINTS = ("ankle", "knee", "hip")
 DELAY_TICKS = 10
 PERIOD_TICKS = 100
-OUT, BACK = 230, 470
+UNPLUG_TICK, PLUG_TICK = 230, 470
 """Ticks in which a board is unplugged and plugged in again."""
 
 
@@ -31,11 +31,11 @@ def scenario(*settings: str, source: str = "paper") -> Scenario:
 
 
 def swapped(board: int, behaviour: str, *settings: str) -> Scenario:
-    """Return a scenario in which a board is unplugged at `OUT` and plugged in at `BACK`."""
+    """Return a scenario in which a board is unplugged at `UNPLUG_TICK` and plugged in at `BACK`."""
     joint = JOINTS[board]
     events = (
-        f"[{{at_s={OUT / 1000}, do='unplug', joint='{joint}'}},"
-        f" {{at_s={BACK / 1000}, do='plug', joint='{joint}'}}]"
+        f"[{{at_s={UNPLUG_TICK / 1000}, do='unplug', joint='{joint}'}},"
+        f" {{at_s={PLUG_TICK / 1000}, do='plug', joint='{joint}'}}]"
     )
     table = f"{{how='{behaviour}', stiffness_nm_rad=100.0, damping_nm_s_rad=5.0}}"
     return scenario(f"event={events}", f"unattended={table}", *settings)
@@ -54,7 +54,9 @@ def at(records: list[TickRecord], tick: int) -> TickRecord:
     return record
 
 
-def said(records: list[TickRecord], board: int) -> Iterator[tuple[int, TorqueFrame | None]]:
+def torque_frames(
+    records: list[TickRecord], board: int
+) -> Iterator[tuple[int, TorqueFrame | None]]:
     for record in records:
         answer = record.answers[board]
         yield record.tick, decode(TorqueFrame, answer) if answer else None
@@ -65,43 +67,45 @@ def events(records: list[TickRecord], *kinds: str) -> list[tuple[int, Any]]:
 
 
 BOARDS = pytest.mark.parametrize("board", [ANKLE, KNEE, HIP], ids=JOINTS)
-HOWS = pytest.mark.parametrize("behaviour", ["limp", "braked", "passive"])
+UNDRIVEN_BEHAVIOURS = pytest.mark.parametrize("behaviour", ["limp", "braked", "passive"])
 
 
 @BOARDS
-@HOWS
+@UNDRIVEN_BEHAVIOURS
 def test_s16_replugged_board_returns_on_schedule_as_a_new_incarnation(
     board: int, behaviour: str
 ) -> None:
     records, _ = swap(board, behaviour)
-    for tick, frame in said(records, board):
-        assert (frame is None) == (OUT <= tick < BACK)
+    for tick, frame in torque_frames(records, board):
+        assert (frame is None) == (UNPLUG_TICK <= tick < PLUG_TICK)
         if frame is not None:
-            assert frame.incarnation == (1 if tick < OUT else 2)
+            assert frame.incarnation == (1 if tick < UNPLUG_TICK else 2)
     others = [other for other in range(3) if other != board]
-    assert all(f is not None and f.incarnation == 1 for o in others for _, f in said(records, o))
+    assert all(
+        f is not None and f.incarnation == 1 for o in others for _, f in torque_frames(records, o)
+    )
     assert events(records, "unplug", "gone", "plug", "admitted")[3:] == [
-        (OUT, Unplug(board)),
-        (OUT, Departure(board, "unplugged")),
-        (BACK, Plug(board)),
-        (BACK, Admission(board, 2)),
+        (UNPLUG_TICK, Unplug(board)),
+        (UNPLUG_TICK, Departure(board, "unplugged")),
+        (PLUG_TICK, Plug(board)),
+        (PLUG_TICK, Admission(board, 2)),
     ]
 
 
 @BOARDS
-@HOWS
+@UNDRIVEN_BEHAVIOURS
 def test_s17_joint_is_undriven_until_the_new_board_has_synced(board: int, behaviour: str) -> None:
     """The board is present from `BACK` on, and is syncing until its delay line is full."""
     records, _ = swap(board, behaviour)
-    first_driven = BACK + DELAY_TICKS
-    undriven = [record for record in records if OUT <= record.tick < first_driven]
+    first_driven = PLUG_TICK + DELAY_TICKS
+    undriven = [record for record in records if UNPLUG_TICK <= record.tick < first_driven]
     assert {record.torques_nm[board] for record in undriven} == {0.0}
     angles = {record.angles_rad[board] for record in [*undriven, at(records, first_driven)]}
     assert (len(angles) == 1) == (behaviour == "braked")
     if behaviour == "braked":
         assert {record.rates_rad_s[board] for record in undriven} == {0.0}
-    frames = dict(said(records, board))
-    for tick in range(BACK, first_driven):
+    frames = dict(torque_frames(records, board))
+    for tick in range(PLUG_TICK, first_driven):
         frame = frames[tick]
         assert frame is not None
         assert (frame.state, frame.torque_nm) == (State.SYNCING, 0.0)
@@ -117,7 +121,7 @@ def test_s17_energy_lost_to_braking_is_recorded() -> None:
             assert lost == []
             continue
         ((tick, loss),) = lost
-        assert (tick, loss.board) == (OUT, HIP)
+        assert (tick, loss.board) == (UNPLUG_TICK, HIP)
         assert loss.energy_j > 0.0
 
 
@@ -125,17 +129,17 @@ def test_s17_energy_lost_to_braking_is_recorded() -> None:
 def test_s11_a_new_board_is_disabled_until_an_election_enables_it(board: int) -> None:
     """A board admitted after tick 0 starts with y = 0 and takes part from the next epoch."""
     records, _ = swap(board, "braked")
-    first_epoch = (BACK + DELAY_TICKS) // PERIOD_TICKS + 1
+    first_epoch = (PLUG_TICK + DELAY_TICKS) // PERIOD_TICKS + 1
     latch = first_epoch * PERIOD_TICKS + 2
-    frames = dict(said(records, board))
-    for tick in range(BACK, latch):
+    frames = dict(torque_frames(records, board))
+    for tick in range(PLUG_TICK, latch):
         frame = frames[tick]
         assert frame is not None
         assert frame.enabled == 0
     for tick in range(latch, latch + 50):
         y = []
         for other in range(3):
-            frame = dict(said([at(records, tick)], other))[tick]
+            frame = dict(torque_frames([at(records, tick)], other))[tick]
             assert frame is not None
             assert frame.epoch == first_epoch
             y.append(frame.enabled)
@@ -151,7 +155,7 @@ def test_s11_new_board_takes_part_in_the_next_election() -> None:
     )
     records, _ = run_twin(scenario(settings, "unattended={how='braked'}"))
     for tick in (502, 550, 602):
-        enabled = [dict(said([at(records, tick)], board))[tick] for board in range(3)]
+        enabled = [dict(torque_frames([at(records, tick)], board))[tick] for board in range(3)]
         assert [frame.enabled for frame in enabled if frame is not None] == [0, 0, 1]
 
 
@@ -169,10 +173,10 @@ def test_new_board_gets_the_current_link_faults_and_reference() -> None:
     )
     for record in twin.run():
         hip = twin.boards[HIP]
-        if record.tick == BACK + DELAY_TICKS - 1:
+        if record.tick == PLUG_TICK + DELAY_TICKS - 1:
             assert hip is not None
             assert hip.incarnation == 2
-            (link,) = (receiver.link for receiver in hip.hearings)
+            (link,) = (receiver.link for receiver in hip.receivers)
             assert (link.parameters.loss, link.parameters.delay_ticks) == (0.25, 2.0)
             assert hip.reference_rad == np.radians(5.0)
             break
@@ -183,30 +187,30 @@ def test_s5_roster_shows_no_board_and_then_the_new_incarnation() -> None:
     twin = Twin(swapped(HIP, "braked"))
     knee = twin.boards[KNEE]
     assert knee is not None
-    rosters, read = {}, knee.read
+    rosters, read = {}, knee.decode_next
 
     def recording_read(payload: bytes) -> Any:
         observation = read(payload)
         rosters[observation.tick] = observation.neighbours[1][:2]
         return observation
 
-    knee.read = recording_read  # type: ignore[method-assign]
+    knee.decode_next = recording_read  # type: ignore[method-assign]
     list(twin.run())
-    assert rosters[OUT - 1] == (1, OUT - 2)
-    assert all(rosters[tick][0] == 0 for tick in range(OUT, BACK))
-    assert rosters[BACK] == (2, NO_TICK)
-    assert rosters[BACK + 1] == (2, BACK)
+    assert rosters[UNPLUG_TICK - 1] == (1, UNPLUG_TICK - 2)
+    assert all(rosters[tick][0] == 0 for tick in range(UNPLUG_TICK, PLUG_TICK))
+    assert rosters[PLUG_TICK] == (2, NO_TICK)
+    assert rosters[PLUG_TICK + 1] == (2, PLUG_TICK)
 
 
 def test_unplugging_the_middle_board_partitions_the_robot_until_it_returns() -> None:
     records, _ = swap(KNEE, "braked")
     assert events(records, "sides") == [
-        (OUT, Sides(((ANKLE,), (HIP,)))),
-        (BACK, Sides(((ANKLE, KNEE, HIP),))),
+        (UNPLUG_TICK, Sides(((ANKLE,), (HIP,)))),
+        (PLUG_TICK, Sides(((ANKLE, KNEE, HIP),))),
     ]
     # Each side elects separately, so both are enabled after the first election without the knee.
     for tick in (302, 402):
-        y = [dict(said([at(records, tick)], board))[tick] for board in (ANKLE, HIP)]
+        y = [dict(torque_frames([at(records, tick)], board))[tick] for board in (ANKLE, HIP)]
         assert [frame.enabled for frame in y if frame is not None] == [1, 1]
 
 
@@ -225,7 +229,7 @@ def test_s15_command_is_applied_in_the_tick_that_carries_it() -> None:
     """With a cut at tick 150, the frame sent in tick 149 is the first that is not consumed."""
     records, _ = run_twin(scenario("event=[{at_s=0.15, do='cut', link='all', duration_s=0.2}]"))
     for board in range(3):
-        for tick, frame in said(records, board):
+        for tick, frame in torque_frames(records, board):
             assert frame is not None
             if tick > 0:
                 consumed = {use.heard_mask & 1 for use in frame.links}
@@ -263,7 +267,11 @@ def test_seed_changes_a_run_with_random_faults(name: str) -> None:
         for seed in (1, 2)
     )
     masks = [
-        [[use.heard_mask for use in f.links] for _, f in said(records, KNEE) if f is not None]
+        [
+            [use.heard_mask for use in f.links]
+            for _, f in torque_frames(records, KNEE)
+            if f is not None
+        ]
         for records in (first, second)
     ]
     assert masks[0] != masks[1]

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from decmesh.launch.machine import place
+from decmesh.launch.machine import pin_to_core
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "sched_setaffinity"), reason="needs Linux")
 
@@ -21,13 +21,13 @@ def sleeper() -> Iterator[int]:
 def test_cores_are_assigned_in_ascending_then_descending_order(sleeper: int) -> None:
     cores = sorted(os.sched_getaffinity(0))
     for role, core in enumerate([*cores, *reversed(cores), *cores]):
-        place(sleeper, role, len(cores) + 1)
+        pin_to_core(sleeper, role, len(cores) + 1)
         assert os.sched_getaffinity(sleeper) == {core}
 
 
 def test_processes_are_not_pinned_if_each_can_have_a_core(sleeper: int) -> None:
     all_cores = os.sched_getaffinity(0)
-    place(sleeper, 0, len(all_cores))
+    pin_to_core(sleeper, 0, len(all_cores))
     assert os.sched_getaffinity(sleeper) == all_cores
 
 
@@ -36,7 +36,7 @@ def test_launcher_confined_to_one_core_pins_nothing(sleeper: int) -> None:
     before = os.sched_getaffinity(0)
     try:
         os.sched_setaffinity(0, {min(before)})
-        place(sleeper, 1, 4)
+        pin_to_core(sleeper, 1, 4)
     finally:
         os.sched_setaffinity(0, before)
     assert os.sched_getaffinity(sleeper) == before
@@ -46,5 +46,5 @@ def test_pinning_an_exited_process_is_harmless(sleeper: int) -> None:
     os.kill(sleeper, 9)
     os.waitpid(sleeper, 0)
     all_cores = os.sched_getaffinity(0)
-    place(sleeper, 0, 1000)
+    pin_to_core(sleeper, 0, 1000)
     assert os.sched_getaffinity(0) == all_cores

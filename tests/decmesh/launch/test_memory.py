@@ -5,7 +5,7 @@ from collections import deque
 import pytest
 
 from module_agent.firmware import body_view
-from module_agent.firmware.body_view import FORGET_EVERY_TICKS
+from module_agent.firmware.body_view import CLEANUP_INTERVAL_TICKS
 from tests import soak
 
 pytestmark = pytest.mark.slow
@@ -13,15 +13,15 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("scenario", ["paper", "lossy", "hysteresis"])
 def test_containers_are_bounded(scenario: str) -> None:
-    assert soak.growing(scenario, 400, 400 + 63 * FORGET_EVERY_TICKS) == {}
+    assert soak.growing_containers(scenario, 400, 400 + 63 * CLEANUP_INTERVAL_TICKS) == {}
 
 
 def test_growing_container_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """This shows that `test_containers_are_bounded` can fail."""
-    monkeypatch.setattr(body_view, "FORGET_EVERY_TICKS", 10**9)
-    grown = soak.growing("paper", 400, 2400)
+    monkeypatch.setattr(body_view, "CLEANUP_INTERVAL_TICKS", 10**9)
+    grown = soak.growing_containers("paper", 400, 2400)
     assert any(path.startswith("Twin.boards[].view.") for path in grown)
 
 
@@ -34,7 +34,7 @@ def test_elements_of_nested_containers_are_counted() -> None:
             self.line: deque[object] = deque([1, 2, 3, self])
             self.deep = {"a": [4, 5], "b": (b"six", {7})}
 
-    assert soak.elements(Kept()) == {
+    assert soak.count_elements(Kept()) == {
         "Kept.line": 4,
         "Kept.deep": 2,
         "Kept.deep[]": 1 + 1 + 2 + 2,
@@ -42,16 +42,16 @@ def test_elements_of_nested_containers_are_counted() -> None:
     }
 
 
-def line_of(*resident_kb: int, ticks_per_s: int = 2000) -> soak.Line:
+def fit_trend(*resident_kb: int, ticks_per_s: int = 2000) -> soak.MemoryTrend:
     samples = [
         soak.Sample(5.0 * i, 5 * i * ticks_per_s, {"knee": kb}) for i, kb in enumerate(resident_kb)
     ]
-    return soak.line(samples, "knee")
+    return soak.memory_trend(samples, "knee")
 
 
 def test_memory_trend_is_fitted_after_the_warm_up() -> None:
-    assert line_of(*[30_000, 33_000, 34_000], *[34_000] * 7).flat
-    steady = line_of(*(34_000 + 50 * i for i in range(20)))
+    assert fit_trend(*[30_000, 33_000, 34_000], *[34_000] * 7).flat
+    steady = fit_trend(*(34_000 + 50 * i for i in range(20)))
     assert steady.kb_per_min == pytest.approx(600.0)
     assert steady.bytes_per_tick == pytest.approx(50 * 1024 / 10_000)
     assert not steady.flat

@@ -19,7 +19,7 @@ from protocol.wire.board_file import encode_board_file
 from tests.system.rig import alive, eventually
 
 
-def named(*command: str) -> Scenario:
+def with_knee_command(*command: str) -> Scenario:
     return load("paper", [f"board.1.command={json.dumps(command)}"])
 
 
@@ -27,7 +27,9 @@ def test_placeholders_in_a_command_are_substituted(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
-    scenario = named("{python}", "--joint={joint}", "{endpoint}", "{listen}", "{board}", "{}")
+    scenario = with_knee_command(
+        "{python}", "--joint={joint}", "{endpoint}", "{listen}", "{board}", "{}"
+    )
     command = board_command(scenario, "knee", file=tmp_path / "scenario.json")
     config, session = tmp_path / "knee.board.json", tmp_path / "knee.session.json"
     assert command[-6:] == [
@@ -43,7 +45,7 @@ def test_placeholders_in_a_command_are_substituted(
 
 def test_board_command_does_not_affect_the_digest() -> None:
     """The digest and run ID are unchanged, so boards and plant need not agree on the command."""
-    assert named("./knee").digest == load("paper").digest
+    assert with_knee_command("./knee").digest == load("paper").digest
 
 
 def test_board_file_round_trips_bit_identically() -> None:
@@ -62,12 +64,12 @@ def test_board_file_round_trips_bit_identically() -> None:
 
 def test_missing_program_is_named_in_the_error(tmp_path: Path) -> None:
     with pytest.raises(NoProgramError, match=r"knee.*'./nothing'.*command"):
-        board_command(named("./nothing"), "knee", file=tmp_path / "scenario.json")
+        board_command(with_knee_command("./nothing"), "knee", file=tmp_path / "scenario.json")
 
 
 def test_unknown_placeholder_is_an_error() -> None:
     with pytest.raises(ScenarioError, match=r"board.1.command: .*\{bord\}"):
-        named("./knee", "{bord}")
+        with_knee_command("./knee", "{bord}")
 
 
 def test_here_placeholder_is_the_scenario_folder(tmp_path: Path) -> None:

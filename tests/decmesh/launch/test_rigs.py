@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from decmesh.failure import FailedError
 from decmesh.launch import rigs
 from decmesh.scenario.load import load
-from protocol.process.addresses import address_trouble
+from protocol.process.addresses import address_problem
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 
@@ -163,7 +163,7 @@ def test_unusable_address_is_reported_as_such(host: str, line: str, tmp_path: Pa
     assert str(rejected.value).startswith(line)
 
 
-@pytest.mark.skipif(address_trouble("::1") is not None, reason="there is no IPv6 here")
+@pytest.mark.skipif(address_problem("::1") is not None, reason="there is no IPv6 here")
 @pytest.mark.parametrize("host", ["::1", "[::1]"])
 def test_ipv6_host_is_accepted(host: str, tmp_path: Path) -> None:
     with rigs.claim(load("paper", [f'rig.host="{host}"']), tmp_path) as placed:

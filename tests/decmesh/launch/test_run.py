@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.launch.folders import give_up_claims, new_folder
+from decmesh.launch.folders import new_folder, release_claims
 from decmesh.launch.processes import SPOOL, RunFailedError
-from decmesh.launch.twin_process import play
+from decmesh.launch.twin_process import run_to_spool
 from decmesh.scenario.load import load
 from plant_server.process.console import Console
 from plant_server.session.record import COMPLETE, STOPPED
@@ -42,14 +42,14 @@ def test_folder_can_be_claimed_only_once(tmp_path: Path) -> None:
     with pytest.raises(RunFailedError, match="not empty") as rejected:
         new_folder(tmp_path / "both", "paper")
     assert rejected.value.code == ExitCode.NO_OUTPUT
-    give_up_claims()
+    release_claims()
     assert not list(folder.iterdir())
     assert new_folder(folder, "paper") == folder
 
 
 def in_twin(folder: Path, lines: list[str]) -> Spool:
     scenario = load("paper", ["run.duration_s=0.05"])
-    code = play(scenario, folder / SPOOL, Console(None), lines.append)
+    code = run_to_spool(scenario, folder / SPOOL, Console(None), lines.append)
     assert code == ExitCode.OK
     return read_spool(folder / SPOOL)
 
@@ -64,9 +64,9 @@ def test_twin_records_ticks_but_no_wall_times(tmp_path: Path) -> None:
     assert (spool.outcome.ending, spool.complete) == (COMPLETE, True)
 
 
-ENDLESS = "import os, signal, time"
-ENDLESS += "; seen.tick == 20 and (os.kill(os.getpid(), signal.SIGINT), time.sleep(10))"
-ENDLESS += "; return 0.0"
+HANGING_CONTROLLER = "import os, signal, time"
+HANGING_CONTROLLER += "; seen.tick == 20 and (os.kill(os.getpid(), signal.SIGINT), time.sleep(10))"
+HANGING_CONTROLLER += "; return 0.0"
 """Controller code that sends SIGINT to its own process and then hangs."""
 
 
@@ -75,12 +75,12 @@ def test_ctrl_c_stops_a_twin_whose_controller_hangs(
 ) -> None:
     """The interrupted tick is not recorded."""
     monkeypatch.chdir(tmp_path)
-    servo(tmp_path, ENDLESS)
+    servo(tmp_path, HANGING_CONTROLLER)
     scenario = load("paper", ["board.1.controller=my_servo:Mine"])
     handlers = [(number, signal.getsignal(number)) for number in (signal.SIGINT, signal.SIGTERM)]
     stop_on_signals()
     try:
-        code = play(scenario, tmp_path / SPOOL, Console(None), lambda _line: None)
+        code = run_to_spool(scenario, tmp_path / SPOOL, Console(None), lambda _line: None)
     finally:
         for number, handler in handlers:
             signal.signal(number, handler)

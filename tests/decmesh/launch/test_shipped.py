@@ -28,7 +28,7 @@ from tests.decmesh.emulation import shipped
 pytestmark = pytest.mark.slow
 
 ANKLE, KNEE, HIP = range(3)
-EARLY = {
+SHORTENED = {
     "add-module": [*(f"event.{i}.at_s={0.5 + 0.5 * i}" for i in range(3)), "run.duration_s=2"],
     "backpack": ["event.0.at_s=2", "run.duration_s=5"],
     "bad-sensors": [*(f"event.{i}.at_s={2 + 0.6 * i:.1f}" for i in range(7)), "run.duration_s=7"],
@@ -50,7 +50,7 @@ EARLY = {
 """Overrides that shorten each scenario. Unlisted scenarios run for two seconds."""
 
 
-class Played(NamedTuple):
+class ScenarioRun(NamedTuple):
     """The result of simulating one scenario in-process."""
 
     scenario: Scenario
@@ -63,7 +63,7 @@ class Played(NamedTuple):
         events = ((record.tick, event) for record in self.records for event in record.events)
         return [(tick, event) for tick, event in events if tag_of(event) == "sides"]
 
-    def said(self, board: int) -> Iterator[tuple[int, TorqueFrame]]:
+    def torque_frames(self, board: int) -> Iterator[tuple[int, TorqueFrame]]:
         """Yield the torque frames of a board that is present throughout."""
         for record in self.records:
             yield record.tick, decode(TorqueFrame, record.answers[board])
@@ -74,50 +74,50 @@ class Played(NamedTuple):
 
 
 @cache
-def played(name: str) -> Played:
-    scenario = load(name, EARLY.get(name, ["run.duration_s=2"]))
+def simulate(name: str) -> ScenarioRun:
+    scenario = load(name, SHORTENED.get(name, ["run.duration_s=2"]))
     records, outcome = run_twin(scenario)
-    return Played(scenario, records, outcome, trajectory(scenario, records, outcome))
+    return ScenarioRun(scenario, records, outcome, trajectory(scenario, records, outcome))
 
 
-def falls_and_says_when_and_why(result: Played) -> None:
+def falls_and_reports_time_and_cause(result: ScenarioRun) -> None:
     assert 3000 < result.outcome.tick < 5000
     line = last_line(result.outcome, result.scenario.run.tick_s)
     time_s = f"{result.outcome.tick / 1000:.2f}"
     assert line == f"fell at {time_s} s; hip had had no board since 3.00 s and was limp"
 
 
-def stands_without_its_only_imu(result: Played) -> None:
+def stands_without_its_only_imu(result: ScenarioRun) -> None:
     """The other boards use dead reckoning (S9) for 2 s, and the body ends as upright as `paper`."""
     assert result.outcome.undriven == ()
     assert result.sides() == [
         (3000, Sides(((ANKLE, KNEE),))),
         (5000, Sides(((ANKLE, KNEE, HIP),))),
     ]
-    knee = dict(result.said(KNEE))
+    knee = dict(result.torque_frames(KNEE))
     assert (knee[4999].state, knee[9999].state) == (State.RECKONING, State.RUNNING)
-    baseline = played("paper").run
+    baseline = simulate("paper").run
     limit = np.abs(baseline.orientations_rad[-1]).max() + np.radians(1.0)
     assert np.abs(result.run.orientations_rad[-1]).max() < limit
 
 
-def has_two_sides_while_the_knee_is_out(result: Played) -> None:
+def has_two_sides_while_the_knee_is_out(result: ScenarioRun) -> None:
     assert result.sides() == [
         (2000, Sides(((ANKLE,), (HIP,)))),
         (4000, Sides(((ANKLE, KNEE, HIP),))),
     ]
 
 
-def has_two_sides_while_the_cable_is_cut(result: Played) -> None:
+def has_two_sides_while_the_cable_is_cut(result: ScenarioRun) -> None:
     assert result.sides() == [
         (300, Sides(((ANKLE,), (KNEE, HIP)))),
         (1300, Sides(((ANKLE, KNEE, HIP),))),
     ]
 
 
-def is_noticed_by_the_knee_that_is_not_heard(result: Played) -> None:
+def knee_detects_the_one_way_link(result: ScenarioRun) -> None:
     """The ankle's echo shows the loss for long enough that the status reports a one-way link."""
-    for tick, frame in result.said(KNEE):
+    for tick, frame in result.torque_frames(KNEE):
         silent_ticks = frame.links[0].unheard_ticks
         if 500 + ONE_WAY_AFTER_TICKS + 5 <= tick < 2500:
             assert silent_ticks > ONE_WAY_AFTER_TICKS
@@ -125,31 +125,31 @@ def is_noticed_by_the_knee_that_is_not_heard(result: Played) -> None:
             assert silent_ticks == 0
 
 
-def stands_for_long_and_under_a_push(result: Played) -> None:
+def stands_for_long_and_under_a_push(result: ScenarioRun) -> None:
     assert result.lean_deg(10_000) < 4.0, "from the paper's bow to upright"
     assert result.lean_deg(12_000) > 0.5, "the push at 12 s is felt"
     assert result.lean_deg(19_500) < 2.0
 
 
-def makes_every_board_safe_and_each_comes_back(result: Played) -> None:
+def every_board_enters_the_safe_state_and_recovers(result: ScenarioRun) -> None:
     assert (result.run.state == State.SAFE).any(axis=0).all()
     assert set(result.run.state[-100:].flatten()) == {State.RUNNING}
 
 
-def tips_under_its_push(result: Played) -> None:
+def tips_under_its_push(result: ScenarioRun) -> None:
     tipping = [tick for tick, event in result.run.events if isinstance(event, Tipping)]
     assert len(tipping) >= 2
     assert min(tipping) > 4000
 
 
-def elects_one_board_over_the_air(result: Played) -> None:
+def elects_one_board_wirelessly(result: ScenarioRun) -> None:
     elections = epochs(result.run)
     assert elections is not None
     assert (elections.enabled_boards == 1).all()
     assert set(elections.agreed_after.tolist()) <= {1, 2, 3}
 
 
-def lowers_its_arms_one_joint_at_a_time(result: Played) -> None:
+def lowers_its_arms_one_joint_at_a_time(result: ScenarioRun) -> None:
     """A vote takes four rounds from elbow to elbow, so all agree after at most four."""
     elections = epochs(result.run)
     assert elections is not None
@@ -160,15 +160,15 @@ def lowers_its_arms_one_joint_at_a_time(result: Played) -> None:
     np.testing.assert_allclose(np.degrees(result.run.orientations_rad[-1, 3:]), 180.0, atol=4.0)
 
 
-SHOWS: dict[str, Callable[[Played], None]] = {
-    "hotplug-limp": falls_and_says_when_and_why,
+CHECKS: dict[str, Callable[[ScenarioRun], None]] = {
+    "hotplug-limp": falls_and_reports_time_and_cause,
     "hotplug": stands_without_its_only_imu,
     "knee-out": has_two_sides_while_the_knee_is_out,
     "blackout": has_two_sides_while_the_cable_is_cut,
-    "one-way": is_noticed_by_the_knee_that_is_not_heard,
+    "one-way": knee_detects_the_one_way_link,
     "human-delay": stands_for_long_and_under_a_push,
-    "bad-sensors": makes_every_board_safe_and_each_comes_back,
-    "wireless": elects_one_board_over_the_air,
+    "bad-sensors": every_board_enters_the_safe_state_and_recovers,
+    "wireless": elects_one_board_wirelessly,
     "short-foot": tips_under_its_push,
     "two-arms": lowers_its_arms_one_joint_at_a_time,
 }
@@ -177,7 +177,7 @@ SHOWS: dict[str, Callable[[Played], None]] = {
 @pytest.mark.parametrize("name", shipped())
 def test_built_in_scenario_runs_to_its_end_and_shows_its_effect(name: str) -> None:
     """Values are finite, no reply is rejected, no joint chatters, and only `hotplug-limp` falls."""
-    result = played(name)
+    result = simulate(name)
     scenario, records, outcome, run = result
     assert scenario.description.endswith(".")
     assert outcome.ending == (FELL if name == "hotplug-limp" else COMPLETE)
@@ -187,8 +187,8 @@ def test_built_in_scenario_runs_to_its_end_and_shows_its_effect(name: str) -> No
     assert [r.tick for r in records] == list(range(-warm_up_ticks, outcome.tick))
     assert summary(run, mode="twin")["state_sha256"] == run.state_sha256
     assert chatter(run) == []
-    if name in SHOWS:
-        SHOWS[name](result)
+    if name in CHECKS:
+        CHECKS[name](result)
 
 
 def test_lossless_wireless_election_matches_the_wired_one() -> None:

@@ -25,7 +25,7 @@ def tick_in_order(twin: Twin, order: Sequence[int]) -> TickRecord:
     for index in order:
         board = twin.boards[index]
         assert board is not None
-        actuation = board.tick(board.read(observations[index]))
+        actuation = board.tick(board.decode_next(observations[index]))
         for receiver, frame in zip(board.config.neighbours, actuation.links, strict=True):
             twin.deliver(index, receiver, frame)
         replies.append((index, actuation.torque))

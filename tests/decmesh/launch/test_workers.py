@@ -21,32 +21,32 @@ pytestmark = pytest.mark.processes
 
 STOPPABLE = """
 import sys, time
-from decmesh.launch.workers import LocalCrew
+from decmesh.launch.workers import LocalPool
 from protocol.process.stop_signals import stop_on_signals
 
 
 if __name__ == "__main__":
     stop_on_signals()
-    with LocalCrew(time.sleep) as crew:
-        print(crew.do([0.01, 60.0, 60.0], lambda _: print("one", flush=True)))
+    with LocalPool(time.sleep) as pool:
+        print(pool.run_tasks([0.01, 60.0, 60.0], lambda _: print("one", flush=True)))
 """
 
 
-def work_off(work, tasks, on_result):
+def run_in_pool(work, tasks, on_result):
     with LocalPool(work) as pool:
-        return pool.do(tasks, on_result)
+        return pool.run_tasks(tasks, on_result)
 
 
 def test_every_task_runs_once() -> None:
     reported: list[int] = []
-    results, complete = work_off(square, range(50), reported.append)
+    results, complete = run_in_pool(square, range(50), reported.append)
     assert complete
     assert results == reported
     assert sorted(results) == [number * number for number in range(50)]
 
 
 def test_no_work_needs_no_workers() -> None:
-    assert work_off(square, [], print) == ([], True)
+    assert run_in_pool(square, [], print) == ([], True)
 
 
 @pytest.mark.slow
@@ -58,7 +58,7 @@ def test_stop_keeps_finished_results_and_leaves_no_worker() -> None:
         if len(reported) == 2:
             raise StoppedError
 
-    results, complete = work_off(square, range(50), stop_after_two)
+    results, complete = run_in_pool(square, range(50), stop_after_two)
     assert not complete
     assert results == reported
     assert len(reported) == 2
@@ -66,17 +66,17 @@ def test_stop_keeps_finished_results_and_leaves_no_worker() -> None:
 
 
 def test_a_worker_that_is_killed_is_replaced_and_nothing_is_lost(tmp_path: Path) -> None:
-    results, complete = work_off(die_once, [(tmp_path, number) for number in range(10)], print)
+    results, complete = run_in_pool(die_once, [(tmp_path, number) for number in range(10)], print)
     assert complete
     assert sorted(results) == list(range(10))
 
 
 def test_task_that_kills_every_worker_is_abandoned() -> None:
     with pytest.raises(FailedError, match="a worker ended with code -9"):
-        work_off(die, range(10), lambda _: None)
+        run_in_pool(die, range(10), lambda _: None)
     assert active_children() == []
     with LocalPool(die) as pool:
-        results, complete = pool.do(range(10), print, lambda task, _error: -task)
+        results, complete = pool.run_tasks(range(10), print, lambda task, _error: -task)
     assert complete
     assert sorted(results) == [-3, 0, 1, 2, 4, 5, 6, 7, 8, 9]
 
@@ -90,12 +90,12 @@ def test_tasks_are_consumed_only_when_a_worker_is_free() -> None:
             taken.append(number)
             yield number
 
-    results, _ = work_off(square, tasks(), lambda _: waiting.append(len(taken) - len(waiting)))
+    results, _ = run_in_pool(square, tasks(), lambda _: waiting.append(len(taken) - len(waiting)))
     assert len(results) == 20
     assert max(waiting) <= cores()
 
 
-def started(tmp_path: Path) -> "subprocess.Popen[str]":
+def start_stoppable(tmp_path: Path) -> "subprocess.Popen[str]":
     script = tmp_path / "stoppable.py"
     script.write_text(STOPPABLE)
     child = subprocess.Popen(
@@ -113,14 +113,14 @@ def started(tmp_path: Path) -> "subprocess.Popen[str]":
 
 def test_ctrl_c_to_the_process_group_keeps_finished_results(tmp_path: Path) -> None:
     """A terminal also signals the workers. Only the parent reacts, and without a traceback."""
-    child = started(tmp_path)
+    child = start_stoppable(tmp_path)
     os.killpg(child.pid, signal.SIGINT)
     out, err = child.communicate(timeout=30)
     assert (out, err, child.returncode) == ("([None], False)\n", "", 0)
 
 
 def test_workers_end_with_a_parent_that_is_killed(tmp_path: Path) -> None:
-    child = started(tmp_path)
+    child = start_stoppable(tmp_path)
     workers = children_of(child.pid)
     assert workers
     child.kill()

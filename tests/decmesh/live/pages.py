@@ -96,7 +96,7 @@ class Page:
 
 
 @contextmanager
-def opened(browser, address):
+def open_page(browser, address):
     browser.events.clear()
     browser.open(address, 1280, 800)
     page = Page(browser)
@@ -109,12 +109,12 @@ def opened(browser, address):
 
 
 @contextmanager
-def shown(browser, page_source):
+def served_page(browser, page_source):
     """Serve a page source from this process, and open its page."""
     with PageServer(page_source) as server:
         Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         try:
-            with opened(browser, server.address) as page:
+            with open_page(browser, server.address) as page:
                 yield page
         finally:
             server.shutdown()
@@ -128,7 +128,7 @@ def live_run(browser, scenario, folder, *options, codes=(0,), realtime=False):
     command = [sys.executable, "-m", "decmesh", *argv]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as launcher:
         try:
-            with opened(browser, launcher.stderr.readline().strip()) as page:
+            with open_page(browser, launcher.stderr.readline().strip()) as page:
                 if not realtime:
                     page.pause()
                 yield page

@@ -5,10 +5,10 @@ import shutil
 import numpy as np
 import pytest
 
-from decmesh.live.lifecycle import recorded_exhibit
+from decmesh.live.lifecycle import recorded_source
 from tests.commands import decmesh
 from tests.decmesh.browser import Browser
-from tests.decmesh.live.pages import NEEDS_BROWSER, shown
+from tests.decmesh.live.pages import NEEDS_BROWSER, served_page
 
 pytestmark = [pytest.mark.slow, NEEDS_BROWSER]
 REGIONS = "svg.body, .history, .selection, .outcome button, #player button"
@@ -83,7 +83,7 @@ def check_fits(page, selector):
     [("[data-board=knee]", "board:knee"), ("[data-link=ankle-knee]", "link:ankle-knee")],
 )
 def test_a_click_marks_the_selection_without_covering_the_robot(browser, recorded, part, key):
-    with shown(browser, recorded_exhibit([recorded("paper")])) as page:
+    with served_page(browser, recorded_source([recorded("paper")])) as page:
         before = drawing(page)
         page.click(part)
         assert page.each(".target", "e.value") == [key]
@@ -92,7 +92,7 @@ def test_a_click_marks_the_selection_without_covering_the_robot(browser, recorde
 
 @pytest.mark.parametrize("kind", ["board", "link"])
 def test_the_keyboard_focus_is_visible_and_selects(browser, recorded, kind):
-    with shown(browser, recorded_exhibit([recorded("paper")])) as page:
+    with served_page(browser, recorded_source([recorded("paper")])) as page:
         before = drawing(page)
         for _ in range(40):
             browser.press("Tab")
@@ -108,7 +108,7 @@ def test_the_keyboard_focus_is_visible_and_selects(browser, recorded, kind):
 
 @pytest.mark.parametrize("name", ["arms", "chain", "foot"])
 def test_every_board_is_visible_and_clickable(browser, recorded, name):
-    with shown(browser, recorded_exhibit([recorded(name)])) as page:
+    with served_page(browser, recorded_source([recorded(name)])) as page:
         page.wait_for(".outcome:is(.good, .warned, .bad)")
         check_fits(page, REGIONS)
         check_inside(page.boxes(".boards tr"), *page.boxes(".boards"))
@@ -125,7 +125,7 @@ def test_every_board_is_visible_and_clickable(browser, recorded, name):
 
 def test_two_recordings_are_side_by_side_with_their_outcomes(browser, recorded, tmp_path):
     markup_folder = shutil.copytree(recorded("fall"), tmp_path / "<i>fall")
-    with shown(browser, recorded_exhibit([recorded("paper"), markup_folder])) as page:
+    with served_page(browser, recorded_source([recorded("paper"), markup_folder])) as page:
         page.wait_for(".robot:first-child .headline", "completed after 0.200 s")
         page.wait_for(".robot:last-child .bad .headline", "fell")
         check_fits(page, REGIONS)

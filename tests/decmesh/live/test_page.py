@@ -20,7 +20,7 @@ from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, live_run
 from tests.decmesh.live.test_layout import check_fits
 from tests.decmesh.recording.mcap.test_file import problems
-from tests.decmesh.recording.mcap.test_viewers import FOR_VIEWERS, PUBLISHED, placed
+from tests.decmesh.recording.mcap.test_viewers import FOR_VIEWERS, PUBLISHED, frame_poses
 from tests.system.rig import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes, NEEDS_BROWSER]
@@ -158,7 +158,7 @@ def check_foxglove(page, folder):
         address = server.stdout.readline().strip()
         try:
             with connect(address, subprotocols=[Subprotocol("foxglove.sdk.v1")]) as viewer:
-                messages = told(viewer)
+                messages = receive_messages(viewer)
         finally:
             server.terminate()
     assert set(messages) == set(FOR_VIEWERS)
@@ -167,7 +167,7 @@ def check_foxglove(page, folder):
             assert list(problems(message, PUBLISHED[name], topic)) == []
     log = [message["message"] for message in messages["/log"]]
     assert log.count("trunk: pushed with +40 N for 100 ms") == 1
-    hip_m = placed(messages["/tf"][-1]["transforms"])["trunk"][:3, 3]
+    hip_m = frame_poses(messages["/tf"][-1]["transforms"])["trunk"][:3, 3]
     fetch_script = "fetch('now').then((response) => response.json())"
     update = page.browser.ask(
         "Runtime.evaluate", expression=fetch_script, awaitPromise=True, returnByValue=True
@@ -177,7 +177,7 @@ def check_foxglove(page, folder):
     )
 
 
-def told(viewer: ClientConnection) -> dict[str, list[Any]]:
+def receive_messages(viewer: ClientConnection) -> dict[str, list[Any]]:
     """Subscribe to all channels and collect messages by topic until three poses have arrived."""
     topics: dict[int, str] = {}
     messages: defaultdict[str, list[Any]] = defaultdict(list)

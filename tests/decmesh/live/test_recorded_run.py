@@ -16,15 +16,15 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def storm() -> RecordedRun:
+def faulty_run() -> RecordedRun:
     """A run in which links fail and a board is unplugged and plugged in again."""
     return RecordedRun("storm", recording(run("storm")))
 
 
-def test_each_tick_is_shown_as_it_was_recorded(storm: RecordedRun) -> None:
-    trajectory = storm.run
+def test_each_tick_is_shown_as_it_was_recorded(faulty_run: RecordedRun) -> None:
+    trajectory = faulty_run.run
     for tick in range(0, trajectory.ticks, 97):
-        view = storm.at(tick)
+        view = faulty_run.at(tick)
         assert [board.enabled for board in view.boards] == (trajectory.enabled[tick] > 0).tolist()
         states = [
             0 if board.state == "absent" else State[board.state.upper()] for board in view.boards
@@ -43,12 +43,12 @@ def test_segments_start_at_the_end_of_their_parent() -> None:
     assert left_arm.end_m != right_arm.end_m
 
 
-def test_rounds_belong_to_the_current_epoch(storm: RecordedRun) -> None:
+def test_rounds_belong_to_the_current_epoch(faulty_run: RecordedRun) -> None:
     """The first round has the board's own error, and no round belongs to another election."""
-    epochs, joints = storm.recording.epochs, storm.run.joints
+    epochs, joints = faulty_run.recording.epochs, faulty_run.run.joints
     assert epochs is not None
     for row in range(0, len(epochs.number), 7):
-        for board, view in enumerate(storm.at(int(epochs.latch_tick[row])).boards):
+        for board, view in enumerate(faulty_run.at(int(epochs.latch_tick[row])).boards):
             if epochs.members[row, board]:
                 assert [entry.round for entry in view.rounds] == list(range(9))
                 assert view.rounds[0].joint == joints[board]
@@ -56,29 +56,33 @@ def test_rounds_belong_to_the_current_epoch(storm: RecordedRun) -> None:
                 assert view.rounds[0].error_deg == pytest.approx(w_deg)
 
 
-def test_failed_elections_are_listed_as_events(storm: RecordedRun) -> None:
-    epochs = storm.recording.epochs
+def test_failed_elections_are_listed_as_events(faulty_run: RecordedRun) -> None:
+    epochs = faulty_run.recording.epochs
     assert epochs is not None
     failed_ticks = epochs.latch_tick[
         (epochs.enabled_boards != 1) | (epochs.rounds_to_agreement < 0)
     ].tolist()
-    assert [event.tick for event in storm.events() if event.kind == "election"] == failed_ticks
+    assert [event.tick for event in faulty_run.events() if event.kind == "election"] == failed_ticks
     assert failed_ticks
 
 
-def test_link_style_reflects_its_faults(storm: RecordedRun) -> None:
-    looks = {link.look for tick in range(0, storm.run.ticks, 50) for link in storm.at(tick).links}
+def test_link_style_reflects_its_faults(faulty_run: RecordedRun) -> None:
+    looks = {
+        link.look
+        for tick in range(0, faulty_run.run.ticks, 50)
+        for link in faulty_run.at(tick).links
+    }
     assert looks == {"lossy", "cut"}
 
 
-def test_two_runs_are_synchronised_by_simulated_time(storm: RecordedRun) -> None:
+def test_two_runs_are_synchronised_by_simulated_time(faulty_run: RecordedRun) -> None:
     other = RecordedRun("slower", recording(run("paper", "run.tick_ms=2", "run.duration_s=0.5")))
-    source = RecordedSource([storm, other])
+    source = RecordedSource([faulty_run, other])
     for tick in (0, 100, 499):
-        view = source.now({"tick": tick})["robots"]
+        view = source.poll({"tick": tick})["robots"]
         assert view[1].time_s == pytest.approx(view[0].time_s, abs=other.run.tick_s / 2 + 1e-9)
     description = json.loads(
-        msgspec.json.encode(source.about())
+        msgspec.json.encode(source.describe())
     )  # JSON encoding turns NaN into null.
     for robot in description["robots"]:
         lines = sum(len(curves["names"]) for curves in robot["curves"])

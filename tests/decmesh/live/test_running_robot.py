@@ -1,6 +1,6 @@
 """The packet loss that the page derives from two successive status replies."""
 
-from decmesh.live.running_robot import curves_of, point_of
+from decmesh.live.running_robot import status_curves, status_point
 
 
 def status(tick, received):
@@ -20,7 +20,7 @@ def status(tick, received):
 
 def test_loss_is_ordered_as_in_playback_and_unknown_without_a_board():
     previous, current = status(0, [0, 0, 0, 0]), status(8, [8, 6, 0, 0])
-    loss = zip(curves_of(current)[-1].names, point_of(current, previous)[-4:], strict=True)
+    loss = zip(status_curves(current)[-1].names, status_point(current, previous)[-4:], strict=True)
     assert list(loss) == [
         ("ankle → knee", 25.0),
         ("knee → ankle", 0.0),

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from decmesh.cli.page_commands import TypedCommands
+from decmesh.cli.page_commands import PageCommands
 from decmesh.failure import FailedError
-from decmesh.live.page_sources import NothingYet
-from decmesh.live.server import PAGE, Download, PageServer, Request, answered
+from decmesh.live.page_sources import PlaceholderSource
+from decmesh.live.server import PAGE, Download, PageServer, Request, command_response
 
 
 class Client:
@@ -22,7 +22,7 @@ class Client:
         self.server = server
         self.token = server.token
 
-    def ask(self, method: str, path: str, body: str | None = None) -> tuple[int, bytes]:
+    def request(self, method: str, path: str, body: str | None = None) -> tuple[int, bytes]:
         connection = http.client.HTTPConnection("127.0.0.1", self.server.server_port, timeout=30.0)
         connection.request(method, path, body)
         response = connection.getresponse()
@@ -33,7 +33,7 @@ class Client:
 
 @pytest.fixture(scope="module")
 def client() -> Iterator[Client]:
-    with PageServer(NothingYet("soon")) as server:
+    with PageServer(PlaceholderSource("soon")) as server:
         Thread(target=server.serve_forever, daemon=True).start()
         yield Client(server)
         server.shutdown()
@@ -43,22 +43,22 @@ def test_requests_without_the_token_get_404(client: Client) -> None:
     """All requests get the same response, so that it reveals no information."""
     wrong = "x" * len(client.token)
     paths = ["/", "/about", f"/{wrong}/", f"/{wrong}/about", f"/{client.token}"]
-    responses = {client.ask("GET", path) for path in paths}
+    responses = {client.request("GET", path) for path in paths}
     commands = ["/command", f"/{wrong}/command"]
-    responses |= {client.ask("POST", path, "unplug knee") for path in commands}
+    responses |= {client.request("POST", path, "unplug knee") for path in commands}
     assert responses == {(404, b"Not found.")}
 
 
 @pytest.mark.parametrize("name", ["../server.py", "page/../../server.py", "none.js", "%2e%2e/a.js"])
 def test_only_page_files_are_served(client: Client, name: str) -> None:
-    assert client.ask("GET", f"/{client.token}/{name}")[0] == 404
+    assert client.request("GET", f"/{client.token}/{name}")[0] == 404
 
 
 def test_the_page_and_its_files_are_served(client: Client) -> None:
-    page = client.ask("GET", f"/{client.token}/")
+    page = client.request("GET", f"/{client.token}/")
     assert page[0] == 200
     for part in PAGE.iterdir():
-        assert client.ask("GET", f"/{client.token}/{part.name}") == (200, part.read_bytes())
+        assert client.request("GET", f"/{client.token}/{part.name}") == (200, part.read_bytes())
 
 
 def test_stalled_request_does_not_block_ten_concurrent_pages(client: Client) -> None:
@@ -68,7 +68,7 @@ def test_stalled_request_does_not_block_ten_concurrent_pages(client: Client) -> 
     hanging.endheaders()  # The announced body is never sent.
 
     def describe(_page: int) -> Any:
-        return json.loads(client.ask("GET", f"/{client.token}/about")[1])
+        return json.loads(client.request("GET", f"/{client.token}/about")[1])
 
     with ThreadPoolExecutor(10) as pages:
         responses = list(pages.map(describe, range(10)))
@@ -85,19 +85,19 @@ def test_page_source_adds_routes(client: Client, monkeypatch: pytest.MonkeyPatch
         "GET file": lambda _: Download("a\r\nb.toml", "text"),
         "POST reject": reject,
     }
-    monkeypatch.setattr(client.server.exhibit, "routes", routes, raising=False)
+    monkeypatch.setattr(client.server.page_source, "routes", routes, raising=False)
     root = f"/{client.token}"
-    assert client.ask("GET", f"{root}/echo?a=1&b=x&c={'9' * 5000}") == (200, b'{"a":1}')
-    assert client.ask("GET", f"{root}/file") == (200, b"text")
-    assert client.ask("POST", f"{root}/reject", "no") == (400, b'{"refused":"no"}')
+    assert client.request("GET", f"{root}/echo?a=1&b=x&c={'9' * 5000}") == (200, b'{"a":1}')
+    assert client.request("GET", f"{root}/file") == (200, b"text")
+    assert client.request("POST", f"{root}/reject", "no") == (400, b'{"refused":"no"}')
     for method, path in (("POST", f"{root}/echo"), ("GET", f"{root}/reject"), ("GET", "/x/echo")):
-        assert client.ask(method, path)[0] == 404
+        assert client.request(method, path)[0] == 404
 
 
 def test_port_in_use_is_reported_with_a_fix(client: Client) -> None:
     port = client.server.server_port
     with pytest.raises(FailedError, match=f"cannot serve a page on port {port}: .*another --port"):
-        PageServer(NothingYet(""), port)
+        PageServer(PlaceholderSource(""), port)
 
 
 @pytest.mark.parametrize(
@@ -114,5 +114,5 @@ def test_port_in_use_is_reported_with_a_fix(client: Client) -> None:
 )
 def test_invalid_command_gets_the_command_line_error(command: str, message: str) -> None:
     """Commands that do not control a running robot are also rejected."""
-    commands = TypedCommands(None)  # type: ignore[arg-type] # These fail before reaching a robot.
-    assert answered(commands, command)["refused"].startswith(message)
+    commands = PageCommands(None)  # type: ignore[arg-type] # These fail before reaching a robot.
+    assert command_response(commands, command)["refused"].startswith(message)

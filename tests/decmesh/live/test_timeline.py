@@ -22,7 +22,7 @@ from decmesh.recording.trajectory import PER_TICK, STATES
 from plant_server.spool import spool as spool_module
 from plant_server.spool.spool import SpoolWriter
 from tests.decmesh.recordings import read_back
-from tests.decmesh.spools import by_the_wall, spool
+from tests.decmesh.spools import realtime_spool, spool
 
 pytestmark = pytest.mark.slow
 
@@ -40,13 +40,13 @@ RUNS = {
     "event-triggered": lambda: spool("paper", *SHORT, CUT, "election.protocol=event-triggered"),
     "wireless": lambda: spool("wireless", *SHORT),
     "bus": lambda: spool("can-fd", *SHORT, CUT, "bus.every_ticks=2", "election.rounds=6"),
-    "realtime": lambda: by_the_wall(*SHORT, CUT),
+    "realtime": lambda: realtime_spool(*SHORT, CUT),
     "never healed": lambda: spool("paper", *SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'),
     "overrun": lambda: spool("paper", *SHORT, "board.ankle.clock.overrun_at_s=[0.002, 0.003]"),
     "off": lambda: spool("paper", *SHORT, "election.enabled=false"),
 }
-ELECTING = pytest.mark.parametrize("name", [name for name in RUNS if name != "off"])
-CAUSES = {"cut", "corrupt", "dropped", "void", "no receiver"}
+WITH_ELECTIONS = pytest.mark.parametrize("name", [name for name in RUNS if name != "off"])
+LOSS_CAUSES = {"cut", "corrupt", "dropped", "void", "no receiver"}
 """Delivery statuses that a running robot may show as lost."""
 
 
@@ -65,7 +65,7 @@ def get(routes, name, **numbers):
     return json.loads(msgspec.json.encode(routes[f"GET {name}"](request)))
 
 
-def followed(source, folder, monkeypatch):
+def follow_growing_spool(source, folder, monkeypatch):
     """Grow a spool in unaligned steps; return the live routes and all cells received."""
     monkeypatch.setattr(spool_module, "CHUNK_BYTES", 6000)
     with SpoolWriter(folder / "whole", source.scenario) as writer:
@@ -82,7 +82,7 @@ def followed(source, folder, monkeypatch):
     return routes, cells
 
 
-@ELECTING
+@WITH_ELECTIONS
 def test_figures_cells_and_messages_agree_with_the_summary(name):
     run, routes = recorded(name), recorded_routes([recorded(name)])
     expected = summary(run.run, mode="twin", recording=run.recording)
@@ -109,9 +109,9 @@ def test_figures_cells_and_messages_agree_with_the_summary(name):
         assert sent == run.run.election_traffic[cell["epoch"], 0]
 
 
-@ELECTING
+@WITH_ELECTIONS
 def test_a_running_robot_shows_the_same_as_its_recording(name, tmp_path, monkeypatch):
-    live, cells = followed(records(name), tmp_path, monkeypatch)
+    live, cells = follow_growing_spool(records(name), tmp_path, monkeypatch)
     routes = recorded_routes([recorded(name)])
     assert cells == [{**cell, "wall_latency_ms": None} for cell in get(routes, "range")["cells"]]
     assert get(live, "epochs")["consensus"].items() <= get(routes, "figures")["consensus"].items()
@@ -119,7 +119,7 @@ def test_a_running_robot_shows_the_same_as_its_recording(name, tmp_path, monkeyp
     for cell in cells[:-1]:  # The last may have pending messages.
         actual, expected = (get(source, "epoch", number=cell["epoch"]) for source in (live, routes))
         for message in actual["messages"] + expected["messages"]:
-            message["status"] = "lost" if message["status"] in CAUSES else message["status"]
+            message["status"] = "lost" if message["status"] in LOSS_CAUSES else message["status"]
         assert actual == expected
     with pytest.raises(ValueError, match="epoch 99"):
         get(live, "epoch", number=99)
@@ -148,7 +148,7 @@ def test_late_and_lost_messages_are_distinguished():
 
 
 def test_without_elections_there_are_plots_but_no_epochs(tmp_path, monkeypatch):
-    live, cells = followed(records("off"), tmp_path, monkeypatch)
+    live, cells = follow_growing_spool(records("off"), tmp_path, monkeypatch)
     routes = recorded_routes([recorded("off")])
     assert cells == get(routes, "range")["cells"] == []
     assert len(get(routes, "range")["points"]) == 500

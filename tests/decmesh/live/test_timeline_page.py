@@ -5,11 +5,11 @@ import json
 import numpy as np
 import pytest
 
-from decmesh.live.lifecycle import recorded_exhibit
+from decmesh.live.lifecycle import recorded_source
 from decmesh.live.page_sources import RecordedSource
 from tests.commands import decmesh
 from tests.decmesh.browser import Browser
-from tests.decmesh.live.pages import NEEDS_BROWSER, live_run, shown
+from tests.decmesh.live.pages import NEEDS_BROWSER, live_run, served_page
 from tests.system.rig import eventually
 
 pytestmark = [pytest.mark.slow, NEEDS_BROWSER]
@@ -34,29 +34,29 @@ def folder(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def exhibit(folder):
-    return recorded_exhibit([folder])
+def page_source(folder):
+    return recorded_source([folder])
 
 
 def view(page):
     return page.each(".tl", "[+e.dataset.from, +e.dataset.to]")[0]
 
 
-def place(page, selector, seconds):
+def position(page, selector, seconds):
     box, (first, last), (left, right) = page.boxes(selector)[0], view(page), MARGINS_PX
     x = box["x"] + left + (seconds - first) / (last - first) * (box["width"] - left - right)
     return x, box["y"] + 5
 
 
 def click(page, selector, seconds):
-    x, y = place(page, selector, seconds)
+    x, y = position(page, selector, seconds)
     for kind in ("mouseMoved", "mousePressed", "mouseReleased"):
         page.browser.mouse(kind, x, y, clickCount=1)
 
 
-def test_failed_elections_are_marked_and_show_their_messages(browser, folder, exhibit):
+def test_failed_elections_are_marked_and_show_their_messages(browser, folder, page_source):
     consensus = json.loads((folder / "summary.json").read_text())["consensus"]
-    with shown(browser, exhibit) as page:
+    with served_page(browser, page_source) as page:
         page.wait_for(".tl-strip .tl-readout", "enabled")
         assert [text.strip() for text in page.texts(".tl-figures dd")[:4]] == [
             f"{consensus['enabled_2_or_more']} of {consensus['epochs']}",
@@ -65,7 +65,9 @@ def test_failed_elections_are_marked_and_show_their_messages(browser, folder, ex
             "2 ms p99 302, max 302",
         ]
         pixels = browser.pixels()
-        positions = np.array([place(page, STRIP, 0.1 * epoch + 0.07) for epoch in range(20)], int)
+        positions = np.array(
+            [position(page, STRIP, 0.1 * epoch + 0.07) for epoch in range(20)], int
+        )
         marked = (pixels[positions[:, 1], positions[:, 0]] == FAILED_RGB).all(axis=1)
         assert np.flatnonzero(marked).tolist() == [10, 11, 12]
 
@@ -82,12 +84,14 @@ def test_failed_elections_are_marked_and_show_their_messages(browser, folder, ex
         assert not page.visible(".tl-epoch")
 
 
-def test_zoom_pan_cursor_and_seeking(browser, exhibit):
-    with shown(browser, exhibit) as page:
+def test_zoom_pan_cursor_and_seeking(browser, page_source):
+    with served_page(browser, page_source) as page:
         page.wait_for(".tl-strip .tl-readout", "enabled")
-        browser.mouse("mouseMoved", *place(page, PLOT, 0.95), button="none")
+        browser.mouse("mouseMoved", *position(page, PLOT, 0.95), button="none")
         page.wait_for(".tl-cursor", "ankle-knee: cut")
-        browser.mouse("mouseWheel", *place(page, PLOT, 1.0), button="none", deltaX=0, deltaY=-720)
+        browser.mouse(
+            "mouseWheel", *position(page, PLOT, 1.0), button="none", deltaX=0, deltaY=-720
+        )
         page.wait("document.querySelector('.tl').dataset.binTicks === '1'")
         assert view(page) == pytest.approx([0.875, 1.125], abs=0.01)
 
@@ -98,7 +102,7 @@ def test_zoom_pan_cursor_and_seeking(browser, exhibit):
 
         click(page, PLOT, 1.1)
         eventually(lambda: abs(page.tick() - 1100) <= 1)
-        torques_nm = exhibit.runs[0].run.torques_nm[page.tick()]
+        torques_nm = page_source.runs[0].run.torques_nm[page.tick()]
 
         def torques_match():
             texts = page.texts(".tl-charts figure:nth-child(3) .tl-value")
@@ -108,19 +112,19 @@ def test_zoom_pan_cursor_and_seeking(browser, exhibit):
         eventually(torques_match)
 
 
-def test_markup_in_names_is_escaped(browser, exhibit, monkeypatch):
+def test_markup_in_names_is_escaped(browser, page_source, monkeypatch):
     name = "<i>a</i>"
-    marked_up = RecordedSource(exhibit.runs)
-    figures, description = marked_up.routes["GET figures"], marked_up.about()
+    marked_up = RecordedSource(page_source.runs)
+    figures, description = marked_up.routes["GET figures"], marked_up.describe()
 
     def renamed(request):
         response = figures(request)
         return {**response, "setup": {**response["setup"], "joints": [name] * 3}}
 
     description["robots"][0]["curves"][0].names[0] = name
-    monkeypatch.setattr(marked_up, "about", lambda: description)
-    marked_up.routes = {**exhibit.routes, "GET figures": renamed}
-    with shown(browser, marked_up) as page:
+    monkeypatch.setattr(marked_up, "describe", lambda: description)
+    marked_up.routes = {**page_source.routes, "GET figures": renamed}
+    with served_page(browser, marked_up) as page:
         page.wait_for(".tl-strip .tl-readout", name)
         browser.click(STRIP)
         page.wait_for(".tl-outcome", name)

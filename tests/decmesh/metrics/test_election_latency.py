@@ -21,11 +21,11 @@ def consensus(*settings, name="paper"):
     return summary(recordings.run(name, SHORT, *settings), mode="twin")["consensus"]
 
 
-def run_of(rounds):
+def run_with_rounds(rounds):
     return decmesh.run("paper", set={"run.duration_s": 0.5, "election.rounds": rounds})
 
 
-def same(value):
+def constant_percentiles(value):
     return {"p50": value, "p99": value, "max": value}
 
 
@@ -37,24 +37,27 @@ def with_events(tmp_path, events):
 
 def test_two_hops_take_two_ticks_and_eight_messages():
     stats = consensus()
-    assert stats["latency_ms"] == stats["decision_ms"] == same(2.0)
-    assert stats["messages_per_election"] == same(8)
+    assert stats["latency_ms"] == stats["decision_ms"] == constant_percentiles(2.0)
+    assert stats["messages_per_election"] == constant_percentiles(8)
     assert stats["wall_latency_ms"] is stats["wall_decision_ms"] is None
 
 
 def test_delay_postpones_agreement_and_rounds_postpone_the_decision():
     stats = consensus("link.delay_ms=2", "election.rounds=9")
-    assert (stats["latency_ms"], stats["decision_ms"]) == (same(6.0), same(9.0))
-    assert stats["messages_per_election"] == same(36)
+    assert (stats["latency_ms"], stats["decision_ms"]) == (
+        constant_percentiles(6.0),
+        constant_percentiles(9.0),
+    )
+    assert stats["messages_per_election"] == constant_percentiles(36)
 
 
 def test_without_agreement_there_is_only_a_time_to_decision():
     stats = consensus("link.loss=1")
-    assert (stats["latency_ms"], stats["decision_ms"]) == (None, same(2.0))
+    assert (stats["latency_ms"], stats["decision_ms"]) == (None, constant_percentiles(2.0))
 
 
 def test_bytes_are_those_of_the_recorded_link_frames(tmp_path):
-    result = run_of(2)
+    result = run_with_rounds(2)
     links = read_recording(result.save(tmp_path / "run")).links.values()
     sizes = sum(link.frame_bytes for link in links)
     expected = [sizes[first : first + 2].sum() for first in result.epochs.first_tick]
@@ -83,7 +86,7 @@ def test_a_wireless_election_counts_broadcasts():
 
 
 def test_wall_times_end_when_the_last_member_has_answered():
-    result = run_of(4)
+    result = run_with_rounds(4)
     opened_ns = 10**9 + 10**6 * np.arange(500)
     answered_ns = opened_ns[:, None] + [100_000, 300_000, 200_000]
     timed = replace(result._recording, opened_ns=opened_ns, answered_ns=answered_ns)

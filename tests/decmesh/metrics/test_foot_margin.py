@@ -17,7 +17,7 @@ PUSH = "event=[{at_s=0.2, do='push', segment='trunk', force_n=-300.0}]"
 
 
 @cache
-def played(*settings: str) -> tuple[Trajectory, tuple[float, ...]]:
+def run_with_plate(*settings: str) -> tuple[Trajectory, tuple[float, ...]]:
     """Return a run and the centre of pressure that the force plate measured in each tick."""
     scenario = load("paper", ["run.duration_s=0.4", *settings])
     twin = Twin(scenario)
@@ -30,7 +30,7 @@ def played(*settings: str) -> tuple[Trajectory, tuple[float, ...]]:
 
 
 def test_without_a_foot_there_is_no_margin() -> None:
-    run, _ = played()
+    run, _ = run_with_plate()
     assert margin_m(run) is None
     assert foot_margin(run) is None
     assert summary(run, mode="twin")["foot"] is None
@@ -39,14 +39,14 @@ def test_without_a_foot_there_is_no_margin() -> None:
 @pytest.mark.parametrize("stiffness", [0.0, 200.0])
 def test_centre_of_pressure_matches_the_force_plate(stiffness: float) -> None:
     """The margin uses the previous tick's force, which causes an error below a millimetre."""
-    run, plate_m = played(*SOLE, f"board.0.passive.stiffness_nm_rad={stiffness}")
+    run, plate_m = run_with_plate(*SOLE, f"board.0.passive.stiffness_nm_rad={stiffness}")
     error_m = np.abs(cop_m(run) - np.array(plate_m))[20:]
     assert error_m.max() < 1e-3
     assert np.abs(np.array(plate_m)).max() > 5e-3
 
 
 def test_the_margin_is_to_the_nearest_edge() -> None:
-    run, _ = played(*SOLE)
+    run, _ = run_with_plate(*SOLE)
     margins = margin_m(run)
     assert margins is not None
     cop = cop_m(run)
@@ -58,7 +58,7 @@ def test_the_margin_is_to_the_nearest_edge() -> None:
 
 
 def test_tipping_push_gives_tipping_ticks_and_zero_margin() -> None:
-    run, _ = played(*SOLE, PUSH)
+    run, _ = run_with_plate(*SOLE, PUSH)
     margins = margin_m(run)
     assert margins is not None
     margin = foot_margin(run)
@@ -70,7 +70,7 @@ def test_tipping_push_gives_tipping_ticks_and_zero_margin() -> None:
 
 def test_margin_is_unknown_while_the_ankle_is_braked() -> None:
     settings = ("event=[{at_s=0.2, do='unplug', joint='ankle'}]", "unattended.how=braked")
-    run, _ = played(*SOLE, *settings)
+    run, _ = run_with_plate(*SOLE, *settings)
     margins = margin_m(run)
     assert margins is not None
     assert np.isfinite(margins[:200]).all()

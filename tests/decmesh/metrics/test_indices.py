@@ -46,11 +46,11 @@ com_m = 0.5
 
 
 @pytest.fixture(scope="module")
-def second() -> Trajectory:
+def one_second_run() -> Trajectory:
     return run("paper", "run.duration_s=1")
 
 
-def judged(times_s: Floats, values_rad: Floats, reference_rad: float = 0.0) -> Indices:
+def indices_of(times_s: Floats, values_rad: Floats, reference_rad: float = 0.0) -> Indices:
     return indices(times_s, Variable("TS", reference_rad, values_rad))
 
 
@@ -65,7 +65,7 @@ def damped_cosine(damping: float, rate_rad_s: float, duration_s: float) -> tuple
 
 def test_overshoot_of_a_damped_cosine_matches_the_formula() -> None:
     damping = 0.3
-    result = judged(*damped_cosine(damping, 2.0, 20.0))
+    result = indices_of(*damped_cosine(damping, 2.0, 20.0))
     expected = degrees(exp(-pi * damping / sqrt(1 - damping**2)))
     # The nearest sample is up to 5 ms from the peak, and so lower by (rate x 5 ms)^2 / 2.
     assert result.overshoot_deg == pytest.approx(expected, rel=1e-4)
@@ -73,7 +73,7 @@ def test_overshoot_of_a_damped_cosine_matches_the_formula() -> None:
 
 def test_rise_is_the_first_sample_at_or_past_the_reference() -> None:
     times_s, values = damped_cosine(0.3, 2.0, 20.0)
-    result = judged(times_s, values)
+    result = indices_of(times_s, values)
     assert result.rise_s is not None
     assert result.rise_90_s is not None
     at, at_90 = round(result.rise_s * 100), round(result.rise_90_s * 100)
@@ -83,7 +83,7 @@ def test_rise_is_the_first_sample_at_or_past_the_reference() -> None:
 
 def test_settling_in_the_band_is_the_last_sample_outside_two_percent() -> None:
     times_s = np.arange(1000) / 100
-    result = judged(times_s, np.exp(-times_s))
+    result = indices_of(times_s, np.exp(-times_s))
     assert result.settling_band_s == 3.91  # ln 50 = 3.912
     assert result.rise_s is None
     assert result.overshoot_deg is None
@@ -92,46 +92,46 @@ def test_settling_in_the_band_is_the_last_sample_outside_two_percent() -> None:
 def test_paper_settling_time_follows_the_last_sample_outside_the_final_band() -> None:
     """The author's code computes `t(min(L, last + 1))` on the samples 0:0.01:9.99."""
     times_s = np.arange(1000) / 100
-    assert judged(times_s, 1.0 + np.exp(-times_s)).settling_paper_s == 3.91  # 3.90 is outside
+    assert indices_of(times_s, 1.0 + np.exp(-times_s)).settling_paper_s == 3.91  # 3.90 is outside
     step = np.where(times_s < 5.0, 1.5, 1.0)
-    assert judged(times_s, step).settling_paper_s == 5.0
-    assert judged(times_s, np.ones(1000)).settling_paper_s == 0.0
+    assert indices_of(times_s, step).settling_paper_s == 5.0
+    assert indices_of(times_s, np.ones(1000)).settling_paper_s == 0.0
 
 
 def test_paper_settling_time_is_the_last_sample_if_the_final_value_is_zero() -> None:
     times_s = np.arange(1000) / 100
     for rate in (0.5, 3.0, 30.0):
         approach = np.exp(-rate * times_s)
-        assert judged(times_s, approach - approach[-1]).settling_paper_s == 9.99
-    assert judged(times_s, np.exp(-3.0 * times_s)).settling_paper_s == 9.99
+        assert indices_of(times_s, approach - approach[-1]).settling_paper_s == 9.99
+    assert indices_of(times_s, np.exp(-3.0 * times_s)).settling_paper_s == 9.99
 
 
 def test_variable_that_ends_outside_the_band_has_no_settling_time() -> None:
     times_s = np.arange(100) / 100
-    assert judged(times_s, 1.0 - 0.5 * times_s).settling_band_s is None
+    assert indices_of(times_s, 1.0 - 0.5 * times_s).settling_band_s is None
 
 
 @pytest.mark.parametrize("reference_rad", [0.0, 0.2])
 def test_a_start_at_the_reference_has_no_overshoot(reference_rad: float) -> None:
     times_s = np.arange(100) / 100
-    result = judged(times_s, reference_rad + 0.1 * np.sin(times_s), reference_rad)
+    result = indices_of(times_s, reference_rad + 0.1 * np.sin(times_s), reference_rad)
     assert (result.overshoot_deg, result.rise_s, result.rise_90_s) == (None, 0.0, 0.0)
 
 
 def test_standing_still_at_the_reference_is_settled() -> None:
-    result = judged(np.arange(100) / 100, np.zeros(100))
+    result = indices_of(np.arange(100) / 100, np.zeros(100))
     assert result == Indices(None, 0.0, 0.0, 0.0, 0.0)
 
 
-def test_indices_do_not_change_with_the_mirror_image(second: Trajectory) -> None:
+def test_indices_do_not_change_with_the_mirror_image(one_second_run: Trajectory) -> None:
     mirrored = replace(
-        second,
-        angles_rad=-second.angles_rad,
-        rates_rad_s=-second.rates_rad_s,
-        torques_nm=-second.torques_nm,
+        one_second_run,
+        angles_rad=-one_second_run.angles_rad,
+        rates_rad_s=-one_second_run.rates_rad_s,
+        torques_nm=-one_second_run.torques_nm,
     )
-    assert all_indices(mirrored) == all_indices(second)
-    assert energy(mirrored) == energy(second)
+    assert all_indices(mirrored) == all_indices(one_second_run)
+    assert energy(mirrored) == energy(one_second_run)
 
 
 @pytest.mark.parametrize("offset_rad", [-0.5, 0.25])
@@ -139,14 +139,17 @@ def test_indices_except_paper_settling_are_invariant_under_an_offset(
     offset_rad: float,
 ) -> None:
     times_s, values = damped_cosine(0.2, 3.0, 10.0)
-    original, shifted = judged(times_s, values), judged(times_s, values + offset_rad, offset_rad)
+    original, shifted = (
+        indices_of(times_s, values),
+        indices_of(times_s, values + offset_rad, offset_rad),
+    )
     assert shifted.overshoot_deg == pytest.approx(original.overshoot_deg)
     assert shifted[1:3] == original[1:3]
     assert shifted.settling_band_s == original.settling_band_s
 
 
-def test_s21_samples_are_every_tenth_state_without_the_last(second: Trajectory) -> None:
-    sampled = samples(second)
+def test_s21_samples_are_every_tenth_state_without_the_last(one_second_run: Trajectory) -> None:
+    sampled = samples(one_second_run)
     assert sampled.states.tolist() == list(range(0, 1000, 10))
     assert sampled.times_s[-1] == 0.99
 
@@ -164,12 +167,12 @@ def with_tick(tick_ms: float) -> list[str]:
     return ["run.duration_s=0.2", *tick, "election.period_s=0.2", *delays]
 
 
-def test_controlled_variables_match_those_of_the_boards(second: Trajectory) -> None:
+def test_controlled_variables_match_those_of_the_boards(one_second_run: Trajectory) -> None:
     """The servo reports the same variable one lumped delay of 10 ticks later."""
-    variables = controlled_variables(second)
+    variables = controlled_variables(one_second_run)
     assert [variable.name for variable in variables] == ["TS", "KNEE", "BS"]
     for variable, board in zip(variables, (2, 1, 0), strict=True):
-        reported_rad = second.controlled_rad[10::10, board]
+        reported_rad = one_second_run.controlled_rad[10::10, board]
         np.testing.assert_allclose(variable.values_rad[:-1], reported_rad, atol=1e-14)
 
 
@@ -203,13 +206,13 @@ def test_a_single_segment_has_one_variable(
     assert stats.rounds_to_agreement == {"0": 3, "never": 0}
 
 
-def test_duplicate_variable_names_are_made_unique(second: Trajectory) -> None:
+def test_duplicate_variable_names_are_made_unique(one_second_run: Trajectory) -> None:
     same = tuple(
         structs.replace(board, controls=Controls.LINK_ORIENTATION)
-        for board in second.scenario.boards
+        for board in one_second_run.scenario.boards
     )
-    scenario = structs.replace(second.scenario, boards=same, link_names=("trunk",) * 3)
-    variables = controlled_variables(replace(second, scenario=scenario))
+    scenario = structs.replace(one_second_run.scenario, boards=same, link_names=("trunk",) * 3)
+    variables = controlled_variables(replace(one_second_run, scenario=scenario))
     assert [variable.name for variable in variables] == [
         "TS",
         "knee/link-orientation",
@@ -217,24 +220,24 @@ def test_duplicate_variable_names_are_made_unique(second: Trajectory) -> None:
     ]
 
 
-def test_energy_of_a_known_motion(second: Trajectory) -> None:
+def test_energy_of_a_known_motion(one_second_run: Trajectory) -> None:
     """One joint applies 2 N m while it moves by +0.3 rad and then by -0.1 rad."""
     path_rad = np.concatenate([np.linspace(0.0, 0.3, 501), np.linspace(0.3, 0.2, 501)[1:]])
     angles_rad = np.zeros((1001, 3))
     angles_rad[:, 1] = path_rad
     torques_nm = np.full((1000, 3), 2.0)
-    work = energy(replace(second, angles_rad=angles_rad, torques_nm=torques_nm))
+    work = energy(replace(one_second_run, angles_rad=angles_rad, torques_nm=torques_nm))
     assert work == pytest.approx(Energy(positive=0.6, absolute=0.8, net=0.4))
 
 
-def test_net_work_equals_the_gain_in_mechanical_energy(second: Trajectory) -> None:
+def test_net_work_equals_the_gain_in_mechanical_energy(one_second_run: Trajectory) -> None:
     """Without friction, the work of the joints becomes potential and kinetic energy."""
-    upright, initial = second.orientations_rad[-1:], second.orientations_rad[:1]
-    boards = second.scenario.boards
+    upright, initial = one_second_run.orientations_rad[-1:], one_second_run.orientations_rad[:1]
+    boards = one_second_run.scenario.boards
     height_m = com_m(boards, upright)[0, 1] - com_m(boards, initial)[0, 1]
-    gained_j = 50.0 * 9.81 * height_m + kinetic_j(second)
+    gained_j = 50.0 * 9.81 * height_m + kinetic_j(one_second_run)
     # With torques held during a tick, the integrator conserves energy to fourth order.
-    assert energy(second).net == pytest.approx(gained_j, rel=1e-4)
+    assert energy(one_second_run).net == pytest.approx(gained_j, rel=1e-4)
 
 
 def kinetic_j(trajectory_: Trajectory) -> float:
@@ -257,13 +260,15 @@ def kinetic_j(trajectory_: Trajectory) -> float:
     return energy_j
 
 
-def test_non_finite_final_state_is_ignored(second: Trajectory) -> None:
-    angles_rad = second.angles_rad.copy()
+def test_non_finite_final_state_is_ignored(one_second_run: Trajectory) -> None:
+    angles_rad = one_second_run.angles_rad.copy()
     angles_rad[-1] = [np.inf, -np.inf, np.nan]
-    broken = replace(second, angles_rad=angles_rad)
-    assert all_indices(broken) == all_indices(second)
-    lost_j = energy(second).net - energy(broken).net
-    last_j = float((second.torques_nm[-1] * np.diff(second.angles_rad[-2:], axis=0)[0]).sum())
+    broken = replace(one_second_run, angles_rad=angles_rad)
+    assert all_indices(broken) == all_indices(one_second_run)
+    lost_j = energy(one_second_run).net - energy(broken).net
+    last_j = float(
+        (one_second_run.torques_nm[-1] * np.diff(one_second_run.angles_rad[-2:], axis=0)[0]).sum()
+    )
     assert lost_j == pytest.approx(last_j, abs=1e-12)
 
 
@@ -278,9 +283,9 @@ def test_a_fallen_body_is_measured_up_to_its_fall() -> None:
 
 @pytest.mark.parametrize(("ticks", "epochs"), [(2, 0), (3, 1), (102, 1), (103, 2), (1000, 10)])
 def test_an_epoch_counts_once_its_last_round_has_run(
-    second: Trajectory, ticks: int, epochs: int
+    one_second_run: Trajectory, ticks: int, epochs: int
 ) -> None:
-    stats = elections(cut(second, ticks))
+    stats = elections(cut(one_second_run, ticks))
     assert stats is not None
     assert stats.epochs == epochs
     assert sum(stats.rounds_to_agreement.values()) == epochs
@@ -303,16 +308,16 @@ def cut(whole: Trajectory, ticks: int) -> Trajectory:
     )
 
 
-def test_max_consensus_is_reached_in_a_healthy_network(second: Trajectory) -> None:
+def test_max_consensus_is_reached_in_a_healthy_network(one_second_run: Trajectory) -> None:
     """On a line of three boards, a maximum in the middle takes one round and one at an end two."""
-    stats = elections(second)
+    stats = elections(one_second_run)
     assert stats is not None
     assert set(stats.rounds_to_agreement) <= {"1", "2", "never"}
     assert stats.rounds_to_agreement["never"] == 0
     assert stats.enabled_1 == stats.epochs == 10
 
 
-def test_rounds_and_enabled_boards_of_synthetic_epochs(second: Trajectory) -> None:
+def test_rounds_and_enabled_boards_of_synthetic_epochs(one_second_run: Trajectory) -> None:
     """Four epochs of four ticks agree at once, after one round, after two rounds, and never."""
     cases = [
         ([[3, 3, 3]] * 3, [[2, 2, 2]] * 3, [0, 0, 1]),
@@ -320,11 +325,13 @@ def test_rounds_and_enabled_boards_of_synthetic_epochs(second: Trajectory) -> No
         ([[9, 5, 2], [9, 9, 5], [9, 9, 9]], [[0, 1, 2], [0, 0, 1], [0, 0, 0]], [0, 0, 0]),
         ([[9, 5, 2], [9, 9, 5], [9, 9, 5]], [[0, 1, 2], [0, 0, 1], [0, 0, 1]], [1, 1, 1]),
     ]
-    election = structs.replace(second.scenario.election, enabled=True, period_ticks=4, rounds=2)
-    scenario = structs.replace(second.scenario, election=election)
+    election = structs.replace(
+        one_second_run.scenario.election, enabled=True, period_ticks=4, rounds=2
+    )
+    scenario = structs.replace(one_second_run.scenario, election=election)
     stats = elections(
         replace(
-            cut(second, 16),
+            cut(one_second_run, 16),
             scenario=scenario,
             epoch=np.repeat(np.arange(4), 4)[:, None] * np.ones((1, 3), dtype=np.int64),
             round=np.tile([0, 1, 2, 2], 4)[:, None] * np.ones((1, 3), dtype=np.int64),
@@ -339,10 +346,10 @@ def test_rounds_and_enabled_boards_of_synthetic_epochs(second: Trajectory) -> No
     assert (stats.epochs, stats.enabled_0, stats.enabled_1, stats.enabled_2_or_more) == (4, 1, 2, 1)
 
 
-def test_a_board_outside_an_epoch_does_not_count_in_it(second: Trajectory) -> None:
-    absent = second.epoch.copy()
+def test_a_board_outside_an_epoch_does_not_count_in_it(one_second_run: Trajectory) -> None:
+    absent = one_second_run.epoch.copy()
     absent[:, 2] = -1
-    stats = elections(replace(cut(second, 100), epoch=absent[:100]))
+    stats = elections(replace(cut(one_second_run, 100), epoch=absent[:100]))
     assert stats is not None
     # The others forward the absent board's urgency, which no member started with.
     assert stats.rounds_to_agreement == {"never": 1}

@@ -8,8 +8,8 @@ from decmesh.metrics.latency import (
     gaps_ns,
     spread,
     ticks_ns,
+    transit_times_ns,
     waits,
-    ways_ns,
 )
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory
@@ -26,7 +26,7 @@ def test_percentiles_use_the_nearest_rank(size: int) -> None:
     values = np.random.default_rng(size).integers(0, 60, size).astype(np.float64)
     distribution = spread(np.concatenate([values, [np.nan, np.nan]]))
     assert distribution is not None
-    assert (distribution.known, distribution.most) == (size, max(values))
+    assert (distribution.samples, distribution.maximum) == (size, max(values))
     for percent, value in zip((50, 90, 99), distribution[1:4], strict=True):
         assert value in values
         assert 100 * (values <= value).sum() >= percent * size
@@ -63,7 +63,10 @@ def test_timestamps_of_different_clocks_are_not_subtracted(hotplug: Trajectory) 
     shared, elections = recording(hotplug), epochs(hotplug)
     assert elections is not None
     separate = replace(
-        shared, clocks_shared=False, decided_ns=shared.decided_ns + 10**15, said_ns=shared.said_ns
+        shared,
+        clocks_shared=False,
+        decided_ns=shared.decided_ns + 10**15,
+        all_sent_ns=shared.all_sent_ns,
     )
     elapsed_ns = decisions_ns(separate, elections)
     expected_ns = (
@@ -78,7 +81,7 @@ def test_an_in_process_run_has_no_wall_times(hotplug: Trajectory) -> None:
     assert elections is not None
     for values in (decisions_ns(recorded, elections), ticks_ns(recorded), gaps_ns(recorded)):
         assert spread(values) is None
-    assert all(spread(ways_ns(link)) is None for link in recorded.links.values())
+    assert all(spread(transit_times_ns(link)) is None for link in recorded.links.values())
     assert waits(recorded).ticks == 0
 
 
@@ -88,9 +91,9 @@ def test_waits_identify_the_last_board_and_its_lag(hotplug: Trajectory) -> None:
     assert counts.ticks == hotplug.ticks == counts.last.sum()
     for tick in (0, 1, 3500, 9999):
         answered = sorted(recorded.answered_ns[tick][recorded.answered_ns[tick] > 0])
-        assert recorded.answered_ns[tick, counts.whose[tick]] == answered[-1]
-        assert counts.alone_ns[tick] == answered[-1] - answered[-2]
-    assert 2 not in counts.whose[3000:5000]  # The hip's board is unplugged.
+        assert recorded.answered_ns[tick, counts.last_board[tick]] == answered[-1]
+        assert counts.lag_ns[tick] == answered[-1] - answered[-2]
+    assert 2 not in counts.last_board[3000:5000]  # The hip's board is unplugged.
 
 
 def test_tick_duration_and_gap_add_up_to_the_tick_interval(hotplug: Trajectory) -> None:

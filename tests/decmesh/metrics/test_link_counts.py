@@ -1,7 +1,7 @@
 import numpy as np
 import pytest
 
-from decmesh.metrics.link_counts import FATES, MISSED, counts, missed_share, total
+from decmesh.metrics.link_counts import MISSED, SENT_STATUSES, counts, missed_share, total
 from decmesh.recording.arrays import LinkHistory
 from decmesh.recording.delivery_status import DeliveryStatus
 from tests.decmesh.recordings import recording, run
@@ -12,12 +12,12 @@ def history(statuses: list[DeliveryStatus]) -> LinkHistory:
     zeros = np.zeros(size, dtype=np.int64)
     return LinkHistory(
         sent=np.array([status != DeliveryStatus.UNSAID for status in statuses], dtype=bool),
-        fate=np.array(statuses, dtype=np.int64),
-        heard_tick=zeros,
+        delivery=np.array(statuses, dtype=np.int64),
+        consumed_tick=zeros,
         frame_bytes=zeros,
         sent_ns=zeros,
         arrived_ns=zeros,
-        refused={},
+        rejected={},
     )
 
 
@@ -26,9 +26,11 @@ def test_status_counts_add_up_to_the_frames_sent() -> None:
     links = counts(recorded)
     assert [(link.sender, link.receiver) for link in links] == sorted(recorded.links)
     for link in links:
-        statuses = recorded.links[link.sender, link.receiver].fate
+        statuses = recorded.links[link.sender, link.receiver].delivery
         assert (
-            sum(link.fates.values()) == link.sent == int((statuses != DeliveryStatus.UNSAID).sum())
+            sum(link.deliveries.values())
+            == link.sent
+            == int((statuses != DeliveryStatus.UNSAID).sum())
         )
         assert link.bytes_sent == 104 * link.sent
     assert {link.sent for link in links if link.sender == 2} == {8000}
@@ -37,8 +39,8 @@ def test_status_counts_add_up_to_the_frames_sent() -> None:
 
 
 def test_every_status_of_a_sent_frame_is_counted() -> None:
-    assert set(FATES) == set(DeliveryStatus) - {DeliveryStatus.UNSAID}
-    assert set(MISSED) < set(FATES)
+    assert set(SENT_STATUSES) == set(DeliveryStatus) - {DeliveryStatus.UNSAID}
+    assert set(MISSED) < set(SENT_STATUSES)
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from decmesh.metrics.verdicts import RunEvidence, verdicts
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
-from decmesh.studies.standing import standing
+from decmesh.studies.standing import verify_standing
 from protocol.robot.body_changes import Load
 from protocol.robot.events import Departure, Plug, Unplug
 from protocol.robot.scenario import ScenarioEvent
@@ -103,7 +103,7 @@ def test_check_lists_a_lost_event_among_its_warnings(capsys):
 
 
 def test_a_shortened_verification_loses_no_events():
-    verdict = standing(load("paper", [f"event=[{push(5.0)}]"]), 0.5)
+    verdict = verify_standing(load("paper", [f"event=[{push(5.0)}]"]), 0.5)
     assert not any("event" in line for line in (*verdict.problems, *verdict.notes))
 
 

@@ -10,10 +10,10 @@ from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics import lost_posture
 from decmesh.metrics.verdicts import POSTURE_KINDS, posture_verdicts
 from decmesh.report.opening import opening
-from decmesh.report.runs import look_at
+from decmesh.report.runs import analyse_recording
 from decmesh.scenario.load import load
 from decmesh.studies.run_status import status_of
-from decmesh.studies.standing import standing
+from decmesh.studies.standing import verify_standing
 from decmesh.studies.study.optimise import NEVER, cost
 from decmesh.studies.tuning_cost import PENALTY, run_cost
 from protocol.robot.events import ReferenceChange
@@ -27,7 +27,7 @@ UNPLUG = 'event=[{at_s=0.3, do="unplug", joint="hip"}]'
 SOFT_HIP = ("board.hip.servo.kp_nm_rad=10", "board.hip.servo.gravity_weight=0.1", DAMPED)
 
 
-def found(run):
+def warnings_of(run):
     return {(verdict.kind, verdict.joint) for verdict in posture_verdicts(run)}
 
 
@@ -60,13 +60,13 @@ def found(run):
 def test_posture_verdicts_of_simulated_robots(settings, expected):
     run = recordings.run("paper", SHORT, *settings)
     assert run.ending == "complete"
-    assert found(run) == expected
+    assert warnings_of(run) == expected
 
 
 @pytest.mark.skipif(find_spec("mujoco") is None, reason="needs MuJoCo")
 def test_a_soft_stop_in_mujoco_counts():
     settings = "run.duration_s=2.5", "run.engine=mujoco", "board.hip.stops.low_deg=10"
-    assert found(recordings.run("paper", *settings)) == {STOPPED}
+    assert warnings_of(recordings.run("paper", *settings)) == {STOPPED}
 
 
 def test_a_module_is_checked_against_its_own_reference_and_limit():
@@ -78,7 +78,7 @@ def test_a_module_is_checked_against_its_own_reference_and_limit():
             f" load_stiffness_nm_rad=5.9, torque_limit_nm={limit_nm}}}"
         )
         event = f'event=[{{at_s=0.1, do="plug", joint="neck", module={{{module}}}}}]'
-        return found(recordings.run("add-module", SHORT, event))
+        return warnings_of(recordings.run("add-module", SHORT, event))
 
     assert with_module(50.0) == set()
     assert with_module(0.5) == {("off-reference", "neck"), ("saturation", "neck")}
@@ -124,7 +124,7 @@ STEPS = [(tick, ReferenceChange(2, 0.01 * (tick % 1000 > 0))) for tick in range(
     ],
 )
 def test_a_holding_board_is_checked_against_its_held_value(trunk_deg, enabled, events, lost):
-    assert found(with_trunk(trunk_deg, enabled, events)) == ({OFF} if lost else set())
+    assert warnings_of(with_trunk(trunk_deg, enabled, events)) == ({OFF} if lost else set())
 
 
 def test_the_result_does_not_depend_on_the_block_size(monkeypatch):
@@ -137,16 +137,16 @@ def test_the_result_does_not_depend_on_the_block_size(monkeypatch):
 def test_a_time_range_reports_absolute_times():
     part = recordings.run("paper", SHORT, *WEAK_HIP).rows(slice(1500, 4000))
     assert all("from 1.50 s" in verdict.message for verdict in posture_verdicts(part))
-    assert found(part) == {OFF, SATURATED}
+    assert warnings_of(part) == {OFF, SATURATED}
 
 
 def test_no_tool_approves_a_collapsed_robot():
     run = recordings.run("paper", SHORT, *WEAK_HIP)
     recording = recordings.recording(run)
-    top = opening(look_at(recording, "weak"), several=False)
+    top = opening(analyse_recording(recording, "weak"), several=False)
     assert (top.severity, "Stood" in top.verdict) == ("failure", False)
     assert outcome_view(recording).severity == "bad"
-    assert not standing(load("paper", list(WEAK_HIP)), 3.0).stands
+    assert not verify_standing(load("paper", list(WEAK_HIP)), 3.0).stands
     assert run_cost(run) > PENALTY * 100.0
     assert {"off-reference", "saturation"} <= set(status_of(run).kinds)
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from decmesh.metrics.paper_match import PAPERS_SHA256, experiment_sha256, is_papers
+from decmesh.metrics.paper_match import PAPERS_SHA256, experiment_sha256, is_paper_experiment
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
@@ -48,8 +48,8 @@ def test_other_settings_change_the_digest(setting: str) -> None:
 
 @pytest.mark.slow
 def test_only_a_complete_run_without_interventions_matches(whole: Trajectory) -> None:
-    assert is_papers(whole)
-    assert not is_papers(replace(whole, ending="stopped"))
+    assert is_paper_experiment(whole)
+    assert not is_paper_experiment(replace(whole, ending="stopped"))
     pushed = (500, Push(link=2, force_n=10.0, ticks=100))
-    assert not is_papers(replace(whole, events=[*whole.events, pushed]))
-    assert not is_papers(replace(whole, torques_nm=whole.torques_nm[:-1]))
+    assert not is_paper_experiment(replace(whole, events=[*whole.events, pushed]))
+    assert not is_paper_experiment(replace(whole, torques_nm=whole.torques_nm[:-1]))

@@ -21,7 +21,7 @@ KEYS = {
 
 
 @pytest.fixture(scope="module")
-def second() -> Trajectory:
+def one_second_run() -> Trajectory:
     return run()
 
 
@@ -30,13 +30,16 @@ def run(*overrides: str) -> Trajectory:
 
 
 @pytest.mark.slow
-def test_summary_contains_the_settings_and_results(second: Trajectory) -> None:
-    values = summary(second, mode="twin", logical_sha256="4711")
+def test_summary_contains_the_settings_and_results(one_second_run: Trajectory) -> None:
+    values = summary(one_second_run, mode="twin", logical_sha256="4711")
     assert set(values) == KEYS
     assert (values["scenario"], values["seed"], values["mode"]) == ("paper", 7, "twin")
     assert (values["controller"], values["ending"]) == ("distributed", "complete")
     assert (values["ticks"], values["simulated_s"]) == (1000, 1.0)
-    assert (values["state_sha256"], values["logical_sha256"]) == (second.state_sha256, "4711")
+    assert (values["state_sha256"], values["logical_sha256"]) == (
+        one_second_run.state_sha256,
+        "4711",
+    )
     assert set(values["indices"]) == {"TS", "KNEE", "BS"}
     assert set(values["energy_j"]) == {"positive", "absolute", "net"}
     assert values["consensus"]["epochs"] == 10
@@ -45,12 +48,12 @@ def test_summary_contains_the_settings_and_results(second: Trajectory) -> None:
     assert None not in values["versions"].values()
 
 
-def test_non_finite_torques_are_listed_as_degraded(second: Trajectory) -> None:
+def test_non_finite_torques_are_listed_as_degraded(one_second_run: Trajectory) -> None:
     """The summary reports it after the run, in addition to the live counter."""
-    asked_nm = second.asked_nm.copy()
+    asked_nm = one_second_run.asked_nm.copy()
     asked_nm[300:340:2, 1] = nan
     asked_nm[7, 2] = inf
-    values = summary(replace(second, asked_nm=asked_nm), mode="processes")
+    values = summary(replace(one_second_run, asked_nm=asked_nm), mode="processes")
     assert values["degraded"] == [
         {"joint": "knee", "tick": 300, "ticks": 20},
         {"joint": "hip", "tick": 7, "ticks": 1},
@@ -63,20 +66,23 @@ def test_controller_is_original_without_elections() -> None:
     assert (values["controller"], values["consensus"]) == ("original", None)
 
 
-def test_two_runs_differ_in_their_wall_time_only(second: Trajectory) -> None:
+def test_two_runs_differ_in_their_wall_time_only(one_second_run: Trajectory) -> None:
     wall = {"wall_s": None, "ticks_per_s": None}
-    assert {**summary(run(), mode="twin"), **wall} == {**summary(second, mode="twin"), **wall}
+    assert {**summary(run(), mode="twin"), **wall} == {
+        **summary(one_second_run, mode="twin"),
+        **wall,
+    }
 
 
 @pytest.mark.parametrize("wall_s", [0.0, nan, inf])
-def test_non_finite_values_become_null(second: Trajectory, wall_s: float) -> None:
-    values = summary(replace(second, wall_s=wall_s), mode="twin")
+def test_non_finite_values_become_null(one_second_run: Trajectory, wall_s: float) -> None:
+    values = summary(replace(one_second_run, wall_s=wall_s), mode="twin")
     assert values["ticks_per_s"] in (None, 0.0)
     assert parsed(json.dumps(values, allow_nan=False)) == values
 
 
-def test_a_written_summary_reads_back(second: Trajectory, tmp_path: Path) -> None:
-    path, values = tmp_path / "summary.json", summary(second, mode="twin")
+def test_a_written_summary_reads_back(one_second_run: Trajectory, tmp_path: Path) -> None:
+    path, values = tmp_path / "summary.json", summary(one_second_run, mode="twin")
     write_summary(path, {"old": True})
     write_summary(path, values)
     assert parsed(path.read_text(encoding="utf-8")) == values

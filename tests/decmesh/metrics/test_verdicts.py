@@ -9,7 +9,7 @@ from decmesh.api.run import run as run_script
 from decmesh.metrics.growing_sway import growing_sway
 from decmesh.metrics.summary import summary
 from decmesh.report.compose import compose
-from decmesh.report.runs import look_at
+from decmesh.report.runs import analyse_recording
 from decmesh.scenario.reading import EMULATED
 from protocol.robot.events import Departure, Push, ReferenceChange, Tilt
 from protocol.robot.stimuli import Sines
@@ -89,7 +89,7 @@ def test_a_death_and_a_divergence_are_verdicts():
 
 
 def test_a_fall_is_at_the_top_of_the_report_and_has_no_settling_time():
-    reported = look_at(recordings.recording(recordings.run(*FALLS)), "limp")
+    reported = analyse_recording(recordings.recording(recordings.run(*FALLS)), "limp")
     fall = reported.summary["verdicts"][0]
     assert fall["kind"] == "fall"
     assert fall["message"] in compose([reported])[0].openings[0].warnings

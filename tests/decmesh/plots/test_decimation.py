@@ -8,7 +8,7 @@ import pytest
 from decmesh.live.animation import FRAMES_MAX, Film, frames
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.plots.decimation import BINS, MARKER_BINS, distinct_markers, min_max, worst_cells
-from decmesh.plots.figures import stacked
+from decmesh.plots.figures import stacked_figure
 from decmesh.recording.trajectory import PER_TICK, spans
 from decmesh.tabular import columns
 from decmesh.tabular.column_statistics import matching_spans
@@ -27,7 +27,9 @@ def hour():
     spike[SPIKE, 2] = 1.0
     spiked = {"angles_rad": spike, "torques_nm": -spike[:-1], "enabled": spike[:-1]}
     links = {
-        pair: replace(link, sent=np.ones(HOUR, bool), fate=np.broadcast_to(link.fate[0], HOUR))
+        pair: replace(
+            link, sent=np.ones(HOUR, bool), delivery=np.broadcast_to(link.delivery[0], HOUR)
+        )
         for pair, link in short.links.items()
     }
     return replace(short, trajectory=replace(start, **constant | spiked), links=links)
@@ -35,7 +37,7 @@ def hour():
 
 @pytest.mark.slow
 def test_a_spike_in_an_hour_is_in_the_motion_figure(hour):
-    angles, enabled, path, *_ = stacked([("", hour.trajectory)], strip=True).axes
+    angles, enabled, path, *_ = stacked_figure([("", hour.trajectory)], strip=True).axes
     times_s, trunk_deg = angles.lines[-1].get_data()
     assert len(times_s) <= 2 * BINS
     assert (times_s[trunk_deg.argmax()], trunk_deg.max()) == pytest.approx(

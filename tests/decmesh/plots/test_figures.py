@@ -9,13 +9,13 @@ import pytest
 
 from decmesh.launch.twin import run_twin
 from decmesh.plots import figures
-from decmesh.plots.drawing import POSES, evenly_apart
+from decmesh.plots.drawing import POSES, equidistant_samples
 from decmesh.plots.figures import (
     _frame,
     _motion,
-    encoded,
-    of_experiment,
-    stacked,
+    encode_figure,
+    stacked_figure,
+    write_experiment_figures,
 )
 from decmesh.recording.trajectory import Trajectory, spans, trajectory
 from decmesh.scenario.load import load
@@ -23,7 +23,7 @@ from tests.decmesh import recordings
 
 pytestmark = pytest.mark.slow
 
-ENDINGS = ("svg", "png", "pdf")
+EXTENSIONS = ("svg", "png", "pdf")
 
 
 def run(*overrides: str) -> Trajectory:
@@ -38,12 +38,12 @@ def distributed() -> Trajectory:
 def test_figures_are_identical_on_any_number_of_cores(distributed, tmp_path, monkeypatch):
     def written(cores):
         monkeypatch.setattr(figures, "cores", lambda: cores)
-        paths = of_experiment(run("election.enabled=false"), distributed, tmp_path)
+        paths = write_experiment_figures(run("election.enabled=false"), distributed, tmp_path)
         return {path.name: path.read_bytes() for path in paths}
 
     files, names = written(1), ("original", "distributed", "comparison")
     assert files == written(2)
-    assert list(files) == [f"{name}.{extension}" for name in names for extension in ENDINGS]
+    assert list(files) == [f"{name}.{extension}" for name in names for extension in EXTENSIONS]
     assert [b"Enabled" in files[f"{name}.svg"] for name in names] == [False, True, True]
     assert b"Original:" in files["comparison.svg"]
     assert b"<dc:date>" not in files["original.svg"]
@@ -74,7 +74,7 @@ def test_short_run_that_ends_in_nan_is_drawn(distributed: Trajectory, ticks: int
         torques_nm=distributed.torques_nm[:ticks],
         enabled=distributed.enabled[:ticks],
     )
-    assert encoded(stacked([("", short)], strip=True), "png")
+    assert encode_figure(stacked_figure([("", short)], strip=True), "png")
 
 
 def test_many_segments_are_drawn(tmp_path: Path) -> None:
@@ -90,7 +90,9 @@ def test_many_segments_are_drawn(tmp_path: Path) -> None:
     path = tmp_path / "nine.toml"
     path.write_text(f"[run]\nduration_s = 0.1\n[election]\nrounds = 8\n{boards}", encoding="utf-8")
     scenario = load(str(path))
-    assert encoded(stacked([("", trajectory(scenario, *run_twin(scenario)))], strip=True), "png")
+    assert encode_figure(
+        stacked_figure([("", trajectory(scenario, *run_twin(scenario)))], strip=True), "png"
+    )
 
 
 def test_poses_are_equidistant_and_include_both_ends() -> None:
@@ -98,7 +100,7 @@ def test_poses_are_equidistant_and_include_both_ends() -> None:
     height_m = np.exp(-3.0 * times_s)
     joints_m = np.zeros((501, 2, 2))
     joints_m[:, 1, 1] = height_m
-    poses = evenly_apart(joints_m)
+    poses = equidistant_samples(joints_m)
     assert (poses[0], poses[-1]) == (0, 500)
     gaps_m = [height_m[a] - height_m[b] for a, b in pairwise(poses)]
     # A pose can be one sample late, which is 3 % of the remaining distance.
@@ -106,8 +108,8 @@ def test_poses_are_equidistant_and_include_both_ends() -> None:
 
 
 def test_body_at_rest_has_its_first_and_last_pose() -> None:
-    assert evenly_apart(np.zeros((5, 2, 2))) == [0, 4]
-    assert evenly_apart(np.zeros((1, 2, 2))) == [0]
+    assert equidistant_samples(np.zeros((5, 2, 2))) == [0, 4]
+    assert equidistant_samples(np.zeros((1, 2, 2))) == [0]
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,8 @@ from decmesh.plots.text_size import (
     KEY_GAP_IN,
     KEY_IN,
     legend_columns,
-    names_in,
-    rows_of,
+    legend_rows,
+    names_width_in,
     shortened,
     width_in,
     wrapped,
@@ -23,15 +23,15 @@ def test_text_width_depends_on_characters_size_and_weight() -> None:
 
 
 def test_name_column_fits_the_longest_name_and_has_a_minimum_width() -> None:
-    assert names_in(["hip"], 6.0, 0.9) == 0.9
-    assert names_in(["hip", "m" * 16], 6.0, 0.9) > width_in("m" * 16, 6.0)
+    assert names_width_in(["hip"], 6.0, 0.9) == 0.9
+    assert names_width_in(["hip", "m" * 16], 6.0, 0.9) > width_in("m" * 16, 6.0)
 
 
 @pytest.mark.parametrize("available_in", [0.3, 1.0, 2.0, 3.4, 9.0])
 def test_a_legend_has_as_many_columns_as_fit(available_in: float) -> None:
     labels = ["ankle", "m" * 16, "knee", "w" * 16, "hip"]
     columns = legend_columns(labels, 6.5, available_in)
-    rows = rows_of(labels, columns)
+    rows = legend_rows(labels, columns)
     assert 1 <= columns <= len(labels)
     assert columns * rows >= len(labels)
     if columns > 1:

@@ -21,7 +21,7 @@ from protocol.wire.frames import VERSION
 Tables = dict[str, Any]
 Change = Callable[[Tables], None]
 GIB = 1 << 30
-RED = "\x1b]0;owned\x07"
+ESCAPE_SEQUENCE = "\x1b]0;owned\x07"
 
 
 def record(opcode: int, content: bytes, length: int | None = None) -> bytes:
@@ -83,15 +83,15 @@ def scenarios() -> Iterator[tuple[str, Change]]:
         "election.period_ticks": (0, 1, 2, 10**12),
         "election.rounds": (0, 10**12, 100),
         "board.1.lumped_delay_ticks": (-1, 10**9),
-        "board.1.joint": (7, "", RED, "<b>knee</b>", "../../knee", "knee\n", "k" * 17),
+        "board.1.joint": (7, "", ESCAPE_SEQUENCE, "<b>knee</b>", "../../knee", "knee\n", "k" * 17),
         "board.1.link.mass_kg": (0, -1, 1e300, float("nan")),
         "board.1.link.length_m": (0, -1, 1e300),
         "board.1.link.com_m": (0, -1),
         "board.1.link.inertia_kg_m2": (-1, 1e300),
-        "board.1.controller": ({"class": RED, "sha256": "0" * 64}, {"class": "a:B"}),
-        "rig.name": (RED, "../../x"),
+        "board.1.controller": ({"class": ESCAPE_SEQUENCE, "sha256": "0" * 64}, {"class": "a:B"}),
+        "rig.name": (ESCAPE_SEQUENCE, "../../x"),
         "name": (7, "x" * 10_000),
-        "link_names": (["a", "b", RED], []),
+        "link_names": (["a", "b", ESCAPE_SEQUENCE], []),
     }.items():
         for value in values:
             yield setting(path, value)
@@ -105,7 +105,7 @@ def scenarios() -> Iterator[tuple[str, Change]]:
 
 
 DEEP = "[" * 200_000 + "]" * 200_000
-ABYSS = "lists in lists in lists"
+DEEP_MARKER = "lists in lists in lists"
 """Placeholder in a message body, which `rewritten` replaces with `DEEP`."""
 
 
@@ -125,7 +125,7 @@ def rewritten(source: Path, target: Path, change: Callable[[str, Tables], None])
                 numbers[channel.id] = writer.register_channel(channel.topic, "json", number)
             body = json.loads(message.data)
             change(schema.name, body)
-            text = json.dumps(body).replace(json.dumps(ABYSS), DEEP)
+            text = json.dumps(body).replace(json.dumps(DEEP_MARKER), DEEP)
             writer.add_message(numbers[channel.id], message.log_time, text.encode(), 0)
         writer.finish()
 
@@ -145,9 +145,9 @@ def nested(field: str | None) -> Callable[[str, Tables], None]:
 
     def changed(_kind: str, body: Tables) -> None:
         if field is None and "tick" in body:
-            body["more"] = ABYSS
+            body["more"] = DEEP_MARKER
         elif field in body:
-            body[field] = ABYSS
+            body[field] = DEEP_MARKER
 
     return changed
 

@@ -5,7 +5,7 @@ from functools import cache
 import numpy as np
 import pytest
 
-from decmesh.recording.arrays import NOT_HEARD, Recording
+from decmesh.recording.arrays import NOT_CONSUMED, Recording
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.trajectory import trajectory
 from protocol.robot.structure import in_line
@@ -15,7 +15,7 @@ from tests.decmesh.spools import FACTS, bad_link, opened_ns, spool, timed
 
 
 @cache
-def storm() -> Recording:
+def faulty_recording() -> Recording:
     return read_back(timed(spool("storm")))
 
 
@@ -24,13 +24,13 @@ def test_the_trajectory_is_that_of_the_records() -> None:
     records = spool("storm")
     assert records.outcome is not None
     expected = trajectory(records.scenario, records.ticks, records.outcome)
-    assert storm().trajectory.state_sha256 == expected.state_sha256
-    assert storm().trajectory.ticks == 500
+    assert faulty_recording().trajectory.state_sha256 == expected.state_sha256
+    assert faulty_recording().trajectory.ticks == 500
 
 
 def test_wall_times_are_stored_at_their_ticks() -> None:
     """`timed` places each timestamp at a fixed offset from the opening of its tick."""
-    recording, records = storm(), spool("storm")
+    recording, records = faulty_recording(), spool("storm")
     opened = np.array([opened_ns(tick) for tick in range(500)])
     assert np.array_equal(recording.opened_ns, opened)
     assert np.array_equal(recording.closed_ns, opened + 600_000)
@@ -38,12 +38,12 @@ def test_wall_times_are_stored_at_their_ticks() -> None:
     assert np.array_equal(recording.answered_ns > 0, answered)
     assert np.array_equal(recording.taken_up_ns, opened[:, None] + [100_000] * 3)
     assert np.array_equal(recording.decided_ns, opened[:, None] + [200_000] * 3)
-    assert np.array_equal(recording.said_ns, opened[:, None] + [300_000] * 3)
+    assert np.array_equal(recording.all_sent_ns, opened[:, None] + [300_000] * 3)
 
 
 def test_arrival_times_are_indexed_by_the_sending_tick() -> None:
     """The first neighbour's frame arrives 10 us after the start of the next tick."""
-    recording = storm()
+    recording = faulty_recording()
     for sender, receiver in [(1, 0), (0, 1), (1, 2)]:
         frames = recording.links[sender, receiver]
         assert np.array_equal(frames.sent_ns, recording.decided_ns[:, sender])
@@ -59,11 +59,11 @@ def test_times_without_a_report_are_zero() -> None:
     recording = read_back(
         records._replace(reports=[t for t in records.timings if t[0] != 1 or t[1].tick < 50])
     )
-    reported = (recording.said_ns[:, 1] > 0).tolist()
+    reported = (recording.all_sent_ns[:, 1] > 0).tolist()
     last = reported.index(False)
     assert 40 < last < 70
     assert not any(reported[last:])
-    assert recording.said_ns[:, [0, 2]].all()
+    assert recording.all_sent_ns[:, [0, 2]].all()
 
 
 def test_times_of_ticks_outside_the_run_are_ignored() -> None:
@@ -84,29 +84,31 @@ def test_in_process_run_has_delivery_statuses_but_no_wall_times() -> None:
         recording.opened_ns,
         recording.answered_ns,
         recording.closed_ns,
-        recording.said_ns,
+        recording.all_sent_ns,
     ):
         assert not times.any()
     assert not recording.clocks_shared
     assert recording.processes == {}
     for link, frames in recording.links.items():
-        assert np.array_equal(frames.fate, storm().links[link].fate)
+        assert np.array_equal(frames.delivery, faulty_recording().links[link].delivery)
 
 
 def test_link_history_has_statuses_sizes_and_rejections() -> None:
     recording = read_back(bad_link(corrupt=0.5))
     frames = recording.links[1, 2]
-    assert set(frames.fate.tolist()) == {
+    assert set(frames.delivery.tolist()) == {
         DeliveryStatus.HEARD,
         DeliveryStatus.CORRUPT,
         DeliveryStatus.PENDING,
     }
-    consumed = frames.fate == DeliveryStatus.HEARD
-    assert np.array_equal(frames.heard_tick, np.where(consumed, np.arange(300) + 1, NOT_HEARD))
-    assert frames.refused == {"corrupt": int((frames.fate == DeliveryStatus.CORRUPT).sum())}
+    consumed = frames.delivery == DeliveryStatus.HEARD
+    assert np.array_equal(
+        frames.consumed_tick, np.where(consumed, np.arange(300) + 1, NOT_CONSUMED)
+    )
+    assert frames.rejected == {"corrupt": int((frames.delivery == DeliveryStatus.CORRUPT).sum())}
     assert frames.sent.all()
     assert 140 * 300 < frames.bytes_sent < 160 * 300
-    assert set(recording.links) == {(a, b) for a in range(3) for b in in_line(3).near[a]}
+    assert set(recording.links) == {(a, b) for a in range(3) for b in in_line(3).adjacency[a]}
 
 
 @pytest.mark.slow

@@ -11,8 +11,8 @@ from mcap.writer import Writer
 
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
-from tests.decmesh.cli.test_recordings import typed
-from tests.decmesh.spools import by_the_wall, spool, timed
+from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import write_mcap
 
 pytestmark = pytest.mark.slow
@@ -38,19 +38,19 @@ REPORTED = 2
 """Number of corrupted files that also get a report, which takes a second to draw."""
 
 
-def spoil(rng: Random, node: Any) -> None:
+def corrupt_value(rng: Random, node: Any) -> None:
     """Replace one value within an object or list with junk, or delete one key."""
     key = rng.choice(list(node) if isinstance(node, dict) else range(len(node)))
     value = node[key]
     if isinstance(value, dict | list) and value and rng.random() < 0.7:
-        spoil(rng, value)
+        corrupt_value(rng, value)
     elif isinstance(node, dict) and rng.random() < 0.1:
         del node[key]
     else:
         node[key] = rng.choice(JUNK)
 
 
-def spoiled(rng: Random, source: Path, target: Path) -> None:
+def write_corrupted(rng: Random, source: Path, target: Path) -> None:
     with source.open("rb") as old, target.open("wb") as new:
         reader, writer = make_reader(old), Writer(new)
         messages = list(reader.iter_messages(log_time_order=False))
@@ -69,7 +69,7 @@ def spoiled(rng: Random, source: Path, target: Path) -> None:
                 numbers[channel.id] = writer.register_channel(channel.topic, "json", number)
             body = json.loads(message.data)
             if i == target_index:
-                spoil(rng, body)
+                corrupt_value(rng, body)
             data = json.dumps(body).encode()
             writer.add_message(numbers[channel.id], message.log_time, data, message.publish_time)
         writer.finish()
@@ -79,7 +79,7 @@ def spoiled(rng: Random, source: Path, target: Path) -> None:
 def source(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     settings = ("event.0.at_s=0.01", "event.1.at_s=0.02", "run.duration_s=0.03")
     lockstep = request.param == "lockstep"
-    records = timed(spool("hotplug", *settings)) if lockstep else by_the_wall(*settings)
+    records = timed(spool("hotplug", *settings)) if lockstep else realtime_spool(*settings)
     path = tmp_path_factory.mktemp("broken") / "run.mcap"
     write_mcap(records, path)
     return path
@@ -88,7 +88,7 @@ def source(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
 def outcome(*argv: str | Path) -> tuple[int, str]:
     """Run a command and return its exit code and error message."""
     try:
-        return typed(*argv).exit_code, ""
+        return invoke(*argv).exit_code, ""
     except FailedError as error:
         return error.code, str(error)
 
@@ -96,7 +96,7 @@ def outcome(*argv: str | Path) -> tuple[int, str]:
 @pytest.mark.parametrize("seed", range(6))
 def test_commands_handle_a_corrupted_value(tmp_path: Path, source: Path, seed: int) -> None:
     path = tmp_path / "run.mcap"
-    spoiled(Random(seed), source, path)
+    write_corrupted(Random(seed), source, path)
     commands = [("replay",), ("recover",), ("export", "--to", "npz")]
     commands += [("report",)] if seed < REPORTED else []
     for command in commands:

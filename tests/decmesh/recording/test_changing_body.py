@@ -7,7 +7,7 @@ import numpy as np
 from decmesh.launch.twin import Twin
 from decmesh.metrics.foot_margin import cop_m
 from decmesh.metrics.indices import controlled_variables, samples
-from decmesh.recording.changing_body import as_it_was, bodies
+from decmesh.recording.changing_body import bodies, measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
@@ -21,7 +21,7 @@ EVENTS = (
 
 
 @cache
-def played() -> tuple[Trajectory, Floats, Floats]:
+def run_with_reference() -> tuple[Trajectory, Floats, Floats]:
     """Return a run, and the plant's centre of mass and centre of pressure in each tick."""
     offsets = [f"board.{i}.link.com_forward_m={value}" for i, value in ((0, -0.02), (1, 0.03))]
     foot = "board.0.foot={ahead_m=9, behind_m=9}"
@@ -30,7 +30,7 @@ def played() -> tuple[Trajectory, Floats, Floats]:
     body = twin.lockstep.plant.body
     records, coms_m, cops_m = [], [], []
     while not twin.lockstep.plant.over:
-        twin.think()
+        twin.step_boards()
         if twin.lockstep.plant.tick >= 0:
             coms_m.append(body.chain.com_m(body.angles_rad))
         records.append(twin.lockstep.close())
@@ -41,21 +41,21 @@ def played() -> tuple[Trajectory, Floats, Floats]:
 
 
 def test_bodies_lists_each_version_with_its_first_row() -> None:
-    (first, before), (put_on, loaded), (taken_off, after) = bodies(played()[0])
+    (first, before), (put_on, loaded), (taken_off, after) = bodies(run_with_reference()[0])
     assert (first, put_on, taken_off) == (0, ON, OFF)
     masses_kg = [[board.link.mass_kg for board in boards] for boards in (before, loaded, after)]
     assert masses_kg == [[10.0, 10.0, 30.0], [10.0, 30.0, 30.0], [10.0, 10.0, 30.0]]
 
 
 def test_centre_of_mass_follows_the_changing_body() -> None:
-    run, coms_m, _ = played()
-    measured_m = as_it_was(run, np.arange(run.ticks), run.orientations_rad[:-1], com_m)
+    run, coms_m, _ = run_with_reference()
+    measured_m = measure_body(run, np.arange(run.ticks), run.orientations_rad[:-1], com_m)
     np.testing.assert_allclose(measured_m, coms_m, atol=1e-12)
     assert np.abs(measured_m - com_m(run.scenario.boards, run.orientations_rad[:-1])).max() > 0.01
 
 
 def test_body_sway_follows_the_changing_body() -> None:
-    run, coms_m, _ = played()
+    run, coms_m, _ = run_with_reference()
     (sway,) = (variable for variable in controlled_variables(run) if variable.name == "BS")
     rows = samples(run).states
     np.testing.assert_allclose(sway.values_rad, np.arctan2(*coms_m[rows].T), atol=1e-12)
@@ -65,7 +65,7 @@ def test_centre_of_pressure_matches_the_force_plate() -> None:
     """The exceptions are the two ticks whose force, from the previous tick, is that of the old
     body.
     """
-    run, _, cops_m = played()
+    run, _, cops_m = run_with_reference()
     error_m = np.abs(cop_m(run) - cops_m)[20:]
     changed = [ON - 20, OFF - 20]
     assert np.delete(error_m, changed).max() < 1e-3

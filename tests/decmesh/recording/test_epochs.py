@@ -16,7 +16,7 @@ from tests.realtime.robot import Host, RealtimeRobot
 from tests.recorded import recorded_trajectory
 
 
-def found(run: Trajectory) -> Epochs:
+def required_epochs(run: Trajectory) -> Epochs:
     elections = epochs(run)
     assert elections is not None
     return elections
@@ -33,7 +33,7 @@ def test_original_controller_has_no_epochs() -> None:
 
 def test_an_epoch_counts_once_its_last_round_has_run() -> None:
     for duration_s, expected in ((0.102, 1), (0.103, 2)):
-        elections = found(run("paper", f"run.duration_s={duration_s}"))
+        elections = required_epochs(run("paper", f"run.duration_s={duration_s}"))
         assert elections.number.tolist() == list(range(expected))
         assert elections.latch_tick.tolist() == [2, 102][:expected]
 
@@ -41,7 +41,7 @@ def test_an_epoch_counts_once_its_last_round_has_run() -> None:
 @pytest.mark.slow
 def test_known_after_matches_a_naive_implementation(lossy: Trajectory) -> None:
     """Compare with a naive implementation that goes board by board and round by round."""
-    elections, rounds = found(lossy), lossy.scenario.election.rounds
+    elections, rounds = required_epochs(lossy), lossy.scenario.election.rounds
     for row, first in enumerate(elections.first_tick):
         began = list(zip(lossy.urgency[first], lossy.candidate[first], strict=True))
         maximum = max(began)
@@ -57,7 +57,7 @@ def test_known_after_matches_a_naive_implementation(lossy: Trajectory) -> None:
 
 @pytest.mark.slow
 def test_all_agree_when_the_last_member_knows(lossy: Trajectory) -> None:
-    elections = found(lossy)
+    elections = required_epochs(lossy)
     last = elections.known_after.max(axis=1)
     never = (elections.known_after == NOT_KNOWN).any(axis=1)
     assert np.array_equal(elections.agreed_after, np.where(never, NOT_KNOWN, last))
@@ -65,7 +65,7 @@ def test_all_agree_when_the_last_member_knows(lossy: Trajectory) -> None:
 
 @pytest.mark.slow
 def test_an_unplugged_board_is_not_a_member() -> None:
-    elections = found(run("hotplug", "run.duration_s=6"))
+    elections = required_epochs(run("hotplug", "run.duration_s=6"))
     away = (elections.first_tick >= 3000) & (elections.first_tick < 5000)
     assert not elections.members[away, 2].any()
     assert elections.members[~away & (elections.first_tick < 3000)].all()
@@ -78,7 +78,7 @@ def test_an_unplugged_board_is_not_a_member() -> None:
 def test_tied_urgencies_go_to_the_higher_board(lossy: Trajectory) -> None:
     tied = replace(lossy, urgency=np.ones_like(lossy.urgency))
     boards = np.broadcast_to(np.arange(3), lossy.candidate.shape)
-    elections = found(replace(tied, candidate=boards))
+    elections = required_epochs(replace(tied, candidate=boards))
     assert (elections.known_after[:, 2] == 0).all()
     assert (elections.known_after[:, :2] == NOT_KNOWN).all()
 
@@ -102,7 +102,7 @@ def test_in_realtime_a_board_may_be_some_ticks_ahead(ticks: int) -> None:
     np.testing.assert_array_equal(shifted.w_rad, exact.w_rad)
 
 
-def told(scenario: Scenario, ticks: int, seed: int) -> Trajectory:
+def random_run(scenario: Scenario, ticks: int, seed: int) -> Trajectory:
     """Return a synthetic run with random election data.
 
     Boards join and leave at any time and begin epochs a few ticks early or late. Many urgencies are
@@ -144,7 +144,7 @@ Row = tuple[int, int, int, list[bool], list[float], list[int], int, list[bool]]
 """The fields of one epoch, in the order of `Epochs`."""
 
 
-def walked(run: Trajectory) -> list[Row]:
+def reference_epochs(run: Trajectory) -> list[Row]:
     """Apply the rules of `epochs` naively, one board and one tick at a time."""
     election, cadence = run.scenario.election, cadence_of(run.scenario)
     period, rounds = election.period_ticks, election.rounds
@@ -216,8 +216,8 @@ def test_epochs_with_changing_members_match_a_naive_implementation(
 ) -> None:
     """This includes runs that end in the middle of an epoch."""
     scenario = load("paper", settings)
-    run = told(scenario, 8 * scenario.election.period_ticks + 3 * seed, seed)
-    elections, expected = found(run), walked(run)
+    run = random_run(scenario, 8 * scenario.election.period_ticks + 3 * seed, seed)
+    elections, expected = required_epochs(run), reference_epochs(run)
     assert not elections.crashed.any()
     names = [field.name for field in fields(Epochs) if field.name != "crashed"]
     for index, name in enumerate(names):

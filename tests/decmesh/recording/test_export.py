@@ -11,7 +11,7 @@ from pyarrow import parquet
 from decmesh.recording.reading import read_recording
 from decmesh.recording.table_files import Table, write_tables
 from protocol.robot.events import event_of, tag_of
-from protocol.robot.named_events import named
+from protocol.robot.named_events import fields_with_names
 from tests.decmesh.spools import spool, timed
 from tests.recorded import tables, write_mcap
 
@@ -36,7 +36,7 @@ def test_an_event_has_a_column_for_each_of_its_fields_and_names_boards(events: T
         assert (row.pop("tick"), row.pop("what")) == (tick, tag_of(event))
         assert row.pop("time_s") == pytest.approx(tick / 1000)
         assert event_of(json.loads(row.pop("event_json"))) == event
-        expected = named(event, records.scenario)
+        expected = fields_with_names(event, records.scenario)
         expected.update(expected.pop("changes", {}))
         assert set(row) == set(expected)
         for name in set(row) - {"pairs", "sides"}:

@@ -29,7 +29,7 @@ def test_digest_ignores_wall_times_and_the_rig() -> None:
     assert logical_sha256(other) == logical_sha256(records)
 
 
-def counted(counter: str, tick: int) -> str:
+def digest_with_increment(counter: str, tick: int) -> str:
     """Return the digest after incrementing the counter that the knee reports in a tick."""
     records = spool()
     ticks = list(records.ticks)
@@ -46,7 +46,7 @@ def test_digest_ignores_only_the_rejection_counters() -> None:
     counters = {decode(TorqueFrame, spool().ticks[i].answers[1]).counter: i for i in range(14)}
     for counter, tick in counters.items():
         name = COUNTERS[counter]
-        same = counted(name, tick) == logical_sha256(spool())
+        same = digest_with_increment(name, tick) == logical_sha256(spool())
         assert same == name.startswith("refused_"), name
 
 

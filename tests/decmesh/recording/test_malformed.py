@@ -24,7 +24,7 @@ from tests.recorded import write_mcap
 pytestmark = pytest.mark.slow
 
 GIB = 1 << 30
-OPENS = """
+COMMAND_SCRIPT = """
 import json, os, resource, sys, time
 from pathlib import Path
 from decmesh.cli.application import app_for
@@ -47,9 +47,9 @@ for file in sorted(Path(sys.argv[1]).iterdir()):
 """
 
 
-def opened(folder: Path) -> dict[tuple[str, str], tuple[int, str, float]]:
+def run_commands(folder: Path) -> dict[tuple[str, str], tuple[int, str, float]]:
     """Run each command on each file; return its exit code, message and CPU time in seconds."""
-    script = OPENS.format(gib=GIB)
+    script = COMMAND_SCRIPT.format(gib=GIB)
     command = [sys.executable, "-c", script, str(folder)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
@@ -67,7 +67,7 @@ def genuine(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def check(folder: Path, names: list[str], *, files: int) -> None:
     """Assert that every command rejects every file quickly and with one line."""
-    results = opened(folder)
+    results = run_commands(folder)
     assert len(results) == files * 4
     for (file, command), (code, line, cpu_s) in results.items():
         context: Any = (names[int(Path(file).stem)], command, line)

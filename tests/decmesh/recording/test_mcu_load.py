@@ -26,14 +26,14 @@ def chunk_of(counts, board=1):
     return SimpleNamespace(records=SimpleNamespace(reports=reports, ticks=[]))
 
 
-def summed_up(counts, ticks=ALL_TICKS):
+def knee_load(counts, ticks=ALL_TICKS):
     builder = McuLoadBuilder(load("paper", BUDGET), ticks)
     builder.add(chunk_of(counts))
     return builder.finish()["knee"]
 
 
 def test_percentiles_overruns_memory_and_profile():
-    knee = summed_up([500] * 97 + [1000, 1001, 2500])
+    knee = knee_load([500] * 97 + [1000, 1001, 2500])
     assert (knee.load_p50, knee.load_p99, knee.load_max) == (0.5, 1.001, 2.5)
     assert (knee.ticks, knee.overruns, knee.first_overrun_tick) == (100, 2, 98)
     assert (knee.flash_bytes, knee.ram_bytes, knee.stack_bytes) == (50_000, 40_000, 99)
@@ -42,7 +42,7 @@ def test_percentiles_overruns_memory_and_profile():
 
 
 def test_a_time_range_counts_only_its_ticks():
-    knee = summed_up([2000] * 30 + [500] * 15 + [2000] * 30, range(30, 45))
+    knee = knee_load([2000] * 30 + [500] * 15 + [2000] * 30, range(30, 45))
     assert (knee.ticks, knee.overruns, knee.load_max) == (15, 0, 0.5)
 
 

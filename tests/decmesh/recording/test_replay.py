@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.recording.replay.torque_comparison import NOTHING, REFUSED
+from decmesh.recording.replay.torque_comparison import NOTHING, REJECTION_COUNTERS
 from decmesh.scenario.load import load
 from module_agent.assembly import build_board
 from plant_server.session.record import FELL, Outcome, TickRecord
@@ -77,7 +77,7 @@ def test_a_run_that_stops_right_after_a_death_replays(how, midway):
 
 
 @cache
-def hunted(seed: int) -> Spool:
+def randomised_spool(seed: int) -> Spool:
     """Return the recording of a randomised test run.
 
     Boards die in the middle of a tick, freeze and return without a command. Frames are waived,
@@ -85,7 +85,7 @@ def hunted(seed: int) -> Spool:
     blind sensors are left out, because they are local to a board and not recorded.
     """
     fault_plan = plan(seed)
-    robot = Robot(fault_plan._replace(rates=fault_plan.rates._replace(blindness=0.0)))
+    robot = Robot(fault_plan._replace(rates=fault_plan.rates._replace(bad_readings=0.0)))
     ticks = [robot.tick() for _ in range(fault_plan.faulty_ticks)]
     return spool()._replace(
         scenario=fault_plan.scenario,
@@ -98,13 +98,18 @@ def hunted(seed: int) -> Spool:
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_randomised_runs_are_reproduced(seed: int) -> None:
-    assert first_difference(hunted(seed)) is None
+    assert first_difference(randomised_spool(seed)) is None
 
 
 @pytest.mark.slow
 def test_randomised_runs_cover_the_relevant_events() -> None:
     """Otherwise the previous test would be vacuous."""
-    seen = {tag_of(event) for seed in SEEDS for tick in hunted(seed).ticks for event in tick.events}
+    seen = {
+        tag_of(event)
+        for seed in SEEDS
+        for tick in randomised_spool(seed).ticks
+        for event in tick.events
+    }
     commands = {"link", "heal", "reference", "push", "unplug", "plug"}
     assert seen >= commands | {"admitted", "gone", "gone_midway", "excused", "energy_lost_j"}
 
@@ -149,7 +154,7 @@ def test_a_changed_value_is_detected_in_its_tick(
     difference = first_difference(changed(spool(), 0, change))
     assert difference is not None
     assert difference.tick == 0
-    assert difference.what.startswith(name)
+    assert difference.name.startswith(name)
     assert repr(difference.recorded) != repr(difference.replayed)
     assert str(difference).startswith(f"tick 0: {name}")
 
@@ -163,14 +168,14 @@ def test_a_change_in_the_last_bit_is_detected() -> None:
 
     difference = first_difference(changed(spool(), 123, change))
     assert difference is not None
-    assert (difference.tick, difference.what) == (123, "angles_rad of knee")
+    assert (difference.tick, difference.name) == (123, "angles_rad of knee")
 
 
 def test_a_missing_tick_is_detected() -> None:
     whole = spool()
     difference = first_difference(whole._replace(ticks=whole.ticks[:50] + whole.ticks[51:]))
     assert difference is not None
-    assert (difference.what, difference.recorded, difference.replayed) == ("tick", 41, 40)
+    assert (difference.name, difference.recorded, difference.replayed) == ("tick", 41, 40)
 
 
 @pytest.mark.parametrize(
@@ -193,7 +198,7 @@ def test_an_impossible_event_is_reported(event: Event) -> None:
     )
     assert difference is not None
     assert (difference.tick, difference.replayed) == (20, NOTHING)
-    assert difference.what.startswith("event")
+    assert difference.name.startswith("event")
 
 
 @pytest.mark.parametrize(
@@ -211,7 +216,7 @@ def test_the_outcome_is_compared(change: dict[str, object], name: str) -> None:
         spool()._replace(outcome=Outcome(**{**outcome._asdict(), **change}))
     )
     assert difference is not None
-    assert difference.what == name
+    assert difference.name == name
 
 
 def test_a_shortened_run_marked_complete_is_detected() -> None:
@@ -224,7 +229,7 @@ def test_a_shortened_run_marked_complete_is_detected() -> None:
     )
     difference = first_difference(whole._replace(ticks=half, outcome=outcome))
     assert difference is not None
-    assert difference.what == "the run is over"
+    assert difference.name == "the run is over"
     assert (
         first_difference(whole._replace(ticks=half, outcome=outcome._replace(ending="stopped")))
         is None
@@ -251,4 +256,4 @@ def test_rejection_counters_are_not_compared() -> None:
     for tick in range(14):
         frame = decode(TorqueFrame, spool().ticks[tick + 10].answers[1])
         difference = first_difference(changed(spool(), tick, in_frame(counted=frame.counted + 3)))
-        assert (difference is None) == (frame.counter in REFUSED)
+        assert (difference is None) == (frame.counter in REJECTION_COUNTERS)

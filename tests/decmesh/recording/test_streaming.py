@@ -16,15 +16,15 @@ from decmesh.recording.replay import window
 from decmesh.recording.table_files import write_tables
 from decmesh.recording.time_range import TimeRange
 from decmesh.tabular import columns
-from tests.decmesh.cli.test_recordings import read_csv, spooled, typed
-from tests.decmesh.spools import by_the_wall, spool, timed
+from tests.decmesh.cli.test_recordings import invoke, read_csv, write_spool_file
+from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import replay, tables, write_mcap
 
 pytestmark = pytest.mark.slow
 
 RUNS = {
     "storm": lambda: timed(spool("storm")),
-    "realtime": by_the_wall,
+    "realtime": realtime_spool,
     "support": lambda: spool("tilt", "run.duration_s=0.4", "event.0.at_s=0.05"),
 }
 
@@ -39,22 +39,25 @@ def shrink(monkeypatch):
 
 
 def exported(folder, *options):
-    typed("export", folder, "--to", "csv", *options)
+    invoke("export", folder, "--to", "csv", *options)
     return read_csv(folder / "ticks.csv")
 
 
 @pytest.mark.parametrize("name", RUNS)
 def test_small_chunks_give_the_same_tables_and_replay(name, tmp_path, monkeypatch):
     write_mcap(RUNS[name](), tmp_path / "run.mcap")
-    expected, verified = tables(read_recording(tmp_path))["ticks"], typed("replay", tmp_path).stdout
+    expected, verified = (
+        tables(read_recording(tmp_path))["ticks"],
+        invoke("replay", tmp_path).stdout,
+    )
     timing = load(tmp_path).summary["realtime"]
     shrink(monkeypatch)
     monkeypatch.setattr(export, "CELLS_PER_BLOCK", 100)
     write_mcap(RUNS[name](), tmp_path / "run.mcap")
-    typed("export", tmp_path, "--to", "npz")
+    invoke("export", tmp_path, "--to", "npz")
     with np.load(tmp_path / "ticks.npz") as arrays:
         np.testing.assert_equal(dict(arrays), expected)
-    assert typed("replay", tmp_path, "--python-boards").stdout == verified
+    assert invoke("replay", tmp_path, "--python-boards").stdout == verified
     assert load(tmp_path).summary["realtime"] == timing
 
 
@@ -95,11 +98,11 @@ def test_an_empty_time_range_is_rejected(start_s, end_s, tmp_path):
 
 
 def test_a_realtime_replay_needs_only_recent_frames(monkeypatch):
-    expected = replay(by_the_wall())
+    expected = replay(realtime_spool())
     shrink(monkeypatch)
     for name, value in (("LOOKAHEAD_TICKS", 80), ("HISTORY_TICKS_MIN", 120), ("HISTORY_S", 0)):
         monkeypatch.setattr(window, name, value)
-    assert replay(by_the_wall()) == expected
+    assert replay(realtime_spool()) == expected
 
 
 def test_the_pipeline_retains_no_ticks(tmp_path, monkeypatch):
@@ -109,11 +112,13 @@ def test_the_pipeline_retains_no_ticks(tmp_path, monkeypatch):
     monkeypatch.setattr("plant_server.spool.spool.PART_RECORDS", 16)
     peaks = []
     for ticks in (20, 300, 1300):  # The first run imports modules and fills caches.
-        file = spooled(spool("paper", f"run.duration_s={ticks / 1000}"), tmp_path / str(ticks))
+        file = write_spool_file(
+            spool("paper", f"run.duration_s={ticks / 1000}"), tmp_path / str(ticks)
+        )
         tracemalloc.start()
         try:
-            typed("recover", file)
-            assert json.loads(typed("replay", file.parent, "--json").stdout)["identical"]
+            invoke("recover", file)
+            assert json.loads(invoke("replay", file.parent, "--json").stdout)["identical"]
             peaks.append(tracemalloc.get_traced_memory()[1])
         finally:
             tracemalloc.stop()

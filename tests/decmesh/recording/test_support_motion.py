@@ -8,7 +8,7 @@ import pytest
 from decmesh.launch.twin import Twin
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.trajectory import trajectory
-from decmesh.report.sections.event_timeline import happenings, timeline
+from decmesh.report.sections.event_timeline import event_entries, timeline
 from decmesh.scenario.load import load
 from plant_server.body.body import Body
 from plant_server.session.record import TickRecord
@@ -92,7 +92,7 @@ def test_a_level_support_is_none_and_changes_nothing() -> None:
 @pytest.mark.slow
 def test_support_motion_appears_in_event_text_and_timeline() -> None:
     motion = run("paper", *SETTINGS)
-    text = " | ".join(entry.words for entry in happenings(motion))
+    text = " | ".join(entry.text for entry in event_entries(motion))
     assert "the support begins to tilt, 2°, a cycle of a PRTS of 80 states in 1.6 s" in text
     assert "the support begins to move forward, 2 cm, as a ramp of 0.3 s" in text
     assert "trunk: wrench applied 0.25 m from its joint, +20 N up, as a ramp of 0.1 s" in text

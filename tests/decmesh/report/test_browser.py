@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from decmesh.report.compose import compose, write
-from decmesh.report.runs import look_at
+from decmesh.report.runs import analyse_recording
 from tests.decmesh.browser import PROGRAM, Browser
 from tests.decmesh.recordings import long_names, recording, run, unfinished
 
@@ -14,22 +14,22 @@ pytestmark = [
     pytest.mark.slow,
     pytest.mark.skipif(PROGRAM is None, reason="needs chromium (Debian: apt-get install chromium)"),
 ]
-TELEPHONE, DESK = 400, 1280
+PHONE, DESKTOP = 400, 1280
 
 
 @pytest.fixture(scope="module")
 def page(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A report of two runs, with awkward names and one killed in-process run."""
     folder = tmp_path_factory.mktemp("report")
-    first = look_at(recording(run(long_names(folder))), "<img src=x> & co", 1)
+    first = analyse_recording(recording(run(long_names(folder))), "<img src=x> & co", 1)
     second = recording(run("paper", "run.duration_s=0.5"), timed=False)
-    runs = [first, look_at(unfinished(second), "twin", 2)]
+    runs = [first, analyse_recording(unfinished(second), "twin", 2)]
     page, pictures = compose(runs)
     pictures.draw()
     return write(page, pictures, folder)[0]
 
 
-@pytest.fixture(scope="module", params=[TELEPHONE, DESK])
+@pytest.fixture(scope="module", params=[PHONE, DESKTOP])
 def browser(
     request: pytest.FixtureRequest, page: Path, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Browser]:
@@ -66,7 +66,7 @@ def test_the_page_is_not_wider_than_the_window(browser: Browser) -> None:
 
 def test_no_element_overflows_on_a_phone(browser: Browser) -> None:
     """No table or picture is wider than its container, even with long names."""
-    if browser.width > TELEPHONE:
+    if browser.width > PHONE:
         pytest.skip("applies only at phone width")
     browser.evaluate("[...document.querySelectorAll('details')].forEach(d => d.open = true) || 1")
     wider = "e => e.clientWidth > 0 && e.scrollWidth > e.clientWidth + 1"
@@ -82,7 +82,7 @@ def test_a_wide_picture_is_enlarged_when_it_is_touched(browser: Browser) -> None
     widths = browser.evaluate(
         f"{container}.focus() || [{container}.scrollWidth, {container}.clientWidth]"
     )
-    assert (widths[0] > widths[1]) == (browser.width == TELEPHONE)
+    assert (widths[0] > widths[1]) == (browser.width == PHONE)
     browser.evaluate(f"{container}.blur() || 1")
 
 
@@ -107,7 +107,7 @@ def test_markup_in_names_is_escaped(browser: Browser) -> None:
 def test_the_verdicts_are_on_the_first_screen(browser: Browser) -> None:
     top = "document.querySelector('%s').getBoundingClientRect().top + scrollY"
     assert browser.evaluate(top % ".headlines") < 800
-    if browser.width == DESK:
+    if browser.width == DESKTOP:
         assert browser.evaluate(top % "#motion img") < 800
 
 

@@ -18,7 +18,7 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.report.compose import PICTURES, REPORT, compose, write
 from decmesh.report.page import Figure, Page, PageTable
 from decmesh.report.pictures import Pictures
-from decmesh.report.runs import look_at
+from decmesh.report.runs import analyse_recording
 from decmesh.report.sections.links import NO_SHARED_CLOCK, traffic
 from decmesh.report.sections.motion_and_elections import motion, one_epoch
 from decmesh.report.sections.run_table import NO_WALL_TIME
@@ -33,7 +33,7 @@ pytestmark = pytest.mark.slow
 BYTES_MAX = 5_000_000
 
 
-def cut(trajectory: Trajectory, ticks: int) -> Trajectory:
+def truncated(trajectory: Trajectory, ticks: int) -> Trajectory:
     """Return the first ticks of a run."""
     names = ("torques_nm", "controlled_rad", "state", "enabled", "epoch", "round", "urgency")
     return replace(
@@ -61,12 +61,12 @@ def figures(page: Page) -> dict[str, list[str]]:
 
 
 @pytest.fixture(scope="module")
-def storm() -> Page:
+def faulty_page() -> Page:
     return page_of(recording(run("storm")))
 
 
 @pytest.fixture(scope="module")
-def three() -> Page:
+def comparison() -> Page:
     """Three runs: incomplete without a shared clock, without elections, and in-process."""
     lossy = recording(run("lossy", "run.duration_s=0.5"))
     return page_of(
@@ -76,63 +76,63 @@ def three() -> Page:
     )
 
 
-def test_every_figure_and_table_has_a_caption(storm: Page) -> None:
-    blocks = [block for section in storm.sections for block in section.blocks]
+def test_every_figure_and_table_has_a_caption(faulty_page: Page) -> None:
+    blocks = [block for section in faulty_page.sections for block in section.blocks]
     captions = [block.reading for block in blocks if isinstance(block, Figure | PageTable)]
     assert len(captions) > 15
     for caption in captions:
         assert caption.endswith(".")
 
 
-def test_report_has_all_sections(storm: Page) -> None:
-    anchors = [section.anchor for section in storm.sections]
+def test_report_has_all_sections(faulty_page: Page) -> None:
+    anchors = [section.anchor for section in faulty_page.sections]
     assert anchors == [
         "motion", "elections", "epoch", "agreement", "links", "time", "plugs", "happenings",
         "glance",
     ]  # fmt: skip
-    assert len(titles(storm)) == len(set(titles(storm)))
-    (warning,) = storm.openings[0].warnings
+    assert len(titles(faulty_page)) == len(set(titles(faulty_page)))
+    (warning,) = faulty_page.openings[0].warnings
     assert "elections failed" in warning
 
 
-def test_comparison_shows_runs_side_by_side(three: Page) -> None:
-    (differences,) = three.sections[1].blocks
+def test_comparison_shows_runs_side_by_side(comparison: Page) -> None:
+    (differences,) = comparison.sections[1].blocks
     assert isinstance(differences, PageTable)
     values = {row[0]: row[1:] for row in differences.rows}
     assert values["recording"] == ["run 1", "run 2", "run 3"]
     assert values["scenario"] == ["lossy", "paper", "paper"]
     assert values["election.enabled"] == ["true", "false", "true"]
-    (details,) = three.sections[-1].blocks
+    (details,) = comparison.sections[-1].blocks
     assert isinstance(details, PageTable)
     assert differences.header == details.header == ["", "run 1", "run 2", "run 3"]
-    labels = figures(three)
+    labels = figures(comparison)
     assert labels["Elections over time"] == ["run 1", "run 2", "run 3"]
     assert labels["One epoch, frame by frame"] == ["run 1", "run 3"]
     assert labels["Wall time per tick"] == ["run 1", "run 2"]
-    assert "run 2: Elections are disabled" in three.html()
+    assert "run 2: Elections are disabled" in comparison.html()
 
 
-def test_in_process_run_has_a_remark_instead_of_wall_times(three: Page) -> None:
+def test_in_process_run_has_a_remark_instead_of_wall_times(comparison: Page) -> None:
     """The remark appears once each for decision times, link latency and tick durations."""
-    assert three.html().count(f"run 3: {NO_WALL_TIME}") == 3
-    timed = [labels for title, labels in figures(three).items() if "time" in title.lower()]
+    assert comparison.html().count(f"run 3: {NO_WALL_TIME}") == 3
+    timed = [labels for title, labels in figures(comparison).items() if "time" in title.lower()]
     assert len(timed) > 1
     assert [labels for labels in timed if "run 3" in labels] == [["run 1", "run 2", "run 3"]]
 
 
-def test_run_without_a_shared_clock_has_a_remark_instead_of_link_latency(three: Page) -> None:
-    assert f"run 1: {NO_SHARED_CLOCK}" in three.html()
-    assert figures(three)["Link latency"] == ["run 2"]
+def test_run_without_a_shared_clock_has_a_remark_instead_of_link_latency(comparison: Page) -> None:
+    assert f"run 1: {NO_SHARED_CLOCK}" in comparison.html()
+    assert figures(comparison)["Link latency"] == ["run 2"]
 
 
 def test_on_time_late_and_lost_columns_are_shown_even_if_zero() -> None:
     recorded = recording(run("paper", "run.duration_s=0.3"))
     links = {
-        pair: replace(link, fate=np.full_like(link.fate, DeliveryStatus.CUT))
+        pair: replace(link, delivery=np.full_like(link.delivery, DeliveryStatus.CUT))
         for pair, link in recorded.links.items()
     }
     blocks = traffic(
-        [look_at(replace(recorded, links=links), "run")], Pictures(several=False)
+        [analyse_recording(replace(recorded, links=links), "run")], Pictures(several=False)
     ).blocks
     (table,) = (
         block
@@ -142,8 +142,8 @@ def test_on_time_late_and_lost_columns_are_shown_even_if_zero() -> None:
     assert table.header == ["link", "sent", "on time", "late", "lost", "cut", "bytes", "rejected"]
 
 
-def test_incomplete_recording_has_a_warning(three: Page) -> None:
-    warning = three.warnings[0]
+def test_incomplete_recording_has_a_warning(comparison: Page) -> None:
+    warning = comparison.warnings[0]
     assert "lossy (run 1) is incomplete" in warning
     assert "tick 500 (0.5 s)" in warning
 
@@ -161,7 +161,7 @@ def test_the_same_recording_gives_the_same_page() -> None:
 def test_published_values_appear_only_for_the_papers_experiment(
     settings: list[str], published: int
 ) -> None:
-    reported = look_at(recording(run("paper", *settings)), "run")
+    reported = analyse_recording(recording(run("paper", *settings)), "run")
     pictures = Pictures(several=False)
     page = Page("", "", [motion([reported], pictures)])
     html = page.html()
@@ -184,7 +184,7 @@ def test_chatter_is_reported_in_the_opening_and_the_details() -> None:
 @pytest.mark.parametrize("ticks", [0, 1, 2, 3])
 def test_very_short_run_is_reported(ticks: int) -> None:
     """An election of two rounds needs three ticks."""
-    page = page_of(recording(cut(run("paper", "run.duration_s=0.5"), ticks)), drawn=True)
+    page = page_of(recording(truncated(run("paper", "run.duration_s=0.5"), ticks)), drawn=True)
     assert ("One epoch, frame by frame" in titles(page)) == (ticks > 2)
     assert page.html()
 
@@ -208,7 +208,7 @@ def test_report_of_ten_boards_and_100_s_is_within_the_size_limit(tmp_path: Path)
 
 
 def test_epoch_is_selectable_and_a_missing_one_is_rejected() -> None:
-    reported = look_at(recording(run("lossy", "run.duration_s=0.5")), "run")
+    reported = analyse_recording(recording(run("lossy", "run.duration_s=0.5")), "run")
     chosen = [Pictures(several=False) for _ in range(5)]
     for number, pictures in enumerate(chosen):
         one_epoch([reported], pictures, number)
@@ -220,7 +220,7 @@ def test_epoch_is_selectable_and_a_missing_one_is_rejected() -> None:
 
 
 def test_each_picture_is_written_as_svg_and_png(tmp_path: Path) -> None:
-    composed = compose([look_at(recording(run("lossy", "run.duration_s=0.5")), "run")])
+    composed = compose([analyse_recording(recording(run("lossy", "run.duration_s=0.5")), "run")])
     composed[1].draw()
     page, *pictures = write(*composed, tmp_path)
     assert page == tmp_path / REPORT
@@ -248,7 +248,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     scenario = load("lossy", ["run.duration_s=0.3"])
     runs.run(scenario, path, twin=True, watch=LaunchWatch(lambda _tick: None, lambda _line: None))
     source = RecordSource(path / SPOOL)
-    result = results.summed_up(source, collect(source))
+    result = results.summarise_run(source, collect(source))
     assert result is not None
     assert len(list(results.write(result, path, lambda _tick: None))) == 2
     return path

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from decmesh.recording.arrays import Recording
-from decmesh.report.differences import Trait, differences, names_of
+from decmesh.report.differences import Trait, differences, run_labels
 from tests.decmesh.recordings import recording, run
 
 pytestmark = pytest.mark.slow
@@ -14,20 +14,20 @@ pytestmark = pytest.mark.slow
 SHORT = "run.duration_s=0.1"
 
 
-def told(*recordings: Recording) -> dict[str, Sequence[str]]:
+def trait_values(*recordings: Recording) -> dict[str, Sequence[str]]:
     return {trait.name: trait.values for trait in differences(recordings)}
 
 
 def test_identical_runs_have_no_differences() -> None:
     recorded = recording(run("paper", SHORT))
-    assert told(recorded, recorded, recorded) == {}
-    assert names_of([], ["a", "b"]) == ["a", "b"]
+    assert trait_values(recorded, recorded, recorded) == {}
+    assert run_labels([], ["a", "b"]) == ["a", "b"]
 
 
 def test_a_value_is_named_by_its_key_and_its_joint() -> None:
     first = recording(run("paper", SHORT))
     second = recording(run("paper", SHORT, "run.seed=7", "board.1.servo.kd_nm_s_rad=20"))
-    assert told(first, second) == {
+    assert trait_values(first, second) == {
         "run.seed": ("1", "7"),
         "board.knee.servo.kd_nm_s_rad": (
             str(first.trajectory.scenario.boards[1].servo.kd_nm_s_rad),
@@ -39,7 +39,7 @@ def test_a_value_is_named_by_its_key_and_its_joint() -> None:
 def test_events_and_link_faults_are_traits() -> None:
     pushed = recording(run("push", *(f"event.{i}.at_s=0.0{5 + i}" for i in range(3)), SHORT))
     lossy = recording(run("lossy", SHORT))
-    values = told(pushed, lossy)
+    values = trait_values(pushed, lossy)
     assert values["scenario"] == ("push", "lossy")
     (push,) = (name for name in values if name.startswith("at 0.05 s, "))
     assert values[push] == ("yes", "-")
@@ -51,7 +51,7 @@ def test_library_version_is_a_trait() -> None:
     first = recording(run("paper", SHORT))
     versions = {**first.facts.get("versions", {}), "numpy": "1.0"}
     other = {**first.facts, "versions": versions}
-    values = told(first, replace(first, facts=other))
+    values = trait_values(first, replace(first, facts=other))
     assert values["version of numpy"][1] == "1.0"
 
 
@@ -76,4 +76,4 @@ def test_library_version_is_a_trait() -> None:
     ],
 )
 def test_runs_are_labelled_by_their_differences(traits: list[Trait], names: list[str]) -> None:
-    assert names_of(traits, ["a", "b", "c"]) == names
+    assert run_labels(traits, ["a", "b", "c"]) == names

@@ -7,7 +7,7 @@ import pytest
 from decmesh.report.compose import compose
 from decmesh.report.opening import opening
 from decmesh.report.page import PageTable
-from decmesh.report.runs import look_at
+from decmesh.report.runs import analyse_recording
 from decmesh.text.abbreviations import explained
 from protocol.robot.events import Departure
 from tests.decmesh.recordings import recording, run
@@ -17,7 +17,7 @@ FALLS = ("hotplug-limp", 'event=[{at_s=0.0, do="unplug", joint="knee"}]')
 
 
 def reported(trajectory):
-    return look_at(recording(trajectory), "folder")
+    return analyse_recording(recording(trajectory), "folder")
 
 
 def values(trajectory):

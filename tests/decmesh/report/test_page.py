@@ -14,7 +14,7 @@ from decmesh.report.page import (
     Section,
 )
 
-NASTY = "<script>alert('x')</script> & \"co\" ${oops}"
+MARKUP = "<script>alert('x')</script> & \"co\" ${oops}"
 IMAGE = Image("picture", "", b"<svg/>", b"pixels")
 TABLE = PageTable("Numbers", "Read it so.", ["name", "value"], [["one", "1"], ["two", "2"]])
 
@@ -24,11 +24,17 @@ def page(*blocks: Figure | PageTable | Remark, title: str = "Run") -> str:
 
 
 def test_names_are_escaped_everywhere() -> None:
-    image = replace(IMAGE, label=NASTY)
-    table = PageTable(NASTY, NASTY, [NASTY, NASTY], [[NASTY, NASTY]], notes=[(NASTY, NASTY)])
-    blocks: list[Block] = [Figure(NASTY, NASTY, [image, image]), table, replace(table, folded=True)]
+    image = replace(IMAGE, label=MARKUP)
+    table = PageTable(
+        MARKUP, MARKUP, [MARKUP, MARKUP], [[MARKUP, MARKUP]], notes=[(MARKUP, MARKUP)]
+    )
+    blocks: list[Block] = [
+        Figure(MARKUP, MARKUP, [image, image]),
+        table,
+        replace(table, folded=True),
+    ]
     html = Page(
-        NASTY, NASTY, [Section(NASTY, NASTY, [*blocks, Remark(NASTY)])], [NASTY], NASTY
+        MARKUP, MARKUP, [Section(MARKUP, MARKUP, [*blocks, Remark(MARKUP)])], [MARKUP], MARKUP
     ).html()
     assert "<script" not in html
     assert '"co"' not in html
@@ -65,7 +71,9 @@ def test_a_name_that_repeats_is_written_once() -> None:
 
 
 def test_numbers_that_repeat_are_all_written() -> None:
-    table = PageTable("Times", "So.", ["s", "what"], [["1", "a"], ["1", "b"]], texts=frozenset({1}))
+    table = PageTable(
+        "Times", "So.", ["s", "what"], [["1", "a"], ["1", "b"]], text_columns=frozenset({1})
+    )
     assert page(table).count('<td class="n">1</td>') == 2
 
 

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from decmesh.live.recorded_run import RecordedRun
-from decmesh.plots.figures import encoded
+from decmesh.plots.figures import encode_figure
 from decmesh.recording.time_range import TimeRange
 from decmesh.report.compose import compose
 from decmesh.report.runs import read_runs
@@ -33,11 +33,11 @@ def runs(folder):
 
 def figure(run, name):
     _page, pictures = compose([run], epoch=40)
-    return pictures.makes[[image.name for image in pictures.images].index(name)]()
+    return pictures.factories[[image.name for image in pictures.images].index(name)]()
 
 
 def test_an_epoch_is_drawn_as_in_the_whole_run(runs):
-    whole, part = (encoded(figure(run, "epoch"), "png") for run in runs)
+    whole, part = (encode_figure(figure(run, "epoch"), "png") for run in runs)
     assert whole == part
 
 
@@ -45,10 +45,10 @@ def test_axes_and_events_cover_the_range(runs):
     whole, part = runs
     for axes in (figure(part, "motion").axes[0], *figure(part, "elections").axes):
         assert axes.get_xlim() == pytest.approx((3.05, 6.0))
-    assert min(span.first_tick for span in part.happened) == 3050
-    assert max(span.end_tick for span in part.happened) == 6000
-    inside = [event for event in whole.happenings if 3050 <= event.tick < 6000]
-    assert [event for event in part.happenings if 0 < event.tick < 6000] == inside
+    assert min(span.first_tick for span in part.spans) == 3050
+    assert max(span.end_tick for span in part.spans) == 6000
+    inside = [event for event in whole.events if 3050 <= event.tick < 6000]
+    assert [event for event in part.events if 0 < event.tick < 6000] == inside
 
 
 def test_range_and_whole_run_have_the_same_robot_views(runs):

@@ -19,7 +19,7 @@ def board(index: int, *settings: str) -> BoardSettings:
     return load("paper", list(settings)).boards[index]
 
 
-def complaints(*settings: str) -> list[str]:
+def load_errors(*settings: str) -> list[str]:
     with pytest.raises(ScenarioError) as caught:
         load("paper", list(settings))
     return [line.partition("paper.toml: ")[2] for line in str(caught.value).splitlines()]
@@ -28,9 +28,9 @@ def complaints(*settings: str) -> list[str]:
 def test_hardware_is_ideal_by_default() -> None:
     scenario = load("paper")
     plant = plant_config(scenario)
-    assert set(plant.sensor_sheets) == {EXACT}
-    assert set(plant.clock_sheets) == {STEADY}
-    assert set(plant.motor_sheets) == {IDEAL}
+    assert set(plant.sensor_specs) == {EXACT}
+    assert set(plant.clock_specs) == {STEADY}
+    assert set(plant.motor_specs) == {IDEAL}
     assert set(plant.passive) == {None}
     assert plant.foot is None
     for joint in plant.joints:
@@ -87,7 +87,7 @@ def test_resolved_values_are_in_si_and_whole_ticks(
 def test_imu_noise_and_bias_require_an_imu(key: str, resolved: str) -> None:
     sensors = board(HIP, f"board.2.sensors.{key}=0.5").sensors
     assert getattr(sensors, resolved) == radians(0.5)
-    (error,) = complaints(f"board.1.sensors.{key}=0.5")
+    (error,) = load_errors(f"board.1.sensors.{key}=0.5")
     assert error.startswith(f"board.1.sensors.{key}: ")
     assert "imu = true" in error
 
@@ -97,7 +97,7 @@ def test_only_the_lowest_board_can_have_a_foot() -> None:
     scenario = load("paper", [f"board.0.{key}" for key in sole])
     assert scenario.boards[0].foot == FootSpec(ahead_m=0.2, behind_m=0.06)
     assert plant_config(scenario).foot == scenario.boards[0].foot
-    (error,) = complaints(*(f"board.1.{key}" for key in sole))
+    (error,) = load_errors(*(f"board.1.{key}" for key in sole))
     assert error.startswith("board.1.foot: ")
 
 
@@ -132,12 +132,12 @@ def test_only_the_lowest_board_can_have_a_foot() -> None:
     ],
 )
 def test_an_error_names_its_key_and_its_reason(setting: str, message: str) -> None:
-    (error,) = complaints(f"board.0.{setting}")
+    (error,) = load_errors(f"board.0.{setting}")
     assert error.startswith(f"board.0.{message}")
 
 
 def test_all_conflicts_are_reported_together() -> None:
-    errors = complaints(
+    errors = load_errors(
         "board.0.clock.jitter_ms=2",
         "board.1.sensors.imu_bias_deg=1",
         "board.1.sensors.joint_rate=encoder",
@@ -205,11 +205,11 @@ def test_a_sensor_event_resolves_to_a_fault_command(
     ],
 )
 def test_an_invalid_sensor_event_is_rejected(values: dict[str, object], message: str) -> None:
-    (error,) = complaints(event(**values))
+    (error,) = load_errors(event(**values))
     assert error.startswith(message)
 
 
 def test_a_board_with_an_encoder_rate_has_no_gyroscope() -> None:
     assert load("paper", [event(sensor="gyroscope")]).events
-    (error,) = complaints(event(sensor="gyroscope"), "board.1.sensors.joint_rate=encoder")
+    (error,) = load_errors(event(sensor="gyroscope"), "board.1.sensors.joint_rate=encoder")
     assert error.startswith("event.0.sensor: knee has no gyroscope")

@@ -14,11 +14,11 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import BoardFault
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import FaultCode
-from tests.decmesh.cli.test_recordings import typed
+from tests.decmesh.cli.test_recordings import invoke
 from tests.module_agent.custom_parts import ELECTION, SERVO
 
-WORKS = SERVO.format(body="return -100.0 * seen.error_rad")
-VOTES = ELECTION.format(body="return Vote(Candidate(now.urgency, self.board), True)")
+SERVO_SOURCE = SERVO.format(body="return -100.0 * seen.error_rad")
+RULE_SOURCE = ELECTION.format(body="return Vote(Candidate(now.urgency, self.board), True)")
 SHORT = "run.duration_s=0.3"
 
 
@@ -26,19 +26,19 @@ SHORT = "run.duration_s=0.3"
 def folder(tmp_path: Path) -> Path:
     """Return a folder with a scenario, a custom servo and a custom election rule."""
     (tmp_path / "mine.toml").write_text('extends = "paper"\n', encoding="utf-8")
-    (tmp_path / "my_servo.py").write_text(WORKS, encoding="utf-8")
-    (tmp_path / "my_election.py").write_text(VOTES, encoding="utf-8")
+    (tmp_path / "my_servo.py").write_text(SERVO_SOURCE, encoding="utf-8")
+    (tmp_path / "my_election.py").write_text(RULE_SOURCE, encoding="utf-8")
     return tmp_path
 
 
-def mine(folder: Path, *settings: str, lines: str = "") -> Trajectory:
+def run_with(folder: Path, *settings: str, lines: str = "") -> Trajectory:
     text = f'{lines}\nextends = "paper"\n'
     (folder / "mine.toml").write_text(text, encoding="utf-8")
     scenario = load(str(folder / "mine.toml"), [*settings, SHORT])
     return trajectory(scenario, *run_twin(scenario))
 
 
-def complaints(folder: Path, *settings: str) -> list[str]:
+def load_errors(folder: Path, *settings: str) -> list[str]:
     with pytest.raises(ScenarioError) as caught:
         load(str(folder / "mine.toml"), list(settings))
     return [
@@ -60,7 +60,7 @@ def classes(folder: Path, *settings: str, lines: str = "") -> tuple[list[str | N
 
 # --- Naming a class ------------------------------------------------------------------------------
 
-MINE, THEIRS = "my_servo:Mine", "my_election:Mine"
+SERVO_CLASS, RULE_CLASS = "my_servo:Mine", "my_election:Mine"
 
 
 def test_the_built_in_classes_are_the_default() -> None:
@@ -74,9 +74,12 @@ def test_the_built_in_classes_are_the_default() -> None:
 @pytest.mark.parametrize(
     ("lines", "servos"),
     [
-        (f'controller = "{MINE}"', [MINE] * 3),
-        (f'[controller]\nhip = "{MINE}"', [None, None, MINE]),
-        (f'controller = {{ankle = "{MINE}", knee = "{MINE}"}}', [MINE, MINE, None]),
+        (f'controller = "{SERVO_CLASS}"', [SERVO_CLASS] * 3),
+        (f'[controller]\nhip = "{SERVO_CLASS}"', [None, None, SERVO_CLASS]),
+        (
+            f'controller = {{ankle = "{SERVO_CLASS}", knee = "{SERVO_CLASS}"}}',
+            [SERVO_CLASS, SERVO_CLASS, None],
+        ),
     ],
 )
 def test_a_servo_applies_to_all_boards_or_to_named_joints(
@@ -87,19 +90,21 @@ def test_a_servo_applies_to_all_boards_or_to_named_joints(
 
 @pytest.mark.slow
 def test_a_board_controller_overrides_the_shared_one(folder: Path) -> None:
-    (folder / "other.py").write_text(WORKS, encoding="utf-8")
-    references = classes(folder, "board.1.controller=other:Mine", lines=f'controller = "{MINE}"')
-    assert references == ([MINE, "other:Mine", MINE], None)
+    (folder / "other.py").write_text(SERVO_SOURCE, encoding="utf-8")
+    references = classes(
+        folder, "board.1.controller=other:Mine", lines=f'controller = "{SERVO_CLASS}"'
+    )
+    assert references == ([SERVO_CLASS, "other:Mine", SERVO_CLASS], None)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("lines", "settings"),
     [
-        (f'election = "{THEIRS}"', ()),
-        (f'[election]\nrule = "{THEIRS}"', ()),
-        ("", (f"election={THEIRS}",)),
-        ("", (f"election.rule={THEIRS}",)),
+        (f'election = "{RULE_CLASS}"', ()),
+        (f'[election]\nrule = "{RULE_CLASS}"', ()),
+        ("", (f"election={RULE_CLASS}",)),
+        ("", (f"election.rule={RULE_CLASS}",)),
     ],
 )
 def test_an_election_rule_can_be_set_by_key_or_shorthand(
@@ -110,13 +115,13 @@ def test_an_election_rule_can_be_set_by_key_or_shorthand(
     (folder / "mine.toml").write_text(f'extends = "{folder}/slow.toml"\n{lines}\n')
     election = load(str(folder / "mine.toml"), list(settings)).election
     assert election.rule is not None
-    assert election.rule.reference == THEIRS
+    assert election.rule.reference == RULE_CLASS
     assert election.period_ticks == 200
 
 
 def test_a_file_is_found_beside_the_scenario_that_names_it(folder: Path) -> None:
     """This also holds if a scenario in another folder extends it."""
-    (folder / "mine.toml").write_text(f'controller = "{MINE}"\nextends = "paper"\n')
+    (folder / "mine.toml").write_text(f'controller = "{SERVO_CLASS}"\nextends = "paper"\n')
     elsewhere = folder / "elsewhere"
     elsewhere.mkdir()
     (elsewhere / "more.toml").write_text(f'extends = "{folder}/mine.toml"\n')
@@ -129,7 +134,7 @@ def test_a_file_is_found_in_the_working_folder_or_on_the_python_path(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(folder)
-    assert load("paper", [f"controller={MINE}"]).rig.sources == {
+    assert load("paper", [f"controller={SERVO_CLASS}"]).rig.sources == {
         "my_servo": str(folder / "my_servo.py")
     }
     sources = load("paper", ["controller=module_agent.firmware.servo:Servo"]).rig.sources
@@ -144,7 +149,7 @@ def test_a_module_may_be_in_a_package(folder: Path) -> None:
     (package / "gains.py").write_text("GAIN = 5.0\n")
     text = f"from .gains import GAIN\n{SERVO.format(body='return GAIN')}"
     (package / "constant.py").write_text(text)
-    torques = mine(folder, lines='controller = {hip = "laws.constant:Mine"}').torques_nm
+    torques = run_with(folder, lines='controller = {hip = "laws.constant:Mine"}').torques_nm
     assert (torques[:, 2] == 5.0).all()
 
 
@@ -153,7 +158,7 @@ def test_a_module_may_be_in_a_package(folder: Path) -> None:
 
 @pytest.mark.slow
 def test_all_errors_are_reported_together_with_their_keys(folder: Path) -> None:
-    errors = complaints(
+    errors = load_errors(
         folder,
         "controller=nowhere:Mine",
         "board.0.controller=my_servo:Thine",
@@ -184,10 +189,13 @@ def test_all_errors_are_reported_together_with_their_keys(folder: Path) -> None:
     [
         ("class Mine: pass", "has no method torque_nm(seen)"),
         ("Mine = 3", "has no class Mine"),
-        (WORKS.replace("(self, config)", "(self)"), "constructor"),
-        (WORKS.replace("(self, config)", "(self, *, config)"), "constructor"),
-        (WORKS.replace("(self, seen)", "(self)"), "torque_nm must take one argument, seen"),
-        (WORKS.replace("(self, seen)", "(self, a, b)"), "torque_nm must take one argument, seen"),
+        (SERVO_SOURCE.replace("(self, config)", "(self)"), "constructor"),
+        (SERVO_SOURCE.replace("(self, config)", "(self, *, config)"), "constructor"),
+        (SERVO_SOURCE.replace("(self, seen)", "(self)"), "torque_nm must take one argument, seen"),
+        (
+            SERVO_SOURCE.replace("(self, seen)", "(self, a, b)"),
+            "torque_nm must take one argument, seen",
+        ),
         ("def torque_nm(:", "SyntaxError: invalid syntax (my_servo.py:1)"),
         ("import no_such_library", "ModuleNotFoundError: No module named 'no_such_library'"),
         ("x = 1 / 0", "ZeroDivisionError: division by zero (my_servo.py:1 in <module>: x = 1 / 0)"),
@@ -198,7 +206,7 @@ def test_an_unusable_class_is_rejected_with_the_reason(
     folder: Path, text: str, message: str
 ) -> None:
     (folder / "my_servo.py").write_text(text, encoding="utf-8")
-    (error,) = complaints(folder, f"board.0.controller={MINE}")
+    (error,) = load_errors(folder, f"board.0.controller={SERVO_CLASS}")
     assert error.startswith("board.0.controller: ")
     assert message in error
 
@@ -208,17 +216,17 @@ def test_any_compatible_signature_is_accepted(folder: Path) -> None:
     text = "class Law:\n    def __init__(self, *things): pass\n"
     text += "    def torque_nm(self, seen, gain=2.0): return 0.0\nclass Mine(Law): pass\n"
     (folder / "my_servo.py").write_text(text, encoding="utf-8")
-    scenario = load(str(folder / "mine.toml"), [f"controller={MINE}"])
+    scenario = load(str(folder / "mine.toml"), [f"controller={SERVO_CLASS}"])
     assert {str(board.controller and board.controller.reference) for board in scenario.boards} == {
-        MINE
+        SERVO_CLASS
     }
 
 
 def test_an_unknown_joint_or_a_wrong_type_is_rejected(folder: Path) -> None:
-    assert complaints(folder, f"controller.elbow={MINE}") == [
+    assert load_errors(folder, f"controller.elbow={SERVO_CLASS}") == [
         "controller.elbow: unknown joint; choose from ankle, knee, hip"
     ]
-    (error,) = complaints(folder, "controller=3")
+    (error,) = load_errors(folder, "controller=3")
     assert error.startswith("controller: must be a class, such as my_module:MyServo, or a table")
 
 
@@ -226,8 +234,8 @@ def test_output_of_an_imported_file_goes_to_standard_error(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Standard output is reserved for results that other programs parse."""
-    (folder / "my_servo.py").write_text(f"print('loaded')\n{WORKS}", encoding="utf-8")
-    load(str(folder / "mine.toml"), [f"controller={MINE}"])
+    (folder / "my_servo.py").write_text(f"print('loaded')\n{SERVO_SOURCE}", encoding="utf-8")
+    load(str(folder / "mine.toml"), [f"controller={SERVO_CLASS}"])
     captured = capsys.readouterr()
     assert (captured.out, captured.err) == ("", "loaded\n")
 
@@ -238,7 +246,7 @@ def test_output_of_an_imported_file_goes_to_standard_error(
 @pytest.mark.slow
 def test_the_digest_covers_the_content_of_a_file_but_not_its_path(folder: Path) -> None:
     """Processes with different files then reject each other, on any machine."""
-    settings = [f"controller={MINE}"]
+    settings = [f"controller={SERVO_CLASS}"]
     digest = load(str(folder / "mine.toml"), settings).digest
     assert digest == load(str(folder / "mine.toml"), settings).digest
     assert digest != load(str(folder / "mine.toml")).digest
@@ -247,12 +255,12 @@ def test_the_digest_covers_the_content_of_a_file_but_not_its_path(folder: Path) 
     for name in ("mine.toml", "my_servo.py"):
         (elsewhere / name).write_bytes((folder / name).read_bytes())
     assert digest == load(str(elsewhere / "mine.toml"), settings).digest
-    (elsewhere / "my_servo.py").write_text(f"{WORKS}\n")
+    (elsewhere / "my_servo.py").write_text(f"{SERVO_SOURCE}\n")
     assert digest != load(str(elsewhere / "mine.toml"), settings).digest
 
 
 def test_an_in_process_run_rejects_a_changed_controller_file(folder: Path) -> None:
-    scenario = load(str(folder / "mine.toml"), [f"controller={MINE}"])
+    scenario = load(str(folder / "mine.toml"), [f"controller={SERVO_CLASS}"])
     ankle, *others = scenario.boards
     assert ankle.controller is not None
     other = replace(ankle, controller=replace(ankle.controller, sha256="0" * 64))
@@ -265,8 +273,8 @@ def test_an_in_process_run_rejects_a_changed_controller_file(folder: Path) -> No
 
 @pytest.mark.slow
 def test_built_in_classes_loaded_as_custom_give_the_same_motion(folder: Path) -> None:
-    built_in = mine(folder)
-    custom = mine(
+    built_in = run_with(folder)
+    custom = run_with(
         folder,
         "controller=module_agent.firmware.servo:Servo",
         "election=module_agent.firmware.consensus:MaxConsensus",
@@ -279,7 +287,7 @@ def test_built_in_classes_loaded_as_custom_give_the_same_motion(folder: Path) ->
 def test_a_controller_fault_appears_in_the_events_and_the_summary(folder: Path) -> None:
     text = SERVO.format(body="return 1.0 / (seen.tick - 123)")
     (folder / "my_servo.py").write_text(text, encoding="utf-8")
-    run = mine(folder, lines=f'controller = {{knee = "{MINE}"}}')
+    run = run_with(folder, lines=f'controller = {{knee = "{SERVO_CLASS}"}}')
     error = "ZeroDivisionError: float division by zero"
     location = "my_servo.py:7 in torque_nm: return 1.0 / (seen.tick - 123)"
     events = [(tick, event) for tick, event in run.events if isinstance(event, BoardFault)]
@@ -291,25 +299,28 @@ def test_a_controller_fault_appears_in_the_events_and_the_summary(folder: Path) 
     ]
     assert not run.torques_nm[123:, 1].any(), "the knee is no longer driven"
     assert run.torques_nm[123:, [0, 2]].any(axis=0).all(), "the other boards keep driving"
-    assert run.state_sha256 == mine(folder, lines=f'controller = {{knee = "{MINE}"}}').state_sha256
+    assert (
+        run.state_sha256
+        == run_with(folder, lines=f'controller = {{knee = "{SERVO_CLASS}"}}').state_sha256
+    )
 
 
 @pytest.mark.slow
 def test_check_reports_its_imports_and_no_import_skips_them(folder: Path) -> None:
-    (folder / "my_servo.py").write_text(f"{WORKS}\nraise SystemExit('executed')\n")
+    (folder / "my_servo.py").write_text(f"{SERVO_SOURCE}\nraise SystemExit('executed')\n")
     file = folder / "mine.toml"
-    file.write_text(f'extends = "paper"\ncontroller = "{MINE}"\n', encoding="utf-8")
+    file.write_text(f'extends = "paper"\ncontroller = "{SERVO_CLASS}"\n', encoding="utf-8")
     line = f"importing {folder / 'my_servo.py'}, which executes it; use --no-import to skip this\n"
     with pytest.raises(ScenarioError, match="SystemExit: executed"):
-        typed("check", file)
-    result = typed("check", file, "--no-import")
+        invoke("check", file)
+    result = invoke("check", file, "--no-import")
     assert (result.exit_code, result.stderr) == (ExitCode.OK, "")
-    (folder / "my_servo.py").write_text(WORKS)
-    result = typed("check", file)
+    (folder / "my_servo.py").write_text(SERVO_SOURCE)
+    result = invoke("check", file)
     assert (result.exit_code, result.stderr.replace("\n", "")) == (
         ExitCode.OK,
         line.replace("\n", ""),
     )
-    assert json.loads(typed("check", file, "--json").stdout)["imported"] == [
+    assert json.loads(invoke("check", file, "--json").stdout)["imported"] == [
         str(folder / "my_servo.py")
     ]

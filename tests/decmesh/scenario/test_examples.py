@@ -70,7 +70,10 @@ def test_the_enabled_board_is_replaced_only_above_the_margin(mover: int, rival: 
         for tick in range(3):
             for board, election in enumerate(boards):
                 received = (
-                    [ReceivedGossip(0, sent[neighbour]) for neighbour in in_line(3).near[board]]
+                    [
+                        ReceivedGossip(0, sent[neighbour])
+                        for neighbour in in_line(3).adjacency[board]
+                    ]
                     if sent
                     else []
                 )

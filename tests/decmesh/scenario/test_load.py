@@ -31,13 +31,13 @@ def robot(links: int, head: str = "", **changes: str) -> str:
     return head + "\n".join(boards)
 
 
-def written(folder: Path, text: str) -> str:
+def write_scenario(folder: Path, text: str) -> str:
     path = folder / "mine.toml"
     path.write_text(text, encoding="utf-8")
     return str(path)
 
 
-def complaints(source: str, *overrides: str) -> list[str]:
+def load_errors(source: str, *overrides: str) -> list[str]:
     with pytest.raises(ScenarioError) as caught:
         load(source, list(overrides))
     return str(caught.value).splitlines()
@@ -89,7 +89,7 @@ def complaints(source: str, *overrides: str) -> list[str]:
     ],
 )
 def test_an_error_names_its_file_and_key(setting: str, message: str) -> None:
-    errors = complaints("paper", setting)
+    errors = load_errors("paper", setting)
     prefix = f"{SCENARIOS / 'paper.toml'}: {message}"
     assert any(line.startswith(prefix) for line in errors), errors
 
@@ -103,30 +103,30 @@ def test_an_error_names_its_file_and_key(setting: str, message: str) -> None:
     ],
 )
 def test_settings_that_conflict_with_wireless_are_rejected(setting: str, message: str) -> None:
-    assert any(message in line for line in complaints("wireless", setting))
+    assert any(message in line for line in load_errors("wireless", setting))
 
 
 def test_the_radio_range_determines_the_links() -> None:
     """All boards in radio range have links, whereas cables connect only adjacent joints."""
     scenario = load("wireless")
-    assert scenario.near == ((1, 2), (0, 2), (0, 1))
-    assert scenario.structure.near == ((1,), (0, 2), (1,))
-    assert load("wireless", ["election.range=1"]).near == scenario.structure.near
+    assert scenario.adjacency == ((1, 2), (0, 2), (0, 1))
+    assert scenario.structure.adjacency == ((1,), (0, 2), (1,))
+    assert load("wireless", ["election.range=1"]).adjacency == scenario.structure.adjacency
 
 
 @pytest.mark.parametrize("key", ["joint", "controls", "link"])
 def test_a_missing_required_key_is_reported(key: str, tmp_path: Path) -> None:
     text = PAPER.replace("[board.link]", "[board.links]") if key == "link" else PAPER
     lines = [line for line in text.splitlines() if not line.startswith(f"{key} =")]
-    path = written(tmp_path, "\n".join(lines))
-    assert {f"{path}: board.{i}.{key}: field required" for i in range(3)} <= set(complaints(path))
+    path = write_scenario(tmp_path, "\n".join(lines))
+    assert {f"{path}: board.{i}.{key}: field required" for i in range(3)} <= set(load_errors(path))
 
 
 def test_all_errors_are_reported_together(tmp_path: Path) -> None:
     """This covers invalid values, conflicts between values and invalid overrides."""
     head = "[run]\nduration_ms = 3\n[elektion]\n[election]\nperiod_s = 0.0015\nrounds = 4\n"
-    path = written(tmp_path, robot(5, head, joint='"j3"', lumped_delay_ms="2", imus="true"))
-    errors = complaints(
+    path = write_scenario(tmp_path, robot(5, head, joint='"j3"', lumped_delay_ms="2", imus="true"))
+    errors = load_errors(
         path, "nonsense", "board.9.imu=true", "board.2.link.mass_kg=-1", "board.4.imu=false"
     )
     assert errors[:2] == [
@@ -152,7 +152,7 @@ def test_repeated_errors_are_reported_individually(tmp_path: Path) -> None:
     text = robot(len(joints))
     for i, joint in enumerate(joints):
         text = text.replace(f'"j{i}"', json.dumps(joint))
-    errors = complaints(written(tmp_path, text))
+    errors = load_errors(write_scenario(tmp_path, text))
     paths = [line.split(": ")[1] for line in errors if ".joint: " in line]
     assert sorted(paths) == [f"board.{i}.joint" for i in (0, 2, 3, 4, 6, 7)]
 
@@ -161,7 +161,7 @@ def test_an_invalid_board_does_not_hide_the_errors_of_others(tmp_path: Path) -> 
     lowest, knee, rest = robot(3).split("mass_kg = 4", 2)
     text = f"{lowest}mass_kg = 4{knee}mass_kg = -4{rest}"
     text = text.replace("lumped_delay_ms = 5", "lumped_delay_ms = 1.5")
-    paths = [line.split(": ")[1] for line in complaints(written(tmp_path, text))]
+    paths = [line.split(": ")[1] for line in load_errors(write_scenario(tmp_path, text))]
     delays = [f"board.{i}.lumped_delay_ms" for i in (0, 2)]
     assert sorted(paths) == sorted([*delays, "board.1.link.mass_kg"])
 
@@ -171,9 +171,9 @@ def test_a_light_body_has_fallen_when_it_leans_by_more_than_60_degrees(
     tmp_path: Path, initial_deg: float, *, fallen: bool
 ) -> None:
     """At 60° its centre of mass is at half of its upright height, regardless of its mass."""
-    path = written(tmp_path, robot(1, initial_deg=str(initial_deg)))
+    path = write_scenario(tmp_path, robot(1, initial_deg=str(initial_deg)))
     if fallen:
-        assert [line.split(": ")[1] for line in complaints(path)] == ["board.0.initial_deg"]
+        assert [line.split(": ")[1] for line in load_errors(path)] == ["board.0.initial_deg"]
     else:
         load(path, [])
 
@@ -186,7 +186,7 @@ def test_every_unknown_joint_in_links_and_events_is_reported(tmp_path: Path) -> 
     text += "".join(f"[[link]]\nlink = {json.dumps(link)}\nloss = 0.5\n" for link in links)
     header = '[[event]]\nat_s = 0.1\ndo = "unplug"\n'
     text += "".join(f"{header}joint = {json.dumps(joint)}\n" for joint in joints)
-    errors = complaints(written(tmp_path, text))
+    errors = load_errors(write_scenario(tmp_path, text))
     paths = {".".join(line.split(": ")[1].split(".")[:2]) for line in errors}
     assert sorted(paths) == [f"{kind}.{i}" for kind in ("event", "link") for i in (1, 2, 3, 4)]
 
@@ -200,7 +200,7 @@ def test_every_unknown_joint_in_links_and_events_is_reported(tmp_path: Path) -> 
     ],
 )
 def test_a_missing_scenario_gets_a_suggestion(source: str, message: str) -> None:
-    (error,) = complaints(source)
+    (error,) = load_errors(source)
     assert error.startswith(message)
 
 
@@ -234,7 +234,7 @@ def test_a_missing_base_is_reported_with_the_extending_file(
 ) -> None:
     path = tmp_path / "mine.toml"
     path.write_text(f'extends = "{base}"\n')
-    (error,) = complaints(str(path))
+    (error,) = load_errors(str(path))
     assert error == f"{path}: extends: {message.format(folder=tmp_path)}"
 
 
@@ -249,7 +249,7 @@ def test_a_missing_base_is_reported_with_the_extending_file(
 def test_invalid_toml_gives_a_one_line_error(content: bytes, message: str, tmp_path: Path) -> None:
     path = tmp_path / "mine.toml"
     path.write_bytes(content)
-    (error,) = complaints(str(path))
+    (error,) = load_errors(str(path))
     assert error.startswith(f"{path}: {message}")
 
 
@@ -282,10 +282,12 @@ def test_a_file_name_that_is_not_utf8_is_rejected(
 
 @pytest.mark.slow
 def test_s3_a_robot_needs_ports_for_all_of_its_boards(tmp_path: Path) -> None:
-    path = written(tmp_path, robot(600, "[election]\nenabled = false\n", lumped_delay_ms="600"))
-    errors = complaints(path, "rig.base_port=65000")
+    path = write_scenario(
+        tmp_path, robot(600, "[election]\nenabled = false\n", lumped_delay_ms="600")
+    )
+    errors = load_errors(path, "rig.base_port=65000")
     assert f"{path}: rig.base_port: j535 would get port 65536" in errors[0]
-    assert "base_port" not in complaints(path, "rig.base_port=64935")[0]
+    assert "base_port" not in load_errors(path, "rig.base_port=64935")[0]
 
 
 @pytest.mark.parametrize(
@@ -314,7 +316,7 @@ def test_one_value_is_changed_by_its_path(
 @pytest.mark.parametrize("setting", ["board.3.imu=true", "run.seed.low=1", "description.long=x"])
 def test_an_unknown_key_path_gives_a_one_line_error(setting: str) -> None:
     path = setting.partition("=")[0]
-    assert complaints("paper", setting) == [f"--set {setting}: unknown key {path!r}"]
+    assert load_errors("paper", setting) == [f"--set {setting}: unknown key {path!r}"]
 
 
 def test_later_settings_win() -> None:
@@ -379,7 +381,9 @@ def test_s23_the_digest_depends_only_on_the_resolved_content(tmp_path: Path) -> 
 
 @pytest.mark.parametrize("links", [1, 5])
 def test_a_body_may_have_any_number_of_segments(links: int, tmp_path: Path) -> None:
-    scenario = load(written(tmp_path, robot(links, f"[election]\nrounds = {max(links - 1, 1)}\n")))
+    scenario = load(
+        write_scenario(tmp_path, robot(links, f"[election]\nrounds = {max(links - 1, 1)}\n"))
+    )
     assert scenario.joints == [f"j{i}" for i in range(links)]
     assert scenario.name == "mine"
     assert [board.imu for board in scenario.boards] == [False] * (links - 1) + [True]
@@ -411,7 +415,7 @@ def test_omitted_gains_are_derived_from_the_body(
     link = "link = { name = 'l', mass_kg = 30.0, length_m = 0.5, com_m = 0.25 }"
     head = f"[[board]]\njoint = 'hip'\ncontrols = 'joint-angle'\nimu = true\n{link}\n"
     board = load(
-        written(tmp_path, f"[election]\nrounds = 1\n{head}[board.servo]\n{servo}\n")
+        write_scenario(tmp_path, f"[election]\nrounds = 1\n{head}[board.servo]\n{servo}\n")
     ).boards[0]
     actual = board.servo
     assert (actual.kp_nm_rad, actual.kd_nm_s_rad, actual.ki_nm_rad_s, actual.heard) == gains
@@ -421,7 +425,7 @@ def test_omitted_gains_are_derived_from_the_body(
 def test_absolute_gains_require_kp(line: str, tmp_path: Path) -> None:
     text = robot(1, "").replace("kp_nm_rad = 60\nkd_nm_s_rad = 1", line)
     key = line.partition(" ")[0]
-    (error,) = complaints(written(tmp_path, text))
+    (error,) = load_errors(write_scenario(tmp_path, text))
     assert f"{key} requires kp_nm_rad" in error
 
 

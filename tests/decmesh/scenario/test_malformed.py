@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.scenario.load import COMPLAINTS_MAX, load
+from decmesh.scenario.load import ERRORS_MAX, load
 from decmesh.scenario.reading import FILE_BYTES_MAX
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
@@ -59,7 +59,7 @@ def test_the_number_of_reported_errors_is_limited(tmp_path: Path) -> None:
     with pytest.raises(ScenarioError) as caught:
         load(str(path))
     *_, last = lines = str(caught.value).splitlines()
-    assert len(lines) == COMPLAINTS_MAX + 1
+    assert len(lines) == ERRORS_MAX + 1
     assert "more errors" in last
 
 

@@ -33,7 +33,7 @@ def test_the_digest_covers_the_content_of_an_elf_but_not_its_path(tmp_path):
         digests.append(scenario.digest)
     assert digests[0] == digests[1] != digests[2]
     assert decode(canonical(without_host_paths(scenario))).rig.firmware == {"knee": "a"}
-    assert scenario.foreign == {1}
+    assert scenario.external == {1}
 
 
 @pytest.mark.parametrize(

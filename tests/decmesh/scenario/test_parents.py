@@ -12,7 +12,7 @@ from protocol.robot.structure import GROUND
 FILE = SCENARIOS / "two-arms.toml"
 
 
-def complaints(*overrides: str, source: str = "two-arms") -> list[str]:
+def load_errors(*overrides: str, source: str = "two-arms") -> list[str]:
     with pytest.raises(ScenarioError) as caught:
         load(source, list(overrides))
     return str(caught.value).splitlines()
@@ -38,7 +38,7 @@ def test_the_default_parent_is_the_previous_board() -> None:
     ],
 )
 def test_invalid_structure_is_one_line_with_key_and_fix(setting: str, facts: list[str]) -> None:
-    (line,) = complaints(setting)
+    (line,) = load_errors(setting)
     assert line.startswith(f"{FILE}: {setting.partition('=')[0]}: ")
     assert all(fact in line for fact in facts)
 
@@ -52,7 +52,7 @@ def test_too_many_neighbours_are_rejected(tmp_path: Path) -> None:
     poles = [board.format(f"pole{i}", 'parent = "pole0"\n' if i else "") for i in range(6)]
     path = tmp_path / "crowd.toml"
     path.write_text("\n".join(poles), encoding="utf-8")
-    (line,) = complaints(source=str(path))
+    (line,) = load_errors(source=str(path))
     assert line.startswith(f"{path}: board.0.joint: pole0 has 5 ")
     assert "limit is 4" in line
 
@@ -63,5 +63,5 @@ def test_links_exist_only_between_parent_and_child() -> None:
     (event,) = load("two-arms", [cut]).events
     assert event.command.pairs == ((2, 5), (5, 2))  # type: ignore[union-attr]
     invalid = 'event=[{do="cut", at_s=1.0, link="left_elbow-right_shoulder"}]'
-    (line,) = complaints(invalid)
+    (line,) = load_errors(invalid)
     assert line.startswith(f"{FILE}: event.0.link: left_elbow and right_shoulder ")

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from decmesh.scenario.load import load
-from decmesh.scenario.settings import change, value_of
+from decmesh.scenario.settings import apply_setting, value_of
 from protocol.robot.scenario import ScenarioError
 
 
@@ -20,7 +20,7 @@ def body() -> dict[str, Any]:
 
 def changed(*settings: str) -> dict[str, Any]:
     tree = body()
-    assert [line for setting in settings for line in change(tree, setting)] == []
+    assert [line for setting in settings for line in apply_setting(tree, setting)] == []
     return tree
 
 
@@ -58,9 +58,17 @@ def test_link_settings_accumulate_without_a_link_table() -> None:
     scenario = load(
         "paper", ["link.loss=0.2", "link.knee-hip.loss=0.5", "link.knee-hip.delay_ms=3"]
     )
-    assert scenario.standing_link(0, 1).loss == scenario.standing_link(1, 0).loss == 0.2
-    assert scenario.standing_link(1, 2)[:1] == scenario.standing_link(2, 1)[:1] == (0.5,)
-    assert scenario.standing_link(2, 1).delay_ticks == 3
+    assert (
+        scenario.initial_link_parameters(0, 1).loss
+        == scenario.initial_link_parameters(1, 0).loss
+        == 0.2
+    )
+    assert (
+        scenario.initial_link_parameters(1, 2)[:1]
+        == scenario.initial_link_parameters(2, 1)[:1]
+        == (0.5,)
+    )
+    assert scenario.initial_link_parameters(2, 1).delay_ticks == 3
 
 
 @pytest.mark.parametrize(
@@ -75,7 +83,9 @@ def test_link_settings_accumulate_without_a_link_table() -> None:
 )
 def test_an_unknown_key_gives_one_line_with_a_suggestion(setting: str, suggestion: str) -> None:
     key = setting.partition("=")[0]
-    assert list(change(body(), setting)) == [f"--set {setting}: unknown key {key!r}{suggestion}"]
+    assert list(apply_setting(body(), setting)) == [
+        f"--set {setting}: unknown key {key!r}{suggestion}"
+    ]
 
 
 def test_an_unknown_joint_in_a_link_is_named() -> None:

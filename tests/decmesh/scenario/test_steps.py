@@ -11,7 +11,7 @@ from protocol.robot.scenario import SUBSTEPS_MAX, ScenarioError
 DAMPER = "board.1.passive.damping_nm_s_rad=2000"
 
 
-def complaint(*settings: str) -> str:
+def load_error(*settings: str) -> str:
     with pytest.raises(ScenarioError) as error:
         load("paper", list(settings))
     line = str(error.value)
@@ -54,11 +54,11 @@ def test_too_few_substeps_are_rejected_with_the_key_and_the_minimum(
     settings: list[str], key: str, value: str
 ) -> None:
     """The recommended number of substeps is accepted, and one less is rejected."""
-    line = complaint(*settings)
+    line = load_error(*settings)
     assert line.startswith(f"{key}: {value} within ")
     needed = int(line.partition("run.substeps=")[2].split()[0])
     assert load("paper", [*settings, f"run.substeps={needed}"]).run.substeps == needed
-    assert f"run.substeps={needed} " in complaint(*settings, f"run.substeps={needed - 1}")
+    assert f"run.substeps={needed} " in load_error(*settings, f"run.substeps={needed - 1}")
 
 
 @pytest.mark.parametrize("settings", [[], [DAMPER]])
@@ -73,7 +73,7 @@ def test_auto_resolves_to_the_minimum_number_of_substeps(
 
 @pytest.mark.parametrize("substeps", ["auto", str(SUBSTEPS_MAX)])
 def test_dynamics_too_fast_for_any_substeps_are_rejected(substeps: str) -> None:
-    line = complaint("board.1.passive.damping_nm_s_rad=1e7", f"run.substeps={substeps}")
+    line = load_error("board.1.passive.damping_nm_s_rad=1e7", f"run.substeps={substeps}")
     assert line.startswith("board.1.passive.damping_nm_s_rad: 1e+07 moves the knee")
     assert f"{SUBSTEPS_MAX}; reduce run.tick_ms" in line
 
@@ -93,7 +93,7 @@ def test_built_in_scenarios_use_the_minimum_substeps(name: str) -> None:
     ],
 )
 def test_substeps_are_a_number_or_auto(substeps: str, message: str) -> None:
-    assert complaint(f"run.substeps={substeps}") == message
+    assert load_error(f"run.substeps={substeps}") == message
 
 
 def test_a_hanging_body_is_not_checked() -> None:

@@ -24,7 +24,7 @@ def resolved(*keys: str) -> Command:
     return scheduled.command
 
 
-def complaint(source: str | Path, *keys: str) -> str:
+def load_error(source: str | Path, *keys: str) -> str:
     with pytest.raises(ScenarioError) as caught:
         load(str(source), [event(*keys)])
     _, _, line = str(caught.value).partition(".toml: ")
@@ -127,10 +127,10 @@ def test_a_wrench_acts_at_the_centre_of_mass_by_default() -> None:
     ],
 )
 def test_a_conflict_is_reported_with_its_key(keys: tuple[str, ...], line: str) -> None:
-    assert line in complaint("paper", *keys)
+    assert line in load_error("paper", *keys)
 
 
-def written(folder: Path, content: str) -> Path:
+def write_files(folder: Path, content: str) -> Path:
     (folder / "mine.csv").write_text(content, encoding="utf-8")
     scenario = folder / "mine.toml"
     scenario.write_text('extends = "paper"\n', encoding="utf-8")
@@ -141,7 +141,7 @@ FILE = "stimulus={kind='file', file='mine.csv'}"
 
 
 def test_the_values_of_a_file_are_stored_in_the_scenario(tmp_path: Path) -> None:
-    path = written(tmp_path, "time_s,tilt_deg,way_mm\n0,1,0\n0.1,3,5\n0.2,2.5,-5\n")
+    path = write_files(tmp_path, "time_s,tilt_deg,way_mm\n0,1,0\n0.1,3,5\n0.2,2.5,-5\n")
     scenario = load(str(path), [event("do='tilt'", FILE)])
     (tmp_path / "mine.csv").unlink()
     (scheduled,) = decode(canonical(scenario)).events
@@ -155,7 +155,7 @@ def test_the_values_of_a_file_are_stored_in_the_scenario(tmp_path: Path) -> None
 
 
 def test_a_column_can_be_selected_and_scaled(tmp_path: Path) -> None:
-    path = written(tmp_path, "time_s,tilt_deg,way_mm\n0,1,0\n0.1,3,5\n0.2,2.5,-5\n")
+    path = write_files(tmp_path, "time_s,tilt_deg,way_mm\n0,1,0\n0.1,3,5\n0.2,2.5,-5\n")
     keys = "stimulus={kind='file', file='mine.csv', column='way_mm'}"
     (scheduled,) = load(str(path), [event("do='translation'", keys)]).events
     assert isinstance(scheduled.command, Translation)
@@ -183,14 +183,14 @@ def test_a_column_can_be_selected_and_scaled(tmp_path: Path) -> None:
     ],
 )
 def test_an_invalid_file_is_reported_with_its_line(tmp_path: Path, content: str, line: str) -> None:
-    assert line in complaint(written(tmp_path, content), "do='tilt'", FILE)
+    assert line in load_error(write_files(tmp_path, content), "do='tilt'", FILE)
 
 
 def test_a_missing_file_a_missing_column_and_a_velocity_are_rejected(tmp_path: Path) -> None:
-    path = written(tmp_path, "time_s,tilt_deg\n0,1\n0.1,2\n")
+    path = write_files(tmp_path, "time_s,tilt_deg\n0,1\n0.1,2\n")
     other = FILE.replace("mine", "yours")
-    assert "yours.csv not found in" in complaint(path, "do='tilt'", other)
+    assert "yours.csv not found in" in load_error(path, "do='tilt'", other)
     column = FILE.replace("}", ", column='way_m'}")
-    assert "mine.csv has no column 'way_m'" in complaint(path, "do='tilt'", column)
-    velocity = complaint(path, "do='tilt'", "velocity_deg_s=1", FILE)
+    assert "mine.csv has no column 'way_m'" in load_error(path, "do='tilt'", column)
+    velocity = load_error(path, "do='tilt'", "velocity_deg_s=1", FILE)
     assert "event.0.velocity_deg_s: " in velocity

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-LINKS = (
+BOARDS = (
     ("ankle", "body-sway", 0.1, (800.0, 200.0), ("shank", 7.4, 0.43, 0.244)),
     ("knee", "joint-angle", -0.2, (400.0, 40.0), ("thigh", 16.0, 0.43, 0.244)),
     ("hip", "link-orientation", 0.3, (200.0, 40.0), ("trunk", 47.8, 0.5, 0.3)),
@@ -14,7 +14,7 @@ LINKS = (
 def four_joints(folder: Path) -> str:
     """Write the scenario of a body with four joints, and return its path."""
     lines = ["[election]", "rounds = 3"]
-    for joint, controls, initial_deg, (kp, kd), (name, mass_kg, length_m, com_m) in LINKS:
+    for joint, controls, initial_deg, (kp, kd), (name, mass_kg, length_m, com_m) in BOARDS:
         lines += [
             "[[board]]",
             f'joint = "{joint}"',

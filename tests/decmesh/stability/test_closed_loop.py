@@ -23,7 +23,7 @@ MOTORS = [f"board.{i}.actuator.lag_ms=2" for i in range(3)]
 SLOW_HZ = 10.0
 
 
-def fastest_oscillation(scenario: Scenario) -> Dominant:
+def least_stable_oscillation(scenario: Scenario) -> Dominant:
     """Return the least stable oscillation above `SLOW_HZ`."""
     loop = ClosedLoop(scenario)
     roots = np.linalg.eigvals(loop.step(loop.modes[0], loop.tuning))
@@ -75,7 +75,7 @@ def test_run_chatters_beyond_the_predicted_kd_bound(
     kd = share * bounds.high
     scenario = load(source, [*settings, f"board.{board}.servo.kd_nm_s_rad={kd!r}"])
     assert stability(scenario).stable is (share < 1.0)
-    root = fastest_oscillation(scenario)
+    root = least_stable_oscillation(scenario)
     measured_per_s = growth_per_s(scenario, board, root.frequency_hz)
     assert (measured_per_s < 0.0) is (share < 1.0)
     assert measured_per_s == pytest.approx(root.growth_per_s, abs=0.08)

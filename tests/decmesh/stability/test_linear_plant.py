@@ -9,7 +9,7 @@ import pytest
 from decmesh.scenario.load import load
 from decmesh.stability.linear_plant import linear_plant, standing_posture_rad
 from decmesh.tabular.columns import Floats
-from module_agent.firmware.kinematics import NOTHING, CarriedMass, add_link
+from module_agent.firmware.kinematics import NO_MASS, CarriedMass, add_segment
 from plant_server.body.articulated import chain_of
 from plant_server.body.body import Body, Spring
 from protocol.robot.scenario import BoardSettings, Scenario
@@ -51,10 +51,10 @@ def test_linear_step_matches_the_nonlinear_body(name: str, tmp_path: Path) -> No
 
 def sways_rad(boards: tuple[BoardSettings, ...], segments_rad: Floats) -> list[float]:
     """Return the body sway that each board computes from the data that it receives from above."""
-    above: CarriedMass = NOTHING
+    above: CarriedMass = NO_MASS
     sways = []
     for board, segment_rad in zip(reversed(boards), segments_rad[::-1], strict=True):
-        above = add_link(board.link, float(segment_rad), 0.0, above)
+        above = add_segment(board.link, float(segment_rad), 0.0, above)
         sways.append(above.sway_rad())
     return sways[::-1]
 

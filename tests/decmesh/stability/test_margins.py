@@ -13,7 +13,7 @@ from decmesh.stability.margins import joint_edges
 from decmesh.stability.stability import stability
 from tests.decmesh.stability.bodies import four_joints
 
-QUIET = [f"board.{i}.servo.kd_nm_s_rad={kd}" for i, kd in enumerate((100, 20, 20, 1))]
+STABLE_DAMPINGS = [f"board.{i}.servo.kd_nm_s_rad={kd}" for i, kd in enumerate((100, 20, 20, 1))]
 
 
 def source(name: str, folder: Path) -> str:
@@ -47,7 +47,7 @@ def test_unstable_root_count_matches_the_eigenvalues(name: str, tmp_path: Path) 
         ("paper", ["election.disabled_holds=link-orientation"]),
         ("hardware", []),
         ("human-delay", []),
-        ("four", QUIET),
+        ("four", STABLE_DAMPINGS),
     ],
 )
 def test_stability_changes_at_the_reported_margins(
@@ -78,6 +78,6 @@ def test_stability_changes_at_the_reported_margins(
 
 def test_lower_gain_margin_without_an_integral_is_the_static_balance(tmp_path: Path) -> None:
     """The lower gain margin is m g h / K_p: the static balance, with a root at z = 1."""
-    loop = ClosedLoop(load(four_joints(tmp_path), QUIET))
+    loop = ClosedLoop(load(four_joints(tmp_path), STABLE_DAMPINGS))
     edges = joint_edges(loop, loop.modes[0])
     assert max(edge for edge in edges[0].gains if edge < 1.0) == pytest.approx(763.734 / 800.0)

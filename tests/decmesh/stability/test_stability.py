@@ -11,7 +11,7 @@ from decmesh.stability.stability import stability
 from decmesh.stability.stability_text import margins_table, verdict
 from tests.decmesh.stability.bodies import four_joints
 
-CHATTERS = ["board.2.servo.kd_nm_s_rad=150"]
+CHATTERING = ["board.2.servo.kd_nm_s_rad=150"]
 
 
 def kd(*values: float) -> list[str]:
@@ -35,7 +35,7 @@ def test_every_built_in_scenario_is_stable(name: str) -> None:
 
 @pytest.mark.slow
 def test_excessive_kd_is_named_with_its_stable_range() -> None:
-    scenario = load("paper", CHATTERS)
+    scenario = load("paper", CHATTERING)
     result = stability(scenario)
     line = verdict(scenario, result)
     assert result.culprit == "hip"
@@ -49,7 +49,7 @@ def test_excessive_kd_is_named_with_its_stable_range() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(("change", "expected"), [(0.99, True), (1.01, False)])
 def test_suggested_kd_bound_is_the_stability_limit(change: float, *, expected: bool) -> None:
-    hip = stability(load("paper", CHATTERS)).joints[2]
+    hip = stability(load("paper", CHATTERING)).joints[2]
     assert hip.kd_nm_s_rad is not None
     high = hip.kd_nm_s_rad.high * change
     assert stability(load("paper", kd(116.49, 16.55, high))).stable is expected
@@ -58,7 +58,7 @@ def test_suggested_kd_bound_is_the_stability_limit(change: float, *, expected: b
 @pytest.mark.slow
 @pytest.mark.parametrize(("delay_ms", "expected"), [(4, True), (5, False)])
 def test_suggested_delay_is_the_stability_limit(delay_ms: int, *, expected: bool) -> None:
-    settings = [*CHATTERS, f"board.2.lumped_delay_ms={delay_ms}"]
+    settings = [*CHATTERING, f"board.2.lumped_delay_ms={delay_ms}"]
     assert stability(load("paper", settings)).stable is expected
 
 

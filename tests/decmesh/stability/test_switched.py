@@ -48,7 +48,7 @@ def test_the_model_elects_the_same_boards_as_the_firmware(settings):
     ]
     system = SwitchedLoop(ClosedLoop(scenario))
     start = system.at_rest(np.array([records[0].angles_rad]))
-    epochs = system.epochs(start, deliveries(scenario, scenario.standing_links))
+    epochs = system.epochs(start, deliveries(scenario, scenario.initial_link_faults))
     modelled = [enabled[0].tolist() for _, enabled in islice(epochs, len(actual))]
     assert modelled == actual
 

@@ -10,7 +10,7 @@ from rich.console import Console
 
 from decmesh.launch.workers import LocalPool
 from decmesh.studies.consensus.theory import several_enabled
-from decmesh.studies.loss import LOSS, points, summed_up
+from decmesh.studies.loss import LOSS, loss_groups, points
 from decmesh.studies.loss_figure import loss_figure
 from decmesh.studies.loss_table import loss_table
 from decmesh.studies.study.journal import Journal, study_folder
@@ -35,11 +35,11 @@ def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
         return study.run(points(("0", "0.5"), ("2", "8")))
 
 
-def shown(rows: list[Row]) -> list[list[str]]:
+def rendered(rows: list[Row]) -> list[list[str]]:
     """Return the cells of the table's data rows."""
     console = Console(width=80)
     with console.capture() as capture:
-        console.print(loss_table(summed_up(rows)))
+        console.print(loss_table(loss_groups(rows)))
     lines = [line.split() for line in capture.get().splitlines()]
     return [line for line in lines if line and line[-1].count("/") == 1]
 
@@ -49,7 +49,7 @@ def test_study_crosses_every_loss_with_every_round_count() -> None:
 
 
 def test_the_table_has_the_means_of_the_runs(rows: list[Row]) -> None:
-    table = shown(rows)
+    table = rendered(rows)
     assert len(table) == 4
     for line, first in zip(table, (0, 2, 4, 6), strict=True):
         run_a, run_b = rows[first : first + 2]
@@ -71,16 +71,16 @@ def test_without_loss_all_elections_agree_and_the_motion_is_unchanged(rows: list
 
 
 def test_figure_is_deterministic(rows: list[Row], tmp_path: Path) -> None:
-    first, second = (loss_figure(summed_up(rows), tmp_path / name) for name in ("a", "b"))
+    first, second = (loss_figure(loss_groups(rows), tmp_path / name) for name in ("a", "b"))
     assert [path.name for path in first] == ["a.svg", "a.png"]
     assert [path.read_bytes() for path in first] == [path.read_bytes() for path in second]
 
 
 def test_a_fall_is_counted_and_drawn(rows: list[Row], tmp_path: Path) -> None:
     fallen = [{**row, "ending": "fell"} for row in rows]
-    assert {line[-1] for line in shown(fallen)} == {"2/2"}
+    assert {line[-1] for line in rendered(fallen)} == {"2/2"}
     drawn = [
-        loss_figure(summed_up(runs), tmp_path / "x")[0].read_bytes() for runs in (fallen, rows)
+        loss_figure(loss_groups(runs), tmp_path / "x")[0].read_bytes() for runs in (fallen, rows)
     ]
     assert drawn[0] != drawn[1]
 

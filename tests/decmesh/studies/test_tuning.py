@@ -6,9 +6,9 @@ from math import log2
 import pytest
 
 from decmesh.scenario.load import load, resolved
-from decmesh.scenario.reading import tree_of, written
-from decmesh.studies.standing import standing
-from decmesh.studies.tuning import tuned
+from decmesh.scenario.reading import read_scenario, tree_of
+from decmesh.studies.standing import verify_standing
+from decmesh.studies.tuning import tune_gains
 from decmesh.studies.tuning_cost import FELL, UNSTABLE, Evaluation, evaluate, run_cost, simulate
 from decmesh.studies.tuning_gains import KINDS, scenario_with, tree_with, tunable_gains
 from decmesh.studies.tuning_search import Search
@@ -72,7 +72,7 @@ def test_boards_that_share_a_servo_table_are_tuned_separately():
 
 
 def test_unchanged_gains_give_the_same_scenario():
-    source = written("paper")
+    source = read_scenario("paper")
     gains = tunable_gains(source.tree, KINDS)
     same = scenario_with(source, gains, tuple(gain.start for gain in gains))
     assert same.digest == load("paper").digest
@@ -80,9 +80,9 @@ def test_unchanged_gains_give_the_same_scenario():
 
 @pytest.mark.slow
 def test_a_robot_that_drifts_with_elections_stands_after_tuning():
-    source = written("paper")
-    before = standing(resolved(source, DRIFTING), 1.0)
+    source = read_scenario("paper")
+    before = verify_standing(resolved(source, DRIFTING), 1.0)
     assert (before.stands, before.stable_with_elections) == (False, False)
-    result = tuned(source, ["gravity"], budget=60_000)
+    result = tune_gains(source, ["gravity"], budget=60_000)
     assert (result.standing.stands, result.standing.stable_with_elections) == (True, True)
     assert result.cost < result.initial_cost

@@ -28,7 +28,7 @@ def test_every_form_gives_the_smallest_value_that_covers_the_percentage(count):
     assert percentiles(values, PERCENTS) == expected
     assert histogram_percentiles(Counter(values), PERCENTS) == expected
     assert list(spread(np.array([np.nan, *values]))) == [count, *expected]
-    assert list(consensus.spread(values)) == expected
+    assert list(consensus.quantiles_of(values)) == expected
 
 
 def test_ranks_have_no_rounding_error():

@@ -4,8 +4,8 @@ import pytest
 
 from decmesh.metrics.summary import Summary, summary
 from decmesh.text.table_ii import (
+    DIFFERS_FROM_PAPER,
     NOT_SETTLED,
-    NOT_THE_PAPERS,
     NOTES_PAGE,
     PAPER,
     meets,
@@ -31,7 +31,7 @@ def distributed() -> Summary:
     return run()
 
 
-def as_printed(original: Summary, column: int) -> Summary:
+def with_published_values(original: Summary, column: int) -> Summary:
     """Return a copy of a summary with the paper's published values."""
     printed = {**deepcopy(original), "papers": True}
     for (name, key), values in PAPER.items():
@@ -51,7 +51,10 @@ def test_the_variables_are_explained(original: Summary, distributed: Summary) ->
 
 
 def test_table_has_the_rows_and_columns_of_table_2(original: Summary, distributed: Summary) -> None:
-    original, distributed = as_printed(original, 0), as_printed(distributed, 1)
+    original, distributed = (
+        with_published_values(original, 0),
+        with_published_values(distributed, 1),
+    )
     table = performance_table(original, distributed)
     assert [str(column.header).split("\n")[0] for column in table.columns] == [
         "Variable", "Index", "Original", "", "Distributed", "",
@@ -63,7 +66,7 @@ def test_table_has_the_rows_and_columns_of_table_2(original: Summary, distribute
 
 
 def test_published_values_all_match(original: Summary, distributed: Summary) -> None:
-    runs = as_printed(original, 0), as_printed(distributed, 1)
+    runs = with_published_values(original, 0), with_published_values(distributed, 1)
     assert [note.mark for note in notes(*runs)] == ["—", "✓"]
     assert text(*runs).count("✓") == 2 * len(PAPER) + 1
 
@@ -71,7 +74,7 @@ def test_published_values_all_match(original: Summary, distributed: Summary) -> 
 def test_deviations_are_marked_and_refer_to_the_docs(
     original: Summary, distributed: Summary
 ) -> None:
-    left, right = as_printed(original, 0), as_printed(distributed, 1)
+    left, right = with_published_values(original, 0), with_published_values(distributed, 1)
     left["indices"]["BS"]["overshoot_deg"] = 0.4
     right["indices"]["BS"]["overshoot_deg"] = 0.2
     right["indices"]["KNEE"]["rise_s"] = None
@@ -86,7 +89,7 @@ def test_deviations_are_marked_and_refer_to_the_docs(
 def test_a_different_run_is_not_compared_with_the_paper(distributed: Summary) -> None:
     """A run of half a second gets no published values and no comparison marks."""
     assert [note.mark for note in notes(None, distributed)] == ["—", "Note"]
-    assert notes(None, distributed)[-1].text == NOT_THE_PAPERS
+    assert notes(None, distributed)[-1].text == DIFFERS_FROM_PAPER
     printed = text(None, distributed)
     assert "✓" not in printed
     assert "2.1166" not in printed
@@ -95,7 +98,7 @@ def test_a_different_run_is_not_compared_with_the_paper(distributed: Summary) ->
 def test_published_values_are_shown_only_for_the_matching_run(
     original: Summary, distributed: Summary
 ) -> None:
-    printed = text(as_printed(original, 0), distributed)
+    printed = text(with_published_values(original, 0), distributed)
     assert "2.5118" in printed
     assert "2.1166" not in printed
     assert printed.count("✓") == len(PAPER) + 1
@@ -103,7 +106,7 @@ def test_published_values_are_shown_only_for_the_matching_run(
 
 def test_a_missing_value_never_matches(distributed: Summary) -> None:
     """A knee that never rises has no overshoot, which must not match the published 0."""
-    values = as_printed(distributed, 1)
+    values = with_published_values(distributed, 1)
     for key in ("overshoot_deg", "rise_s"):
         values["indices"]["KNEE"][key] = None
     assert text(None, values).count("✓") == len(PAPER) - 2 + 1
@@ -118,7 +121,7 @@ def test_a_fallen_body_has_no_settling_time(distributed: Summary, ending: str, c
 def test_path_shapes_are_compared_only_between_two_paper_runs(
     original: Summary, distributed: Summary
 ) -> None:
-    left, right = as_printed(original, 0), as_printed(distributed, 1)
+    left, right = with_published_values(original, 0), with_published_values(distributed, 1)
     shape = {"forward_cm": 1.0, "enclosed_cm2": 2.0, "path_over_chord": 3.0, "backtrack_cm": None}
     left["com_path"] = shape
     right["com_path"] = {**shape, "enclosed_cm2": 1.5, "path_over_chord": 3.1}

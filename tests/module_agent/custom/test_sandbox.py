@@ -15,7 +15,7 @@ from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import Readings
 from protocol.robot.states import FaultCode, State
 from protocol.wire.frames import Fault, decode
-from tests.module_agent.custom_parts import election, servo, source, written
+from tests.module_agent.custom_parts import election, servo, source, write_source
 from tests.module_agent.robot import (
     DELAY_TICKS,
     PERIOD_TICKS,
@@ -29,13 +29,15 @@ from tests.module_agent.robot import (
 )
 
 ANKLE, KNEE, HIP = range(3)
-FAILS = PERIOD_TICKS + 13
+FAULT_TICK = PERIOD_TICKS + 13
 """A tick between two elections."""
-OURS = Path(sandbox.__file__).parents[1] / "firmware"
-WRITTEN_OUT = "return Vote(Candidate(now.urgency, self.board), now.last)"
+FIRMWARE_FOLDER = Path(sandbox.__file__).parents[1] / "firmware"
+VALID_VOTE = "return Vote(Candidate(now.urgency, self.board), now.last)"
 
 
-def mixed(board: int, *, controller: Source | None = None, rule: Source | None = None) -> Robot:
+def robot_with_custom(
+    board: int, *, controller: Source | None = None, rule: Source | None = None
+) -> Robot:
     """Return a robot in a bowed posture, with a custom class on one of its three boards."""
     robot = Robot(sensors=still)
     board_config = config(board, controller=controller, rule=rule)
@@ -45,10 +47,10 @@ def mixed(board: int, *, controller: Source | None = None, rule: Source | None =
 
 def failing(code: str) -> str:
     """Return the body of a servo that executes `code` from the tick `FAILS` on."""
-    return f"if seen.tick >= {FAILS}: {code}\n        return -100.0 * seen.error_rad"
+    return f"if seen.tick >= {FAULT_TICK}: {code}\n        return -100.0 * seen.error_rad"
 
 
-def report(acts: dict[int, list[Actuation]], board: int) -> tuple[int, FaultCode, str]:
+def fault_report(acts: dict[int, list[Actuation]], board: int) -> tuple[int, FaultCode, str]:
     """Return the tick, code and text of a board's only fault report."""
     ((tick, payloads),) = [
         (tick, actuations[board].faults)
@@ -67,16 +69,16 @@ def report(acts: dict[int, list[Actuation]], board: int) -> tuple[int, FaultCode
 @pytest.mark.parametrize("board", [ANKLE, KNEE, HIP])
 def test_built_in_classes_work_as_custom_classes(board: int) -> None:
     """Loaded as custom classes, they produce the same bytes."""
-    controller = source(OURS / "servo.py", "Servo")
-    rule = source(OURS / "consensus.py", "MaxConsensus")
-    robot = mixed(board, controller=controller, rule=rule)
+    controller = source(FIRMWARE_FOLDER / "servo.py", "Servo")
+    rule = source(FIRMWARE_FOLDER / "consensus.py", "MaxConsensus")
+    robot = robot_with_custom(board, controller=controller, rule=rule)
     assert robot.run(3 * PERIOD_TICKS) == Robot(sensors=still).run(3 * PERIOD_TICKS)
 
 
 def test_controller_receives_its_boards_servo_input(tmp_path: Path) -> None:
     """The input has the control error and the body sample from one lumped delay ago."""
     body = "return seen.error_rad + 10 * seen.enabled + 100 * seen.body.joint.rad"
-    robot = mixed(KNEE, controller=servo(tmp_path, body))
+    robot = robot_with_custom(KNEE, controller=servo(tmp_path, body))
     acts = robot.run(PERIOD_TICKS)
     assert torque(acts[0][KNEE]).torque_nm == pytest.approx(-0.07 + 10 - 7)
     disabled = torque(acts[ROUNDS + 1][KNEE])
@@ -94,7 +96,7 @@ def test_rule_is_called_once_per_round(tmp_path: Path) -> None:
         "        self.best = max([self.best, *now.heard])\n"
         "        return Vote(self.best, self.best.board == self.board)"
     )
-    robot = mixed(ANKLE, rule=election(tmp_path, body))
+    robot = robot_with_custom(ANKLE, rule=election(tmp_path, body))
     acts = robot.run(2 * PERIOD_TICKS)
     y = [[torque(act).enabled for act in acts[tick]] for tick in range(2 * PERIOD_TICKS)]
     assert y[:ROUNDS] == [[1, 1, 1]] * ROUNDS
@@ -102,7 +104,7 @@ def test_rule_is_called_once_per_round(tmp_path: Path) -> None:
     board_election = robot.boards[ANKLE].election
     assert board_election is not None
     assert isinstance(board_election.rule, sandbox.SandboxedRule)
-    assert board_election.rule._theirs.asked == [
+    assert board_election.rule._instance.requests == [
         (epoch * PERIOD_TICKS + number, number, number == ROUNDS)
         for epoch in range(2)
         for number in range(ROUNDS + 1)
@@ -112,7 +114,7 @@ def test_rule_is_called_once_per_round(tmp_path: Path) -> None:
 def test_torque_may_be_any_real_number_type(tmp_path: Path) -> None:
     """An int, a bool or a numpy scalar is sent as a float."""
     for answer in ("3", "True", "__import__('numpy').float32(3.0)"):
-        robot = mixed(HIP, controller=servo(tmp_path, f"return {answer}"))
+        robot = robot_with_custom(HIP, controller=servo(tmp_path, f"return {answer}"))
         assert torque(robot.run(1)[0][HIP]).torque_nm == (1.0 if answer == "True" else 3.0)
 
 
@@ -120,7 +122,7 @@ def test_boards_share_no_controller_state(tmp_path: Path) -> None:
     """Module globals are separate too, so an in-process run behaves like separate processes."""
     text = "count = 0\nclass Mine:\n    def __init__(self, config): pass\n"
     text += "    def torque_nm(self, seen):\n        global count\n        count += 1\n"
-    counting = written(tmp_path / "my_servo.py", text + "        return count\n")
+    counting = write_source(tmp_path / "my_servo.py", text + "        return count\n")
     robot = Robot(sensors=still)
     robot.boards = [
         assemble(config(i, controller=counting), run_id=RUN, incarnation=1) for i in range(3)
@@ -132,7 +134,10 @@ def test_boards_share_no_controller_state(tmp_path: Path) -> None:
 def test_controller_can_import_from_its_folder(tmp_path: Path) -> None:
     (tmp_path / "gains_beside_it.py").write_text("GAIN = 7.0\n")
     body = "from gains_beside_it import GAIN\n        return GAIN"
-    assert torque(mixed(HIP, controller=servo(tmp_path, body)).run(1)[0][HIP]).torque_nm == 7.0
+    assert (
+        torque(robot_with_custom(HIP, controller=servo(tmp_path, body)).run(1)[0][HIP]).torque_nm
+        == 7.0
+    )
 
 
 def test_a_dataclass_may_be_a_controller(tmp_path: Path) -> None:
@@ -140,7 +145,7 @@ def test_a_dataclass_may_be_a_controller(tmp_path: Path) -> None:
     text = "from __future__ import annotations\nfrom dataclasses import dataclass\n"
     text += "@dataclass\nclass Mine:\n    config: object\n    gain: float = 2.0\n"
     text += "    def torque_nm(self, seen): return self.gain\n"
-    robot = mixed(HIP, controller=written(tmp_path / "my_dataclass.py", text))
+    robot = robot_with_custom(HIP, controller=write_source(tmp_path / "my_dataclass.py", text))
     assert torque(robot.run(1)[0][HIP]).torque_nm == 2.0
 
 
@@ -171,16 +176,16 @@ def test_failing_controller_faults_only_its_own_board(
     tmp_path: Path, code: str, fault_code: FaultCode, message: str
 ) -> None:
     """The elected hip fails. It keeps sending frames with zero torque, and the knee is elected."""
-    robot = mixed(HIP, controller=servo(tmp_path, failing(code)))
+    robot = robot_with_custom(HIP, controller=servo(tmp_path, failing(code)))
     acts = robot.run(4 * PERIOD_TICKS)
-    tick, reported_code, text = report(acts, HIP)
-    assert (tick, reported_code) == (FAILS, fault_code)
+    tick, reported_code, text = fault_report(acts, HIP)
+    assert (tick, reported_code) == (FAULT_TICK, fault_code)
     assert message in text.splitlines()[0]
     assert str(tmp_path) not in text, "the same on every machine"
     for tick in range(4 * PERIOD_TICKS):
         frames = [torque(act) for act in acts[tick]]
         assert len(acts[tick][HIP].links) == 1, "it still sends frames"
-        if tick < FAILS:
+        if tick < FAULT_TICK:
             assert frames[HIP].state == State.RUNNING
             assert frames[HIP].torque_nm != 0.0
             continue
@@ -194,9 +199,9 @@ def test_failing_controller_faults_only_its_own_board(
 def test_fault_report_names_file_and_line(tmp_path: Path) -> None:
     text = "class Mine:\n    def __init__(self, config): pass\n    def torque_nm(self, seen):\n"
     text += "        return self.deeper()\n    def deeper(self):\n        raise KeyError('gain')\n"
-    robot = mixed(KNEE, controller=written(tmp_path / "my_servo.py", text))
+    robot = robot_with_custom(KNEE, controller=write_source(tmp_path / "my_servo.py", text))
     acts = robot.run(2)
-    tick, code, text = report(acts, KNEE)
+    tick, code, text = fault_report(acts, KNEE)
     assert (tick, code) == (0, FaultCode.CONTROLLER_RAISED)
     assert text.splitlines() == [
         "KeyError: 'gain'",
@@ -206,21 +211,23 @@ def test_fault_report_names_file_and_line(tmp_path: Path) -> None:
     fault = robot.boards[KNEE].fault
     assert fault is not None
     assert str(tmp_path / "my_servo.py") in fault.trace, "the traceback has the full path"
-    assert "foreign.py" not in fault.trace
+    assert "sandbox.py" not in fault.trace
 
 
 def test_constructor_failure_is_reported_on_the_first_call(tmp_path: Path) -> None:
     """Until then the board syncs normally."""
     text = "class Mine:\n    def __init__(self, config): raise ValueError('no gains')\n"
-    robot = mixed(KNEE, controller=written(tmp_path / "my_servo.py", text))
+    robot = robot_with_custom(KNEE, controller=write_source(tmp_path / "my_servo.py", text))
     acts = robot.run(3)
     assert torque(acts[-1][KNEE]).state == State.SYNCING
-    assert report(acts, KNEE)[:2] == (0, FaultCode.CONTROLLER_RAISED)
+    assert fault_report(acts, KNEE)[:2] == (0, FaultCode.CONTROLLER_RAISED)
 
 
 def test_long_fault_text_is_truncated(tmp_path: Path) -> None:
-    robot = mixed(HIP, controller=servo(tmp_path, failing("raise ValueError('x' * 10**6)")))
-    _, _, text = report(robot.run(FAILS + 1), HIP)
+    robot = robot_with_custom(
+        HIP, controller=servo(tmp_path, failing("raise ValueError('x' * 10**6)"))
+    )
+    _, _, text = fault_report(robot.run(FAULT_TICK + 1), HIP)
     assert re.fullmatch(r"ValueError: x+", text)
     assert len(text) == 1600
 
@@ -229,11 +236,11 @@ def test_stop_request_passes_through_the_sandbox(tmp_path: Path) -> None:
     """A stop signal can interrupt custom code that catches every `Exception`."""
     body = "from protocol.process.stop_signals import StoppedError\n"
     body += "        try: raise StoppedError\n        except Exception: return 0.0"
-    hip = mixed(HIP, controller=servo(tmp_path, body)).boards[HIP]
+    hip = robot_with_custom(HIP, controller=servo(tmp_path, body)).boards[HIP]
     for tick in range(-DELAY_TICKS, 0):
-        hip.tick(hip.read(observation(HIP, tick, still, waits=0)))
+        hip.tick(hip.decode_next(observation(HIP, tick, still, waits=0)))
     with pytest.raises(StoppedError):
-        hip.tick(hip.read(observation(HIP, 0, still, waits=0)))
+        hip.tick(hip.decode_next(observation(HIP, 0, still, waits=0)))
 
 
 def test_without_elections_a_failed_board_is_not_enabled_either(tmp_path: Path) -> None:
@@ -268,8 +275,8 @@ def test_middle_board_forwards_votes_after_its_rule_fails(
     body = f"if now.tick >= {fault_tick}: {code}\n        if now.number == 0: self.best ="
     body += " Candidate(now.urgency, self.board)\n        self.best = max([self.best, *now.heard])"
     body += "\n        return Vote(self.best, self.best.board == self.board)"
-    acts = mixed(KNEE, rule=election(tmp_path, body)).run(3 * PERIOD_TICKS)
-    assert report(acts, KNEE)[:2] == (fault_tick, fault_code)
+    acts = robot_with_custom(KNEE, rule=election(tmp_path, body)).run(3 * PERIOD_TICKS)
+    assert fault_report(acts, KNEE)[:2] == (fault_tick, fault_code)
     for tick in range(ROUNDS, 3 * PERIOD_TICKS):
         frames = [torque(act) for act in acts[tick]]
         assert [frame.enabled for frame in frames] == [0, 0, 1], tick
@@ -289,13 +296,13 @@ def test_rule_can_fail_in_the_safe_state(tmp_path: Path) -> None:
         return sensed._replace(joint_rad=float("nan")) if index == HIP and tick > 5 else sensed
 
     rule = election(
-        tmp_path, f"if now.tick >= {PERIOD_TICKS}: raise KeyError\n        {WRITTEN_OUT}"
+        tmp_path, f"if now.tick >= {PERIOD_TICKS}: raise KeyError\n        {VALID_VOTE}"
     )
-    robot = mixed(HIP, rule=rule)
+    robot = robot_with_custom(HIP, rule=rule)
     robot.sensors = blind
     acts = robot.run(2 * PERIOD_TICKS)
     assert torque(acts[PERIOD_TICKS - 1][HIP]).state == State.SAFE
-    assert report(acts, HIP)[0] == PERIOD_TICKS
+    assert fault_report(acts, HIP)[0] == PERIOD_TICKS
     assert torque(acts[PERIOD_TICKS][HIP]).state == State.FAULT
 
 
@@ -319,7 +326,7 @@ def test_file_may_have_the_name_of_a_library_module(tmp_path: Path) -> None:
     """A `json.py` beside a scenario is loaded, and does not replace the library module."""
     import json  # noqa: PLC0415 - the module that must not be replaced
 
-    custom = written(tmp_path / "json.py", "class Mine:\n    here = True\n")
+    custom = write_source(tmp_path / "json.py", "class Mine:\n    here = True\n")
     assert sandbox.load(custom).here
     assert __import__("json") is json
 

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from module_agent.firmware.firmware import AnsweredError, ReplacedError
+from module_agent.firmware.firmware import RepeatedObservationError, ReplacedError
 from protocol.robot.sensors import Readings
 from protocol.robot.states import COUNTERS, Counters, State
 from protocol.wire.frames import (
@@ -43,7 +43,7 @@ def test_a_board_admitted_late_starts_disabled_and_drives_when_its_delay_line_is
     synced = admitted + DELAY_TICKS
     enabled_at = 2 * PERIOD_TICKS + ROUNDS
     for tick in range(admitted, enabled_at + 1):
-        frame = torque(hip.tick(hip.read(observation(2, tick, waits=0))))
+        frame = torque(hip.tick(hip.decode_next(observation(2, tick, waits=0))))
         assert frame.state == (State.SYNCING if tick < synced else State.RUNNING)
         assert frame.enabled == (tick == enabled_at)
         assert frame.epoch == (NO_EPOCH if tick < 2 * PERIOD_TICKS else 2)
@@ -66,7 +66,7 @@ def test_syncing_board_does_not_compete(first_tick: int) -> None:
     synced_tick = first_tick + DELAY_TICKS
     first_epoch_tick = -(-synced_tick // PERIOD_TICKS) * PERIOD_TICKS
     for tick in range(first_tick, first_epoch_tick + 1):
-        frame = torque(knee.tick(knee.read(observation(1, tick, waits=0))))
+        frame = torque(knee.tick(knee.decode_next(observation(1, tick, waits=0))))
         assert (frame.state == State.SYNCING) == (tick < synced_tick)
         assert (frame.epoch == NO_EPOCH) == (tick < first_epoch_tick)
 
@@ -74,26 +74,26 @@ def test_syncing_board_does_not_compete(first_tick: int) -> None:
 def test_an_observation_for_another_incarnation_ends_this_one() -> None:
     for incarnation in (2, 0):
         with pytest.raises(ReplacedError):
-            board(2).read(_for_hip(0, incarnation=incarnation))
+            board(2).decode_next(_for_hip(0, incarnation=incarnation))
 
 
 @pytest.mark.parametrize("tick", [-DELAY_TICKS, 2, 5, 400, NO_TICK])
 def test_any_but_the_next_tick_is_rejected(tick: int) -> None:
     hip = board(2)
-    hip.tick(hip.read(_for_hip(3)))
+    hip.tick(hip.decode_next(_for_hip(3)))
     with pytest.raises(ProtocolError) as rejected:
-        hip.read(_for_hip(tick))
+        hip.decode_next(_for_hip(tick))
     assert rejected.value.reason is Reason.TICK
-    assert hip.read(_for_hip(4)).tick == 4
+    assert hip.decode_next(_for_hip(4)).tick == 4
 
 
 def test_repeated_observation_requests_a_retransmission() -> None:
     """The plant retransmits on a timer, so this is not counted as a rejection."""
     hip = board(2)
-    hip.tick(hip.read(_for_hip(3)))
-    with pytest.raises(AnsweredError):
-        hip.read(_for_hip(3))
-    assert not hip.refused
+    hip.tick(hip.decode_next(_for_hip(3)))
+    with pytest.raises(RepeatedObservationError):
+        hip.decode_next(_for_hip(3))
+    assert not hip.rejected
 
 
 def test_invalid_observation_is_rejected_with_its_reason() -> None:
@@ -102,11 +102,11 @@ def test_invalid_observation_is_rejected_with_its_reason() -> None:
         Reason.CORRUPT: _for_hip(0)[:-1] + b"\x00",
         Reason.RUN: _for_hip(0, run_id=RUN + 1, incarnation=9),
         Reason.RANGE: _for_hip(0, neighbours=()),
-        Reason.MALFORMED: board(2).tick(board(2).read(_for_hip(0))).torque,
+        Reason.MALFORMED: board(2).tick(board(2).decode_next(_for_hip(0))).torque,
     }
     for reason, payload in cases.items():
         with pytest.raises(ProtocolError) as rejected:
-            board(2).read(payload)
+            board(2).decode_next(payload)
         assert rejected.value.reason is reason
 
 
@@ -153,15 +153,15 @@ def test_output_is_independent_of_frame_order_and_duplicates(rng: Any) -> None:
     expected = [acts[1] for acts in robot.run(ticks.stop).values()]
     knee = board(1)
     old: list[tuple[int, bytes]] = []
-    for tick, act, delivered in zip(ticks, expected, robot.heard, strict=True):
-        assert knee.tick(knee.read(observation(1, tick))) == act
+    for tick, act, delivered in zip(ticks, expected, robot.delivered, strict=True):
+        assert knee.tick(knee.decode_next(observation(1, tick))) == act
         new = [
             (link_index, payload) for receiver, link_index, payload in delivered if receiver == 1
         ]
         arrivals = new * rng.randint(1, 3) + old
         rng.shuffle(arrivals)
         for link_index, payload in arrivals:
-            knee.hear(link_index, payload)
+            knee.receive(link_index, payload)
         old = new
 
 
@@ -177,12 +177,12 @@ def test_isolated_board_degrades_and_recovers(silent_from: int) -> None:
     states = {}
     for tick in range(-DELAY_TICKS, back + 2 * DELAY_TICKS):
         robot.tick(tick)
-        frame = torque(knee.tick(knee.read(observation(1, tick))))
+        frame = torque(knee.tick(knee.decode_next(observation(1, tick))))
         assert abs(frame.torque_nm) < 1e3
         states[tick] = State(frame.state)
-        for receiver, link_index, payload in robot.heard[-1]:
+        for receiver, link_index, payload in robot.delivered[-1]:
             if receiver == 1 and not silent_from <= tick < back:
-                knee.hear(link_index, payload)
+                knee.receive(link_index, payload)
     first_missing = silent_from + DELAY_TICKS  # The first missing sample is due.
     order = [states[tick] for tick in range(first_missing - 1, first_missing + 27)]
     assert order == [
@@ -194,7 +194,7 @@ def test_isolated_board_degrades_and_recovers(silent_from: int) -> None:
     assert states[back + 2 * DELAY_TICKS - 1] is State.RUNNING
 
 
-def _refusable() -> dict[str, tuple[bytes, int]]:
+def _invalid_frames() -> dict[str, tuple[bytes, int]]:
     """Return an invalid frame for each rejection counter, and how often to send it."""
     valid = decode(LinkFrame, Robot().tick(-DELAY_TICKS)[0].links[0])
     damaged = bytearray(encode(valid))
@@ -226,19 +226,19 @@ def test_each_counter_counts_its_event_and_is_reported() -> None:
     robot, end_tick = Robot(sensors=still), 2 * PERIOD_TICKS
     robot.run(9)
     knee = robot.boards[1]
-    for payload, times in _refusable().values():
+    for payload, times in _invalid_frames().values():
         for link_index in range(times):
-            knee.hear(link_index % 2, payload)
-    knee.obey(b"no command")
+            knee.receive(link_index % 2, payload)
+    knee.apply_command(b"no command")
     reported = {}
     for tick in range(9, end_tick):
-        frame = torque(knee.tick(knee.read(observation(1, tick, sensed, waits=0))))
+        frame = torque(knee.tick(knee.decode_next(observation(1, tick, sensed, waits=0))))
         name = COUNTERS[frame.counter]
         assert frame.counted == getattr(knee.counters, name)
         reported[name] = frame.counted
     newest = 8 - 1  # The hip's frame of tick 8 carries the sample of the same tick.
     held_from = newest + 1 + DELAY_TICKS + 1
-    expected = {name: times for name, (_, times) in _refusable().items()}
+    expected = {name: times for name, (_, times) in _invalid_frames().items()}
     expected |= {"held_ticks": 5, "extrapolated_ticks": 20, "incomplete_epochs": 1}
     expected |= {"reckoned_ticks": end_tick - held_from - 25, "refused_malformed": 5 + 1}
     expected |= {"inconsistent_samples": 3, "stuck_samples": 4}

@@ -10,11 +10,11 @@ from msgspec.structs import replace
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from module_agent.assembly import assemble, build_board
-from module_agent.backend import BOARDS
+from module_agent.backend import BACKEND_VARIABLE
 from module_agent.firmware.board import Board
-from module_agent.firmware.board_in_c import THERE, BoardInC
+from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from module_agent.firmware.config import board_config
-from module_agent.firmware.firmware import AnsweredError, Firmware, ReplacedError
+from module_agent.firmware.firmware import Firmware, RepeatedObservationError, ReplacedError
 from protocol.robot.hardware import ClockSpec, EstimatorSpec
 from protocol.robot.scenario import BoardSettings, Scenario
 from protocol.robot.states import State
@@ -23,9 +23,9 @@ from protocol.wire.frames import (
     Observation,
     ProtocolError,
     Reason,
+    checked_body,
     decode,
     encode,
-    opened,
     seal,
 )
 from tests.decmesh.spools import SHORT
@@ -33,17 +33,17 @@ from tests.module_agent.c_features import DURATION, FEATURES
 from tests.sim.adversary import Adversary
 from tests.sim.plans import Plan, plan
 
-pytestmark = pytest.mark.skipif(not THERE, reason="the C extension is not built")
+pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not built")
 
 BROKEN = [f"event.{i}.at_s={0.4 + 0.6 * i:.1f}" for i in range(7)]
-PLAYED = {
+SCENARIOS = {
     "bad-sensors": [*BROKEN, "run.duration_s=4.3"],
     "computed-torque": ["run.duration_s=0.3"],
     "hotplug-limp": ["event.0.at_s=0.1", "event.1.at_s=1.5", "run.duration_s=1.6"],
     **{name: SHORT[name] for name in ("bursty", "knee-out", "storm", "two-arms")},
 }
 """Scenarios with their events moved forward, so that a short run covers all of them."""
-GRANTED = 2**31, 3
+IDENTITY = 2**31, 3
 """Run ID and incarnation."""
 
 
@@ -56,10 +56,10 @@ def _equal_in_every_tick(scenario: Scenario) -> int:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", PLAYED)
+@pytest.mark.parametrize("name", SCENARIOS)
 def test_every_record_is_bit_identical(name: str) -> None:
     """States, torques and all frames match, also in robots that mix C and Python boards."""
-    assert _equal_in_every_tick(load(name, list(PLAYED[name]))) > 0
+    assert _equal_in_every_tick(load(name, list(SCENARIOS[name]))) > 0
 
 
 @pytest.mark.parametrize("arithmetic", ["libm", "portable"])
@@ -123,7 +123,7 @@ def _equal_under(fault_plan: Plan) -> int:
     for _ in range(fault_plan.faulty_ticks):
         records = []
         for twin, adversary in zip(twins, adversaries, strict=True):
-            adversary.command(twin.lockstep)
+            adversary.maybe_queue_command(twin.lockstep)
             records.append(twin.tick())
         assert records[0] == records[1], fault_plan.seed
     return sum(isinstance(board, BoardInC) for board in twins[1].boards)
@@ -131,37 +131,37 @@ def _equal_under(fault_plan: Plan) -> int:
 
 def test_environment_variable_selects_python_boards(monkeypatch: pytest.MonkeyPatch) -> None:
     config = board_config(load("paper"), "knee")
-    assert isinstance(build_board(config, *GRANTED), BoardInC)
-    monkeypatch.setenv(BOARDS, "python")
-    assert isinstance(build_board(config, *GRANTED), Board)
+    assert isinstance(build_board(config, *IDENTITY), BoardInC)
+    monkeypatch.setenv(BACKEND_VARIABLE, "python")
+    assert isinstance(build_board(config, *IDENTITY), Board)
 
 
 def test_both_backends_reject_and_count_alike() -> None:
     """This includes frames that the runtime has dropped on the board's behalf."""
     config = board_config(load("paper"), "knee")
-    boards: list[Firmware] = [assemble(config, *GRANTED), BoardInC(config, *GRANTED)]
+    boards: list[Firmware] = [assemble(config, *IDENTITY), BoardInC(config, *IDENTITY)]
     twin = Twin(load("paper"))
     _, payload = list(twin.lockstep.open())[1]
-    observation = decode(Observation, payload)._replace(run_id=GRANTED[0], incarnation=GRANTED[1])
+    observation = decode(Observation, payload)._replace(run_id=IDENTITY[0], incarnation=IDENTITY[1])
     for board in boards:
         assert (board.state, board.next_tick) == (State.ENROLLING, None)
         with pytest.raises(ReplacedError):
             board.observe(encode(observation._replace(incarnation=4)))
         assert board.observe(encode(observation)) == observation.tick
         assert board.play().links
-        with pytest.raises(AnsweredError):
+        with pytest.raises(RepeatedObservationError):
             board.observe(encode(observation))
         with pytest.raises(ProtocolError):
             board.observe(encode(observation._replace(tick=observation.tick + 2)))
         assert State(board.state) is State.SYNCING
-        assert board.hear(1, b"rubbish") == NO_TICK
-        board.refuse(Reason.TICK)
-        board.refuse(Reason.CORRUPT, link=0, frames=5)
-        assert board.refusals()[Reason.TICK] == 1
-        assert board.refusals(0)[Reason.CORRUPT] == 5
-        assert board.refusals(1)[Reason.CORRUPT] == 1
+        assert board.receive(1, b"rubbish") == NO_TICK
+        board.count_rejected(Reason.TICK)
+        board.count_rejected(Reason.CORRUPT, link=0, frames=5)
+        assert board.rejection_counts()[Reason.TICK] == 1
+        assert board.rejection_counts(0)[Reason.CORRUPT] == 5
+        assert board.rejection_counts(1)[Reason.CORRUPT] == 1
     with pytest.raises(IndexError):
-        boards[1].hear(2, b"")
+        boards[1].receive(2, b"")
     with pytest.raises(RuntimeError):
         boards[1].play()
 
@@ -171,7 +171,7 @@ def test_both_backends_accept_the_same_observations() -> None:
     twins: list[Twin[Any]] = [Twin(load("paper")), Twin(load("paper"), build_board)]
     for twin in twins:
         twin.tick()
-    body = opened(dict(twins[0].lockstep.open())[1])
+    body = checked_body(dict(twins[0].lockstep.open())[1])
     for at, byte in product(range(len(body)), (0, 1, 2, 0x80, 0x92, 0xA0, *range(0xC0, 0xE1))):
         payload = seal(body[:at] + bytes([byte]) + body[at + 1 :])
         in_python, in_c = (_verdict(twin.boards[1], payload) for twin in twins)
@@ -182,5 +182,5 @@ def _verdict(board: Firmware | None, payload: bytes) -> object:
     assert board is not None
     try:
         return board.observe(payload), board.awaited_link()
-    except (ProtocolError, AnsweredError, ReplacedError) as error:
+    except (ProtocolError, RepeatedObservationError, ReplacedError) as error:
         return repr(error)

@@ -4,7 +4,7 @@ from math import cos, hypot, sin, tau
 
 import pytest
 
-from module_agent.firmware.kinematics import NOTHING, add_link
+from module_agent.firmware.kinematics import NO_MASS, add_segment
 from module_agent.firmware.servo import Servo
 from protocol.robot.sensors import Readings
 from protocol.robot.states import State
@@ -17,7 +17,7 @@ from tests.module_agent.robot import (
     ROUNDS,
     THIGH,
     TRUNK,
-    UNSENSED,
+    ZERO_READINGS,
     Robot,
     board,
     link,
@@ -49,11 +49,11 @@ def test_tick_0_drives_on_the_sample_of_one_lumped_delay_ago() -> None:
         trunk_rad, trunk_rate = moving(2, sample)[3:5]
         thigh = trunk_rad - moving(2, sample)[0], trunk_rate - 0.05
         shank = thigh[0] - moving(1, sample)[0], thigh[1] - 0.05
-        supported = NOTHING
+        supported = NO_MASS
         for segment, angle in zip(
             (TRUNK, THIGH, THIGH), ((trunk_rad, 0.1), thigh, shank), strict=True
         ):
-            supported = add_link(segment, *angle, supported)
+            supported = add_segment(segment, *angle, supported)
         expected = [supported.sway_rad(), moving(1, sample)[0], trunk_rad]
         frames = [torque(act) for act in acts[tick]]
         assert [frame.state for frame in frames] == [State.RUNNING] * 3
@@ -117,7 +117,7 @@ def test_without_an_election_all_stay_enabled() -> None:
     """This is the original DEC."""
     lone = board(2, election=None)
     for tick in range(-DELAY_TICKS, 2 * PERIOD_TICKS):
-        act = lone.tick(lone.read(observation(2, tick, waits=0)))
+        act = lone.tick(lone.decode_next(observation(2, tick, waits=0)))
         assert torque(act).enabled == 1
         assert link(act).epoch == NO_EPOCH
 
@@ -138,20 +138,20 @@ def test_receipts_identify_consumed_and_sent_frames() -> None:
 
 def test_a_board_waits_for_frames_that_are_due_and_for_no_others() -> None:
     knee = board(1)
-    first = knee.read(observation(1, -DELAY_TICKS))
-    assert knee.missing(first) is None, "no neighbour has completed a tick yet"
+    first = knee.decode_next(observation(1, -DELAY_TICKS))
+    assert knee.missing_link(first) is None, "no neighbour has completed a tick yet"
     knee.tick(first)
-    second = knee.read(observation(1, 1 - DELAY_TICKS))
-    assert knee.missing(second) == 0
+    second = knee.decode_next(observation(1, 1 - DELAY_TICKS))
+    assert knee.missing_link(second) == 0
     robot = Robot()
     robot.tick(-DELAY_TICKS)
-    for receiver, link_index, payload in robot.heard[0]:
+    for receiver, link_index, payload in robot.delivered[0]:
         if receiver == 1:
-            assert knee.missing(second) is not None
-            knee.hear(link_index, payload)
-    assert knee.missing(second) is None
-    idle = knee.read(observation(1, 1 - DELAY_TICKS, waits=0))
-    assert board(1).missing(idle) is None
+            assert knee.missing_link(second) is not None
+            knee.receive(link_index, payload)
+    assert knee.missing_link(second) is None
+    idle = knee.decode_next(observation(1, 1 - DELAY_TICKS, waits=0))
+    assert board(1).missing_link(idle) is None
 
 
 def test_board_that_is_disabled_again_holds_the_new_value() -> None:
@@ -160,12 +160,16 @@ def test_board_that_is_disabled_again_holds_the_new_value() -> None:
     def sensors(index: int, tick: int) -> Readings:
         rad_per_tick = tau / (2 * PERIOD_TICKS)
         if index == 1:
-            return UNSENSED._replace(joint_rad=0.3 + 0.001 * tick, joint_rad_s=1.0)
+            return ZERO_READINGS._replace(joint_rad=0.3 + 0.001 * tick, joint_rad_s=1.0)
         swing = (
             0.45 * (1.0 + cos(rad_per_tick * tick)),
             -450.0 * rad_per_tick * sin(rad_per_tick * tick),
         )
-        return UNSENSED._replace(imu_rad=swing[0], imu_rad_s=swing[1]) if index == 2 else UNSENSED
+        return (
+            ZERO_READINGS._replace(imu_rad=swing[0], imu_rad_s=swing[1])
+            if index == 2
+            else ZERO_READINGS
+        )
 
     acts = Robot(gains=PROPORTIONAL, sensors=sensors).run(3 * PERIOD_TICKS)
     latches = [epoch * PERIOD_TICKS + ROUNDS for epoch in range(3)]
@@ -186,4 +190,4 @@ def test_supported_mass_is_sent_downwards_only() -> None:
         assert from_hip.mass_kg == LINKS[2].mass_kg
         assert hypot(from_hip.com_x_m, from_hip.com_y_m) == pytest.approx(LINKS[2].com_m, abs=1e-15)
         for upwards in (link(ankle), link(knee, 1)):
-            assert upwards[-7:-2] == (0.0,) * 5
+            assert upwards[12:17] == (0.0,) * 5

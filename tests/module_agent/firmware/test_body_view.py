@@ -7,14 +7,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from module_agent.firmware.body_view import (
-    FORGET_EVERY_TICKS,
+    CLEANUP_INTERVAL_TICKS,
     AngleAndRate,
     BodySample,
     BodyView,
     MeasuredAngles,
 )
 from module_agent.firmware.dynamics import UNLOADED, JointDynamics
-from module_agent.firmware.kinematics import NOTHING, CarriedMass, add_link
+from module_agent.firmware.kinematics import NO_MASS, CarriedMass, add_segment
 from protocol.robot.hardware import Segment
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame
@@ -49,10 +49,10 @@ def shank(tick: int) -> AngleAndRate:
 
 
 def trunk(tick: int) -> CarriedMass:
-    return add_link(TRUNK, -0.1 + 2e-3 * tick, 2.0, NOTHING)
+    return add_segment(TRUNK, -0.1 + 2e-3 * tick, 2.0, NO_MASS)
 
 
-def said(
+def link_frame(
     sample_tick: int, lower: AngleAndRate, above: CarriedMass, forces: JointDynamics = UNLOADED
 ) -> LinkFrame:
     header = 2**31, 1, sample_tick, NO_TICK, NO_EPOCH, 0, 0.0, 0, sample_tick
@@ -60,38 +60,38 @@ def said(
 
 
 def from_above(sample_tick: int) -> LinkFrame:
-    return said(sample_tick, thigh(sample_tick), trunk(sample_tick))
+    return link_frame(sample_tick, thigh(sample_tick), trunk(sample_tick))
 
 
 def from_below(sample_tick: int) -> LinkFrame:
-    return said(sample_tick, shank(sample_tick), NOTHING)
+    return link_frame(sample_tick, shank(sample_tick), NO_MASS)
 
 
 def truth(tick: int) -> BodySample:
-    supported = add_link(THIGH, *thigh(tick), trunk(tick))
+    supported = add_segment(THIGH, *thigh(tick), trunk(tick))
     return BodySample(knee(tick), thigh(tick), supported)
 
 
-def live(view: BodyView, ticks: range) -> None:
+def run_connected(view: BodyView, ticks: range) -> None:
     """In each tick, add a measurement and both neighbours' frames of the previous tick."""
     for tick in ticks:
         view.advance(tick)
-        view.sense(tick, MeasuredAngles(knee(tick), NO_IMU))
-        view.hear_from_above(from_above(tick - 1))
-        view.hear_from_below(from_below(tick - 1))
+        view.add_measurement(tick, MeasuredAngles(knee(tick), NO_IMU))
+        view.receive_from_above(from_above(tick - 1))
+        view.receive_from_below(from_below(tick - 1))
 
 
-def go_on_alone(view: BodyView, ticks: range) -> None:
+def run_isolated(view: BodyView, ticks: range) -> None:
     for tick in ticks:
         view.advance(tick)
-        view.sense(tick, MeasuredAngles(knee(tick), NO_IMU))
+        view.add_measurement(tick, MeasuredAngles(knee(tick), NO_IMU))
 
 
 def test_complete_sample_equals_the_true_state() -> None:
     view = middle()
-    live(view, range(-10, 20))
+    run_connected(view, range(-10, 20))
     for tick in range(-10, 19):
-        sample, state = view.at(tick)
+        sample, state = view.sample_at(tick)
         assert state is State.RUNNING
         assert sample == truth(tick)
 
@@ -99,9 +99,9 @@ def test_complete_sample_equals_the_true_state() -> None:
 def test_each_fallback_starts_at_its_exact_tick() -> None:
     """The newest sample is of tick 29: held for 5 ticks, extrapolated for 20, then reckoned."""
     view = middle()
-    live(view, range(31))
-    go_on_alone(view, range(31, 70))
-    states = [view.at(tick)[1] for tick in range(29, 70)]
+    run_connected(view, range(31))
+    run_isolated(view, range(31, 70))
+    states = [view.sample_at(tick)[1] for tick in range(29, 70)]
     assert states[0] is State.RUNNING
     assert states[1:6] == [State.HOLDING] * 5
     assert states[6:26] == [State.EXTRAPOLATING] * 20
@@ -111,18 +111,18 @@ def test_each_fallback_starts_at_its_exact_tick() -> None:
 @pytest.mark.parametrize("age", range(1, 6))
 def test_holding_updates_only_the_local_joint(age: int) -> None:
     view = middle()
-    live(view, range(31))
-    go_on_alone(view, range(31, 70))
-    held, _ = view.at(29 + age)
+    run_connected(view, range(31))
+    run_isolated(view, range(31, 70))
+    held, _ = view.sample_at(29 + age)
     assert held == truth(29)._replace(joint=knee(29 + age))
 
 
 @pytest.mark.parametrize("age", range(6, 26))
 def test_extrapolation_advances_the_sample_by_its_rates(age: int) -> None:
     view = middle()
-    live(view, range(31))
-    go_on_alone(view, range(31, 70))
-    moved, _ = view.at(29 + age)
+    run_connected(view, range(31))
+    run_isolated(view, range(31, 70))
+    moved, _ = view.sample_at(29 + age)
     old, ahead_s = truth(29), age * TICK_S
     assert moved.joint == knee(29 + age)
     assert moved.link == pytest.approx((old.link.rad + ahead_s * old.link.rad_s, old.link.rad_s))
@@ -134,56 +134,56 @@ def test_extrapolation_advances_the_sample_by_its_rates(age: int) -> None:
 def test_dead_reckoning_assumes_a_rigid_load_and_uses_the_encoders_below() -> None:
     """From tick 29 on only the shank turns, and everything above it turns rigidly with it."""
     view = middle()
-    live(view, range(31))
+    run_connected(view, range(31))
     lower = shank(29)
     for tick in range(31, 70):
         view.advance(tick)
-        view.sense(tick, MeasuredAngles(knee(29), NO_IMU))
+        view.add_measurement(tick, MeasuredAngles(knee(29), NO_IMU))
         turned = AngleAndRate(lower.rad + 0.01 * (tick - 30), 10.0)
-        view.hear_from_below(said(tick - 1, turned, NOTHING))
-    sample, state = view.at(60)
+        view.receive_from_below(link_frame(tick - 1, turned, NO_MASS))
+    sample, state = view.sample_at(60)
     assert state is State.RECKONING
     rad = lower.rad + 0.31 + knee(29).rad
     rate = 10.0 + knee(29).rad_s
     assert sample.link == pytest.approx((rad, rate))
-    rigid_trunk = add_link(TRUNK, -0.1 + 2e-3 * 29 + rad - thigh(29).rad, rate, NOTHING)
-    assert sample.supported == pytest.approx(add_link(THIGH, rad, rate, rigid_trunk), abs=1e-12)
+    rigid_trunk = add_segment(TRUNK, -0.1 + 2e-3 * 29 + rad - thigh(29).rad, rate, NO_MASS)
+    assert sample.supported == pytest.approx(add_segment(THIGH, rad, rate, rigid_trunk), abs=1e-12)
 
 
 @pytest.mark.parametrize("gap_ticks", [1, 5, 6, 25, 26, 60])
 def test_recovers_with_the_first_complete_sample(gap_ticks: int) -> None:
     view = middle()
-    live(view, range(31))
+    run_connected(view, range(31))
     end = 31 + gap_ticks
-    go_on_alone(view, range(31, end))
-    assert view.at(end - 1)[1] is not State.RUNNING
-    live(view, range(end, end + 3))
-    assert view.at(end + 1) == (truth(end + 1), State.RUNNING)
+    run_isolated(view, range(31, end))
+    assert view.sample_at(end - 1)[1] is not State.RUNNING
+    run_connected(view, range(end, end + 3))
+    assert view.sample_at(end + 1) == (truth(end + 1), State.RUNNING)
 
 
 def test_a_late_sample_fills_its_gap() -> None:
     view = middle()
-    live(view, range(21))
-    go_on_alone(view, range(21, 31))
-    view.hear_from_above(from_above(25))
-    assert view.at(25) == (truth(25), State.RUNNING)
-    assert view.at(27)[0].link == thigh(25)
-    view.hear_from_above(from_above(23))
-    assert view.at(23) == (truth(23), State.RUNNING)
+    run_connected(view, range(21))
+    run_isolated(view, range(21, 31))
+    view.receive_from_above(from_above(25))
+    assert view.sample_at(25) == (truth(25), State.RUNNING)
+    assert view.sample_at(27)[0].link == thigh(25)
+    view.receive_from_above(from_above(23))
+    assert view.sample_at(23) == (truth(23), State.RUNNING)
     assert view.for_below(State.RUNNING) == (25, truth(25))
 
 
 def test_samples_are_joined_with_the_same_tick_only() -> None:
     """A frame is ignored if there is no local measurement of its sample tick."""
     view = middle()
-    go_on_alone(view, range(10, 20))
+    run_isolated(view, range(10, 20))
     for tick in (9, 20, NO_TICK, -1, 10**9):
-        view.hear_from_above(from_above(tick))
-        view.hear_from_below(from_below(tick))
+        view.receive_from_above(from_above(tick))
+        view.receive_from_below(from_below(tick))
     assert view.for_below(State.RUNNING) == (NO_TICK, None)
     assert view.for_above()[0] == NO_TICK
-    assert view.at(19)[1] is State.RECKONING
-    view.hear_from_above(from_above(14))
+    assert view.sample_at(19)[1] is State.RECKONING
+    view.receive_from_above(from_above(14))
     assert view.for_below(State.RUNNING) == (14, truth(14))
 
 
@@ -191,15 +191,15 @@ def test_samples_are_joined_with_the_same_tick_only() -> None:
 @given(st.permutations(range(20)), st.permutations(range(20)))
 def test_order_of_arrival_does_not_matter(down: list[int], up: list[int]) -> None:
     in_order, shuffled = middle(), middle()
-    live(in_order, range(21))
-    go_on_alone(shuffled, range(21))
+    run_connected(in_order, range(21))
+    run_isolated(shuffled, range(21))
     for above, below in zip(down, up, strict=True):
-        shuffled.hear_from_above(from_above(above))
-        shuffled.hear_from_below(from_below(below))
-    go_on_alone(in_order, range(21, 90))
-    go_on_alone(shuffled, range(21, 90))
+        shuffled.receive_from_above(from_above(above))
+        shuffled.receive_from_below(from_below(below))
+    run_isolated(in_order, range(21, 90))
+    run_isolated(shuffled, range(21, 90))
     for tick in range(90):
-        assert shuffled.at(tick) == in_order.at(tick)
+        assert shuffled.sample_at(tick) == in_order.sample_at(tick)
     assert shuffled.for_above() == in_order.for_above()
 
 
@@ -213,18 +213,20 @@ def test_top_board_needs_no_neighbour() -> None:
         branches=0,
     )
     for tick in range(50):
-        hip.sense(tick, MeasuredAngles(knee(tick), thigh(tick)))
-        sample, state = hip.at(tick)
+        hip.add_measurement(tick, MeasuredAngles(knee(tick), thigh(tick)))
+        sample, state = hip.sample_at(tick)
         assert state is State.RUNNING
-        assert sample == BodySample(knee(tick), thigh(tick), add_link(TRUNK, *thigh(tick), NOTHING))
+        assert sample == BodySample(
+            knee(tick), thigh(tick), add_segment(TRUNK, *thigh(tick), NO_MASS)
+        )
 
 
 def test_the_bottom_board_reckons_from_a_level_foot() -> None:
     ankle = BodyView(
         THIGH, tick_s=TICK_S, lumped_delay_ticks=DELAY_TICKS, has_imu=False, bottom=True
     )
-    ankle.sense(0, MeasuredAngles(knee(0), NO_IMU))
-    sample, state = ankle.at(0)
+    ankle.add_measurement(0, MeasuredAngles(knee(0), NO_IMU))
+    sample, state = ankle.sample_at(0)
     assert state is State.RECKONING
     assert sample.link == knee(0)
     assert ankle.for_above() == (0, knee(0))
@@ -234,9 +236,9 @@ def test_local_imu_takes_precedence_over_the_received_orientation() -> None:
     view = BodyView(
         THIGH, tick_s=TICK_S, lumped_delay_ticks=DELAY_TICKS, has_imu=True, bottom=False
     )
-    view.sense(0, MeasuredAngles(knee(0), thigh(0)))
-    view.hear_from_above(said(0, AngleAndRate(0.9, 9.0), trunk(0)))
-    assert view.at(0) == (truth(0), State.RUNNING)
+    view.add_measurement(0, MeasuredAngles(knee(0), thigh(0)))
+    view.receive_from_above(link_frame(0, AngleAndRate(0.9, 9.0), trunk(0)))
+    assert view.sample_at(0) == (truth(0), State.RUNNING)
 
 
 def _entries(view: BodyView) -> int:
@@ -249,11 +251,11 @@ def _entries(view: BodyView) -> int:
 def test_memory_is_bounded(receives: bool) -> None:
     """10,000 ticks need no more memory than the first 300, because old samples are deleted."""
     view = middle()
-    (live if receives else go_on_alone)(view, range(300))
-    bound = DELAY_TICKS + 90 + FORGET_EVERY_TICKS
+    (run_connected if receives else run_isolated)(view, range(300))
+    bound = DELAY_TICKS + 90 + CLEANUP_INTERVAL_TICKS
     for start in range(300, 10_000, 100):
-        (live if receives else go_on_alone)(view, range(start, start + 100))
-        state = view.at(start + 99 - DELAY_TICKS)[1]
+        (run_connected if receives else run_isolated)(view, range(start, start + 100))
+        state = view.sample_at(start + 99 - DELAY_TICKS)[1]
         view.for_below(state)
         view.for_above()
         assert _entries(view) <= bound

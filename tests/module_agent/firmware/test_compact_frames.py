@@ -48,7 +48,7 @@ def test_corruption_is_detected(build):
     twin = Twin(load("paper", [COMPACT, "link=[{link='all', corrupt=1.0}]"]), build)
     records = [twin.tick() for _ in range(60)]
     sent = sum(record.tick >= 0 for record in records) - 1
-    assert twin.boards[0].refusals(0)[Reason.CORRUPT] == sent > 0
+    assert twin.boards[0].rejection_counts(0)[Reason.CORRUPT] == sent > 0
 
 
 @pytest.mark.parametrize(

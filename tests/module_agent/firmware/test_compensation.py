@@ -7,12 +7,12 @@ import pytest
 from msgspec import structs
 
 from module_agent.firmware.body_view import AngleAndRate, BodySample
-from module_agent.firmware.compensation import Compensation, compensating
+from module_agent.firmware.compensation import Compensation, with_compensation
 from module_agent.firmware.controller import ServoInput
 from module_agent.firmware.dynamics import JointDynamics
 from module_agent.firmware.estimators import TwoLags
 from module_agent.firmware.kinematics import CarriedMass
-from module_agent.firmware.servo import Servo, servo
+from module_agent.firmware.servo import Servo, build_servo
 from protocol.robot.hardware import EstimatorSpec
 from protocol.robot.sensors import Readings
 from protocol.robot.states import State
@@ -29,7 +29,7 @@ from tests.module_agent.robot import (
 )
 
 TICK_S = 1e-3
-NOTHING = Readings(*(0.0,) * len(Readings._fields))
+ZERO_READINGS = Readings(*(0.0,) * len(Readings._fields))
 ALL_ON = EstimatorSpec(
     servo_gain=0.9,
     gravity_gain=0.55,
@@ -41,7 +41,7 @@ ALL_ON = EstimatorSpec(
 )
 
 
-def seen(
+def servo_input(
     error_rad: float = 0.0,
     *,
     link_rad_s: float = 0.0,
@@ -52,7 +52,7 @@ def seen(
     """Return one tick's servo input, with the supported mass one metre above the joint."""
     joint, link = AngleAndRate(error_rad, joint_rad_s), AngleAndRate(error_rad, link_rad_s)
     body = BodySample(joint, link, CarriedMass(1.0, lean_m, 1.0, 0.0, 0.0))
-    sensors = NOTHING._replace(joint_torque_nm=torque_nm)
+    sensors = ZERO_READINGS._replace(joint_torque_nm=torque_nm)
     observation = Observation(1, 1, 0, sensors, b"", ())
     fields = 0, True, 0.0, error_rad, joint_rad_s
     return ServoInput(*fields, joint, body, State.RUNNING, observation)
@@ -67,9 +67,11 @@ def torques(spec: EstimatorSpec, inputs: list[ServoInput]) -> list[float]:
 
 def test_servo_is_not_wrapped_without_estimators() -> None:
     board_config = config(0, FULL, tick_s=TICK_S)
-    plain = servo(board_config)
-    assert compensating(plain, board_config) is plain
-    assert isinstance(compensating(plain, replace(board_config, estimators=ALL_ON)), Compensation)
+    plain = build_servo(board_config)
+    assert with_compensation(plain, board_config) is plain
+    assert isinstance(
+        with_compensation(plain, replace(board_config, estimators=ALL_ON)), Compensation
+    )
 
 
 def test_zero_gains_are_bit_identical_to_the_plain_servo() -> None:
@@ -79,14 +81,15 @@ def test_zero_gains_are_bit_identical_to_the_plain_servo() -> None:
         Compensation(Servo(board_config), board_config, EstimatorSpec()),
     )
     for n in range(50):
-        sample = seen(0.01 * n, joint_rad_s=0.3 - 0.01 * n, link_rad_s=0.2, torque_nm=nan)
+        sample = servo_input(0.01 * n, joint_rad_s=0.3 - 0.01 * n, link_rad_s=0.2, torque_nm=nan)
         assert compensated.torque_nm(sample) == plain.torque_nm(sample)
 
 
 def test_compensations_add_up() -> None:
     """Below the motor's limit, the torque is the sum of the torques of each estimator alone."""
     inputs = [
-        seen(0.02, link_rad_s=0.4, joint_rad_s=0.1, lean_m=0.1, torque_nm=-5.0) for _ in range(60)
+        servo_input(0.02, link_rad_s=0.4, joint_rad_s=0.1, lean_m=0.1, torque_nm=-5.0)
+        for _ in range(60)
     ]
     off = {"gravity_gain": 0.0, "tilt_gain": 0.0, "feedback_rad_nm": 0.0}
     combined = EstimatorSpec(gravity_gain=0.5, tilt_gain=0.25, feedback_rad_nm=1e-3)
@@ -101,7 +104,7 @@ def test_compensations_add_up() -> None:
 
 def test_support_tilt_is_compensated_with_its_gain() -> None:
     """The foot turns at 0.3 rad/s for half a second under a body at rest."""
-    inputs = [seen(joint_rad_s=-0.3) for _ in range(500)]
+    inputs = [servo_input(joint_rad_s=-0.3) for _ in range(500)]
     results = torques(EstimatorSpec(servo_gain=0.0, tilt_gain=0.5), inputs)
     assert results[-1] == pytest.approx(-100.0 * 0.5 * 0.15)
     in_dead_band = EstimatorSpec(servo_gain=0.0, tilt_gain=0.5, tilt_threshold_rad_s=0.3)
@@ -112,7 +115,7 @@ def test_translation_and_contact_are_updated_from_complete_samples() -> None:
     """The load is 1 kg at 1 m, so m g h is 9.81 N m/rad. K_p is 100 and the sensed torque is 0."""
     lean_m_s2, push_nm = 2.0, 4.0
     dynamics = JointDynamics(0.0, lean_m_s2, 0.0, 0.0, 0.0, push_nm)
-    calm = seen()
+    calm = servo_input()
     moved = calm._replace(body=calm.body._replace(dynamics=dynamics))
     inputs = [moved._replace(tick=tick) for tick in range(DELAY_TICKS + 3)]
     off = EstimatorSpec(servo_gain=0.0, force_filter_s=0.0)
@@ -128,13 +131,13 @@ def test_translation_and_contact_are_updated_from_complete_samples() -> None:
 
 def test_torque_feedback_is_delayed_like_the_sample() -> None:
     spec = EstimatorSpec(servo_gain=0.0, feedback_rad_nm=0.1, feedback_s=1e-6)
-    results = torques(spec, [seen(torque_nm=float(n + 1)) for n in range(DELAY_TICKS + 5)])
+    results = torques(spec, [servo_input(torque_nm=float(n + 1)) for n in range(DELAY_TICKS + 5)])
     assert results[:DELAY_TICKS] == [0.0] * DELAY_TICKS
     assert results[DELAY_TICKS:] == pytest.approx([10.0, 20.0, 30.0, 40.0, 50.0])
 
 
 def test_estimates_may_be_older_than_the_error() -> None:
-    inputs = [seen(0.01 * n, lean_m=0.1 * (n >= 3)) for n in range(12)]
+    inputs = [servo_input(0.01 * n, lean_m=0.1 * (n >= 3)) for n in range(12)]
     spec = EstimatorSpec(gravity_gain=1.0, further_delay_ticks=4)
     leans = [-a - 1.0 * n for n, a in enumerate(torques(spec, inputs))]
     assert leans[:7] == pytest.approx([0.0] * 7)
@@ -143,7 +146,7 @@ def test_estimates_may_be_older_than_the_error() -> None:
 
 def test_lags_apply_to_the_sum() -> None:
     lags = TwoLags(time_constant_s=0.01, tick_s=TICK_S)
-    inputs = [seen(0.02 * (n % 7), lean_m=0.0) for n in range(40)]
+    inputs = [servo_input(0.02 * (n % 7), lean_m=0.0) for n in range(40)]
     expected = [-100.0 * lags.update(sample.error_rad).rad for sample in inputs]
     assert torques(EstimatorSpec(lag_s=0.01), inputs) == pytest.approx(expected)
 
@@ -151,7 +154,7 @@ def test_lags_apply_to_the_sum() -> None:
 def test_tilt_estimate_is_held_during_dead_reckoning() -> None:
     """Dead-reckoned rates derive from the estimate itself, which would then grow for ever."""
     spec = EstimatorSpec(servo_gain=0.0, tilt_gain=1.0)
-    turning = [seen(joint_rad_s=-0.3) for _ in range(100)]
+    turning = [servo_input(joint_rad_s=-0.3) for _ in range(100)]
     reckoned = [sample._replace(state=State.RECKONING) for sample in turning]
     results = torques(spec, [*turning, *reckoned])
     assert results[99:] == [results[99]] * 101
@@ -164,7 +167,7 @@ def test_bottom_board_reckons_from_the_estimated_tilt() -> None:
     assert tilted.support is not None
     tilted.support.update(0.0, -40.0)
     frames = [
-        link(ankle.tick(ankle.read(observation(0, -DELAY_TICKS, still))))
+        link(ankle.tick(ankle.decode_next(observation(0, -DELAY_TICKS, still))))
         for ankle in (level, tilted)
     ]
     assert [frame.sample_tick for frame in frames] == [-DELAY_TICKS] * 2

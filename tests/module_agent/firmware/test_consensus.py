@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election import Gossip
 from protocol.wire.frames import NO_EPOCH
-from tests.module_agent.player import Player
+from tests.module_agent.player import ElectionDriver
 
 pytestmark = pytest.mark.sampling
 
-LAW = settings(max_examples=150, deadline=None, derandomize=True)
+PROPERTY = settings(max_examples=150, deadline=None, derandomize=True)
 Z_99_9 = 3.29  # Half width of a 99.9 % interval, in standard deviations.
 
 Graph = list[set[int]]
@@ -74,21 +74,22 @@ def diameter(graph: Graph) -> int:
     return longest
 
 
-def begin(urgencies: Sequence[float], rounds: int) -> list[Player]:
+def begin(urgencies: Sequence[float], rounds: int) -> list[ElectionDriver]:
     boards = [
-        Player(board=i, period_ticks=rounds + 1, rounds=rounds) for i in range(len(urgencies))
+        ElectionDriver(board=i, period_ticks=rounds + 1, rounds=rounds)
+        for i in range(len(urgencies))
     ]
     for board, urgency in zip(boards, urgencies, strict=True):
         board.begin(0, urgency)
     return boards
 
 
-def play(boards: list[Player], graph: Graph) -> list[bool]:
+def run_round(boards: list[ElectionDriver], graph: Graph) -> list[bool]:
     """Run one round in which all boards send and then receive. Return which boards latch."""
     sent = [board.gossip for board in boards]
     for board, neighbours in zip(boards, graph, strict=True):
         for other in neighbours:
-            board.hear(sent[other])
+            board.receive(sent[other])
     return [board.advance() for board in boards]
 
 
@@ -99,7 +100,7 @@ def cases(draw: st.DrawFn) -> tuple[Graph, list[float]]:
     return graph, draw(st.lists(URGENCIES, min_size=size, max_size=size))
 
 
-@LAW
+@PROPERTY
 @given(cases())
 def test_all_agree_after_as_many_rounds_as_the_diameter(
     case: tuple[Graph, list[float]],
@@ -108,14 +109,14 @@ def test_all_agree_after_as_many_rounds_as_the_diameter(
     graph, urgencies = case
     rounds = max(1, diameter(graph))
     boards = begin(urgencies, rounds)
-    latched = [play(boards, graph) for _ in range(rounds)]
+    latched = [run_round(boards, graph) for _ in range(rounds)]
     best = max(Candidate(w, i) for i, w in enumerate(urgencies))
     assert [board.best for board in boards] == [best] * len(boards)
     assert [all(round_) for round_ in latched] == [False] * (rounds - 1) + [True]
     assert [any(round_) for round_ in latched] == [False] * (rounds - 1) + [True]
 
 
-@LAW
+@PROPERTY
 @given(cases())
 def test_exactly_one_is_elected_ties_included(case: tuple[Graph, list[float]]) -> None:
     """Equation 7, without the paper's assumption 2 (that urgencies differ)."""
@@ -123,7 +124,7 @@ def test_exactly_one_is_elected_ties_included(case: tuple[Graph, list[float]]) -
     rounds = max(1, diameter(graph))
     boards = begin(urgencies, rounds)
     for _ in range(rounds):
-        play(boards, graph)
+        run_round(boards, graph)
     assert [board.elected for board in boards].count(True) == 1
     assert urgencies[[board.elected for board in boards].index(True)] == max(urgencies)
 
@@ -134,19 +135,19 @@ def test_one_round_less_than_the_diameter_is_not_enough(size: int) -> None:
     rounds = size - 1
     boards = begin([1.0] + [0.0] * rounds, rounds)
     for _ in range(rounds - 1):
-        play(boards, line(size))
+        run_round(boards, line(size))
     assert boards[-1].best != Candidate(1.0, 0)
-    play(boards, line(size))
+    run_round(boards, line(size))
     assert boards[-1].best == Candidate(1.0, 0)
 
 
 def test_from_the_middle_of_three_one_round_is_enough() -> None:
     boards = begin([0.1, 0.9, 0.2], 2)
-    play(boards, line(3))
+    run_round(boards, line(3))
     assert {board.best for board in boards} == {Candidate(0.9, 1)}
 
 
-@LAW
+@PROPERTY
 @given(
     st.lists(st.tuples(URGENCIES, st.integers(0, 5)), max_size=8),
     st.lists(st.integers(0, 3), min_size=16, max_size=16),
@@ -163,10 +164,10 @@ def test_order_repetition_and_delay_of_gossip_do_not_change_the_maximum(
     for round_ in range(5):
         if round_ == 0:
             for gossip in gossips:
-                in_order.hear(gossip)
+                in_order.receive(gossip)
         for gossip, delay in zip(twice, delays, strict=False):
             if delay == round_:
-                shuffled.hear(gossip)
+                shuffled.receive(gossip)
         in_order.advance()
         shuffled.advance()
     initial = {in_order: Candidate(0.3, 0), shuffled: Candidate(0.3, 1)}
@@ -174,7 +175,7 @@ def test_order_repetition_and_delay_of_gossip_do_not_change_the_maximum(
         assert board.best == max([initial[board], *(gossip.best for gossip in gossips)])
 
 
-@LAW
+@PROPERTY
 @given(cases(), st.randoms(use_true_random=False))
 def test_late_gossip_only_delays_agreement(
     case: tuple[Graph, list[float]], rng: random.Random
@@ -189,40 +190,40 @@ def test_late_gossip_only_delays_agreement(
             in_flight += [(round_ + rng.randint(0, 3), b, board.gossip) for b in neighbours]
         for due, receiver, gossip in in_flight:
             if due == round_:
-                boards[receiver].hear(gossip)
+                boards[receiver].receive(gossip)
         for board in boards:
             board.advance()
     assert sum(board.elected for board in boards) == 1
 
 
-@LAW
+@PROPERTY
 @given(st.integers(-3, 6).filter(lambda epoch: epoch != 2), URGENCIES)
 def test_gossip_of_another_epoch_is_ignored(epoch: int, urgency: float) -> None:
-    board = Player(board=0, period_ticks=10, rounds=3)
+    board = ElectionDriver(board=0, period_ticks=10, rounds=3)
     board.begin(20, 0.1)
     for _ in range(3):
-        board.hear(Gossip(epoch, 1, Candidate(100.0 + urgency, 1)))
+        board.receive(Gossip(epoch, 1, Candidate(100.0 + urgency, 1)))
         board.advance()
     assert board.elected
     assert board.gossip == Gossip(2, 3, Candidate(0.1, 0))
 
 
 def test_gossip_is_ignored_before_the_first_epoch_and_after_the_last_round() -> None:
-    board = Player(board=0, period_ticks=10, rounds=2)
-    board.hear(Gossip(NO_EPOCH, 0, Candidate(9.0, 1)))
+    board = ElectionDriver(board=0, period_ticks=10, rounds=2)
+    board.receive(Gossip(NO_EPOCH, 0, Candidate(9.0, 1)))
     assert not board.advance()
     assert board.best == Candidate(0.0, 0)
     board.begin(0, 0.5)
     assert [board.advance(), board.advance(), board.advance()] == [False, True, False]
-    board.hear(Gossip(0, 2, Candidate(9.0, 1)))
+    board.receive(Gossip(0, 2, Candidate(9.0, 1)))
     assert not board.advance()
     assert board.best == Candidate(0.5, 0)
 
 
 def test_an_epoch_is_independent_of_the_previous_one() -> None:
-    board = Player(board=0, period_ticks=10, rounds=1)
+    board = ElectionDriver(board=0, period_ticks=10, rounds=1)
     board.begin(0, 0.1)
-    board.hear(Gossip(0, 0, Candidate(5.0, 1)))
+    board.receive(Gossip(0, 0, Candidate(5.0, 1)))
     assert board.advance()
     assert not board.elected
     board.begin(10, 0.1)
@@ -231,9 +232,9 @@ def test_an_epoch_is_independent_of_the_previous_one() -> None:
 
 
 def test_a_nan_never_displaces_a_number() -> None:
-    board = Player(board=0, period_ticks=10, rounds=1)
+    board = ElectionDriver(board=0, period_ticks=10, rounds=1)
     board.begin(0, 0.1)
-    board.hear(Gossip(0, 0, Candidate(float("nan"), 1)))
+    board.receive(Gossip(0, 0, Candidate(float("nan"), 1)))
     board.advance()
     assert board.best == Candidate(0.1, 0)
 
@@ -245,11 +246,11 @@ WATCHED_ROUNDS_MAX = 60
 ENDS, MIDDLE = [0.9, 0.5, 0.1], [0.5, 0.9, 0.1]
 
 
-def _lossy_round(boards: list[Player], p_received: float, rng: random.Random) -> None:
+def _lossy_round(boards: list[ElectionDriver], p_received: float, rng: random.Random) -> None:
     sent = [board.gossip for board in boards]
     for receiver, sender in ((0, 1), (1, 0), (1, 2), (2, 1)):
         if rng.random() < p_received:
-            boards[receiver].hear(sent[sender])
+            boards[receiver].receive(sent[sender])
     for board in boards:
         board.advance()
 

@@ -38,7 +38,7 @@ from tests.module_agent.robot import config as board_config
 
 pytestmark = pytest.mark.sampling
 
-LAW = settings(max_examples=200, deadline=None, derandomize=True)
+PROPERTY = settings(max_examples=200, deadline=None, derandomize=True)
 Z_99 = 2.576  # Half width of a 99 % interval, in standard deviations.
 PERIOD = 10
 
@@ -48,7 +48,7 @@ def election(*, keeps_last: bool, rounds: int = 3, board: int = 1) -> Election:
     return Election(config, MaxConsensus(board_config(board)), board=board)
 
 
-def heard(link: int, urgency: float, epoch: int = 0, round_: int = 0) -> ReceivedGossip:
+def received(link: int, urgency: float, epoch: int = 0, round_: int = 0) -> ReceivedGossip:
     return ReceivedGossip(link, Gossip(epoch, round_, Candidate(urgency, 2 * link)))
 
 
@@ -63,7 +63,7 @@ def test_y_is_latched_at_the_end_of_the_last_round_and_at_no_other_time(rounds: 
     expected = True
     for tick in range(5 * PERIOD):
         epoch, round_ = divmod(tick, PERIOD)
-        arrived = [heard(0, larger[epoch], epoch), heard(1, 0.1, epoch)]
+        arrived = [received(0, larger[epoch], epoch), received(1, 0.1, epoch)]
         knee.tick(tick, 1.0, arrived, [0, 1])
         if round_ == rounds:
             expected = larger[epoch] < 1.0
@@ -74,20 +74,20 @@ def test_y_is_latched_at_the_end_of_the_last_round_and_at_no_other_time(rounds: 
 def test_gossip_of_the_previous_epoch_is_ignored() -> None:
     knee = election(keeps_last=False, rounds=PERIOD - 1)
     for tick in range(2 * PERIOD):
-        late = [heard(0, 9.0, 0)] if tick >= PERIOD else []
+        late = [received(0, 9.0, 0)] if tick >= PERIOD else []
         knee.tick(tick, 1.0, late, [])
     assert knee.enabled
 
 
-HEARD = st.lists(
+ARRIVALS = st.lists(
     st.tuples(st.integers(0, 1), st.integers(-1, 2), st.sampled_from([0.1, 9.0])), max_size=4
 )
 """The gossip received in one tick, as (link, epoch, urgency)."""
 
 
-@LAW
+@PROPERTY
 @given(
-    st.lists(HEARD, min_size=2 * PERIOD, max_size=2 * PERIOD),
+    st.lists(ARRIVALS, min_size=2 * PERIOD, max_size=2 * PERIOD),
     st.lists(st.sets(st.integers(0, 1)), min_size=2 * PERIOD, max_size=2 * PERIOD),
     st.booleans(),
 )
@@ -99,7 +99,7 @@ def test_complete_epoch_needs_a_frame_from_every_present_neighbour_in_each_round
     knee = election(keeps_last=keeps_last, rounds=rounds)
     y, incomplete = True, 0
     for tick, (arrivals, roster) in enumerate(zip(ticks, rosters, strict=True)):
-        knee.tick(tick, 1.0, [heard(link, w, e) for link, e, w in arrivals], sorted(roster))
+        knee.tick(tick, 1.0, [received(link, w, e) for link, e, w in arrivals], sorted(roster))
         epoch, round_ = divmod(tick, PERIOD)
         if round_ == rounds:
             round_ticks = range(epoch * PERIOD + 1, tick + 1)
@@ -120,7 +120,7 @@ def test_the_policies_differ_in_an_incomplete_epoch_only(keeps_last: bool, after
     y = []
     for tick in range(3 * PERIOD):
         epoch = tick // PERIOD
-        arrived = [] if epoch == 1 else [heard(0, 9.0 if epoch == 0 else 0.1, epoch)]
+        arrived = [] if epoch == 1 else [received(0, 9.0 if epoch == 0 else 0.1, epoch)]
         knee.tick(tick, 1.0, arrived, [0])
         if tick % PERIOD == PERIOD - 1:
             y.append(knee.enabled)
@@ -133,7 +133,7 @@ def test_a_frame_of_an_earlier_round_counts_when_it_comes_late() -> None:
     knee = election(keeps_last=True)
     knee.tick(0, 1.0, [], [0])
     for tick in (1, 2, 3):
-        knee.tick(tick, 1.0, [heard(0, 9.0, 0, 0)], [0])
+        knee.tick(tick, 1.0, [received(0, 9.0, 0, 0)], [0])
     assert (knee.enabled, knee.incomplete_epochs) == (False, 0)
 
 
@@ -146,15 +146,15 @@ def test_board_without_neighbours_elects_itself() -> None:
         assert (lone.enabled, lone.incomplete_epochs) == (True, 0)
 
 
-@LAW
-@given(st.lists(HEARD, min_size=30, max_size=30), st.booleans())
+@PROPERTY
+@given(st.lists(ARRIVALS, min_size=30, max_size=30), st.booleans())
 def test_a_tick_in_which_nothing_is_due_changes_nothing(
     ticks: list[list[tuple[int, int, float]]], keeps_last: bool
 ) -> None:
     """A board can therefore skip decoding the gossip in such a tick."""
     always, when_due = election(keeps_last=keeps_last), election(keeps_last=keeps_last)
     for tick, arrivals in enumerate(ticks):
-        arrived = [heard(link, urgency, epoch) for link, epoch, urgency in arrivals]
+        arrived = [received(link, urgency, epoch) for link, epoch, urgency in arrivals]
         always.tick(tick, 1.0, arrived, [0, 1])
         if when_due.due(tick):
             when_due.tick(tick, 1.0, arrived, [0, 1])
@@ -175,14 +175,14 @@ class Chain:
         self.elections = [
             Election(config, MaxConsensus(board_config(board)), board=board) for board in range(3)
         ]
-        self.ears = [
+        self.receivers = [
             [
                 LinkReceiver(
-                    LinkModel(seed=seed, sender=sender, receiver=receiver, standing=faults),
+                    LinkModel(seed=seed, sender=sender, receiver=receiver, initial_faults=faults),
                     run_id=RUN,
                     boards=3,
                 )
-                for sender in in_line(3).near[receiver]
+                for sender in in_line(3).adjacency[receiver]
             ]
             for receiver in range(3)
         ]
@@ -191,7 +191,9 @@ class Chain:
         """Run one epoch and return each board's y at its end."""
         for tick in range(epoch * self.period, (epoch + 1) * self.period):
             roster = Neighbour(1, tick - 1, 1)
-            for node, receivers, urgency in zip(self.elections, self.ears, urgencies, strict=True):
+            for node, receivers, urgency in zip(
+                self.elections, self.receivers, urgencies, strict=True
+            ):
                 arrived = [
                     ReceivedGossip(
                         link, Gossip(f.epoch, f.round, Candidate(f.urgency, f.candidate))
@@ -201,15 +203,17 @@ class Chain:
                 ]
                 node.tick(tick, urgency, arrived, range(len(receivers)))
             for sender in range(3):
-                self._say(tick, sender)
+                self._send(tick, sender)
         return [node.enabled for node in self.elections]
 
-    def _say(self, tick: int, sender: int) -> None:
+    def _send(self, tick: int, sender: int) -> None:
         epoch, round_, (urgency, candidate) = self.elections[sender].gossip[:3]
         header = RUN, 1, tick, NO_TICK, epoch, round_, urgency, candidate
         frame = LinkFrame(*header, NO_TICK, 0, *(0.0,) * 13)
-        for receiver in in_line(3).near[sender]:
-            self.ears[receiver][in_line(3).near[receiver].index(sender)].put(encode(frame))
+        for receiver in in_line(3).adjacency[sender]:
+            self.receivers[receiver][in_line(3).adjacency[receiver].index(sender)].put(
+                encode(frame)
+            )
 
 
 EPOCHS = 7000
@@ -347,7 +351,7 @@ def test_sender_detects_a_one_way_cut() -> None:
     age_at = dict(zip(range(3 - DELAY_TICKS, 400), ack_ages, strict=True))
     assert [age_at[tick] for tick in (20, 21, 22, 23, 41, 276, 349)] == [0, 1, 2, 3, 21, 255, 255]
     assert age_at[351] == age_at[399] == 0
-    assert robot.boards[0].hearings[0].heard_mask == 1, "the other direction works"
+    assert robot.boards[0].receivers[0].heard_mask == 1, "the other direction works"
 
 
 def test_malformed_command_is_counted_and_ignored() -> None:
@@ -358,7 +362,7 @@ def test_malformed_command_is_counted_and_ignored() -> None:
         assert [act.links for act in acts] == [act.links for act in plain]
         same = [torque(act)._replace(counted=0) for act in acts]
         assert same == [torque(act)._replace(counted=0) for act in plain]
-    assert dict(robot.boards[1].refused) == {"malformed": 1}
+    assert dict(robot.boards[1].rejected) == {"malformed": 1}
 
 
 # --- Changing membership --------------------------------------------------------------------------

@@ -5,13 +5,13 @@ import pytest
 from decmesh.scenario.load import load
 from module_agent.firmware.config import board_config
 from module_agent.firmware.enrolment import (
-    UNANSWERED_S,
-    UNANSWERED_S_MAX,
-    Enrolling,
+    REPLY_TIMEOUT_S,
+    REPLY_TIMEOUT_S_MAX,
+    EnrolmentClient,
+    EnrolmentTimeoutError,
     FinishedError,
-    UnansweredError,
 )
-from protocol.process.exit_codes import refused
+from protocol.process.exit_codes import rejection_code
 from protocol.wire.enrolment import (
     EnrolmentReply,
     EnrolmentVerdict,
@@ -23,22 +23,22 @@ from protocol.wire.frames import VERSION
 EVERY_S = 0.125
 
 
-def knee() -> Enrolling:
+def knee() -> EnrolmentClient:
     scenario = load("paper")
-    return Enrolling(board_config(scenario, "knee"), rig="robot")
+    return EnrolmentClient(board_config(scenario, "knee"), rig="robot")
 
 
-def ask(client: Enrolling, now_s: float) -> bytes:
+def send_request(client: EnrolmentClient, now_s: float) -> bytes:
     return client.request(0, boot=7, links_up=[False, True], now_s=now_s)
 
 
-def silence_s(client: Enrolling, since_s: float) -> float:
+def time_to_timeout_s(client: EnrolmentClient, since_s: float) -> float:
     """Return the time until unanswered requests time out."""
     requests = 0
     while True:
         try:
-            ask(client, since_s + requests * EVERY_S)
-        except UnansweredError:
+            send_request(client, since_s + requests * EVERY_S)
+        except EnrolmentTimeoutError:
             return requests * EVERY_S
         requests += 1
 
@@ -48,7 +48,7 @@ def reply(verdict: EnrolmentVerdict, reason: str = "") -> bytes:
 
 
 def test_request_identifies_the_board_and_its_links() -> None:
-    request = decode_request(ask(knee(), 5.0))
+    request = decode_request(send_request(knee(), 5.0))
     assert (request.joint, request.rig, request.boot, request.links_up) == (
         "knee",
         "robot",
@@ -61,38 +61,38 @@ def test_timeout_doubles_up_to_its_limit() -> None:
     """The plant may not be running yet, in which case a new session does not help."""
     client, now_s, waited = knee(), 100.0, []
     for _ in range(8):
-        waited.append(silence_s(client, now_s))
+        waited.append(time_to_timeout_s(client, now_s))
         now_s += waited[-1] + EVERY_S
     assert waited[:4] == [wait_s + EVERY_S for wait_s in (2.0, 4.0, 8.0, 16.0)]
-    assert waited[-1] == waited[-2] == UNANSWERED_S_MAX + EVERY_S
+    assert waited[-1] == waited[-2] == REPLY_TIMEOUT_S_MAX + EVERY_S
 
 
 def test_reply_resets_the_timeout() -> None:
     client = knee()
     for n in range(10):
-        ask(client, n * 1.0)
-        assert client.answer(reply(EnrolmentVerdict.ACCEPTED)).incarnation == 3
-    assert silence_s(client, 10.0) == UNANSWERED_S + EVERY_S
+        send_request(client, n * 1.0)
+        assert client.handle_reply(reply(EnrolmentVerdict.ACCEPTED)).incarnation == 3
+    assert time_to_timeout_s(client, 10.0) == REPLY_TIMEOUT_S + EVERY_S
 
 
 def test_no_timeout_while_the_plant_is_visible() -> None:
     """Otherwise the plant could admit a board that has just closed its session."""
     client = knee()
     client.sees_plant = True
-    assert len({ask(client, n * EVERY_S) for n in range(2000)}) == 1
+    assert len({send_request(client, n * EVERY_S) for n in range(2000)}) == 1
     client.sees_plant = False
-    assert silence_s(client, 2000 * EVERY_S) == UNANSWERED_S
+    assert time_to_timeout_s(client, 2000 * EVERY_S) == REPLY_TIMEOUT_S
 
 
 def test_pause_between_requests_restarts_the_timeout() -> None:
     """Examples are a ticking board that reports a reconnected link, and a suspended one."""
     client = knee()
-    requests = [ask(client, n * 30.0) for n in range(100)]
+    requests = [send_request(client, n * 30.0) for n in range(100)]
     assert len(set(requests)) == 1
-    assert silence_s(client, 3000.0) == UNANSWERED_S + EVERY_S
+    assert time_to_timeout_s(client, 3000.0) == REPLY_TIMEOUT_S + EVERY_S
 
 
 def test_rejection_ends_the_board_with_its_exit_code() -> None:
     with pytest.raises(FinishedError, match="refused: taken") as finished:
-        knee().answer(reply(EnrolmentVerdict.JOINT_TAKEN, "taken"))
-    assert finished.value.code == refused(EnrolmentVerdict.JOINT_TAKEN)
+        knee().handle_reply(reply(EnrolmentVerdict.JOINT_TAKEN, "taken"))
+    assert finished.value.code == rejection_code(EnrolmentVerdict.JOINT_TAKEN)

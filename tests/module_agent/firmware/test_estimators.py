@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from module_agent.firmware.estimators import (
-    NONE,
+    ZERO_ESTIMATE,
     DeadBand,
     DelayLine,
     Estimate,
@@ -18,45 +18,45 @@ from module_agent.firmware.estimators import (
 )
 
 TICK_S = 1e-3
-LAW = settings(max_examples=100, deadline=None, derandomize=True)
+PROPERTY = settings(max_examples=100, deadline=None, derandomize=True)
 VALUES = st.floats(-10.0, 10.0, allow_subnormal=False)
 THRESHOLDS = st.floats(1e-3, 2.0)
 SMOOTHNESS = st.floats(0.0, 1.0)
 
 
-@LAW
+@PROPERTY
 @given(VALUES, VALUES, THRESHOLDS, SMOOTHNESS)
 def test_dead_band_is_odd_monotonic_and_contracting(
     a: float, b: float, threshold: float, smoothness: float
 ) -> None:
     band = DeadBand(threshold, smoothness)
     low, high = sorted((a, b))
-    assert band.passed(-a) == pytest.approx(-band.passed(a), abs=1e-12)
-    assert band.passed(low) <= band.passed(high) + 1e-12
-    assert band.passed(high) - band.passed(low) <= high - low + 1e-12
-    assert abs(band.passed(a)) <= abs(a) + 1e-12
+    assert band.apply(-a) == pytest.approx(-band.apply(a), abs=1e-12)
+    assert band.apply(low) <= band.apply(high) + 1e-12
+    assert band.apply(high) - band.apply(low) <= high - low + 1e-12
+    assert abs(band.apply(a)) <= abs(a) + 1e-12
 
 
-@LAW
+@PROPERTY
 @given(VALUES, THRESHOLDS)
 def test_sharp_dead_band_subtracts_the_threshold(value: float, threshold: float) -> None:
     expected = max(0.0, abs(value) - threshold) * (1.0 if value > 0.0 else -1.0)
-    assert DeadBand(threshold, 0.0).passed(value) == pytest.approx(expected, abs=1e-12)
+    assert DeadBand(threshold, 0.0).apply(value) == pytest.approx(expected, abs=1e-12)
 
 
-@LAW
+@PROPERTY
 @given(VALUES, SMOOTHNESS)
 def test_zero_threshold_is_the_identity(value: float, smoothness: float) -> None:
     band = DeadBand(0.0, smoothness)
-    assert band.passed(value) == value
+    assert band.apply(value) == value
     assert band.slope(value) == 1.0
 
 
-@LAW
+@PROPERTY
 @given(VALUES, THRESHOLDS, st.floats(0.01, 1.0))
 def test_the_slope_is_the_derivative(value: float, threshold: float, smoothness: float) -> None:
     band, step = DeadBand(threshold, smoothness), 1e-6
-    difference = (band.passed(value + step) - band.passed(value - step)) / (2.0 * step)
+    difference = (band.apply(value + step) - band.apply(value - step)) / (2.0 * step)
     assert band.slope(value) == pytest.approx(difference, abs=1e-3)
 
 
@@ -79,7 +79,7 @@ def test_tilt_integrates_the_rate_beyond_the_threshold() -> None:
     assert output == pytest.approx((0.4, 0.0))
 
 
-@LAW
+@PROPERTY
 @given(VALUES, VALUES)
 def test_gravity_estimate_is_the_sway_after_the_dead_band(
     sway_rad: float, sway_rad_s: float
@@ -139,5 +139,5 @@ def test_lags_start_in_steady_state() -> None:
 def test_delay_line_delays_by_its_length() -> None:
     line = DelayLine(3)
     inputs = [Estimate(float(n), 0.5) for n in range(8)]
-    assert [line.update(estimate) for estimate in inputs] == [NONE] * 3 + inputs[:5]
+    assert [line.update(estimate) for estimate in inputs] == [ZERO_ESTIMATE] * 3 + inputs[:5]
     assert DelayLine(0).update(inputs[1]) == inputs[1]

@@ -4,7 +4,7 @@ from math import cos, exp
 
 import pytest
 
-from module_agent.firmware.estimators import NONE
+from module_agent.firmware.estimators import ZERO_ESTIMATE
 from module_agent.firmware.force_estimators import ContactEstimate, LowPass, TranslationEstimate
 from protocol.robot.hardware import GRAVITY_M_S2
 
@@ -46,7 +46,7 @@ def test_forward_push_gives_a_positive_contact_estimate() -> None:
     contact_estimate.update(-30.0, -50.0)  # The motion requires less torque than the joint applies.
     assert contact_estimate.nm == 20.0
     assert contact_estimate.lean(400.0).rad == pytest.approx(0.05)
-    assert contact_estimate.lean(0.0) == NONE
+    assert contact_estimate.lean(0.0) == ZERO_ESTIMATE
 
 
 def test_both_estimates_have_a_dead_band() -> None:

@@ -8,21 +8,21 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from module_agent.firmware.kinematics import (
-    NOTHING,
+    NO_MASS,
     CarriedMass,
-    add_link,
+    add_segment,
     carried_rigidly,
     shape_of,
 )
 from protocol.robot.hardware import Segment
 
-LAW = settings(max_examples=200, deadline=None, derandomize=True)
+PROPERTY = settings(max_examples=200, deadline=None, derandomize=True)
 DIFFERENCE_S = 1e-5
 """Central differences: truncation below 1e-7 for rates up to 3 rad/s, rounding below 1e-10."""
 
 
 @st.composite
-def links(draw: st.DrawFn) -> Segment:
+def segments(draw: st.DrawFn) -> Segment:
     length = draw(st.floats(0.1, 1.0))
     mass, com = draw(st.floats(0.5, 60.0)), draw(st.floats(0.05, 1.0)) * length
     return Segment(mass, length, com, 0.1, draw(st.just(0.0) | st.floats(-0.3, 0.3)))
@@ -31,15 +31,15 @@ def links(draw: st.DrawFn) -> Segment:
 ANGLES = st.floats(-pi, pi)
 RATES = st.floats(-3.0, 3.0)
 Limb = tuple[Segment, float, float]
-LIMBS = st.lists(st.tuples(links(), ANGLES, RATES), min_size=1, max_size=5)
+LIMBS = st.lists(st.tuples(segments(), ANGLES, RATES), min_size=1, max_size=5)
 """A chain from the ground up, as (segment, orientation in space, rate)."""
 
 
 def lumped(limbs: list[Limb]) -> CarriedMass:
     """Lump a chain from the top down, as the boards do."""
-    above = NOTHING
+    above = NO_MASS
     for link, angle_rad, rate_rad_s in reversed(limbs):
-        above = add_link(link, angle_rad, rate_rad_s, above)
+        above = add_segment(link, angle_rad, rate_rad_s, above)
     return above
 
 
@@ -58,7 +58,7 @@ def summed(limbs: list[Limb], time_s: float = 0.0) -> tuple[float, float, float]
 
 
 @pytest.mark.sampling
-@LAW
+@PROPERTY
 @given(LIMBS)
 def test_lumping_is_summing(limbs: list[Limb]) -> None:
     total = lumped(limbs)
@@ -66,7 +66,7 @@ def test_lumping_is_summing(limbs: list[Limb]) -> None:
 
 
 @pytest.mark.sampling
-@LAW
+@PROPERTY
 @given(LIMBS)
 def test_velocity_is_the_derivative_of_position(limbs: list[Limb]) -> None:
     total = lumped(limbs)
@@ -77,9 +77,9 @@ def test_velocity_is_the_derivative_of_position(limbs: list[Limb]) -> None:
 
 
 @pytest.mark.sampling
-@LAW
+@PROPERTY
 @given(
-    st.lists(st.tuples(links(), st.floats(-0.7, 0.7), RATES), min_size=1, max_size=5),
+    st.lists(st.tuples(segments(), st.floats(-0.7, 0.7), RATES), min_size=1, max_size=5),
 )
 def test_sway_rate_is_the_derivative_of_sway(limbs: list[Limb]) -> None:
     """The lean is at most 40 degrees, so that the angle does not wrap."""
@@ -94,8 +94,8 @@ def test_sway_rate_is_the_derivative_of_sway(limbs: list[Limb]) -> None:
 
 
 @pytest.mark.sampling
-@LAW
-@given(links(), ANGLES, RATES, LIMBS, ANGLES, RATES)
+@PROPERTY
+@given(segments(), ANGLES, RATES, LIMBS, ANGLES, RATES)
 def test_rigid_carry_is_exact_for_a_rigid_body(
     carrier: Segment, angle: float, rate: float, above: list[Limb], turned: float, new_rate: float
 ) -> None:
@@ -104,12 +104,12 @@ def test_rigid_carry_is_exact_for_a_rigid_body(
     carried = carried_rigidly(shape_of(received, angle), angle + turned, new_rate)
     real = lumped([(link, orientation + turned, new_rate) for link, orientation, _ in above])
     assert carried == pytest.approx(real, abs=1e-9)
-    total = add_link(carrier, angle + turned, new_rate, carried)
-    assert total == pytest.approx(add_link(carrier, angle + turned, new_rate, real), abs=1e-9)
+    total = add_segment(carrier, angle + turned, new_rate, carried)
+    assert total == pytest.approx(add_segment(carrier, angle + turned, new_rate, real), abs=1e-9)
 
 
 @pytest.mark.sampling
-@LAW
+@PROPERTY
 @given(ANGLES, st.floats(0.1, 50.0), st.floats(-2.0, 2.0), st.floats(-2.0, 2.0))
 def test_shape_round_trip_is_the_identity(
     angle: float, mass: float, x_m: float, y_m: float
@@ -119,7 +119,7 @@ def test_shape_round_trip_is_the_identity(
 
 
 @pytest.mark.sampling
-@LAW
+@PROPERTY
 @given(LIMBS, st.floats(0.1, 10.0))
 def test_only_ratios_of_masses_matter(limbs: list[Limb], factor: float) -> None:
     scaled = [(replace(link, mass_kg=factor * link.mass_kg), a, r) for link, a, r in limbs]
@@ -128,7 +128,7 @@ def test_only_ratios_of_masses_matter(limbs: list[Limb], factor: float) -> None:
 
 
 @pytest.mark.sampling
-@LAW
+@PROPERTY
 @given(LIMBS)
 def test_mirrored_chain_gives_the_mirrored_mass(limbs: list[Limb]) -> None:
     images = [replace(link, com_forward_m=-link.com_forward_m) for link, _, _ in limbs]
@@ -140,7 +140,7 @@ def test_mirrored_chain_gives_the_mirrored_mass(limbs: list[Limb]) -> None:
 
 
 @pytest.mark.sampling
-@LAW
+@PROPERTY
 @given(LIMBS, ANGLES)
 def test_turning_everything_turns_the_centre_of_mass(limbs: list[Limb], turn: float) -> None:
     total, turned = lumped(limbs), lumped([(link, a + turn, r) for link, a, r in limbs])
@@ -149,22 +149,22 @@ def test_turning_everything_turns_the_centre_of_mass(limbs: list[Limb], turn: fl
     assert turned.y_m == pytest.approx(total.y_m * cosine - total.x_m * sine, abs=1e-11)
 
 
-@LAW
-@given(links(), ANGLES, RATES)
+@PROPERTY
+@given(segments(), ANGLES, RATES)
 def test_single_segment_gives_its_own_centre_of_mass(
     link: Segment, angle: float, rate: float
 ) -> None:
     """The moment of inertia does not affect the centre of mass."""
-    total = add_link(link, angle, rate, NOTHING)
+    total = add_segment(link, angle, rate, NO_MASS)
     expected = summed([(link, angle, rate)])
     assert (total.mass_kg, total.x_m, total.y_m) == pytest.approx(expected, abs=1e-12)
 
 
 def test_upright_is_zero_and_forward_is_positive() -> None:
     link = Segment(10.0, 0.5, 0.25, 0.2)
-    assert add_link(link, 0.0, 0.0, NOTHING).sway_rad() == 0.0
-    assert add_link(link, 0.1, 0.0, NOTHING).sway_rad() == pytest.approx(0.1)
-    assert add_link(link, 0.1, 0.3, NOTHING).sway_rad_s() == pytest.approx(0.3)
+    assert add_segment(link, 0.0, 0.0, NO_MASS).sway_rad() == 0.0
+    assert add_segment(link, 0.1, 0.0, NO_MASS).sway_rad() == pytest.approx(0.1)
+    assert add_segment(link, 0.1, 0.3, NO_MASS).sway_rad_s() == pytest.approx(0.3)
 
 
 def test_mass_at_the_joint_has_zero_sway_rate() -> None:

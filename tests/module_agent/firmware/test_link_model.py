@@ -17,7 +17,7 @@ pytestmark = pytest.mark.sampling
 
 Z_99_9 = 3.29  # Half width of a 99.9 % interval, in standard deviations.
 FRAMES = 20_000
-EVERYTHING = LinkParameters(
+ALL_FAULTS = LinkParameters(
     loss=0.1,
     burst_start=0.05,
     burst_end=0.3,
@@ -32,12 +32,12 @@ EVERYTHING = LinkParameters(
 
 def model(seed: int = 7, sender: int = 0, receiver: int = 1, **faults: float) -> LinkModel:
     return LinkModel(
-        seed=seed, sender=sender, receiver=receiver, standing=PERFECT._replace(**faults)
+        seed=seed, sender=sender, receiver=receiver, initial_faults=PERFECT._replace(**faults)
     )
 
 
-def fates(link: LinkModel, frames: int = FRAMES) -> Iterator[FrameDelivery]:
-    return map(link.fate, range(frames))
+def deliveries(link: LinkModel, frames: int = FRAMES) -> Iterator[FrameDelivery]:
+    return map(link.delivery, range(frames))
 
 
 def assert_share(hits: int, trials: int, expected: float) -> None:
@@ -48,41 +48,46 @@ def assert_share(hits: int, trials: int, expected: float) -> None:
 
 def test_delivery_is_independent_of_other_draws() -> None:
     """A link's deliveries are the same whether or not other links draw in between."""
-    alone = list(fates(_bad(), 500))
-    links = [_bad(), _bad(sender=2), _bad(seed=8), _bad(sender=1, receiver=0)]
-    interleaved = [[link.fate(tick) for link in links] for tick in range(500)]
+    alone = list(deliveries(_with_all_faults(), 500))
+    links = [
+        _with_all_faults(),
+        _with_all_faults(sender=2),
+        _with_all_faults(seed=8),
+        _with_all_faults(sender=1, receiver=0),
+    ]
+    interleaved = [[link.delivery(tick) for link in links] for tick in range(500)]
     assert [row[0] for row in interleaved] == alone
     for other in (1, 2, 3):
         assert [row[other] for row in interleaved] != alone
 
 
-def _bad(**link: int) -> LinkModel:
+def _with_all_faults(**link: int) -> LinkModel:
     link_model = model(**link)
-    link_model.change(EVERYTHING)
+    link_model.change(ALL_FAULTS)
     return link_model
 
 
 def test_one_kind_of_fault_does_not_disturb_another() -> None:
     """The same frames are lost whether or not others are delayed, duplicated or corrupted."""
-    lost = [delivery == LOST for delivery in fates(model(loss=0.3), 2000)]
+    lost = [delivery == LOST for delivery in deliveries(model(loss=0.3), 2000)]
     busy = model(loss=0.3, jitter_ticks=5.0, duplicate=0.5, reorder=0.5, corrupt=0.5)
-    assert [delivery == LOST for delivery in fates(busy, 2000)] == lost
+    assert [delivery == LOST for delivery in deliveries(busy, 2000)] == lost
 
 
 def test_a_perfect_link_delivers_everything_on_time() -> None:
-    assert set(fates(model(), 100)) == {ON_TIME}
+    assert set(deliveries(model(), 100)) == {ON_TIME}
 
 
 @pytest.mark.parametrize("loss", [0.01, 0.1, 0.2, 0.5, 0.9])
 def test_loss_rate_matches_the_parameter(loss: float) -> None:
-    assert_share(sum(delivery == LOST for delivery in fates(model(loss=loss))), FRAMES, loss)
+    assert_share(sum(delivery == LOST for delivery in deliveries(model(loss=loss))), FRAMES, loss)
 
 
 @pytest.mark.parametrize("name", ["loss", "cut"])
 def test_full_loss_and_cut_drop_every_frame(name: str) -> None:
     link = model()
     link.change(PERFECT._replace(**{name: 1.0}))
-    assert set(fates(link, 1000)) == {LOST}
+    assert set(deliveries(link, 1000)) == {LOST}
 
 
 @pytest.mark.parametrize(("start", "end"), [(0.02, 0.2), (0.1, 0.5), (0.05, 0.05)])
@@ -92,7 +97,9 @@ def test_bursts_follow_the_gilbert_elliott_model(start: float, end: float) -> No
     The share of lost frames is start / (start + end). Its interval is widened by the chain's
     correlation, (2 - s - e) / (s + e).
     """
-    lost = [delivery == LOST for delivery in fates(model(burst_start=start, burst_end=end), 60_000)]
+    lost = [
+        delivery == LOST for delivery in deliveries(model(burst_start=start, burst_end=end), 60_000)
+    ]
     runs = [len(list(run)) for bad, run in groupby(lost) if bad]
     deviation = sqrt(1.0 - end) / end
     assert abs(fmean(runs) - 1.0 / end) <= Z_99_9 * deviation / sqrt(len(runs))
@@ -103,7 +110,7 @@ def test_bursts_follow_the_gilbert_elliott_model(start: float, end: float) -> No
 
 def test_in_a_burst_frames_are_lost_on_top_of_the_ordinary_loss() -> None:
     always_bad = model(burst_start=1.0, burst_end=0.0, burst_loss=0.5, loss=0.2)
-    lost = sum(delivery == LOST for delivery in fates(always_bad))
+    lost = sum(delivery == LOST for delivery in deliveries(always_bad))
     assert_share(lost, FRAMES, 1.0 - (1.0 - 0.5) * (1.0 - 0.2))
 
 
@@ -114,18 +121,20 @@ def test_a_link_is_good_at_first_and_after_each_change_and_admission() -> None:
     for reset in (lambda link: link.change(bursty), LinkModel.restart):
         for link in links:
             reset(link)
-        first = sum(link.fate(5) == LOST for link in links)
+        first = sum(link.delivery(5) == LOST for link in links)
         assert_share(first, len(links), 0.1)
         for link in links:
             for tick in range(6, 60):
-                link.fate(tick)
-        assert sum(link._bad for link in links) > 1900, "most links are now in an endless burst"
+                link.delivery(tick)
+        assert sum(link._in_burst for link in links) > 1900, (
+            "most links are now in an endless burst"
+        )
 
 
 @pytest.mark.parametrize(("delay", "jitter"), [(0, 0), (3, 0), (0, 4), (2, 5), (31, 31)])
 def test_lateness_is_the_delay_plus_uniform_jitter(delay: int, jitter: int) -> None:
     link = model(delay_ticks=float(delay), jitter_ticks=float(jitter))
-    late = [delivery.late_ticks[0] for delivery in fates(link)]
+    late = [delivery.late_ticks[0] for delivery in deliveries(link)]
     assert set(late) == set(range(delay, delay + jitter + 1))
     for value in range(delay, delay + jitter + 1):
         assert_share(late.count(value), FRAMES, 1.0 / (jitter + 1))
@@ -133,14 +142,14 @@ def test_lateness_is_the_delay_plus_uniform_jitter(delay: int, jitter: int) -> N
 
 def test_a_frame_that_is_held_back_is_overtaken_by_the_next() -> None:
     link = model(reorder=0.3)
-    late = [delivery.late_ticks for delivery in fates(link)]
+    late = [delivery.late_ticks for delivery in deliveries(link)]
     assert set(late) == {(0,), (1,)}
     assert_share(late.count((1,)), FRAMES, 0.3)
 
 
 def test_duplicate_has_independent_jitter() -> None:
     link = model(duplicate=0.25, delay_ticks=1.0, jitter_ticks=3.0)
-    copies = [delivery.late_ticks for delivery in fates(link)]
+    copies = [delivery.late_ticks for delivery in deliveries(link)]
     twice = [pair for pair in copies if len(pair) == 2]
     assert_share(len(twice), FRAMES, 0.25)
     assert {late for pair in twice for late in pair} == {1, 2, 3, 4}
@@ -148,10 +157,10 @@ def test_duplicate_has_independent_jitter() -> None:
 
 
 def test_corruption_flips_one_bit_at_any_position() -> None:
-    bits = [delivery.flipped_bit for delivery in fates(model(corrupt=0.5))]
+    bits = [delivery.flipped_bit for delivery in deliveries(model(corrupt=0.5))]
     damaged = [bit for bit in bits if bit is not None]
     assert_share(len(damaged), FRAMES, 0.5)
-    assert all(delivery.late_ticks == () for delivery in fates(model(corrupt=1.0), 100))
+    assert all(delivery.late_ticks == () for delivery in deliveries(model(corrupt=1.0), 100))
     size = 130
     places = {(bit // 8 % size, bit % 8) for bit in damaged}
     assert len(places) == size * 8, "every bit position occurs"
@@ -185,22 +194,22 @@ def test_losses_of_two_links_are_independent(first: dict[str, int], second: dict
     for identity in (first, second):
         link = model(**identity)
         link.change(PERFECT._replace(loss=0.3))
-        links.append([delivery == LOST for delivery in fates(link)])
+        links.append([delivery == LOST for delivery in deliveries(link)])
     both = sum(a and b for a, b in zip(*links, strict=True))
     assert_share(both, FRAMES, 0.09)
 
 
 def test_losses_of_consecutive_ticks_are_independent() -> None:
-    lost = [delivery == LOST for delivery in fates(model(loss=0.4))]
+    lost = [delivery == LOST for delivery in deliveries(model(loss=0.4))]
     pairs = list(pairwise(lost))
     assert_share(sum(a and b for a, b in pairs), len(pairs), 0.16)
 
 
-@pytest.mark.parametrize("parameters", [EVERYTHING, PERFECT._replace(reorder=0.5, duplicate=0.5)])
+@pytest.mark.parametrize("parameters", [ALL_FAULTS, PERFECT._replace(reorder=0.5, duplicate=0.5)])
 def test_received_frames_are_among_the_sent_ones(parameters: LinkParameters) -> None:
     """No fault invents or alters a frame. Some of the sent frames arrive, at most twice each."""
     receiver = LinkReceiver(
-        LinkModel(seed=5, sender=1, receiver=0, standing=parameters), run_id=2**31, boards=3
+        LinkModel(seed=5, sender=1, receiver=0, initial_faults=parameters), run_id=2**31, boards=3
     )
     sent, received = [], []
     for tick in range(1, 400):

@@ -14,16 +14,16 @@ from module_agent.firmware.plausibility import (
     STUCK_RAD,
     STUCK_TICKS,
     WINDOW_TICKS,
-    Angle,
+    AngleChecker,
     AngleSpec,
     ReadingVerdict,
 )
 from protocol.robot.random_hash import RandomStream
 
 TICK_S = 1e-3
-LAW = settings(max_examples=60, deadline=None, derandomize=True)
+PROPERTY = settings(max_examples=60, deadline=None, derandomize=True)
 EXACT = AngleSpec()
-LEAP = 10.0
+JUMP_NM = 10.0
 STEP_14_BITS_RAD = 2.0 * 3.14159265 / 2**14
 Motion = Callable[[int], tuple[float, float]]
 
@@ -48,15 +48,15 @@ def verdicts(
     spec: AngleSpec = EXACT,
     cross_check: Callable[[int], float] = float,
 ) -> list[ReadingVerdict]:
-    angle = Angle(spec, tick_s=TICK_S)
-    return [angle.judge(tick, *motion(tick), cross_check(tick)) for tick in range(ticks)]
+    angle = AngleChecker(spec, tick_s=TICK_S)
+    return [angle.check(tick, *motion(tick), cross_check(tick)) for tick in range(ticks)]
 
 
 def broken(motion: Motion, since: int, until: int, fault: Motion) -> Motion:
     return lambda tick: fault(tick) if since <= tick < until else motion(tick)
 
 
-@LAW
+@PROPERTY
 @given(amplitude=st.floats(0.01, 1.5), rad_s=st.floats(0.1, 25.0))
 def test_exact_sensor_passes_for_any_motion(amplitude: float, rad_s: float) -> None:
     assert set(verdicts(swing(amplitude, rad_s), 500)) == {FINE}
@@ -104,7 +104,7 @@ def test_encoder_with_a_differentiated_rate_is_not_flagged(
         rate_rad_s += ((rad - last_rad) / TICK_S - rate_rad_s) / filter_ticks
         last_rad = rad
         readings.append((rad, rate_rad_s))
-    spec = AngleSpec(step_rad=step_rad, own_rate=False)
+    spec = AngleSpec(step_rad=step_rad, has_rate_sensor=False)
     assert set(verdicts(readings.__getitem__, 3000, spec)) == {FINE}
 
 
@@ -139,20 +139,20 @@ def test_readings_at_uneven_times_are_not_flagged() -> None:
 @pytest.mark.parametrize("value", [nan, inf, -inf, 1e9, -1e300, 1.001 * RAD_MAX])
 def test_out_of_range_angle_is_invalid(value: float) -> None:
     results = verdicts(broken(swing(), 100, 110, lambda _: (value, 0.0)), 200)
-    assert set(results[100:110]) == {ReadingVerdict.NONSENSE}
+    assert set(results[100:110]) == {ReadingVerdict.INVALID}
     assert {*results[:100], *results[110:]} == {FINE}
 
 
 @pytest.mark.parametrize("value", [nan, inf, -inf, 1e9, -1e300, 1.001 * RAD_S_MAX])
 def test_out_of_range_rate_is_invalid(value: float) -> None:
     results = verdicts(broken(swing(), 100, 110, lambda tick: (swing()(tick)[0], value)), 200)
-    assert set(results[100:110]) == {ReadingVerdict.NONSENSE}
+    assert set(results[100:110]) == {ReadingVerdict.INVALID}
     assert {*results[:100], *results[110:]} == {FINE}
 
 
 def test_range_limits_are_inclusive() -> None:
     assert verdicts(lambda _: (RAD_MAX, RAD_S_MAX), 1) == [FINE]
-    assert verdicts(lambda _: (RAD_MAX, 1.001 * RAD_S_MAX), 1) == [ReadingVerdict.NONSENSE]
+    assert verdicts(lambda _: (RAD_MAX, 1.001 * RAD_S_MAX), 1) == [ReadingVerdict.INVALID]
 
 
 @pytest.mark.parametrize("jump_rad", [0.01, -0.05, 0.5, -3.0])
@@ -176,11 +176,11 @@ def test_slipped_encoder_is_inconsistent_until_a_restart() -> None:
         return (rad + 0.1 if tick >= 300 else rad), rate
 
     assert set(verdicts(slipped, 320)[300:]) == {ReadingVerdict.INCONSISTENT}
-    angle = Angle(EXACT, tick_s=TICK_S)
+    angle = AngleChecker(EXACT, tick_s=TICK_S)
     for tick in range(320):
-        angle.judge(tick, *slipped(tick), 0.0)
+        angle.check(tick, *slipped(tick), 0.0)
     angle.restart()
-    assert {angle.judge(tick, *slipped(tick), 0.0) for tick in range(320, 600)} == {FINE}
+    assert {angle.check(tick, *slipped(tick), 0.0) for tick in range(320, 600)} == {FINE}
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -246,7 +246,7 @@ def test_changing_cross_check_flags_a_constant_angle() -> None:
     garbage=st.lists(st.one_of(st.floats(-1e3, 1e3), st.just(nan)), min_size=1, max_size=40),
     since=st.integers(0, 60),
 )
-@LAW
+@PROPERTY
 def test_garbage_cross_check_does_not_flag_a_constant_angle(
     garbage: list[float], since: int
 ) -> None:
@@ -254,31 +254,31 @@ def test_garbage_cross_check_does_not_flag_a_constant_angle(
     faulty_nm, truth_nm = {}, -60.0
     before_nm = truth_nm
     for tick, torque_nm in enumerate(garbage, start=since):
-        if not abs(torque_nm - before_nm) <= LEAP and not abs(torque_nm - truth_nm) <= LEAP:
+        if not abs(torque_nm - before_nm) <= JUMP_NM and not abs(torque_nm - truth_nm) <= JUMP_NM:
             before_nm = faulty_nm[tick] = torque_nm
         else:
             before_nm = truth_nm
-    spec = AngleSpec(witness_leap_per_s=LEAP / TICK_S)
+    spec = AngleSpec(cross_check_jump_per_s=JUMP_NM / TICK_S)
     results = verdicts(still, 2 * WINDOW_TICKS, spec, lambda tick: faulty_nm.get(tick, truth_nm))
     assert set(results) == {FINE}
 
 
 @given(
-    glitch=st.lists(st.floats(-LEAP, LEAP), min_size=1, max_size=STUCK_TICKS - 2),
+    glitch=st.lists(st.floats(-JUMP_NM, JUMP_NM), min_size=1, max_size=STUCK_TICKS - 2),
     since=st.integers(0, 60),
-    after_nm=st.floats(-LEAP, LEAP),
+    after_nm=st.floats(-JUMP_NM, JUMP_NM),
 )
-@LAW
+@PROPERTY
 def test_glitching_cross_check_does_not_flag_a_constant_angle(
     glitch: list[float], since: int, after_nm: float
 ) -> None:
     torques = [0.0] * since + glitch + [after_nm] * WINDOW_TICKS
-    spec = AngleSpec(witness_leap_per_s=LEAP / TICK_S)
+    spec = AngleSpec(cross_check_jump_per_s=JUMP_NM / TICK_S)
     assert set(verdicts(still, len(torques), spec, torques.__getitem__)) == {FINE}
 
 
 def test_cross_check_counts_again_once_it_is_steady() -> None:
-    spec = AngleSpec(witness_leap_per_s=LEAP / TICK_S)
+    spec = AngleSpec(cross_check_jump_per_s=JUMP_NM / TICK_S)
     torque = {tick: 900.0 * (-1) ** tick for tick in range(50, 70)}
     results = verdicts(still, 200, spec, lambda tick: torque.get(tick, 0.1 * max(0, tick - 70)))
     first = results.index(ReadingVerdict.STUCK)

@@ -15,7 +15,7 @@ PERIOD, ROUNDS = 10, 4
 def board_0():
     config = ElectionConfig(PERIOD, ROUNDS, keeps_last=False, voters=3)
     rule = Quorum(NodeConfig(0, 3, (1,), config))
-    return LeasedElection(config, rule, neighbours=(1,), listens_always=True)
+    return LeasedElection(config, rule, neighbours=(1,), always_buffers=True)
 
 
 def enabled_after(election, rounds, votes=None):
@@ -48,7 +48,7 @@ def test_a_winner_that_sleeps_past_its_lease_wakes_up_disabled(wakes):
 def test_a_board_that_starts_during_an_election_does_not_vote_in_it():
     election = board_0()
     assert enabled_after(election, range(1, 10), votes=6.0) == []
-    assert election.said.payload == ()
+    assert election.sent.payload == ()
 
 
 @pytest.mark.parametrize("votes", [1.0, 8.0, 2.5, -2.0, 2.0**24 + 2])
@@ -62,7 +62,7 @@ def test_a_failed_board_keeps_voting():
     election.relay(NodeConfig(0, 3, (1,)))
     assert not election.enabled
     enabled_after(election, range(10, 13))
-    assert election.said.payload == (1.0,)
+    assert election.sent.payload == (1.0,)
 
 
 def test_votes_take_one_number_per_24_boards():

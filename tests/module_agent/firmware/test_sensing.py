@@ -7,7 +7,7 @@ import pytest
 
 from module_agent.firmware.body_view import AngleAndRate, MeasuredAngles
 from module_agent.firmware.plausibility import RAD_MAX, RAD_S_MAX
-from module_agent.firmware.sensing import BACK_TICKS, HOLD_TICKS_MAX, Sensing
+from module_agent.firmware.sensing import HOLD_TICKS_MAX, RECOVERY_TICKS, Sensing
 from protocol.robot.sensors import Readings
 from protocol.robot.states import COUNTERS, State
 from protocol.wire.frames import LinkFrame, Observation, decode, encode
@@ -26,18 +26,18 @@ from tests.module_agent.robot import (
 )
 
 JOINT = {"joint_rad", "joint_rad_s"}
-LIES = [
+INVALID_READINGS = [
     (field, value)
     for field in ("joint_rad", "joint_rad_s", "imu_rad", "imu_rad_s")
     for value in (nan, inf, -inf, 1e4, -1e4, 1e300)
 ]
 
 
-def seen(tick: int, **changes: float) -> Observation:
-    return lying(decode(Observation, observation(2, tick)), **changes)
+def observed(tick: int, **changes: float) -> Observation:
+    return with_readings(decode(Observation, observation(2, tick)), **changes)
 
 
-def lying(true: Observation, **changes: float) -> Observation:
+def with_readings(true: Observation, **changes: float) -> Observation:
     return true._replace(readings=true.readings._replace(**changes))
 
 
@@ -52,13 +52,13 @@ def good(tick: int) -> MeasuredAngles:
     )
 
 
-@pytest.mark.parametrize(("field", "value"), LIES)
+@pytest.mark.parametrize(("field", "value"), INVALID_READINGS)
 def test_invalid_reading_is_never_used(field: str, value: float) -> None:
     sensing = hip()
-    assert sensing.read(seen(5)) == good(5)
-    assert sensing.read(seen(6, **{field: value})) == good(5)
+    assert sensing.read(observed(5)) == good(5)
+    assert sensing.read(observed(6, **{field: value})) == good(5)
     assert sensing.implausible_samples + sensing.inconsistent_samples == 1
-    assert sensing.read(seen(7)) == good(7)
+    assert sensing.read(observed(7)) == good(7)
     assert sensing.safe
 
 
@@ -66,19 +66,19 @@ def test_invalid_reading_is_never_used(field: str, value: float) -> None:
 def test_the_largest_plausible_readings_are_used(sign: float) -> None:
     for field, limit in (("joint_rad", RAD_MAX), ("imu_rad_s", RAD_S_MAX)):
         sensing = hip()
-        sensing.read(seen(5, **{field: sign * limit}))
+        sensing.read(observed(5, **{field: sign * limit}))
         assert sensing.implausible_samples == 0
         sensing = hip()
-        sensing.read(seen(5, **{field: sign * 1.0001 * limit}))
+        sensing.read(observed(5, **{field: sign * 1.0001 * limit}))
         assert sensing.implausible_samples == 1
 
 
 def test_held_reading_is_safe_for_ten_ticks() -> None:
     sensing = hip()
-    sensing.read(seen(0))
+    sensing.read(observed(0))
     safe = []
     for tick in range(1, 30):
-        assert sensing.read(seen(tick, joint_rad=nan)) == good(0)
+        assert sensing.read(observed(tick, joint_rad=nan)) == good(0)
         safe.append(sensing.safe)
     assert safe == [True] * HOLD_TICKS_MAX + [False] * (29 - HOLD_TICKS_MAX)
     assert sensing.implausible_samples == 29
@@ -87,24 +87,24 @@ def test_held_reading_is_safe_for_ten_ticks() -> None:
 def test_failed_sensors_recover_after_consecutive_good_readings() -> None:
     sensing = hip()
     for tick in range(20):
-        sensing.read(seen(tick, **({} if tick == 0 else {"joint_rad": nan})))
+        sensing.read(observed(tick, **({} if tick == 0 else {"joint_rad": nan})))
     assert not sensing.safe
-    for tick in range(20, 20 + BACK_TICKS - 1):
-        assert sensing.read(seen(tick)) == good(0), "readings are not used before recovery"
-    sensing.read(seen(20 + BACK_TICKS - 1, imu_rad=nan))
-    first = 20 + BACK_TICKS
-    for tick in range(first, first + BACK_TICKS):
+    for tick in range(20, 20 + RECOVERY_TICKS - 1):
+        assert sensing.read(observed(tick)) == good(0), "readings are not used before recovery"
+    sensing.read(observed(20 + RECOVERY_TICKS - 1, imu_rad=nan))
+    first = 20 + RECOVERY_TICKS
+    for tick in range(first, first + RECOVERY_TICKS):
         assert not sensing.safe
-        sensing.read(seen(tick))
+        sensing.read(observed(tick))
     assert sensing.safe
-    assert sensing.read(seen(first + BACK_TICKS))[:2] == good(first + BACK_TICKS)[:2]
+    assert sensing.read(observed(first + RECOVERY_TICKS))[:2] == good(first + RECOVERY_TICKS)[:2]
 
 
 def test_good_reading_resets_the_hold_time() -> None:
     """Ten bad readings followed by one good one, repeatedly, never make the sensors unsafe."""
     sensing = hip()
     for tick in range(100):
-        sensing.read(seen(tick, **({} if tick % 11 == 0 else {"imu_rad": inf})))
+        sensing.read(observed(tick, **({} if tick % 11 == 0 else {"imu_rad": inf})))
         assert sensing.safe
     assert sensing.implausible_samples == 90
 
@@ -112,7 +112,7 @@ def test_good_reading_resets_the_hold_time() -> None:
 def slowly(tick: int, **changes: float) -> Observation:
     """Return readings that change so slowly that a stuck angle does not look like a jump."""
     turned = Readings(0.2e-3 * tick, 0.2, 0.0, 0.1e-3 * tick, 0.1, 0.0, 0.0, 0.0, 9.81)
-    return seen(tick)._replace(readings=turned._replace(**changes))
+    return observed(tick)._replace(readings=turned._replace(**changes))
 
 
 @pytest.mark.parametrize(
@@ -138,13 +138,13 @@ def test_each_fault_increments_its_own_counter(
     assert counts == counted
 
 
-FAILS, BACK = 2 * PERIOD_TICKS + 10, 3 * PERIOD_TICKS + 10
+FAULT_START, FAULT_END = 2 * PERIOD_TICKS + 10, 3 * PERIOD_TICKS + 10
 
 
 def _fails(index: int, tick: int) -> Readings:
     """Return readings in which the hip wins, and then its encoder fails for one epoch."""
     sensed = still(index, tick)
-    broken = index == 2 and FAILS <= tick < BACK
+    broken = index == 2 and FAULT_START <= tick < FAULT_END
     return sensed._replace(joint_rad=nan) if broken else sensed
 
 
@@ -152,9 +152,9 @@ def _fails(index: int, tick: int) -> Readings:
 def test_wrong_first_reading_does_not_delay_recovery(wrong_rad: float) -> None:
     """The first reading cannot be checked, but it is discarded as a reference after the failure."""
     sensing = hip()
-    sensing.read(seen(0, joint_rad=wrong_rad))
-    ticks = HOLD_TICKS_MAX + 1 + BACK_TICKS
-    usable = [sensing.read(seen(tick)) == good(tick) for tick in range(1, ticks + 2)]
+    sensing.read(observed(0, joint_rad=wrong_rad))
+    ticks = HOLD_TICKS_MAX + 1 + RECOVERY_TICKS
+    usable = [sensing.read(observed(tick)) == good(tick) for tick in range(1, ticks + 2)]
     assert usable == [False] * ticks + [True]
 
 
@@ -164,7 +164,7 @@ def test_board_with_failed_sensors_stops_driving_and_is_elected_after_recovery()
     The board drives again when its sensors have recovered and its delay line has refilled.
     """
     acts = Robot(gains=PROPORTIONAL, sensors=_fails).run(6 * PERIOD_TICKS)
-    unsafe = range(FAILS + HOLD_TICKS_MAX, BACK + BACK_TICKS - 1 + DELAY_TICKS)
+    unsafe = range(FAULT_START + HOLD_TICKS_MAX, FAULT_END + RECOVERY_TICKS - 1 + DELAY_TICKS)
     for tick in range(6 * PERIOD_TICKS):
         frame = torque(acts[tick][2])
         assert (frame.state == State.SAFE) == (tick in unsafe)
@@ -193,8 +193,8 @@ def test_implausible_samples_are_reported_to_the_plant() -> None:
     for tick in range(-DELAY_TICKS, 30):
         payload = observation(2, tick, waits=0)
         if 0 <= tick < 4:
-            payload = encode(lying(decode(Observation, payload), imu_rad=nan))
-        frame = torque(hip.tick(hip.read(payload)))
+            payload = encode(with_readings(decode(Observation, payload), imu_rad=nan))
+        frame = torque(hip.tick(hip.decode_next(payload)))
         assert frame.counter == tick % len(COUNTERS)
         counted[COUNTERS[frame.counter]] = frame.counted
     assert set(counted) == set(COUNTERS), "each counter in turn"
@@ -206,6 +206,6 @@ def test_implausible_samples_are_reported_to_the_plant() -> None:
 def test_nan_in_the_first_sample_does_not_spread(sensor: str) -> None:
     """An upright body at rest is substituted for it."""
     hip, changes = board(2), {sensor: nan}
-    first = seen(-DELAY_TICKS, **changes)
-    frame = decode(LinkFrame, hip.tick(hip.read(encode(first))).links[0])
+    first = observed(-DELAY_TICKS, **changes)
+    frame = decode(LinkFrame, hip.tick(hip.decode_next(encode(first))).links[0])
     assert all(abs(x) < 1e6 for x in frame if isinstance(x, float))

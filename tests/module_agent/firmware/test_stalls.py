@@ -1,29 +1,33 @@
 """An overdue frame is reported regardless of other traffic (S6)."""
 
-from module_agent.firmware.stalls import STALL_AFTER_S, TELL_AGAIN_S, Stalls
+from module_agent.firmware.stalls import REPORT_INTERVAL_S, STALL_AFTER_S, Stalls
 
 ANKLE, HIP = range(2)
 """The knee's link indices."""
 
 
-def news(stalls: Stalls, link: int, until_s: float, since_s: float = 0.0) -> list[float]:
+def report_times(stalls: Stalls, link: int, until_s: float, since_s: float = 0.0) -> list[float]:
     """Return the times of the reports, when polled every 10 ms."""
     times = [since_s + 0.01 * i for i in range(round((until_s - since_s) / 0.01))]
-    return [round(now_s, 2) for now_s in times if stalls.is_news(link, now_s)]
+    return [round(now_s, 2) for now_s in times if stalls.should_report(link, now_s)]
 
 
 def test_missing_frame_is_reported_repeatedly() -> None:
     stalls = Stalls()
     stalls.begin(7, 0.0)
     first = STALL_AFTER_S
-    assert news(stalls, ANKLE, 3.0) == [first, first + TELL_AGAIN_S, first + 2 * TELL_AGAIN_S]
+    assert report_times(stalls, ANKLE, 3.0) == [
+        first,
+        first + REPORT_INTERVAL_S,
+        first + 2 * REPORT_INTERVAL_S,
+    ]
 
 
 def test_repeated_observation_does_not_restart_the_timer() -> None:
     stalls = Stalls()
     for i in range(1000):
         stalls.begin(7, 0.001 * i)
-        if stalls.is_news(ANKLE, 0.001 * i):
+        if stalls.should_report(ANKLE, 0.001 * i):
             assert i == round(STALL_AFTER_S / 0.001)
             break
     else:
@@ -33,15 +37,15 @@ def test_repeated_observation_does_not_restart_the_timer() -> None:
 def test_new_tick_restarts_the_timer() -> None:
     stalls = Stalls()
     stalls.begin(7, 0.0)
-    assert stalls.is_news(ANKLE, 0.5)
+    assert stalls.should_report(ANKLE, 0.5)
     stalls.begin(8, 0.5)
-    assert news(stalls, ANKLE, 0.7, since_s=0.5) == [0.5 + STALL_AFTER_S]
+    assert report_times(stalls, ANKLE, 0.7, since_s=0.5) == [0.5 + STALL_AFTER_S]
 
 
 def test_second_missing_frame_is_reported_after_the_first_is_waived() -> None:
     stalls = Stalls()
     stalls.begin(7, 0.0)
-    assert stalls.is_news(ANKLE, 0.2)
+    assert stalls.should_report(ANKLE, 0.2)
     stalls.begin(7, 0.3)  # The plant has waived the ankle's frame.
-    assert stalls.is_news(HIP, 0.3)
-    assert not stalls.is_news(HIP, 0.4)
+    assert stalls.should_report(HIP, 0.3)
+    assert not stalls.should_report(HIP, 0.4)

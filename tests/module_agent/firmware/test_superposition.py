@@ -19,13 +19,13 @@ from module_agent.firmware.wireless_consensus import AirConsensus
 
 pytestmark = pytest.mark.sampling
 
-LAW = settings(max_examples=200, deadline=None, derandomize=True)
+PROPERTY = settings(max_examples=200, deadline=None, derandomize=True)
 LEVELS = st.integers(1, 2**40)
-SAID = st.dictionaries(st.integers(1, 30), LEVELS, min_size=1, max_size=12)
+SIGNALS = st.dictionaries(st.integers(1, 30), LEVELS, min_size=1, max_size=12)
 
 
-@LAW
-@given(SAID, st.integers(0, 2**32), st.integers(0, 10**6), st.integers(1, FULL))
+@PROPERTY
+@given(SIGNALS, st.integers(0, 2**32), st.integers(0, 10**6), st.integers(1, FULL))
 def test_the_ratio_of_the_sums_is_a_convex_combination(
     signals: dict[int, int], seed: int, slot: int, weakest: int
 ) -> None:
@@ -37,13 +37,13 @@ def test_the_ratio_of_the_sums_is_a_convex_combination(
     assert len(signals) * weakest <= sums.ones <= len(signals) * FULL
 
 
-@LAW
+@PROPERTY
 @given(LEVELS, st.integers(0, 2**32), st.integers(0, 10**6))
 def test_single_sender_is_received_exactly(sent_level: int, seed: int, slot: int) -> None:
     receiver = AirConsensus(Air(), 0)
     antenna = Antenna(Air(), seed=seed, receiver=0, senders=range(40))
-    receiver.hear(antenna.receive(slot, [(3, sent_level)]))
-    assert receiver.known == sent_level
+    receiver.receive(antenna.receive(slot, [(3, sent_level)]))
+    assert receiver.estimate == sent_level
 
 
 def test_board_is_unauthorised_while_it_receives_more_than_its_estimate() -> None:
@@ -55,13 +55,13 @@ def test_board_is_unauthorised_while_it_receives_more_than_its_estimate() -> Non
         ((90, 10), 9, False),
         ((90, 10), 9, True),
     ]:
-        board.hear(Superposition(*sums))
-        assert (board.known, board.authorised) == (estimate, authorised)
+        board.receive(Superposition(*sums))
+        assert (board.estimate, board.authorised) == (estimate, authorised)
     assert not board.enabled
 
 
-@LAW
-@given(SAID, st.integers(0, 2**32), st.integers(0, 10**6), st.integers(1, 100))
+@PROPERTY
+@given(SIGNALS, st.integers(0, 2**32), st.integers(0, 10**6), st.integers(1, 100))
 def test_noise_never_raises_an_estimate_above_the_largest_level(
     signals: dict[int, int], seed: int, slot: int, noise: int
 ) -> None:
@@ -70,14 +70,14 @@ def test_noise_never_raises_an_estimate_above_the_largest_level(
     antenna = Antenna(air, seed=seed, receiver=0, senders=range(40))
     assert max(signals.values()) <= NOISE_LEVEL * 64
     receiver = AirConsensus(air, 0)
-    receiver.hear(antenna.receive(slot, signals.items()))
-    assert receiver.known <= max(signals.values())
+    receiver.receive(antenna.receive(slot, signals.items()))
+    assert receiver.estimate <= max(signals.values())
     receiver = AirConsensus(air, 7)
-    receiver.hear(antenna.receive(slot, []))
-    assert (receiver.known, receiver.authorised) == (7, True)
+    receiver.receive(antenna.receive(slot, []))
+    assert (receiver.estimate, receiver.authorised) == (7, True)
 
 
-@LAW
+@PROPERTY
 @given(st.lists(st.tuples(st.floats(0, 60), st.integers(0, BOARDS_MAX - 1)), min_size=2))
 def test_levels_preserve_the_order_within_their_resolution(
     candidates: list[tuple[float, int]],

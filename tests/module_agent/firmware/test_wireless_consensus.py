@@ -17,39 +17,39 @@ CONFIG = ElectionConfig(PERIOD, ROUNDS, keeps_last=False)
 URGENCIES = st.sampled_from([0.0, 1e-9, 0.2, 0.2000001, 0.5, 3.0, 1e6])
 
 
-class Listener:
+class RecordingRule:
     """A rule that records its input."""
 
     def __init__(self) -> None:
-        self.told: list[Round] = []
+        self.rounds: list[Round] = []
 
     def vote(self, now: Round) -> Vote:
         """Record the round and return a fixed vote."""
-        self.told.append(now)
+        self.rounds.append(now)
         return Vote(Candidate(1.0, 0), enabled=True)
 
 
-def told_of(*sent: Gossip) -> list[Round]:
+def rule_inputs(*sent: Gossip) -> list[Round]:
     """Return the input of a rule whose two neighbours send this gossip."""
-    rule = Listener()
+    rule = RecordingRule()
     antenna = Antenna(Air(), seed=1, receiver=0, senders=(1, 2))
     election = Election(CONFIG, rule, board=0, antenna=antenna)
     election.tick(0, 0.7, [], (0, 1))
     election.tick(
         1, 0.7, [ReceivedGossip(link, gossip) for link, gossip in enumerate(sent)], (0, 1)
     )
-    return rule.told
+    return rule.rounds
 
 
 def test_rule_receives_only_the_two_sums() -> None:
     """The rule learns neither the identity nor the number of senders, nor of losses."""
     strong, silent = Candidate(0.5, 1), Candidate(0.0, 0)
-    opening, both = told_of(Gossip(0, 0, strong), Gossip(0, 0, Candidate(0.25, 2)))
+    opening, both = rule_inputs(Gossip(0, 0, strong), Gossip(0, 0, Candidate(0.25, 2)))
     assert (opening.sums, opening.heard) == (None, [])
     assert both.sums is not None
     assert both.heard == ()
-    _, single = told_of(Gossip(0, 0, strong), Gossip(0, 0, silent))
-    _, lost = told_of(Gossip(0, 0, strong))
+    _, single = rule_inputs(Gossip(0, 0, strong), Gossip(0, 0, silent))
+    _, lost = rule_inputs(Gossip(0, 0, strong))
     assert single == lost, "silence is indistinguishable from loss"
     assert single.sums is not None
     assert single._replace(sums=both.sums) == both
@@ -74,7 +74,7 @@ def test_three_fully_connected_boards_elect_one_in_three_rounds(
         for board in range(3)
     ]
     for tick in range(ROUNDS + 1):
-        sent = [board.said for board in boards]
+        sent = [board.sent for board in boards]
         for i, board in enumerate(boards):
             others = [gossip for j, gossip in enumerate(sent) if j != i]
             received = [ReceivedGossip(link, gossip) for link, gossip in enumerate(others)]

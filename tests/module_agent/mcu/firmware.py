@@ -6,7 +6,7 @@ from functools import cache
 
 import pytest
 
-from decmesh.conformance.script import Cue, Reaction, overheard
+from decmesh.conformance.script import Cue, Reaction, record_scripts
 from decmesh.scenario.load import load
 from module_agent.assembly import assemble
 from module_agent.firmware.config import board_config
@@ -36,7 +36,7 @@ def require_toolchain():
 @cache
 def script_of(name="paper", *settings, joint="knee", ticks=150):
     """Return a board's inputs in an in-process run, with the Python firmware's output."""
-    return overheard(load(name, [PORTABLE, *settings]), ticks=ticks)[joint, 1]
+    return record_scripts(load(name, [PORTABLE, *settings]), ticks=ticks)[joint, 1]
 
 
 def admission(script):
@@ -53,12 +53,12 @@ def emulated(script, core="cortex-m4f", elf=None):
 def ticks_of(board, script, *, copies=1):
     """Yield the actual and the expected output of each tick."""
     for given, due in script.steps:
-        if given.cue is Cue.HEAR:
+        if given.cue is Cue.RECEIVE:
             for _ in range(copies):
-                board.hear(given.link, given.frame)
+                board.receive(given.link, given.frame)
         elif given.cue is Cue.OBSERVE:
             board.observe(given.frame)
-        if due.reaction is Reaction.SAYS:
+        if due.reaction is Reaction.SENDS:
             assert board.awaited_link() is None
             yield board.play(), due
 

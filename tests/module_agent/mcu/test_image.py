@@ -11,7 +11,7 @@ from module_agent.mcu import cores
 from module_agent.mcu.build import COMPILER, cached_firmware
 from module_agent.mcu.chip import Chip
 from module_agent.mcu.cores import CORE_FLAGS, McuError
-from module_agent.mcu.image import FILE_BYTES_MAX, image_of, load_image
+from module_agent.mcu.image import FILE_BYTES_MAX, load_image, parse_image
 
 pytestmark = pytest.mark.slow
 
@@ -81,7 +81,7 @@ def test_damaged_headers_raise_only_mcu_error():
         damaged = bytearray(original)
         damaged[rng.randrange(16, 160)] = rng.randrange(256)
         with suppress(McuError):
-            Chip(image_of(bytes(damaged)))
+            Chip(parse_image(bytes(damaged)))
             loaded += 1
     assert 0 < loaded < 40
 

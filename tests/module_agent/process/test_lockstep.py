@@ -16,30 +16,30 @@ from protocol.wire.wiring import rig_of
 from tests.module_agent.robot import DELAY_TICKS, RUN, config, observation
 
 KNEE = 1
-LONG_S = 30.0
+TIMEOUT_S = 30.0
 """A generous timeout for events that must happen even on a slow machine."""
 
 
-class Place:
+class FakeNetwork:
     """A fake `BoardNetwork` that records everything sent."""
 
     boot, records, round_trip_s = 1, False, 0.0
 
     def __init__(self) -> None:
-        self.said: list[Actuation] = []
-        self.told: list[tuple[bytes, ...]] = []
-        self.asked = 0
+        self.sent: list[Actuation] = []
+        self.sent_links: list[tuple[bytes, ...]] = []
+        self.requests = 0
         self.stalls: list[StallReport] = []
 
-    def say(self, actuation: Actuation) -> None:
-        self.said.append(actuation)
-        self.say_to_neighbours(actuation.links)
+    def send(self, actuation: Actuation) -> None:
+        self.sent.append(actuation)
+        self.send_to_neighbours(actuation.links)
 
-    def say_to_neighbours(self, payloads: Sequence[bytes]) -> None:
-        self.told.append(tuple(payloads))
+    def send_to_neighbours(self, payloads: Sequence[bytes]) -> None:
+        self.sent_links.append(tuple(payloads))
 
-    def ask(self, _request: bytes, _timeout_s: float) -> None:
-        self.asked += 1
+    def request_enrolment(self, _request: bytes, _timeout_s: float) -> None:
+        self.requests += 1
 
     def report_stall(self, payload: bytes) -> None:
         self.stalls.append(decode(StallReport, payload))
@@ -53,7 +53,7 @@ def sample(payload: bytes) -> Any:
     return SimpleNamespace(payload=SimpleNamespace(to_bytes=lambda: payload))
 
 
-def loop(fake: Place) -> BoardLockstepLoop:
+def loop(fake: FakeNetwork) -> BoardLockstepLoop:
     network = cast("BoardNetwork", fake)
     return BoardLockstepLoop(network, LockstepInbox(2), config(KNEE), rig_of(load("paper")))
 
@@ -70,40 +70,40 @@ FLOODS = {
 @pytest.mark.parametrize("flood", FLOODS.values(), ids=list(FLOODS))
 def test_missing_frame_is_reported_during_a_flood(flood: bytes) -> None:
     """In its second tick the knee waits for link frames, while its queue is never empty."""
-    network = Place()
+    network = FakeNetwork()
     knee = loop(network)
     knee.member.board = knee.make_board(RUN, 1)
     for tick in (-DELAY_TICKS, 1 - DELAY_TICKS):
         knee.inbox.events.put(sample(observation(KNEE, tick)))
-        knee.take_next()
-    assert len(network.said) == 1
-    deadline_s = time.monotonic() + LONG_S
+        knee.process_next()
+    assert len(network.sent) == 1
+    deadline_s = time.monotonic() + TIMEOUT_S
     while not network.stalls and time.monotonic() < deadline_s:
         knee.inbox.events.put(sample(flood))
-        knee.take_next()
+        knee.process_next()
     assert network.stalls == [StallReport(RUN, 1, 1 - DELAY_TICKS, 0)]
 
 
 @pytest.mark.slow
 def test_enrolment_requests_continue_during_a_flood() -> None:
-    network = Place()
+    network = FakeNetwork()
     knee = loop(network)
-    deadline_s = time.monotonic() + LONG_S
-    while network.asked < 3 and time.monotonic() < deadline_s:
+    deadline_s = time.monotonic() + TIMEOUT_S
+    while network.requests < 3 and time.monotonic() < deadline_s:
         knee.inbox.events.put(sample(bytes(100)))
-        knee.take_next()
-    assert network.asked == 3
+        knee.process_next()
+    assert network.requests == 3
 
 
 def test_reconnection_retransmits_the_last_two_link_frames() -> None:
     """The ankle may lack the frame of the knee's previous tick, which would deadlock the run."""
-    network = Place()
+    network = FakeNetwork()
     knee = loop(network)
     knee.member.board = knee.make_board(RUN, 1)
     first, second = (Actuation(b"torque", (bytes([tick]), bytes([tick]))) for tick in (1, 2))
-    knee.member.say(first)
-    knee.member.say(second)
-    network.told.clear()
+    knee.member.send(first)
+    knee.member.send(second)
+    network.sent_links.clear()
     knee.member.handle((MATCHING, None))
-    assert network.told == [first.links, second.links]
-    assert network.said[-1] is second
+    assert network.sent_links == [first.links, second.links]
+    assert network.sent[-1] is second

@@ -5,10 +5,10 @@ from queue import Empty, SimpleQueue
 
 import pytest
 
-from module_agent.process.watchdog import LOOKS, Watchdog
+from module_agent.process.watchdog import CHECKS, Watchdog
 
-PATIENCE_S = 0.08
-LONG_S = 30.0
+WATCHDOG_TIMEOUT_S = 0.08
+TEST_TIMEOUT_S = 30.0
 """A generous timeout for events that must happen even on a slow machine."""
 
 
@@ -18,12 +18,12 @@ def test_each_hang_is_reported_once_with_its_location() -> None:
     iterations = 0
 
     def hang() -> None:
-        location = reports.get(timeout=LONG_S)
+        location = reports.get(timeout=TEST_TIMEOUT_S)
         assert " in hang < test_watchdog.py:" in location
         with pytest.raises(Empty):
-            reports.get(timeout=3 * PATIENCE_S)
+            reports.get(timeout=3 * WATCHDOG_TIMEOUT_S)
 
-    with Watchdog(lambda: iterations, reports.put, patience_s=PATIENCE_S):
+    with Watchdog(lambda: iterations, reports.put, timeout_s=WATCHDOG_TIMEOUT_S):
         for _ in range(2):
             iterations += 1
             hang()
@@ -38,17 +38,17 @@ def test_slow_loop_is_not_reported() -> None:
     def iterations() -> int:
         nonlocal checks
         checks += 1
-        if checks > 5 * LOOKS:
+        if checks > 5 * CHECKS:
             enough.set()
-        return checks // (LOOKS - 1)
+        return checks // (CHECKS - 1)
 
-    with Watchdog(iterations, reports.append, patience_s=PATIENCE_S):
-        assert enough.wait(LONG_S)
+    with Watchdog(iterations, reports.append, timeout_s=WATCHDOG_TIMEOUT_S):
+        assert enough.wait(TEST_TIMEOUT_S)
     assert reports == []
 
 
 def test_thread_ends_with_the_context() -> None:
     before = threading.active_count()
-    with Watchdog(lambda: 0, print, patience_s=LONG_S):
+    with Watchdog(lambda: 0, print, timeout_s=TEST_TIMEOUT_S):
         assert threading.active_count() == before + 1
     assert threading.active_count() == before

@@ -20,7 +20,7 @@ WEIGHT_N = 50.0 * 9.81
 SIZES = (1, 2, 3, 5, 7)
 
 
-def some_chain(rng: random.Random, size: int) -> Chain:
+def random_chain(rng: random.Random, size: int) -> Chain:
     """Return a chain of segments from finger to torso size, with random centres of mass."""
     segments = []
     for _ in range(size):
@@ -30,7 +30,7 @@ def some_chain(rng: random.Random, size: int) -> Chain:
     return chain_of(segments)
 
 
-def numbers(rng: random.Random, size: int, span: float) -> list[float]:
+def random_numbers(rng: random.Random, size: int, span: float) -> list[float]:
     return [rng.uniform(-span, span) for _ in range(size)]
 
 
@@ -70,13 +70,13 @@ def kinetic_j(chain: Chain, angles: Sequence[float], rates: Sequence[float]) -> 
 def com_x_m(chain: Chain, segment: int, angles: Sequence[float]) -> float:
     """Return the forward position of a segment's centre of mass."""
     thetas = list(accumulate(angles))
-    below = zip(chain.links[:segment], thetas, strict=False)
-    return sum(part.length_m * sin(theta) for part, theta in below) + chain.links[
+    below = zip(chain.segments[:segment], thetas, strict=False)
+    return sum(part.length_m * sin(theta) for part, theta in below) + chain.segments[
         segment
     ].com_m * sin(thetas[segment])
 
 
-def spring_j(simulated: Body, springs: Sequence[tuple[float, float]]) -> float:
+def energy_with_springs_j(simulated: Body, springs: Sequence[tuple[float, float]]) -> float:
     """Return the energy of the chain and of springs given as (stiffness, rest angle)."""
     energy_j = simulated.chain.energy_j(simulated.angles_rad, simulated.rates_rad_s)
     for angle, (stiffness, rest) in zip(simulated.angles_rad, springs, strict=True):

@@ -18,7 +18,7 @@ Floats = NDArray[np.float64]
 State = tuple[list[float], list[float], list[float]]
 
 
-def random_links(size: int, *, seed: int, beside: float = 0.0) -> tuple[Segment, ...]:
+def random_segments(size: int, *, seed: int, beside: float = 0.0) -> tuple[Segment, ...]:
     """Return segments from finger to torso size, with random centres of mass.
 
     `beside` is the largest offset of a centre of mass from the axis, as a fraction of the length.
@@ -97,11 +97,11 @@ class Oracle:
         self.xml = f'<mujoco><option gravity="0 0 -9.81"/>{world}</mujoco>'
         self.model = mujoco.MjModel.from_xml_string(self.xml)
         self.data = mujoco.MjData(self.model)
-        self.places = [self.model.joint(str(joint)).id for joint in range(len(segments))]
+        self.joint_ids = [self.model.joint(str(joint)).id for joint in range(len(segments))]
         """MuJoCo's index of each joint; it numbers them depth-first."""
 
     def at(self, state: State) -> Reference:
-        model, data, indices = self.model, self.data, self.places
+        model, data, indices = self.model, self.data, self.joint_ids
         data.qpos[indices], data.qvel[indices], data.qfrc_applied[indices] = state
         mujoco.mj_forward(model, data)
         mujoco.mj_subtreeVel(model, data)
@@ -121,7 +121,7 @@ class MovingOracle:
     """The segments in MuJoCo on a slide and a hinge that represent the support."""
 
     def __init__(self, chain: Chain) -> None:
-        inner = Oracle(chain.links).xml
+        inner = Oracle(chain.segments).xml
         self.xml = inner.replace(
             "<worldbody>",
             '<worldbody><body><joint type="slide" axis="1 0 0"/>'
@@ -134,7 +134,7 @@ class MovingOracle:
         self.model = mujoco.MjModel.from_xml_string(self.xml)
         self.data = mujoco.MjData(self.model)
 
-    def carry_accelerometer(self, segment: int, at_m: float) -> None:
+    def add_accelerometer(self, segment: int, at_m: float) -> None:
         """Add an accelerometer at `at_m` from a segment's joint; read it in `data.sensordata`."""
         joint, site = f'<joint name="{segment}"', f'<site name="imu" pos="0 0 {at_m!r}"/>'
         sensor = '</worldbody><sensor><accelerometer site="imu"/></sensor>'
@@ -169,7 +169,7 @@ class MovingOracle:
 
     def contact_torques_nm(self, contact: Contact) -> Floats:
         """Return the joint torques of a contact in the most recently evaluated posture."""
-        model, data, body = self.model, self.data, contact.link + 2
+        model, data, body = self.model, self.data, contact.segment + 2
         point = data.xpos[body] + data.xmat[body].reshape(3, 3) @ [0.0, 0.0, contact.at_m]
         force, moment = [contact.forward_n, 0.0, contact.up_n], [0.0, contact.moment_nm, 0.0]
         torques = np.zeros(model.nv)

@@ -7,8 +7,8 @@ import pytest
 
 from plant_server.body.articulated import ShortChain, Tree, chain_of
 from plant_server.body.body import Body
-from plant_server.body.chain import LINKS_MAX, Chain
-from tests.plant_server.body.oracle import Oracle, random_links, random_states, relative_error
+from plant_server.body.chain import SEGMENTS_MAX, Chain
+from tests.plant_server.body.oracle import Oracle, random_segments, random_states, relative_error
 from tests.work import lines_run
 
 TOLERANCE = 1e-9
@@ -20,11 +20,11 @@ for 50 segments). Observed errors are below 1e-11; a wrong term gives far more.
 
 
 def pair(size: int) -> tuple[Chain, Tree]:
-    segments = random_links(size, seed=size, beside=0.3 * (size % 2))
+    segments = random_segments(size, seed=size, beside=0.3 * (size % 2))
     return Chain(segments), Tree(segments)
 
 
-def some_held(size: int, seed: int) -> list[bool]:
+def random_brakes(size: int, seed: int) -> list[bool]:
     return [bool(held) for held in np.random.default_rng([size, seed]).integers(0, 2, size)]
 
 
@@ -51,7 +51,7 @@ def test_tree_agrees_with_chain_under_brakes(size: int) -> None:
     """Braked joints also have exactly zero rate and acceleration."""
     dense, tree = pair(size)
     for seed, (angles, rates, torques) in enumerate(random_states(size, count=5)):
-        held = some_held(size, seed)
+        held = random_brakes(size, seed)
         after = tree.braked_rates_rad_s(angles, rates, held)
         assert agree(after, dense.braked_rates_rad_s(angles, rates, held))
         accelerations = tree.braked_accelerations_rad_s2(angles, after, torques, held)
@@ -63,7 +63,7 @@ def test_tree_agrees_with_chain_under_brakes(size: int) -> None:
 
 @pytest.mark.parametrize("size", [1, 9, 20, 50])
 def test_tree_agrees_with_mujoco(size: int) -> None:
-    segments = random_links(size, seed=size)
+    segments = random_segments(size, seed=size)
     tree, oracle = Tree(segments), Oracle(segments)
     for state in random_states(size, count=20):
         angles, rates, torques = state
@@ -75,7 +75,7 @@ def test_tree_agrees_with_mujoco(size: int) -> None:
 
 @pytest.mark.parametrize("size", [1, 9, 30])
 def test_braked_solver_without_brakes_is_bit_identical(size: int) -> None:
-    tree = Tree(random_links(size, seed=size))
+    tree = Tree(random_segments(size, seed=size))
     for angles, rates, torques in random_states(size, count=5):
         free = tree.braked_accelerations_rad_s2(angles, rates, torques, [False] * size)
         assert free == tree.accelerations_rad_s2(angles, rates, torques)
@@ -84,7 +84,7 @@ def test_braked_solver_without_brakes_is_bit_identical(size: int) -> None:
 @pytest.mark.parametrize("size", [2, 9, 30])
 def test_a_mirrored_long_chain_moves_as_the_mirror_image(size: int) -> None:
     """Mirroring and time reversal are bit-exact, because rounding is symmetric."""
-    tree = Tree(random_links(size, seed=size))
+    tree = Tree(random_segments(size, seed=size))
     for angles, rates, torques in random_states(size, count=5):
         original = tree.accelerations_rad_s2(angles, rates, torques)
         mirrored = tree.accelerations_rad_s2(*([-x for x in xs] for xs in (angles, rates, torques)))
@@ -101,7 +101,7 @@ def test_a_long_swinging_chain_conserves_energy(held: tuple[int, ...]) -> None:
     per step, which is 1e-8 of their small energy.
     """
     size = 12
-    chain = Tree(random_links(size, seed=3))
+    chain = Tree(random_segments(size, seed=3))
     rng = np.random.default_rng(7)
     start = [pi + 0.2, *rng.uniform(-0.1, 0.1, size - 1).tolist()]
     swinging = Body(chain, initial_angles_rad=start, tick_s=1e-3, substeps=1, fallen_below=-2.0)
@@ -121,7 +121,7 @@ def test_cost_is_linear_in_the_number_of_segments() -> None:
     """Count the executed lines for 16, 32 and 64 segments."""
 
     def work(size: int) -> int:
-        tree = Tree(random_links(size, seed=1))
+        tree = Tree(random_segments(size, seed=1))
         ((angles, rates, torques),) = random_states(size, count=1)
         held = [True, False] * (size // 2)
         return lines_run(
@@ -138,5 +138,5 @@ def test_cost_is_linear_in_the_number_of_segments() -> None:
 
 
 def test_chain_of_selects_the_faster_solver() -> None:
-    assert type(chain_of(random_links(LINKS_MAX, seed=1))) is ShortChain
-    assert isinstance(chain_of(random_links(LINKS_MAX + 1, seed=1)), Tree)
+    assert type(chain_of(random_segments(SEGMENTS_MAX, seed=1))) is ShortChain
+    assert isinstance(chain_of(random_segments(SEGMENTS_MAX + 1, seed=1)), Tree)

@@ -13,7 +13,7 @@ from protocol.robot.hardware import Segment
 from tests.plant_server.body.oracle import (
     Oracle,
     State,
-    random_links,
+    random_segments,
     random_states,
     relative_error,
 )
@@ -25,8 +25,8 @@ PAPER = (SHANK, SHANK, TRUNK)
 
 CHAINS = [
     PAPER,
-    *(random_links(size, seed=size) for size in (1, 2, 7)),
-    *(random_links(size, seed=size, beside=0.5) for size in (1, 3, 6)),
+    *(random_segments(size, seed=size) for size in (1, 2, 7)),
+    *(random_segments(size, seed=size, beside=0.5) for size in (1, 3, 6)),
 ]
 each_chain = pytest.mark.parametrize("segments", CHAINS, ids=lambda chain: f"{len(chain)}-segments")
 
@@ -61,7 +61,7 @@ def test_centre_of_mass_agrees_with_mujoco(segments: tuple[Segment, ...]) -> Non
         assert abs(chain.com_rise_m_s(angles, rates) - expected.com_rise_m_s) < 1e-12
 
 
-links_st = st.builds(
+segment_strategy = st.builds(
     lambda mass, length, com, inertia, forward: Segment(
         mass, length, com * length, inertia * mass * length**2, forward * length
     ),
@@ -76,7 +76,7 @@ links_st = st.builds(
 @st.composite
 def moving_chains(draw: st.DrawFn) -> tuple[Chain, State]:
     """Draw a chain of one to seven segments, with angles, rates and torques."""
-    chain = Chain(draw(st.lists(links_st, min_size=1, max_size=7)))
+    chain = Chain(draw(st.lists(segment_strategy, min_size=1, max_size=7)))
 
     def vector(bound: float) -> list[float]:
         numbers = st.floats(-bound, bound)
@@ -85,10 +85,10 @@ def moving_chains(draw: st.DrawFn) -> tuple[Chain, State]:
     return chain, (vector(10.0), vector(5.0), vector(100.0))
 
 
-many = settings(max_examples=60, deadline=None)
+many_examples = settings(max_examples=60, deadline=None)
 
 
-@many
+@many_examples
 @given(moving_chains())
 def test_mass_matrix_is_symmetric_and_positive(moving: tuple[Chain, State]) -> None:
     """Every motion has kinetic energy.
@@ -102,7 +102,7 @@ def test_mass_matrix_is_symmetric_and_positive(moving: tuple[Chain, State]) -> N
     assert np.linalg.eigvalsh(matrix).min() > 0.0
 
 
-@many
+@many_examples
 @given(moving_chains())
 def test_accelerations_satisfy_the_equation_of_motion(moving: tuple[Chain, State]) -> None:
     """M a + b = tau, with every term computed by the chain itself.
@@ -119,7 +119,7 @@ def test_accelerations_satisfy_the_equation_of_motion(moving: tuple[Chain, State
     assert residual <= 1e-12 * scale + sys.float_info.min  # Subnormal numbers have fewer digits.
 
 
-@many
+@many_examples
 @given(moving_chains())
 def test_energy_rate_is_joint_power(moving: tuple[Chain, State]) -> None:
     """dE/dt = tau . q' along the motion that the equations give.
@@ -147,14 +147,14 @@ def test_energy_rate_is_joint_power(moving: tuple[Chain, State]) -> None:
     assert abs(slope_w - power_w) <= 1e-6 * scale_w
 
 
-@many
+@many_examples
 @given(moving_chains())
 def test_a_mirrored_body_moves_as_the_mirror_image(moving: tuple[Chain, State]) -> None:
     """The symmetry is bit-exact: sine is odd, cosine is even and rounding is symmetric."""
     chain, (angles, rates, torques) = moving
     original = chain.accelerations_rad_s2(angles, rates, torques)
     mirrored = Chain(
-        [replace(segment, com_forward_m=-segment.com_forward_m) for segment in chain.links]
+        [replace(segment, com_forward_m=-segment.com_forward_m) for segment in chain.segments]
     )
     reflected = mirrored.accelerations_rad_s2(
         *([-x for x in xs] for xs in (angles, rates, torques))
@@ -162,7 +162,7 @@ def test_a_mirrored_body_moves_as_the_mirror_image(moving: tuple[Chain, State]) 
     assert reflected == [-acceleration for acceleration in original]
 
 
-@many
+@many_examples
 @given(moving_chains())
 def test_dynamics_are_time_reversible(moving: tuple[Chain, State]) -> None:
     """There is no friction, so reversed rates give bit-identical accelerations."""
@@ -171,7 +171,7 @@ def test_dynamics_are_time_reversible(moving: tuple[Chain, State]) -> None:
     assert chain.accelerations_rad_s2(angles, [-rate for rate in rates], torques) == forward
 
 
-@many
+@many_examples
 @given(moving_chains(), st.floats(-3.0, 3.0))
 def test_dynamics_without_gravity_are_rotation_invariant(
     moving: tuple[Chain, State], turn_rad: float
@@ -182,14 +182,14 @@ def test_dynamics_without_gravity_are_rotation_invariant(
     most 1e6 here) to 1e-8 of the largest acceleration.
     """
     chain, (angles, rates, torques) = moving
-    chain = Chain(chain.links, gravity_m_s2=0.0)
+    chain = Chain(chain.segments, gravity_m_s2=0.0)
     before = np.asarray(chain.accelerations_rad_s2(angles, rates, torques))
     turned = [angles[0] + turn_rad, *angles[1:]]
     after = np.asarray(chain.accelerations_rad_s2(turned, rates, torques))
     assert np.abs(after - before).max() <= 1e-8 * (1.0 + np.abs(before).max())
 
 
-@many
+@many_examples
 @given(moving_chains())
 def test_bias_torques_hold_the_body_at_rest(moving: tuple[Chain, State]) -> None:
     """The residual acceleration is rounding error, amplified by M."""
@@ -200,7 +200,7 @@ def test_bias_torques_hold_the_body_at_rest(moving: tuple[Chain, State]) -> None
     assert max(map(abs, accelerations)) <= 1e-8 * (1.0 + fastest)
 
 
-@many
+@many_examples
 @given(moving_chains())
 def test_com_velocity_is_the_derivative_of_its_height(moving: tuple[Chain, State]) -> None:
     """`com_rise_m_s` is the time derivative of the height in `com_m`.

@@ -8,15 +8,15 @@ import pytest
 
 from plant_server.body import runge_kutta
 from plant_server.body.articulated import ShortChain, Tree, TreeInC
-from plant_server.body.chain import LINKS_MAX, Chain
+from plant_server.body.chain import SEGMENTS_MAX, Chain
 from protocol.arithmetic.functions import ARITHMETICS
 from protocol.robot.structure import GROUND, Structure
-from tests.plant_server.body.oracle import random_links
+from tests.plant_server.body.oracle import random_segments
 
 core = pytest.importorskip("plant_server.body.chain_core", reason="installed without a C compiler")
 
 
-def questions(rng: random.Random, size: int) -> dict[str, tuple[Any, ...]]:
+def method_arguments(rng: random.Random, size: int) -> dict[str, tuple[Any, ...]]:
     """Return random arguments for each method, with zeros of both signs as in a body at rest."""
     zeros = rng.choice((0.0, 0.3, 1.0))
 
@@ -44,27 +44,27 @@ def test_integrator_functions_are_bit_identical(size):
     rng = random.Random(size)
     stages = [[rng.uniform(-9.0, 9.0) for _ in range(size)] for _ in range(4)]
     assert core.weighted(*stages) == runge_kutta.weighted(*stages)
-    assert core.moved(*stages[:2], 0.001) == runge_kutta.moved(*stages[:2], 0.001)
+    assert core.support_motion(*stages[:2], 0.001) == runge_kutta.moved(*stages[:2], 0.001)
     with pytest.raises(ValueError, match="numbers"):
-        core.moved(stages[0], [], 0.001)
+        core.support_motion(stages[0], [], 0.001)
 
 
 def test_every_method_in_c_is_compared() -> None:
     in_c = {name for name in vars(core.Equations) if not name.startswith("_")}
-    assert in_c == {*questions(random.Random(0), 1), "take_constants"}
+    assert in_c == {*method_arguments(random.Random(0), 1), "take_constants"}
 
 
 @pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
-@pytest.mark.parametrize("size", range(1, LINKS_MAX + 1))
+@pytest.mark.parametrize("size", range(1, SEGMENTS_MAX + 1))
 def test_chain_methods_are_bit_identical(size: int, beside: float, math) -> None:
-    segments, rng = random_links(size, seed=size, beside=beside), random.Random(size)
+    segments, rng = random_segments(size, seed=size, beside=beside), random.Random(size)
     in_python, in_c = (
         Chain(segments, 3.7, None, math),
         deepcopy(ShortChain(segments, 3.7, None, math)),
     )
     for _ in range(30):
-        for name, arguments in questions(rng, size).items():
+        for name, arguments in method_arguments(rng, size).items():
             expected = getattr(in_python, name)(*arguments)
             assert repr(getattr(in_c, name)(*arguments)) == repr(expected), (name, arguments)
 
@@ -73,7 +73,7 @@ def test_chain_methods_are_bit_identical(size: int, beside: float, math) -> None
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", [1, 2, 5, 9, 40])
 def test_tree_accelerations_are_bit_identical(size: int, beside: float, math) -> None:
-    segments, rng = random_links(size, seed=size, beside=beside), random.Random(size)
+    segments, rng = random_segments(size, seed=size, beside=beside), random.Random(size)
     for reach in (1, 2, size) * 20:
         structure = Structure((GROUND, *(rng.choice(range(i)[-reach:]) for i in range(1, size))))
         in_python, in_c = (
@@ -81,7 +81,7 @@ def test_tree_accelerations_are_bit_identical(size: int, beside: float, math) ->
             TreeInC(segments, 3.7, structure, math),
         )
         for name in ("accelerations_rad_s2", "braked_accelerations_rad_s2"):
-            arguments = questions(rng, size)[name]
+            arguments = method_arguments(rng, size)[name]
             assert repr(getattr(in_c, name)(*arguments)) == repr(
                 getattr(in_python, name)(*arguments)
             )
@@ -90,7 +90,7 @@ def test_tree_accelerations_are_bit_identical(size: int, beside: float, math) ->
 @pytest.mark.parametrize("angles", [[0.0], ["a", "b"], 1.0, [0.0, float("inf")]])
 def test_tree_rejects_invalid_angles(angles: Any) -> None:
     with pytest.raises((TypeError, ValueError, IndexError)):
-        TreeInC(random_links(2, seed=1)).accelerations_rad_s2(angles, [0.0] * 2, [0.0] * 2)
+        TreeInC(random_segments(2, seed=1)).accelerations_rad_s2(angles, [0.0] * 2, [0.0] * 2)
 
 
 @pytest.mark.parametrize(
@@ -98,4 +98,4 @@ def test_tree_rejects_invalid_angles(angles: Any) -> None:
 )
 def test_chain_rejects_invalid_arguments(arguments: tuple[Any, ...]) -> None:
     with pytest.raises((TypeError, ValueError)):
-        ShortChain(random_links(2, seed=1)).com_m(*arguments)
+        ShortChain(random_segments(2, seed=1)).com_m(*arguments)

@@ -7,7 +7,7 @@ import pytest
 from plant_server.body.disturbances import Contact, Disturbances
 from protocol.robot.events import Push, Wrench
 from protocol.robot.stimuli import RaisedCosine, Ramp
-from tests.plant_server.body.bodies import numbers, some_chain
+from tests.plant_server.body.bodies import random_chain, random_numbers
 
 
 def test_pushes_last_their_ticks_and_add_up_on_a_segment() -> None:
@@ -46,9 +46,9 @@ def test_a_wrench_with_a_non_zero_final_value_is_permanent() -> None:
 def test_work_of_a_contact_equals_that_of_its_joint_torques(seed: int) -> None:
     """The two agree to second order in a small rotation."""
     rng = random.Random(seed)
-    chain = some_chain(rng, 3)
-    contact = Contact(rng.randrange(3), 0.2, *numbers(rng, 3, 50.0))
-    angles, turns = numbers(rng, 3, 1.0), numbers(rng, 3, 1e-6)
+    chain = random_chain(rng, 3)
+    contact = Contact(rng.randrange(3), 0.2, *random_numbers(rng, 3, 50.0))
+    angles, turns = random_numbers(rng, 3, 1.0), random_numbers(rng, 3, 1e-6)
     halfway = [angle + 0.5 * turn for angle, turn in zip(angles, turns, strict=True)]
     after = [angle + turn for angle, turn in zip(angles, turns, strict=True)]
     torques = contact.torques_nm(chain, halfway)

@@ -17,7 +17,7 @@ from protocol.robot.structure import Structure
 
 SOLE = FootSpec(0.2, 0.06)
 TICK_S = 1e-3
-LINKS = [
+SEGMENTS = [
     Segment(10.0, 0.5, 0.25, 0.2),
     Segment(10.0, 0.5, 0.25, 0.0, 0.02),
     Segment(4.0, 0.4, 0.2, 0.1),
@@ -29,7 +29,7 @@ POST = Segment(50.0, 1.0, 0.8, 4.0)
 WEIGHT_N = POST.mass_kg * GRAVITY_M_S2
 
 
-def free(segments, angles_rad, structure=None, friction=1.0, **options):
+def free_body(segments, angles_rad, structure=None, friction=1.0, **options):
     chain = chain_of(segments, structure=structure)
     start = {"initial_angles_rad": angles_rad, "tick_s": TICK_S, "substeps": 1}
     return FreeBody(chain, sole=SOLE, friction=friction, **start, **options)
@@ -40,13 +40,13 @@ def weld(body):
         body.model.hold(coordinate)
 
 
-def play(body, ticks):
+def run_ticks(body, ticks):
     for _ in range(ticks):
         body.step([0.0] * body.chain.size)
 
 
 def braked_post(angle_rad=0.0, friction=1.0):
-    body = free([POST], [angle_rad], friction=friction)
+    body = free_body([POST], [angle_rad], friction=friction)
     body.brake(0)
     return body
 
@@ -62,7 +62,7 @@ def wrench(body, tick):
 def move_support(body, tick):
     wave, slope = 1 - np.cos(10 * (tick + 1) * TICK_S), 10 * np.sin(10 * (tick + 1) * TICK_S)
     goal = Support(0.02 * wave, 0.02 * slope, 0.0, 0.0, 0.01 * wave, 0.01 * slope)
-    body.support = body.support.on_the_way_to(goal, TICK_S)
+    body.support = body.support.towards(goal, TICK_S)
 
 
 def hot_plug(body, tick):
@@ -78,7 +78,7 @@ def hot_plug(body, tick):
 def refit(body, tick):
     if tick != 100:
         return None
-    return body.refit(chain_of([*LINKS[:3], Segment(35.0, 0.5, 0.3, 0.7)], structure=BRANCHED))
+    return body.refit(chain_of([*SEGMENTS[:3], Segment(35.0, 0.5, 0.3, 0.7)], structure=BRANCHED))
 
 
 @pytest.mark.parametrize(
@@ -95,7 +95,7 @@ def refit(body, tick):
 )
 def test_with_the_foot_welded_both_engines_agree(act, tolerance):
     angles_rad, passive = [0.05, -0.1, 0.3, 0.2], [None, Spring(0.1, 20.0, 0.05), None, None]
-    mujoco = free(LINKS, angles_rad, BRANCHED, passive=passive)
+    mujoco = free_body(SEGMENTS, angles_rad, BRANCHED, passive=passive)
     built_in = Body(
         mujoco.chain, initial_angles_rad=angles_rad, tick_s=TICK_S, substeps=1, passive=passive
     )
@@ -115,7 +115,7 @@ def test_with_the_foot_welded_both_engines_agree(act, tolerance):
 def test_the_foot_tips_when_the_moment_of_a_push_exceeds_that_of_the_weight(edge_m, share):
     body, force_n = braked_post(), share * WEIGHT_N * edge_m / POST.com_m
     body.loads = ExternalLoads([force_n])
-    play(body, 600)
+    run_ticks(body, 600)
     assert body.tipping == (share > 1)
     # The nearly unloaded contact opens and closes, which moves the pressure by up to 1 mm.
     assert body.foot.cop_m == pytest.approx(min(share, 1.0) * edge_m, abs=1.5e-3)
@@ -127,7 +127,7 @@ def test_the_foot_tips_when_the_moment_of_a_push_exceeds_that_of_the_weight(edge
 def test_the_foot_slips_when_a_force_exceeds_friction(share):
     body, limit_n = braked_post(friction=0.1), 0.1 * WEIGHT_N
     body.loads = ExternalLoads([0.0], [Contact(0, 0.0, share * limit_n, 0.0, 0.0)])
-    play(body, 500)
+    run_ticks(body, 500)
     acceleration = max(share - 1, 0) * limit_n / (1.029 * POST.mass_kg)
     assert body.foot.slip_m == pytest.approx(0.5 * acceleration * 0.5**2, rel=0.05, abs=1e-5)
 
@@ -135,7 +135,7 @@ def test_the_foot_slips_when_a_force_exceeds_friction(share):
 def test_the_foot_lifts_and_the_sensors_show_it():
     body = braked_post()
     body.loads = ExternalLoads([0.0], [Contact(0, 0.8, 0.0, 2 * WEIGHT_N, 0.0)])
-    play(body, 100)
+    run_ticks(body, 100)
     acceleration = GRAVITY_M_S2 / 1.029
     assert body.foot.up_m == pytest.approx(0.5 * acceleration * 0.1**2, rel=1e-2)
     assert (body.foot_force_n, body.foot_cop_m, body.tipping) == (0.0, 0.0, True)
@@ -146,13 +146,13 @@ def test_the_foot_lifts_and_the_sensors_show_it():
 def test_a_rigid_body_that_leans_beyond_the_toes_falls():
     body = braked_post(atan(0.3 / POST.com_m))
     while not body.ended:
-        play(body, 1)
+        run_ticks(body, 1)
     assert body.fallen
     assert body.foot.tilt_rad > 0.5
 
 
 def test_a_foot_that_the_motor_overturns_is_a_fall():
-    body = free([POST], [0.0])
+    body = free_body([POST], [0.0])
     while not body.ended:
         body.step([1000.0])
     assert body.fallen
@@ -160,15 +160,15 @@ def test_a_foot_that_the_motor_overturns_is_a_fall():
 
 
 def test_a_stiff_damper_on_an_airborne_foot_is_stable():
-    body = free([POST], [0.1], passive=[Spring(0.0, 100.0, 200.0)])
+    body = free_body([POST], [0.1], passive=[Spring(0.0, 100.0, 200.0)])
     body.loads = ExternalLoads([0.0], [Contact(0, 0.8, 0.0, 2 * WEIGHT_N, 0.0)])
-    play(body, 50)
+    run_ticks(body, 50)
     assert body.tipping
     assert abs(body.rates_rad_s[0]) < 0.1
 
 
 def test_a_joint_rests_at_its_stop():
-    body = free([POST], [0.04999], stops=[Stops(high_rad=0.05)])
-    play(body, 1000)
+    body = free_body([POST], [0.04999], stops=[Stops(high_rad=0.05)])
+    run_ticks(body, 1000)
     assert body.angles_rad[0] == pytest.approx(0.05, abs=1e-5)
     assert body.foot.cop_m == pytest.approx(POST.com_m * np.sin(0.05), rel=1e-3)

@@ -23,11 +23,11 @@ from tests.plant_server.body.bodies import (
     TRUNK,
     WEIGHT_N,
     body,
+    energy_with_springs_j,
     flags,
     kinetic_j,
-    numbers,
-    some_chain,
-    spring_j,
+    random_chain,
+    random_numbers,
     subsets,
 )
 
@@ -43,8 +43,8 @@ def mujoco_accelerations(
     angles, rates, torques, forces = state
     xml = ""
     for i in range(chain.size - 1, -1, -1):
-        segment = chain.links[i]
-        height = chain.links[i - 1].length_m if i else 0.0
+        segment = chain.segments[i]
+        height = chain.segments[i - 1].length_m if i else 0.0
         joint = "" if braked[i] else '<joint type="hinge" axis="0 1 0"/>'
         turn = repr(angles[i]) if braked[i] else "0"
         inertia = " ".join([repr(segment.inertia_kg_m2)] * 3)
@@ -80,10 +80,10 @@ def test_braked_and_pushed_accelerations_agree_with_mujoco(size: int) -> None:
     """
     rng = random.Random(size)
     for _ in range(30):
-        chain = some_chain(rng, size)
+        chain = random_chain(rng, size)
         held = [rng.random() < 0.4 for _ in range(size)]
         held[rng.randrange(size)] = False
-        angles, torques, forces = (numbers(rng, size, span) for span in (pi, 200.0, 300.0))
+        angles, torques, forces = (random_numbers(rng, size, span) for span in (pi, 200.0, 300.0))
         rates = [0.0 if h else rng.uniform(-5.0, 5.0) for h in held]
         pushes = chain.push_torques_nm(angles, forces)
         acting = [tau + push for tau, push in zip(torques, pushes, strict=True)]
@@ -98,8 +98,8 @@ def test_braked_and_pushed_accelerations_agree_with_mujoco(size: int) -> None:
 def test_braked_solver_without_brakes_is_bit_identical(size: int) -> None:
     rng = random.Random(100 + size)
     for _ in range(20):
-        chain = some_chain(rng, size)
-        angles, rates, torques = (numbers(rng, size, span) for span in (pi, 5.0, 200.0))
+        chain = random_chain(rng, size)
+        angles, rates, torques = (random_numbers(rng, size, span) for span in (pi, 5.0, 200.0))
         free = chain.braked_accelerations_rad_s2(angles, rates, torques, [False] * size)
         assert free == chain.accelerations_rad_s2(angles, rates, torques)
 
@@ -109,16 +109,18 @@ def test_a_braked_joint_does_not_move_at_all(size: int) -> None:
     """S17: its angle is constant and its rate exactly 0.0, under any load and from any motion."""
     rng = random.Random(200 + size)
     for _ in range(10):
-        chain = some_chain(rng, size)
-        moving = body(numbers(rng, size, 0.3), chain=chain, rates_rad_s=numbers(rng, size, 1.0))
-        moving.step(numbers(rng, size, 50.0))
+        chain = random_chain(rng, size)
+        moving = body(
+            random_numbers(rng, size, 0.3), chain=chain, rates_rad_s=random_numbers(rng, size, 1.0)
+        )
+        moving.step(random_numbers(rng, size, 50.0))
         held = rng.sample(range(size), rng.randint(1, size))
         for joint in held:
             moving.brake(joint)
         angles = [moving.angles_rad[joint] for joint in held]
         for _ in range(50):
-            moving.loads = ExternalLoads(numbers(rng, size, 100.0))
-            moving.step(numbers(rng, size, 100.0))
+            moving.loads = ExternalLoads(random_numbers(rng, size, 100.0))
+            moving.step(random_numbers(rng, size, 100.0))
             assert [moving.angles_rad[joint] for joint in held] == angles
             assert [moving.rates_rad_s[joint] for joint in held] == [0.0] * len(held)
 
@@ -135,7 +137,7 @@ def test_a_braked_swing_conserves_energy(braked: tuple[int, ...]) -> None:
     assert np.ptp(totals) < 1e-9 * np.ptp(potentials)
 
 
-def joined(lower: Segment, upper: Segment, bend_rad: float) -> tuple[Segment, float]:
+def merge_segments(lower: Segment, upper: Segment, bend_rad: float) -> tuple[Segment, float]:
     """Merge two segments by the parallel-axis theorem; also return the lean from the lower."""
     mass = lower.mass_kg + upper.mass_kg
     x_m = upper.mass_kg * upper.com_m * sin(bend_rad) / mass
@@ -172,12 +174,12 @@ def test_a_braked_joint_merges_two_segments(size: int, where: str) -> None:
         straight = where == "straight"
         joint = rng.randrange(1, size) if straight else size - 1
         bend_rad = 0.0 if straight else rng.uniform(-pi, pi)
-        single, lean_rad = joined(segments[joint - 1], segments[joint], bend_rad)
+        single, lean_rad = merge_segments(segments[joint - 1], segments[joint], bend_rad)
         full, merged = (
             ShortChain(segments),
             ShortChain([*segments[: joint - 1], single, *segments[joint + 1 :]]),
         )
-        angles, rates, torques = (numbers(rng, size, span) for span in (pi, 3.0, 50.0))
+        angles, rates, torques = (random_numbers(rng, size, span) for span in (pi, 3.0, 50.0))
         angles[joint], rates[joint] = bend_rad, 0.0
         reduced = [[x for i, x in enumerate(xs) if i != joint] for xs in (angles, rates, torques)]
         reduced[0][joint - 1] += lean_rad
@@ -232,8 +234,8 @@ def test_the_impact_conserves_the_momenta_of_the_free_joints(size: int) -> None:
     """
     rng = random.Random(400 + size)
     for _ in range(50):
-        chain = some_chain(rng, size)
-        angles, rates = numbers(rng, size, pi), numbers(rng, size, 5.0)
+        chain = random_chain(rng, size)
+        angles, rates = random_numbers(rng, size, pi), random_numbers(rng, size, 5.0)
         moving = body(angles, chain=chain, rates_rad_s=rates)
         held: list[int] = []
         for joint in rng.sample(range(size), rng.randint(1, size)):
@@ -256,8 +258,8 @@ def test_the_order_of_braking_does_not_matter(size: int) -> None:
     """Projections onto nested subspaces end in the smallest, and the losses add up (Pythagoras)."""
     rng = random.Random(500 + size)
     for _ in range(50):
-        chain = some_chain(rng, size)
-        angles, rates = numbers(rng, size, pi), numbers(rng, size, 5.0)
+        chain = random_chain(rng, size)
+        angles, rates = random_numbers(rng, size, pi), random_numbers(rng, size, 5.0)
         joints = rng.sample(range(size), rng.randint(2, size))
         forward, backward = (body(angles, chain=chain, rates_rad_s=rates) for _ in range(2))
         lost_j = sum(forward.brake(joint) for joint in joints)
@@ -377,7 +379,7 @@ def test_undamped_springs_conserve_energy() -> None:
     totals, kinetics = [], []
     for _ in range(5000):
         swinging.step([9.0, 9.0, 9.0])
-        totals.append(spring_j(swinging, springs))
+        totals.append(energy_with_springs_j(swinging, springs))
         kinetics.append(kinetic_j(PAPER, swinging.angles_rad, swinging.rates_rad_s))
     assert np.ptp(totals) < 1e-9 * np.ptp(kinetics)
 
@@ -394,7 +396,7 @@ def test_a_damper_dissipates_energy_in_every_tick() -> None:
     springs = list(zip(STIFF, START, strict=True))
     energies, powers = [], []
     for _ in range(8001):
-        energies.append(spring_j(swinging, springs))
+        energies.append(energy_with_springs_j(swinging, springs))
         powers.append(3.0 * sum(rate**2 for rate in swinging.rates_rad_s))
         swinging.step(STILL)
     assert all(after <= before + 1e-12 * 400.0 for before, after in pairwise(energies))
@@ -403,7 +405,7 @@ def test_a_damper_dissipates_energy_in_every_tick() -> None:
     assert lost_j == pytest.approx(1e-3 * float(np.trapezoid(powers)), rel=3e-5)
 
 
-def by_eighth_order(
+def reference_state(
     angles: Sequence[float], rates: Sequence[float], joints: str, forces: list[float]
 ) -> NDArray[np.float64]:
     """Return the state after one second, from DOP853 on M q'' + b = tau in NumPy."""
@@ -413,14 +415,14 @@ def by_eighth_order(
     def slope(_: float, state: NDArray[np.float64]) -> NDArray[np.float64]:
         q, v = state[:3], state[3:]
         thetas = np.cumsum(q)
-        lengths = [segment.length_m for segment in PAPER.links]
+        lengths = [segment.length_m for segment in PAPER.segments]
         torques = -np.asarray(PAPER.bias_nm(q.tolist(), v.tolist()))
         for i, mode in enumerate(joints):
             torques[i] += -STIFF[i] * (q[i] - rest[i]) - 2.0 * v[i] if mode == "p" else 5.0
             for k, force in enumerate(forces):  # Each push acts at its height above the joint.
                 if k >= i:
                     levers = [length * cos(a) for length, a in zip(lengths, thetas, strict=True)]
-                    height = sum(levers[i:k]) + PAPER.links[k].com_m * cos(thetas[k])
+                    height = sum(levers[i:k]) + PAPER.segments[k].com_m * cos(thetas[k])
                     torques[i] += force * height
         accelerations = np.zeros(3)
         matrix = np.asarray(PAPER.mass_matrix(q.tolist()))
@@ -451,7 +453,7 @@ def test_motion_in_every_mode_matches_the_reference(joints: str) -> None:
             assert moving.brake(joint) == 0.0
     for _ in range(1000):
         moving.step([5.0, 5.0, 5.0])
-    exact = by_eighth_order(START, rates, joints, forces)
+    exact = reference_state(START, rates, joints, forces)
     assert [*moving.angles_rad, *moving.rates_rad_s] == pytest.approx(exact.tolist(), abs=1e-9)
 
 

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from plant_server.body.disturbances import ExternalLoads
-from tests.plant_server.body.bodies import PAPER, STILL, body, com_x_m, spring_j
+from tests.plant_server.body.bodies import PAPER, STILL, body, com_x_m, energy_with_springs_j
 
 
 @pytest.mark.slow
@@ -21,13 +21,13 @@ def test_energy_gain_equals_the_work_of_a_push(segment: int, braked: tuple[int, 
     pushed.loads = ExternalLoads([25.0 * (index == segment) for index in range(3)])
     start_m, before_j = (
         com_x_m(PAPER, segment, pushed.angles_rad),
-        spring_j(pushed, [(0.0, 0.0)] * 3),
+        energy_with_springs_j(pushed, [(0.0, 0.0)] * 3),
     )
     works_j = [0.1]
     for _ in range(2000):
         pushed.step(STILL)
         works_j.append(25.0 * (com_x_m(PAPER, segment, pushed.angles_rad) - start_m))
-    gained_j = spring_j(pushed, [(0.0, 0.0)] * 3) - before_j
+    gained_j = energy_with_springs_j(pushed, [(0.0, 0.0)] * 3) - before_j
     assert abs(gained_j - works_j[-1]) < 1e-9 * max(map(abs, works_j))
 
 

@@ -10,13 +10,13 @@ import pytest
 from plant_server.body.body import Body, Spring
 from plant_server.body.chain import Chain
 from plant_server.body.step_size import Element, StepDemand, step_demand
-from tests.plant_server.body.bodies import PAPER, STILL, numbers, some_chain
+from tests.plant_server.body.bodies import PAPER, STILL, random_chain, random_numbers
 
 TICK_S = 1e-3
 DURATION_S = 0.2
 
 
-def some_springs(rng: random.Random, angles_rad: Sequence[float]) -> list[Spring]:
+def random_springs(rng: random.Random, angles_rad: Sequence[float]) -> list[Spring]:
     """Return springs and dampers from soft to far too stiff, each storing up to 20 J."""
     springs = []
     for angle in angles_rad:
@@ -32,7 +32,7 @@ def demand(
 ) -> StepDemand:
     elements = [Element(i, s.stiffness_nm_rad, s.damping_nm_s_rad) for i, s in enumerate(springs)]
     angles = [0.0] * chain.size if angles_rad is None else angles_rad
-    return step_demand(chain.links, elements, initial_angles_rad=angles, duration_s=DURATION_S)
+    return step_demand(chain.segments, elements, initial_angles_rad=angles, duration_s=DURATION_S)
 
 
 def fastest_rad_s(chain: Chain, springs: Sequence[Spring], angles_rad: Sequence[float]) -> float:
@@ -51,13 +51,13 @@ def fastest_rad_s(chain: Chain, springs: Sequence[Spring], angles_rad: Sequence[
 def test_the_step_rate_bounds_every_mode(seed: int) -> None:
     """By NumPy's eigenvalues, |lambda| h is about 1 at most: inside the stability region."""
     rng = random.Random(seed)
-    chain = some_chain(rng, rng.choice((1, 2, 3, 5)))
-    springs = some_springs(rng, [0.0] * chain.size)
+    chain = random_chain(rng, rng.choice((1, 2, 3, 5)))
+    springs = random_springs(rng, [0.0] * chain.size)
     required = demand(chain, springs)
     upright = fastest_rad_s(chain, springs, [0.0] * chain.size)
     assert upright / required.steps_per_s <= 1.02
     for _ in range(5):
-        bent = numbers(rng, chain.size, 2.0)
+        bent = random_numbers(rng, chain.size, 2.0)
         assert fastest_rad_s(chain, springs, bent) / required.steps_per_s <= 2.0
 
 
@@ -82,7 +82,7 @@ def test_stiffness_and_duration_raise_the_demand_and_damping_lowers_it() -> None
     def steps_per_s(stiffness: float, damping: float, duration_s: float) -> float:
         elements = [Element(1, stiffness, damping)]
         return step_demand(
-            PAPER.links, elements, initial_angles_rad=STILL, duration_s=duration_s
+            PAPER.segments, elements, initial_angles_rad=STILL, duration_s=duration_s
         ).steps_per_s
 
     assert steps_per_s(1e5, 0.0, 16.0) == pytest.approx(2.0 * steps_per_s(1e5, 0.0, 1.0))
@@ -99,7 +99,7 @@ def test_the_demand_covers_a_joint_with_and_without_its_passive_element() -> Non
 
     def steps_per_s(*elements: Element) -> float:
         return step_demand(
-            PAPER.links, elements, initial_angles_rad=STILL, duration_s=10.0
+            PAPER.segments, elements, initial_angles_rad=STILL, duration_s=10.0
         ).steps_per_s
 
     assert steps_per_s(built_in, passive) >= max(
@@ -107,7 +107,7 @@ def test_the_demand_covers_a_joint_with_and_without_its_passive_element() -> Non
     )
 
 
-def ends(
+def simulate(
     chain: Chain, springs: Sequence[Spring], angles_rad: Sequence[float], substeps: int, seed: int
 ) -> tuple[float, list[float], float]:
     """Apply random torques; return the absolute work, final posture and largest angle."""
@@ -124,7 +124,7 @@ def ends(
     torques = STILL
     for tick in range(round(DURATION_S / TICK_S)):
         if tick % 20 == 0:
-            torques = numbers(rng, chain.size, 30.0)
+            torques = random_numbers(rng, chain.size, 30.0)
         before = moving.angles_rad
         moving.step(torques)
         turned = zip(torques, before, moving.angles_rad, strict=True)
@@ -134,16 +134,16 @@ def ends(
     return work_j, moving.angles_rad, largest
 
 
-def check_what_is_accepted(seed: int) -> None:
+def check_accuracy(seed: int) -> None:
     rng = random.Random(seed)
-    chain = some_chain(rng, rng.choice((1, 2, 3)))
-    angles = numbers(rng, chain.size, 0.3)
-    springs = some_springs(rng, angles)
+    chain = random_chain(rng, rng.choice((1, 2, 3)))
+    angles = random_numbers(rng, chain.size, 0.3)
+    springs = random_springs(rng, angles)
     substeps = demand(chain, springs, angles).substeps(TICK_S)
     if substeps > 25:  # The reference with eight times the steps would be too slow.
         return
     (work_j, posture, largest), (exact_j, exact, _) = (
-        ends(chain, springs, angles, steps, seed) for steps in (substeps, 8 * substeps)
+        simulate(chain, springs, angles, steps, seed) for steps in (substeps, 8 * substeps)
     )
     assert work_j == pytest.approx(exact_j, rel=1e-4)
     assert posture == pytest.approx(exact, abs=1e-4 * largest)
@@ -153,10 +153,10 @@ def check_what_is_accepted(seed: int) -> None:
 @pytest.mark.parametrize("seed", range(12))
 def test_the_required_substeps_are_accurate(seed: int) -> None:
     """Work and final posture match a run with eight times the steps to 1e-4."""
-    check_what_is_accepted(seed)
+    check_accuracy(seed)
 
 
 @pytest.mark.sampling
 @pytest.mark.parametrize("seed", range(100, 125))
 def test_the_required_substeps_are_accurate_for_more_bodies(seed: int) -> None:
-    check_what_is_accepted(seed)
+    check_accuracy(seed)

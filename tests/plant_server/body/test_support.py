@@ -16,8 +16,8 @@ from plant_server.body.platform import Platform
 from plant_server.body.support import LEVEL, Support
 from protocol.robot.events import Tilt, Translation
 from protocol.robot.stimuli import Prts, RaisedCosine, Ramp, Sines
-from tests.plant_server.body.bodies import numbers
-from tests.plant_server.body.oracle import MovingOracle, random_links, random_states
+from tests.plant_server.body.bodies import random_numbers
+from tests.plant_server.body.oracle import MovingOracle, random_segments, random_states
 
 TOLERANCE = 1e-9
 """Relative to the largest torque: rounding times the condition number of the mass matrix."""
@@ -55,7 +55,7 @@ def standing(
     )
 
 
-def some_support(rng: random.Random) -> Support:
+def random_support(rng: random.Random) -> Support:
     return Support(*(rng.uniform(-span, span) for span in (0.5, 3.0, 20.0, 0, 1, 2, 10.0, 0)))
 
 
@@ -63,10 +63,10 @@ def some_support(rng: random.Random) -> Support:
 @pytest.mark.parametrize("size", [1, 2, 3, 9])
 def test_accelerations_on_a_moving_support_agree_with_mujoco(kind: type[Chain], size: int) -> None:
     """MuJoCo's inverse dynamics returns the applied torques for any motion of the support."""
-    chain = kind(random_links(size, seed=size))
+    chain = kind(random_segments(size, seed=size))
     oracle, rng = MovingOracle(chain), random.Random(size)
     for angles, rates, torques in random_states(size, count=20):
-        support = some_support(rng)
+        support = random_support(rng)
         accelerations = standing(chain, angles, rates, support).accelerations_rad_s2(torques)
         needed = oracle.torques_nm(support, angles, rates, accelerations)
         scale = np.abs(chain.mass_matrix(angles)).max() * max(map(abs, accelerations))
@@ -81,7 +81,7 @@ def test_accelerations_with_springs_brakes_and_contacts_agree_with_mujoco(
     """The ankle's spring is relative to the support, like its angle. Contacts act at any point."""
     rng = random.Random(seed)
     size = rng.choice((2, 3, 6))
-    chain, support = kind(random_links(size, seed=seed)), some_support(rng)
+    chain, support = kind(random_segments(size, seed=seed)), random_support(rng)
     (angles, rates, torques), *_ = random_states(size, count=1)
     springs = [Spring(rng.uniform(-1.0, 1.0), 80.0, 3.0) if rng.random() < 0.7 else None
            for _ in range(size)]  # fmt: skip
@@ -95,8 +95,10 @@ def test_accelerations_with_springs_brakes_and_contacts_agree_with_mujoco(
     if not braked[passive_joint]:
         body.make_passive(passive_joint, 60.0, 2.0)
     segment = rng.randrange(size)
-    contact = Contact(segment, 0.7 * chain.links[segment].length_m, *numbers(rng, 3, 100.0))
-    pushes = numbers(rng, size, 50.0)
+    contact = Contact(
+        segment, 0.7 * chain.segments[segment].length_m, *random_numbers(rng, 3, 100.0)
+    )
+    pushes = random_numbers(rng, size, 50.0)
     body.loads = ExternalLoads(pushes, [contact])
 
     accelerations = body.accelerations_rad_s2(torques)
@@ -105,7 +107,7 @@ def test_accelerations_with_springs_brakes_and_contacts_agree_with_mujoco(
     oracle.forces(support, angles, rates, accelerations)
     acting = np.array(torques) + oracle.contact_torques_nm(contact)
     for i, push_n in enumerate(pushes):
-        acting += oracle.contact_torques_nm(Contact(i, chain.links[i].com_m, push_n, 0.0, 0.0))
+        acting += oracle.contact_torques_nm(Contact(i, chain.segments[i].com_m, push_n, 0.0, 0.0))
     if not braked[passive_joint]:
         acting[passive_joint] += -2.0 * rates[passive_joint] - torques[passive_joint]
     for joint, spring in enumerate(springs):
@@ -123,7 +125,7 @@ def test_accelerations_with_springs_brakes_and_contacts_agree_with_mujoco(
 @pytest.mark.parametrize("support", [STEADY_TILT, MOVING])
 def test_a_braked_ankle_turns_with_its_support(kind: type[Chain], support: Support) -> None:
     """With all joints braked, the force plate shows the ankle torque that MuJoCo computes."""
-    chain = kind(random_links(4, seed=4))
+    chain = kind(random_segments(4, seed=4))
     still = [0.0] * 4
     angles = [0.1, -0.2, 0.1, 0.05]
     body = standing(chain, angles, still, support)
@@ -139,7 +141,7 @@ def test_a_braked_ankle_turns_with_its_support(kind: type[Chain], support: Suppo
 
 def test_the_force_plate_reads_the_force_normal_to_the_sole() -> None:
     """The reading is the component of the ankle force that is normal to the support."""
-    chain = ShortChain(random_links(3, seed=8))
+    chain = ShortChain(random_segments(3, seed=8))
     angles, rates, torques = [0.1, 0.2, -0.1], [0.3, -0.5, 0.8], [4.0, -3.0, 2.0]
     body = standing(chain, angles, rates, MOVING)
     accelerations = body.accelerations_rad_s2(torques)
@@ -163,7 +165,7 @@ def test_the_force_plate_reads_the_force_normal_to_the_sole() -> None:
 
 @both_kinds
 def test_segments_above_a_braked_ankle_respond_to_the_tilt_rate(kind: type[Chain]) -> None:
-    chain = kind(random_links(3, seed=3))
+    chain = kind(random_segments(3, seed=3))
     angles, rates, torques = [0.1, 0.3, -0.2], [0.0, 0.7, -0.4], [0.0, 12.0, -5.0]
     body = standing(chain, angles, rates, STEADY_TILT)
     body.brake(0)
@@ -175,7 +177,7 @@ def test_segments_above_a_braked_ankle_respond_to_the_tilt_rate(kind: type[Chain
 
 def test_a_steady_tilt_does_not_affect_a_body_with_a_limp_ankle() -> None:
     """The body falls in space as on a level support; only the ankle's angle differs."""
-    chain = ShortChain(random_links(3, seed=5))
+    chain = ShortChain(random_segments(3, seed=5))
     angles, torques = [0.05, -0.1, 0.1], [0.0, 3.0, -2.0]
     level = Body(chain, initial_angles_rad=angles, tick_s=1e-3, substeps=2, fallen_below=-2.0)
     tilting = standing(
@@ -197,7 +199,7 @@ def test_a_steady_tilt_does_not_affect_a_body_with_a_limp_ankle() -> None:
 
 def test_a_steady_translation_does_not_affect_the_body() -> None:
     """This is Galilean invariance."""
-    chain = ShortChain(random_links(3, seed=6))
+    chain = ShortChain(random_segments(3, seed=6))
     level, carried = (
         standing(chain, [0.05, -0.1, 0.1], [0.0] * 3, support, tick_s=1e-3)
         for support in (LEVEL, Support(translation_m_s=0.7))
@@ -213,7 +215,7 @@ def test_a_steady_translation_does_not_affect_the_body() -> None:
 def test_a_level_support_adds_nothing() -> None:
     """Not even a zero is added: the body uses the joint values directly."""
     body = Body(
-        ShortChain(random_links(3, seed=1)),
+        ShortChain(random_segments(3, seed=1)),
         initial_angles_rad=[0.1, -0.0, 0.2],
         tick_s=1e-3,
         substeps=1,
@@ -224,7 +226,7 @@ def test_a_level_support_adds_nothing() -> None:
     assert body.support is LEVEL
 
 
-def some_platform(rng: random.Random) -> Platform:
+def random_platform(rng: random.Random) -> Platform:
     """Return a platform with overlapping stimuli of every kind."""
     platform = Platform(1e-3)
     platform.begin(0, Tilt(rng.uniform(0.02, 0.15), Prts(80, 0.05, 3, 0.02, rng.randrange(80))))
@@ -241,11 +243,11 @@ def test_the_work_of_the_support_balances_the_energy(seed: int, mode: str) -> No
     """The balance holds to 1e-9 of the range; ten substeps keep the integration error below it."""
     rng = random.Random(seed)
     size = rng.choice((1, 2, 3, 9))
-    chain = (chain_of if seed % 2 else Tree)(random_links(size, seed=seed))
+    chain = (chain_of if seed % 2 else Tree)(random_segments(size, seed=seed))
     springs = [Spring(0.0, 40.0, 0.0)] * size if mode == "springs" else []
     body = standing(
         chain,
-        numbers(rng, size, 0.1),
+        random_numbers(rng, size, 0.1),
         [0.0] * size,
         LEVEL,
         passive=springs,
@@ -258,14 +260,16 @@ def test_the_work_of_the_support_balances_the_energy(seed: int, mode: str) -> No
         body.make_passive(0, 300.0, 0.0)
     if mode == "pushed":
         segment = size - 1
-        contact = Contact(segment, 0.5 * chain.links[segment].length_m, *numbers(rng, 3, 8.0))
-        body.loads = ExternalLoads(numbers(rng, size, 5.0), [contact])
-    platform, balances, energies = some_platform(rng), [], []
+        contact = Contact(
+            segment, 0.5 * chain.segments[segment].length_m, *random_numbers(rng, 3, 8.0)
+        )
+        body.loads = ExternalLoads(random_numbers(rng, size, 5.0), [contact])
+    platform, balances, energies = random_platform(rng), [], []
     for tick in range(200):
         goal = platform.at(tick + 1)
-        body.support = body.support.on_the_way_to(goal, body.tick_s)
-        body.step(numbers(rng, size, 5.0))
-        body.support = body.support.placed_as(goal)
+        body.support = body.support.towards(goal, body.tick_s)
+        body.step(random_numbers(rng, size, 5.0))
+        body.support = body.support.with_state_of(goal)
         energies.append(body.energy_j())
         balances.append(energies[-1] - body.work_j)
     assert not body.ended
@@ -279,25 +283,25 @@ def test_the_work_of_the_support_balances_the_energy(seed: int, mode: str) -> No
 def test_a_correct_motion_on_a_moving_support_does_not_diverge(seed: int) -> None:
     """Brakes, dampers and releases must not cause a false divergence."""
     rng = random.Random(seed)
-    chain = ShortChain(random_links(3, seed=seed))
+    chain = ShortChain(random_segments(3, seed=seed))
     springs = [Spring(0.1, 50.0, 2.0), None, None]
     body = standing(chain, [0.02, -0.02, 0.05], [0.0] * 3, LEVEL, passive=springs, tick_s=1e-3)
-    platform = some_platform(rng)
+    platform = random_platform(rng)
     for tick in range(2000):
         if tick % 50 == 0:
             joint = rng.randrange(3)
             rng.choice((body.brake, body.release, lambda j: body.make_passive(j, 90.0, 3.0)))(joint)
         goal = platform.at(tick + 1)
-        body.support = body.support.on_the_way_to(goal, body.tick_s)
-        body.step(numbers(rng, 3, 20.0))
-        body.support = body.support.placed_as(goal)
+        body.support = body.support.towards(goal, body.tick_s)
+        body.step(random_numbers(rng, 3, 20.0))
+        body.support = body.support.with_state_of(goal)
         assert not body.diverged
         if body.fallen:
             break
 
 
 def test_spurious_energy_is_detected_on_a_moving_support() -> None:
-    chain = ShortChain(random_links(3, seed=2))
+    chain = ShortChain(random_segments(3, seed=2))
     body = standing(chain, [0.02, 0.0, 0.0], [0.0] * 3, STEADY_TILT, tick_s=1e-3)
     for _ in range(40):
         body.step([3.0, 2.0, 1.0])
@@ -310,7 +314,7 @@ def test_spurious_energy_is_detected_on_a_moving_support() -> None:
 
 def test_a_braked_ankle_adopts_the_tilt_rate_of_the_support() -> None:
     """The work of the ankle's impulse enters the energy balance."""
-    chain = ShortChain(random_links(2, seed=9))
+    chain = ShortChain(random_segments(2, seed=9))
     body = standing(chain, [0.05, 0.1], [0.8, -0.3], STEADY_TILT, tick_s=1e-3)
     before_j = body.energy_j() - body.work_j
     lost_j = body.brake(0)
@@ -323,8 +327,8 @@ def test_the_support_follows_a_cubic_between_ticks() -> None:
     """The cubic reaches the target's position and rate, up to rounding."""
     start = Support(0.1, 0.3, 0.0, 0.0, 0.2, -0.1, 0.0, 0.0)
     target = Support(0.1004, 0.35, 0.0, 0.0, 0.1998, -0.2, 0.0, 0.0)
-    reached = start.on_the_way_to(target, 1e-3).ahead(1e-3)
+    reached = start.towards(target, 1e-3).ahead(1e-3)
     assert reached[:2] == pytest.approx(target[:2], abs=1e-15)
     assert reached[4:6] == pytest.approx(target[4:6], abs=1e-15)
     resting = Support(tilt_rad=0.1)
-    assert resting.on_the_way_to(resting, 1e-3) == resting
+    assert resting.towards(resting, 1e-3) == resting

@@ -13,7 +13,7 @@ from plant_server.body.support import Support
 from protocol.robot.structure import Structure
 from tests.plant_server.body.oracle import (
     Oracle,
-    random_links,
+    random_segments,
     random_states,
     random_structure,
     relative_error,
@@ -28,14 +28,14 @@ ARMS = Structure((-1, 0, 1, 2, 3, 2, 5))
 
 def tree(seed: int, size: int = 9) -> Tree:
     structure = ARMS if seed == 0 else random_structure(size, seed=seed)
-    segments = random_links(len(structure.parents), seed=seed, beside=0.3 * (seed % 2))
+    segments = random_segments(len(structure.parents), seed=seed, beside=0.3 * (seed % 2))
     return Tree(segments, structure=structure)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_tree_dynamics_agree_with_mujoco(seed: int) -> None:
     body = tree(seed)
-    oracle = Oracle(body.links, body.structure)
+    oracle = Oracle(body.segments, body.structure)
     for state in random_states(body.size, count=10):
         angles, rates, torques = state
         expected = oracle.at(state)
@@ -96,7 +96,7 @@ def test_the_energy_balance_of_a_tree_includes_all_loads() -> None:
     """Motors, pushes, a wrench on a hand, springs, and a support that tilts and moves."""
     body = tree(0)
     body = Tree(
-        [replace(segment, com_forward_m=0.1 * segment.length_m) for segment in body.links],
+        [replace(segment, com_forward_m=0.1 * segment.length_m) for segment in body.segments],
         structure=body.structure,
     )
     moving = Body(
@@ -121,4 +121,4 @@ def test_the_energy_balance_of_a_tree_includes_all_loads() -> None:
 
 
 def test_a_short_branching_body_uses_the_tree_solver() -> None:
-    assert isinstance(chain_of(random_links(3, seed=1), structure=Structure((-1, 0, 0))), Tree)
+    assert isinstance(chain_of(random_segments(3, seed=1), structure=Structure((-1, 0, 0))), Tree)

@@ -9,10 +9,10 @@ from hypothesis import strategies as st
 
 from plant_server.hardware.actuators import Motor
 from protocol.robot.hardware import MotorSpec
-from tests.plant_server.plant import ANKLE, HIP, KNEE, LIMIT_NM, plant, play
+from tests.plant_server.plant import ANKLE, HIP, KNEE, LIMIT_NM, plant, run_tick
 
 TICK_S = 1e-3
-LAW = settings(max_examples=100, deadline=None, derandomize=True)
+PROPERTY_SETTINGS = settings(max_examples=100, deadline=None, derandomize=True)
 TORQUES = st.lists(st.floats(-200.0, 200.0), min_size=1, max_size=50)
 
 
@@ -30,7 +30,7 @@ def integral_of_lag_nms(commands_nm: list[float], lag_s: float, tick_s: float) -
     return impulses_nms
 
 
-@LAW
+@PROPERTY_SETTINGS
 @given(
     commands=TORQUES,
     lag_s=st.floats(1e-5, 10.0),
@@ -56,7 +56,7 @@ def test_a_step_is_delayed_by_exactly_the_lag(lag_s: float) -> None:
     assert missing_nms == pytest.approx(10.0 * lag_s, rel=1e-9)
 
 
-@LAW
+@PROPERTY_SETTINGS
 @given(commands=TORQUES, rate=st.floats(100.0, 50_000.0))
 def test_the_torque_approaches_the_command_within_the_rate_limit(
     commands: list[float], rate: float
@@ -75,7 +75,7 @@ def test_the_torque_approaches_the_command_within_the_rate_limit(
         before = applied_nm
 
 
-@LAW
+@PROPERTY_SETTINGS
 @given(commands=TORQUES, step=st.sampled_from([0.05, 0.1, 1.0]))
 def test_a_command_is_rounded_to_the_nearest_step(commands: list[float], step: float) -> None:
     model = motor(torque_step_nm=step)
@@ -98,8 +98,8 @@ def test_the_plant_applies_and_records_the_motor_output() -> None:
     """The torque limit applies before the motor model. Ideal motors pass the torque through."""
     slow = MotorSpec(torque_rate_nm_s=5000.0)
     ideal = MotorSpec()
-    lockstep = plant(motor_sheets=(slow, ideal, ideal))
-    applied = [play(lockstep, 40.0, 40.0, 1e6).torques_nm for _ in range(12)]
+    lockstep = plant(motor_specs=(slow, ideal, ideal))
+    applied = [run_tick(lockstep, 40.0, 40.0, 1e6).torques_nm for _ in range(12)]
     assert [torques[ANKLE] for torques in applied] == [
         pytest.approx(min(5.0 * tick, 40.0)) for tick in range(1, 13)
     ]
@@ -111,27 +111,27 @@ def test_the_plant_applies_and_records_the_motor_output() -> None:
 @pytest.mark.parametrize("broken", [nan, inf, -inf])
 def test_a_non_finite_command_never_reaches_a_motor(broken: float) -> None:
     lagging = MotorSpec(lag_s=0.01)
-    lockstep = plant(motor_sheets=(lagging,) * 3)
-    play(lockstep, 10.0, 10.0, 10.0)
-    torques = [play(lockstep, broken, 10.0, 10.0).torques_nm[ANKLE] for _ in range(50)]
+    lockstep = plant(motor_specs=(lagging,) * 3)
+    run_tick(lockstep, 10.0, 10.0, 10.0)
+    torques = [run_tick(lockstep, broken, 10.0, 10.0).torques_nm[ANKLE] for _ in range(50)]
     assert all(abs(torque) < 10.0 for torque in torques)
     assert torques[9] > torques[0], "the last valid command is held for ten ticks"
     assert torques[-1] < 0.1 * torques[9], "then the command is 0"
 
 
 def test_motors_are_off_during_warm_up() -> None:
-    lockstep = plant(warm_up_ticks=5, motor_sheets=(MotorSpec(torque_rate_nm_s=1000.0),) * 3)
-    warm_up = [play(lockstep, 10.0, 10.0, 10.0).torques_nm for _ in range(5)]
+    lockstep = plant(warm_up_ticks=5, motor_specs=(MotorSpec(torque_rate_nm_s=1000.0),) * 3)
+    warm_up = [run_tick(lockstep, 10.0, 10.0, 10.0).torques_nm for _ in range(5)]
     assert set(warm_up) == {(0.0, 0.0, 0.0)}
-    assert play(lockstep, 10.0, 10.0, 10.0).torques_nm == (1.0, 1.0, 1.0)
+    assert run_tick(lockstep, 10.0, 10.0, 10.0).torques_nm == (1.0, 1.0, 1.0)
 
 
 def test_removing_a_board_clears_its_torque() -> None:
     """The next board starts from zero torque, and so does the motor."""
-    lockstep = plant(motor_sheets=(MotorSpec(torque_rate_nm_s=1000.0),) * 3)
+    lockstep = plant(motor_specs=(MotorSpec(torque_rate_nm_s=1000.0),) * 3)
     for _ in range(8):
-        play(lockstep, 10.0, 10.0, 10.0)
+        run_tick(lockstep, 10.0, 10.0, 10.0)
     lockstep.remove(KNEE, "died")
-    assert play(lockstep, 10.0, 10.0, 10.0).torques_nm[KNEE] == 0.0
+    assert run_tick(lockstep, 10.0, 10.0, 10.0).torques_nm[KNEE] == 0.0
     lockstep.plant.admit(KNEE, 2)
-    assert play(lockstep, 10.0, 10.0, 10.0).torques_nm[KNEE] == pytest.approx(1.0)
+    assert run_tick(lockstep, 10.0, 10.0, 10.0).torques_nm[KNEE] == pytest.approx(1.0)

@@ -12,7 +12,7 @@ from protocol.robot.sensors import (
     FAULTS,
     FULL_SCALES,
     OK,
-    PLACES,
+    READING_INDICES,
     SENSORS,
     FaultKind,
     Readings,
@@ -30,14 +30,14 @@ def faults(seed: int = 1, board: int = 1, has: tuple[SensorName, ...] = SENSORS)
     return SensorFaults(has, RandomStream(seed=seed, board=board))
 
 
-def shown(broken: SensorFaults, ticks: range) -> list[Readings]:
+def faulty_readings(broken: SensorFaults, ticks: range) -> list[Readings]:
     return [broken.apply(tick, truth(tick)) for tick in ticks]
 
 
 def angles(kind: FaultKind, amount: float = 0.0, ticks: int = 0, count: int = 300) -> list[float]:
     broken = faults()
-    broken.obey(START, SensorFault(1, "encoder", kind, amount, ticks))
-    return [values[0] for values in shown(broken, range(START, START + count))]
+    broken.apply_command(START, SensorFault(1, "encoder", kind, amount, ticks))
+    return [values[0] for values in faulty_readings(broken, range(START, START + count))]
 
 
 def true_angles(ticks: range) -> list[float]:
@@ -73,8 +73,10 @@ def test_intermittent_reads_the_true_value_or_nan() -> None:
 
 def test_garbage_covers_the_full_scale() -> None:
     broken = faults()
-    broken.obey(START, SensorFault(1, ALL, "garbage", 0.0, 0))
-    for field, values in enumerate(zip(*shown(broken, range(START, START + 2000)), strict=True)):
+    broken.apply_command(START, SensorFault(1, ALL, "garbage", 0.0, 0))
+    for field, values in enumerate(
+        zip(*faulty_readings(broken, range(START, START + 2000)), strict=True)
+    ):
         assert all(abs(value) <= FULL_SCALES[field] for value in values)
         assert max(values) > 0.98 * FULL_SCALES[field]
         assert min(values) < -0.98 * FULL_SCALES[field]
@@ -86,10 +88,10 @@ def test_a_fault_affects_only_its_sensor_and_expires(kind: FaultKind) -> None:
     amount = {"slow": 5.0, "delayed": 5.0, "intermittent": 1.0}.get(kind, 0.0)
     for name in SENSORS:
         broken = faults()
-        broken.obey(START, SensorFault(1, name, kind, amount, 40))
+        broken.apply_command(START, SensorFault(1, name, kind, amount, 40))
         for tick in range(START, START + 80):
             values = broken.apply(tick, truth(tick))
-            others = [field for field in range(7) if field not in PLACES[name]]
+            others = [field for field in range(7) if field not in READING_INDICES[name]]
             assert [values[field] for field in others] == [truth(tick)[field] for field in others]
             assert broken.active(tick) == ({} if kind == OK or tick >= START + 40 else {name: kind})
             if tick >= START + 40:
@@ -98,16 +100,16 @@ def test_a_fault_affects_only_its_sensor_and_expires(kind: FaultKind) -> None:
 
 def test_a_new_fault_replaces_the_previous_one() -> None:
     broken = faults()
-    broken.obey(START, SensorFault(1, "imu", "off", 0.0, 1000))
-    broken.obey(START + 1, SensorFault(1, "imu", "stuck", 0.0, 0))
+    broken.apply_command(START, SensorFault(1, "imu", "off", 0.0, 1000))
+    broken.apply_command(START + 1, SensorFault(1, "imu", "stuck", 0.0, 0))
     assert broken.active(START + 5000) == {"imu": "stuck"}
-    broken.obey(START + 2, SensorFault(1, "imu", OK, 0.0, 0))
+    broken.apply_command(START + 2, SensorFault(1, "imu", OK, 0.0, 0))
     assert broken.apply(START + 2, truth(3)) == truth(3)
 
 
 def test_all_selects_only_the_sensors_of_the_board() -> None:
     broken = faults(has=("encoder", "torque"))
-    broken.obey(START, SensorFault(1, ALL, "off", 0.0, 0))
+    broken.apply_command(START, SensorFault(1, ALL, "off", 0.0, 0))
     assert broken.active(START) == {"encoder": "off", "torque": "off"}
     values = broken.apply(START, truth(START))
     assert [isnan(value) for value in values] == [True, False, True, *[False] * 6]
@@ -117,8 +119,8 @@ def test_all_selects_only_the_sensors_of_the_board() -> None:
 def test_random_faults_depend_only_on_seed_and_board(kind: FaultKind, amount: float) -> None:
     def run(seed: int, board: int) -> str:
         broken = faults(seed, board)
-        broken.obey(START, SensorFault(1, ALL, kind, amount, 0))
-        return repr(shown(broken, range(START, START + 50)))
+        broken.apply_command(START, SensorFault(1, ALL, kind, amount, 0))
+        return repr(faulty_readings(broken, range(START, START + 50)))
 
     assert run(1, 1) == run(1, 1)
     assert run(1, 1) != run(2, 1)
@@ -135,7 +137,7 @@ def test_slow_and_delayed_faults_are_independent_of_the_sampling_period(
     kinds: tuple[FaultKind, ...] = "slow", "delayed"
     for kind in kinds:
         broken = SensorFaults(SENSORS, RandomStream(seed=1, board=1), every_ticks=every)
-        broken.obey(start, SensorFault(1, "encoder", kind, 20, 0))
+        broken.apply_command(start, SensorFault(1, "encoder", kind, 20, 0))
         ages = [
             round((truth(tick)[0] - broken.apply(tick, truth(tick))[0]) / 0.001)
             for tick in ticks

@@ -21,7 +21,7 @@ from protocol.robot.sensors import (
     SensorSpec,
 )
 from protocol.wire.frames import Observation, decode
-from tests.plant_server.plant import ANKLE, HIP, KNEE, finish, opened, plant, play
+from tests.plant_server.plant import ANKLE, HIP, KNEE, finish_tick, open_tick, plant, run_tick
 
 TICK_S = 1e-3
 TRUTH = Readings(0.1234567, 0.5, 3.0, -0.2345678, 0.25, 490.0, 0.01, -2.0, 9.5)
@@ -48,8 +48,8 @@ def measured(spec: SensorSpec, ticks: int, truth: Readings = TRUTH) -> list[Read
 def test_exact_sensors_read_the_true_values() -> None:
     lockstep = plant()
     for _ in range(5):
-        play(lockstep, 1.0, -2.0, 3.0)
-    observations = opened(lockstep)
+        run_tick(lockstep, 1.0, -2.0, 3.0)
+    observations = open_tick(lockstep)
     body = lockstep.plant.body
     for board in (ANKLE, KNEE, HIP):
         assert observations[board].readings.joint_rad == body.angles_rad[board]
@@ -186,14 +186,14 @@ def test_the_rate_from_a_quantised_angle_is_quantised() -> None:
     """A stuck encoder also freezes the rate that is derived from it."""
     spec = SensorSpec(encoder_step_rad=0.01, differentiates=True)
     lockstep = plant(
-        sensor_sheets=(spec,) * 3,
-        clock_sheets=(STEADY,) * 3,
+        sensor_specs=(spec,) * 3,
+        clock_specs=(STEADY,) * 3,
         events=[(50, SensorFault(KNEE, "encoder", "stuck", 0.0, 0))],
     )
     observations: list[Observation] = []
     for _ in range(100):
-        observations.append(opened(lockstep)[KNEE])
-        finish(lockstep)
+        observations.append(open_tick(lockstep)[KNEE])
+        finish_tick(lockstep)
     for before, current in pairwise(observations):
         steps = current.readings.joint_rad_s * TICK_S / 0.01
         assert steps == pytest.approx(round(steps), abs=1e-9)
@@ -209,11 +209,11 @@ def test_noise_is_determined_by_the_seed() -> None:
     spec = SensorSpec(imu_noise_rad_per_sqrt_hz=1e-3)
 
     def run(seed: int) -> list[float]:
-        lockstep = plant(sensor_sheets=(spec,) * 3, clock_sheets=(STEADY,) * 3, seed=seed)
+        lockstep = plant(sensor_specs=(spec,) * 3, clock_specs=(STEADY,) * 3, seed=seed)
         angles = []
         for _ in range(20):
-            angles.append(opened(lockstep)[HIP].readings.imu_rad)
-            finish(lockstep)
+            angles.append(open_tick(lockstep)[HIP].readings.imu_rad)
+            finish_tick(lockstep)
         return angles
 
     assert run(1) == run(1)
@@ -223,25 +223,25 @@ def test_noise_is_determined_by_the_seed() -> None:
 def test_a_retransmitted_observation_has_the_same_readings() -> None:
     """Noise is drawn once per tick, however often the observation is sent."""
     spec = SensorSpec(imu_noise_rad_per_sqrt_hz=1e-3, encoder_step_rad=0.01, differentiates=True)
-    lockstep = plant(sensor_sheets=(spec,) * 3, clock_sheets=(STEADY,) * 3)
-    play(lockstep)
-    observations = opened(lockstep)
+    lockstep = plant(sensor_specs=(spec,) * 3, clock_specs=(STEADY,) * 3)
+    run_tick(lockstep)
+    observations = open_tick(lockstep)
     assert decode(Observation, lockstep.observation(HIP)) == observations[HIP]
     assert (
-        decode(Observation, lockstep.excuse(KNEE, HIP)).readings.imu_rad
+        decode(Observation, lockstep.waive_frame(KNEE, HIP)).readings.imu_rad
         == observations[HIP].readings.imu_rad
     )
 
 
 def test_the_differentiator_restarts_for_a_new_board() -> None:
     spec = SensorSpec(encoder_step_rad=1e-4, differentiates=True)
-    lockstep = plant(sensor_sheets=(spec,) * 3, clock_sheets=(STEADY,) * 3)
+    lockstep = plant(sensor_specs=(spec,) * 3, clock_specs=(STEADY,) * 3)
     for _ in range(50):
-        play(lockstep)
-    assert opened(lockstep)[KNEE].readings.joint_rad_s != 0.0
-    finish(lockstep)
+        run_tick(lockstep)
+    assert open_tick(lockstep)[KNEE].readings.joint_rad_s != 0.0
+    finish_tick(lockstep)
     lockstep.remove(KNEE, "died")
     for _ in range(50):
-        play(lockstep)
+        run_tick(lockstep)
     lockstep.plant.admit(KNEE, 2)
-    assert opened(lockstep)[KNEE].readings.joint_rad_s == 0.0
+    assert open_tick(lockstep)[KNEE].readings.joint_rad_s == 0.0

@@ -4,14 +4,14 @@ from pathlib import Path
 
 import pytest
 
-from plant_server.process.zenoh_config import with_users_own
+from plant_server.process.zenoh_config import with_custom_config
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.wiring import Rig, plant_session
 
 RIG = Rig("robot", "127.0.0.1", 17_700, 3)
 
 
-def written(folder: Path, text: str) -> Path:
+def write_config(folder: Path, text: str) -> Path:
     file = folder / "own.json5"
     file.write_text(text)
     return file
@@ -19,8 +19,10 @@ def written(folder: Path, text: str) -> Path:
 
 def test_a_router_endpoint_is_added(tmp_path: Path) -> None:
     base = plant_session(RIG)
-    file = written(tmp_path, "{connect: {endpoints: ['tcp/10.0.0.9:7447']}, /* and */ id: null}")
-    merged = with_users_own(base, file)
+    file = write_config(
+        tmp_path, "{connect: {endpoints: ['tcp/10.0.0.9:7447']}, /* and */ id: null}"
+    )
+    merged = with_custom_config(base, file)
     assert merged["connect"] == {**base["connect"], "endpoints": ["tcp/10.0.0.9:7447"]}
     spare = base["transport"]["unicast"]["max_sessions"]
     assert merged["transport"]["unicast"]["max_sessions"] == spare + 1
@@ -28,13 +30,15 @@ def test_a_router_endpoint_is_added(tmp_path: Path) -> None:
 
 
 def test_a_listen_endpoint_does_not_replace_the_one_for_boards(tmp_path: Path) -> None:
-    file = written(tmp_path, "{listen: {endpoints: ['tcp/127.0.0.1:7000']}}")
-    merged = with_users_own(plant_session(RIG), file)
+    file = write_config(tmp_path, "{listen: {endpoints: ['tcp/127.0.0.1:7000']}}")
+    merged = with_custom_config(plant_session(RIG), file)
     assert merged["listen"]["endpoints"] == ["tcp/127.0.0.1:17700", "tcp/127.0.0.1:7000"]
 
 
 def test_an_empty_configuration_changes_nothing(tmp_path: Path) -> None:
-    assert with_users_own(plant_session(RIG), written(tmp_path, "{}")) == plant_session(RIG)
+    assert with_custom_config(plant_session(RIG), write_config(tmp_path, "{}")) == plant_session(
+        RIG
+    )
 
 
 @pytest.mark.parametrize(
@@ -51,5 +55,5 @@ def test_reserved_and_invalid_settings_are_rejected(
     tmp_path: Path, text: str, message: str
 ) -> None:
     with pytest.raises(ScenarioError, match=message) as raised:
-        with_users_own(plant_session(RIG), written(tmp_path, text))
+        with_custom_config(plant_session(RIG), write_config(tmp_path, text))
     assert "\n" not in str(raised.value)

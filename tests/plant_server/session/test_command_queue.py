@@ -19,7 +19,7 @@ def _number(command: events.Scheduled) -> int:
     return int(command.force_n)
 
 
-def played(queue: CommandQueue, ticks: range) -> dict[int, events.Scheduled]:
+def drain(queue: CommandQueue, ticks: range) -> dict[int, events.Scheduled]:
     """Return the commands that are executed, by tick."""
     due = {tick: queue.due(tick) for tick in ticks}
     return {tick: command for tick, command in due.items() if command is not None}
@@ -27,13 +27,13 @@ def played(queue: CommandQueue, ticks: range) -> dict[int, events.Scheduled]:
 
 def test_a_command_is_executed_in_its_tick() -> None:
     scheduled: Entries = [(7, push(7)), (2, push(2))]
-    assert played(CommandQueue(scheduled), range(-5, 20)) == {2: push(2), 7: push(7)}
+    assert drain(CommandQueue(scheduled), range(-5, 20)) == {2: push(2), 7: push(7)}
 
 
 def test_commands_for_one_tick_are_executed_in_insertion_order() -> None:
     """Commands for later ticks are delayed behind them."""
     scheduled: Entries = [(3, push(0)), (3, push(1)), (4, push(2)), (3, push(3)), (9, push(4))]
-    commands = played(CommandQueue(scheduled), range(20))
+    commands = drain(CommandQueue(scheduled), range(20))
     assert commands == {3: push(0), 4: push(1), 5: push(3), 6: push(2), 9: push(4)}
 
 
@@ -42,7 +42,7 @@ def test_every_command_is_executed_in_order_in_the_first_free_tick(
     ticks: list[int],
 ) -> None:
     queue = CommandQueue([(tick, push(number)) for number, tick in enumerate(ticks)])
-    executed = {_number(command): tick for tick, command in played(queue, range(100)).items()}
+    executed = {_number(command): tick for tick, command in drain(queue, range(100)).items()}
     assert sorted(executed) == list(range(len(ticks)))
     busy = set(executed.values())
     for number, tick in executed.items():
@@ -64,7 +64,7 @@ def test_the_predicted_execution_tick_is_exact(scheduled: list[int], added: list
             executed[_number(command)] = tick
         for _ in range(added[tick] if tick < len(added) else 0):
             number = len(predicted)
-            predicted[number] = queue.turn(tick + 1)
+            predicted[number] = queue.execution_tick(tick + 1)
             queue.add(tick + 1, push(number))
     assert executed == predicted
 

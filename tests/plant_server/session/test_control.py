@@ -8,7 +8,7 @@ from zlib import decompress
 import msgpack
 import pytest
 
-from plant_server.session.control import ANSWERS_MAX, Control
+from plant_server.session.control import CACHED_REPLIES_MAX, Control
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
 from plant_server.session.plugs import Plugs
@@ -31,19 +31,19 @@ from protocol.robot.events import (
 )
 from protocol.robot.states import Counters, State
 from protocol.robot.stimuli import Prts, RaisedCosine
-from protocol.wire.control_requests import EVENTS, GO_ON, STATUS, PaceOrder, encode_terminal_request
+from protocol.wire.control_requests import EVENTS, RESUME, STATUS, PaceOrder, encode_control_request
 from protocol.wire.frames import VERSION, LinkUse, TorqueFrame, encode, seal
 from tests.plant_server.plant import (
     ANKLE,
     HIP,
     JOINTS,
     KNEE,
-    finish,
-    happened,
-    opened,
+    events_of,
+    finish_tick,
+    open_tick,
     plant,
-    play,
     reply,
+    run_tick,
     torque_frame,
 )
 
@@ -57,10 +57,10 @@ def ask(
     """Send a request as the command line does; commands are encoded as JSON."""
     content = request if request in (STATUS, EVENTS) else json.dumps(request, default=values_of)
     control = Control(lockstep, watch or PlantWatch(list(JOINTS)))
-    return asked(control, seal(msgpack.packb((version, content, 1))))
+    return ask_raw(control, seal(msgpack.packb((version, content, 1))))
 
 
-def asked(control: Control, payload: bytes) -> dict[str, Any]:
+def ask_raw(control: Control, payload: bytes) -> dict[str, Any]:
     response = json.loads(decompress(control.answer(payload)))
     assert isinstance(response, dict)
     return response
@@ -85,28 +85,28 @@ COMMANDS: list[Command] = [
 def test_a_command_takes_effect_in_the_tick_of_its_reply(command: Command) -> None:
     """It takes effect in no other tick, and never in the open one (S15)."""
     lockstep = plant()
-    play(lockstep)
-    opened(lockstep)
+    run_tick(lockstep)
+    open_tick(lockstep)
     assert ask(lockstep, command) == {"tick": 2}
-    assert finish(lockstep).events == ()
-    assert command in play(lockstep).events
-    assert command not in play(lockstep).events
+    assert finish_tick(lockstep).events == ()
+    assert command in run_tick(lockstep).events
+    assert command not in run_tick(lockstep).events
 
 
 def test_simultaneous_commands_get_consecutive_ticks() -> None:
     lockstep = plant(events=[(1, Push(HIP, 1.0, 1))])
-    opened(lockstep)
+    open_tick(lockstep)
     ticks = [ask(lockstep, Push(HIP, force, 1))["tick"] for force in (2.0, 3.0, 4.0)]
     assert ticks == [2, 3, 4]
-    finish(lockstep)
+    finish_tick(lockstep)
     begun = {}
     for tick in range(1, 6):
-        for _, force_n, _ in happened(play(lockstep), "push"):
+        for _, force_n, _ in events_of(run_tick(lockstep), "push"):
             begun[force_n] = tick
     assert begun == {1.0: 1, 2.0: 2, 3.0: 3, 4.0: 4}
 
 
-REFUSED: list[tuple[object, str]] = [
+REJECTED: list[tuple[object, str]] = [
     (Plug(1), "knee is plugged in already"),
     (Unplug(2), "hip is not plugged in"),
     (ReferenceChange(2, 0.1), "hip is not plugged in"),
@@ -137,20 +137,20 @@ REFUSED: list[tuple[object, str]] = [
 ]
 
 
-@pytest.mark.parametrize(("command", "reason"), REFUSED, ids=str)
+@pytest.mark.parametrize(("command", "reason"), REJECTED, ids=str)
 def test_an_invalid_command_is_rejected_with_a_reason(command: object, reason: str) -> None:
     """The robot has no hip board. A rejected command is not queued."""
-    lockstep = plant(here=(ANKLE, KNEE))
-    play(lockstep)
+    lockstep = plant(present=(ANKLE, KNEE))
+    run_tick(lockstep)
     response = ask(lockstep, command)
     assert set(response) == {"refused"}
     assert response["refused"].startswith(reason)
-    assert all(play(lockstep).events == () for _ in range(3))
+    assert all(run_tick(lockstep).events == () for _ in range(3))
 
 
 def test_a_command_after_the_last_tick_is_rejected() -> None:
     lockstep = plant(ticks=3)
-    opened(lockstep)
+    open_tick(lockstep)
     assert ask(lockstep, Push(HIP, 1.0, 1)) == {"tick": 1}
     assert ask(lockstep, Push(HIP, 1.0, 1)) == {"tick": 2}
     assert ask(lockstep, Push(HIP, 1.0, 1)) == {"refused": "the run is over at tick 3"}
@@ -163,7 +163,7 @@ def test_any_request_of_another_version_is_rejected(version: object, request_: o
     response = ask(lockstep, request_, version)
     reason = f"version: this plant uses protocol version {VERSION}, not {version}"
     assert response == {"refused": reason}
-    assert not happened(play(lockstep), "heal")
+    assert not events_of(run_tick(lockstep), "heal")
 
 
 def garbage() -> list[bytes]:
@@ -202,19 +202,19 @@ def garbage() -> list[bytes]:
 
 def test_garbage_is_rejected_without_effect() -> None:
     lockstep = plant()
-    play(lockstep)
+    run_tick(lockstep)
     for payload in garbage():
-        opened(lockstep)
-        response = asked(Control(lockstep, PlantWatch(list(JOINTS))), payload)
+        open_tick(lockstep)
+        response = ask_raw(Control(lockstep, PlantWatch(list(JOINTS))), payload)
         assert set(response) == {"refused"}
         assert response["refused"]
-        assert finish(lockstep).events == ()
+        assert finish_tick(lockstep).events == ()
 
 
 def test_the_status_reports_pending_and_failed_plugs() -> None:
     """A new attempt clears the previous failure."""
-    lockstep = plant(here=(ANKLE, HIP))
-    play(lockstep)
+    lockstep = plant(present=(ANKLE, HIP))
+    run_tick(lockstep)
     watch = PlantWatch(list(JOINTS))
 
     def knee() -> list[Any]:
@@ -236,53 +236,53 @@ def test_the_status_reports_pending_and_failed_plugs() -> None:
 
 def test_a_retransmitted_command_is_executed_once_and_gets_the_same_reply() -> None:
     """A retransmission has the same number; a new request has another number or content."""
-    lockstep = plant(here=(ANKLE, KNEE))
+    lockstep = plant(present=(ANKLE, KNEE))
     control = Control(lockstep, PlantWatch(list(JOINTS)))
 
     def push(number: int, board: int = KNEE) -> dict[str, Any]:
         request = json.dumps(values_of(Push(board, 5.0, 1)))
-        return asked(control, encode_terminal_request(request, number))
+        return ask_raw(control, encode_control_request(request, number))
 
-    opened(lockstep)
+    open_tick(lockstep)
     assert push(7) == {"tick": 1}
-    finish(lockstep)
-    events = list(play(lockstep).events)
+    finish_tick(lockstep)
+    events = list(run_tick(lockstep).events)
     assert push(7) == {"tick": 1}, "also after it was executed"
     assert push(8) == {"tick": 3}
     assert push(8, board=ANKLE) == {"tick": 4}, "a number may be used for another command"
     for _ in range(4):
-        events.extend(play(lockstep).events)
+        events.extend(run_tick(lockstep).events)
     assert events == [Push(KNEE, 5.0, 1), Push(KNEE, 5.0, 1), Push(ANKLE, 5.0, 1)]
 
 
 def test_a_rejected_command_stays_rejected_when_retransmitted() -> None:
-    lockstep = plant(here=(ANKLE, KNEE))
+    lockstep = plant(present=(ANKLE, KNEE))
     control = Control(lockstep, PlantWatch(list(JOINTS)))
-    request = encode_terminal_request(json.dumps(values_of(Unplug(HIP))), 3)
-    assert asked(control, request) == {"refused": "hip is not plugged in"}
+    request = encode_control_request(json.dumps(values_of(Unplug(HIP))), 3)
+    assert ask_raw(control, request) == {"refused": "hip is not plugged in"}
     lockstep.plant.admit(HIP, 1)
-    assert asked(control, request) == {"refused": "hip is not plugged in"}
+    assert ask_raw(control, request) == {"refused": "hip is not plugged in"}
 
 
 def test_the_reply_cache_is_bounded() -> None:
     lockstep = plant()
     control = Control(lockstep, PlantWatch(list(JOINTS)))
     request = json.dumps(values_of(Push(KNEE, 5.0, 1)))
-    asked(control, encode_terminal_request(request, 0))
-    for number in range(1, ANSWERS_MAX + 1):
-        assert asked(control, encode_terminal_request(request, number)) == {"tick": number + 1}
-    assert asked(control, encode_terminal_request(request, 1)) == {"tick": 2}
-    assert asked(control, encode_terminal_request(request, 0)) == {"tick": ANSWERS_MAX + 2}
+    ask_raw(control, encode_control_request(request, 0))
+    for number in range(1, CACHED_REPLIES_MAX + 1):
+        assert ask_raw(control, encode_control_request(request, number)) == {"tick": number + 1}
+    assert ask_raw(control, encode_control_request(request, 1)) == {"tick": 2}
+    assert ask_raw(control, encode_control_request(request, 0)) == {"tick": CACHED_REPLIES_MAX + 2}
 
 
-def by_hand(within_s: float = 60.0) -> PlantWatch:
+def manual_watch(within_s: float = 60.0) -> PlantWatch:
     joints = list(JOINTS)
     return PlantWatch(joints, Plugs(joints, "python -m module_agent {}".format, within_s))
 
 
 def test_the_reply_has_an_instruction_for_manually_started_boards() -> None:
-    lockstep, watch = plant(here=(ANKLE, HIP)), by_hand()
-    play(lockstep)
+    lockstep, watch = plant(present=(ANKLE, HIP)), manual_watch()
+    run_tick(lockstep)
     instruction = "start knee within 60 s: python -m module_agent knee"
     assert ask(lockstep, Plug(KNEE), watch=watch) == {"tick": 2, "to_do": instruction}
     assert ask(lockstep, STATUS, watch=watch)["to_do"] == [], "its tick is not due yet"
@@ -295,7 +295,7 @@ def test_the_reply_has_an_instruction_for_manually_started_boards() -> None:
 def test_the_reply_names_the_late_boards_of_the_open_tick() -> None:
     """The exception is an unplug of the late board, which ends the wait."""
     lockstep, watch = plant(), PlantWatch(list(JOINTS))
-    opened(lockstep)
+    open_tick(lockstep)
     watch.late = [KNEE]
     waits = {"open_tick": 0, "waits_for": ["knee"]}
     assert ask(lockstep, Push(HIP, 1.0, 1), watch=watch) == {"tick": 1, **waits}
@@ -303,19 +303,19 @@ def test_the_reply_names_the_late_boards_of_the_open_tick() -> None:
     rejection = {"refused": "knee is plugged in already, but is not responding; unplug it first"}
     assert ask(lockstep, Plug(KNEE), watch=watch) == rejection
     assert ask(lockstep, Unplug(KNEE), watch=watch) == {"tick": 3}
-    assert watch.plugs.pulled == {HIP, KNEE}
+    assert watch.plugs.unplug_queued == {HIP, KNEE}
     assert ask(lockstep, STATUS, watch=watch)["late"] == ["knee"]
 
 
 def test_the_status_reports_board_states_and_awaited_boards() -> None:
     lockstep = plant()
     assert [board["state"] for board in ask(lockstep, STATUS)["boards"]] == ["enrolling"] * 3
-    play(lockstep, 7.0, 8.0, 9.0)
+    run_tick(lockstep, 7.0, 8.0, 9.0)
     lockstep.remove(HIP, "died")
-    play(lockstep, 7.0, 8.0)
+    run_tick(lockstep, 7.0, 8.0)
     lockstep.remove(KNEE, "died")
     lockstep.plant.admit(KNEE, 2)
-    opened(lockstep)
+    open_tick(lockstep)
     reply(lockstep, KNEE, 0.0, State.SYNCING)
     status = ask(lockstep, STATUS)
     assert (status["tick"], status["tick_s"]) == (2, 1e-3)
@@ -342,10 +342,10 @@ def test_the_status_reports_board_states_and_awaited_boards() -> None:
 
 def test_the_status_reports_link_faults() -> None:
     """Both initial faults and commands are listed; a perfect link has none."""
-    lockstep = plant(standing={(KNEE, HIP): LinkParameters(loss=0.2)})
+    lockstep = plant(link_faults={(KNEE, HIP): LinkParameters(loss=0.2)})
     ask(lockstep, LinkChange(((0, 1), (1, 0)), {"cut": 1.0}))
-    play(lockstep)
-    play(lockstep)
+    run_tick(lockstep)
+    run_tick(lockstep)
     status = ask(lockstep, STATUS)
     assert status["sides"] == [["ankle"], ["knee", "hip"]]
     faults = {(link["from"], link["to"]): link["faults"] for link in status["links"]}
@@ -357,7 +357,7 @@ def test_the_status_reports_link_faults() -> None:
     }
 
 
-def one_way(lockstep: Lockstep) -> list[tuple[str, str]]:
+def one_way_links(lockstep: Lockstep) -> list[tuple[str, str]]:
     links = ask(lockstep, STATUS)["links"]
     return [(link["from"], link["to"]) for link in links if link["one_way"]]
 
@@ -371,23 +371,23 @@ def test_a_one_way_link_is_detected_from_the_receipts_of_its_sender(
 ) -> None:
     """The knee's frames show the hip that its own frames have not arrived for a long time."""
     lockstep = plant()
-    opened(lockstep)
+    open_tick(lockstep)
     frame: TorqueFrame = torque_frame(0, board=HIP)
     frame = frame._replace(links=(LinkUse(1, 0, age_ticks),))
     lockstep.answer(HIP, encode(frame))
-    assert one_way(lockstep) == []  # The knee has not replied yet.
-    finish(lockstep)
-    assert one_way(lockstep) == ([("hip", "knee")] if detected else [])
+    assert one_way_links(lockstep) == []  # The knee has not replied yet.
+    finish_tick(lockstep)
+    assert one_way_links(lockstep) == ([("hip", "knee")] if detected else [])
     lockstep.remove(KNEE, "died")
-    assert one_way(lockstep) == []
+    assert one_way_links(lockstep) == []
 
 
 def test_the_status_is_always_available() -> None:
     """This includes a run that has not begun and one with non-finite torques."""
-    lockstep = plant(here=())
+    lockstep = plant(present=())
     assert ask(lockstep, STATUS)["sides"] == []
     lockstep = plant()
-    play(lockstep, float("nan"), 1e300, 0.0)
+    run_tick(lockstep, float("nan"), 1e300, 0.0)
     assert ask(lockstep, STATUS)["boards"][0]["state"] == "running"
 
 
@@ -395,7 +395,7 @@ def test_the_status_reports_a_support_that_has_moved() -> None:
     lockstep = plant(events=[(0, Tilt(0.01, RaisedCosine(0.005, None)))])
     assert "support" not in ask(lockstep, STATUS)
     for _ in range(7):
-        play(lockstep)
+        run_tick(lockstep)
     assert ask(lockstep, STATUS)["support"] == {"tilt_rad": 0.01, "translation_m": 0.0}
 
 
@@ -405,7 +405,7 @@ def test_the_status_reports_the_best_candidate_of_each_round() -> None:
     last = (5, 2, 0.3, HIP)
     votes = [(4, 2, 0.9, HIP), (5, 0, 0.1, ANKLE), (5, 1, 0.2, KNEE), last, last]
     for tick, (epoch, round_, urgency, candidate) in enumerate(votes):
-        opened(lockstep)
+        open_tick(lockstep)
         fields: dict[str, Any] = {
             "epoch": epoch,
             "round": round_,
@@ -413,7 +413,7 @@ def test_the_status_reports_the_best_candidate_of_each_round() -> None:
             "candidate": candidate,
         }
         lockstep.answer(ANKLE, encode(torque_frame(tick)._replace(**fields)))
-        finish(lockstep)
+        finish_tick(lockstep)
     ankle, knee, _ = ask(lockstep, STATUS)["boards"]
     rounds = [[0, 0.1, "ankle"], [1, 0.2, "knee"], [2, 0.3, "hip"]]
     assert ankle["election"] == {"epoch": 5, "rounds": rounds}
@@ -423,10 +423,10 @@ def test_the_status_reports_the_best_candidate_of_each_round() -> None:
 def test_the_status_counts_the_consumed_frames_of_each_link() -> None:
     lockstep = plant()
     for tick, mask in enumerate([0b1, 0b0, 0b11, 0b1]):
-        opened(lockstep)
+        open_tick(lockstep)
         receipts = LinkUse(mask, 0, 0), LinkUse(0b1, 0, 0)
         lockstep.answer(KNEE, encode(torque_frame(tick, board=KNEE)._replace(links=receipts)))
-        finish(lockstep)
+        finish_tick(lockstep)
     links = ask(lockstep, STATUS)["links"]
     consumed = {(link["from"], link["to"]): link["heard"] for link in links}
     assert (consumed["ankle", "knee"], consumed["hip", "knee"]) == (4, 4)
@@ -434,11 +434,11 @@ def test_the_status_counts_the_consumed_frames_of_each_link() -> None:
 
 def test_the_events_reply_has_the_latest_events_and_the_total() -> None:
     lockstep = plant()
-    play(lockstep)
+    run_tick(lockstep)
     admitted = ask(lockstep, STATUS)["events"]
     ask(lockstep, Push(HIP, 40.0, 5))
     for _ in range(3):
-        play(lockstep)
+        run_tick(lockstep)
     response = ask(lockstep, EVENTS)
     assert response["recorded"] == ask(lockstep, STATUS)["events"] == admitted + 1
     assert response["newest"][-1] == [2, ["push", HIP, 40.0, 5]]
@@ -448,15 +448,15 @@ def test_a_paused_run_steps_by_the_requested_ticks() -> None:
     """An open tick is completed first. Pace and pause are independent."""
     lockstep, watch = plant(), PlantWatch(list(JOINTS))
     pace = watch.pace = Pace(tick_s=1e-3, pace=None)
-    play(lockstep)
+    run_tick(lockstep)
     assert ask(lockstep, PaceOrder(None, 0), watch=watch) == {"tick": 1, "held_at_tick": 1}
     assert ask(lockstep, STATUS, watch=watch)["held"]
     assert ask(lockstep, PaceOrder(None, 2), watch=watch)["held_at_tick"] == 3
     assert [pace.holds(tick) for tick in (1, 2, 3)] == [False, False, True]
-    opened(lockstep)
+    open_tick(lockstep)
     assert ask(lockstep, PaceOrder(None, 0), watch=watch)["held_at_tick"] == 2
     assert ask(lockstep, PaceOrder(0.5), watch=watch)["held_at_tick"] == 2
-    assert ask(lockstep, PaceOrder(None, GO_ON), watch=watch)["held_at_tick"] is None
+    assert ask(lockstep, PaceOrder(None, RESUME), watch=watch)["held_at_tick"] is None
     assert pace.pace == 0.5
     assert "refused" in ask(lockstep, ["pace", 0.0], watch=watch)
     assert "realtime" in ask(lockstep, PaceOrder(1.0))["refused"]

@@ -48,14 +48,14 @@ def request(
 
 
 def enrolment() -> Enrolment:
-    return Enrolment(rig="robot", joints=JOINTS, near=in_line(3).near, digest=DIGEST)
+    return Enrolment(rig="robot", joints=JOINTS, adjacency=in_line(3).adjacency, digest=DIGEST)
 
 
 def accepted(incarnation: int) -> EnrolmentReply:
     return EnrolmentReply(VERSION, EnrolmentVerdict.ACCEPTED, "", RUN, incarnation)
 
 
-REFUSALS: list[tuple[dict[str, Any], EnrolmentVerdict, tuple[str, str]]] = [
+REJECTIONS: list[tuple[dict[str, Any], EnrolmentVerdict, tuple[str, str]]] = [
     ({"version": 99}, EnrolmentVerdict.WRONG_VERSION, ("99", str(VERSION))),
     ({"rig": "other"}, EnrolmentVerdict.WRONG_RIG, ("'other'", "'robot'")),
     ({"joint": "elbow"}, EnrolmentVerdict.UNKNOWN_JOINT, ("'elbow'", "ankle, knee, hip")),
@@ -68,7 +68,7 @@ REFUSALS: list[tuple[dict[str, Any], EnrolmentVerdict, tuple[str, str]]] = [
 ]
 
 
-@pytest.mark.parametrize(("wrong", "verdict", "sides"), REFUSALS, ids=lambda x: str(x)[:24])
+@pytest.mark.parametrize(("wrong", "verdict", "sides"), REJECTIONS, ids=lambda x: str(x)[:24])
 def test_a_rejection_has_a_verdict_and_the_values_of_both_sides(
     wrong: dict[str, Any], verdict: EnrolmentVerdict, sides: tuple[str, str]
 ) -> None:
@@ -86,7 +86,7 @@ def test_a_rejection_has_a_verdict_and_the_values_of_both_sides(
 def test_the_first_mismatch_determines_the_verdict() -> None:
     """Another version may define the fields differently, and another rig has other joints."""
     wrong: dict[str, Any] = {}
-    for change, verdict, _ in reversed(REFUSALS):
+    for change, verdict, _ in reversed(REJECTIONS):
         wrong |= change
         registry = enrolment()
         registry.decide(request(KNEE))
@@ -95,7 +95,7 @@ def test_the_first_mismatch_determines_the_verdict() -> None:
 
 
 def test_the_cases_cover_every_ordinary_verdict() -> None:
-    seen = {verdict for _, verdict, _ in REFUSALS} | {EnrolmentVerdict.ACCEPTED}
+    seen = {verdict for _, verdict, _ in REJECTIONS} | {EnrolmentVerdict.ACCEPTED}
     assert seen == set(EnrolmentVerdict) - {
         EnrolmentVerdict.RUN_OVER,
         EnrolmentVerdict.UNSUITABLE_MODULE,
@@ -117,7 +117,7 @@ def test_incarnations_are_counted_for_each_joint() -> None:
     for incarnation, boot in enumerate((0x20, 0x21, BOOTS[HIP]), start=2):
         holder = registry.seats[HIP].boot
         assert holder is not None
-        assert registry.gone(HIP, holder)
+        assert registry.release(HIP, holder)
         assert registry.decide(request(HIP, boot)) == accepted(incarnation)
     assert registry.decide(request(ANKLE)) == accepted(1)
 
@@ -126,10 +126,10 @@ def test_only_the_exit_of_the_holder_frees_a_joint() -> None:
     """The exit of a rejected or evicted process, or a duplicate notice, changes nothing."""
     registry = enrolment()
     registry.decide(request(KNEE, links_up=BELOW))
-    assert not registry.gone(KNEE, 0xF)
+    assert not registry.release(KNEE, 0xF)
     assert registry.decide(request(KNEE, 0xF)).verdict == EnrolmentVerdict.JOINT_TAKEN
-    assert registry.gone(KNEE, BOOTS[KNEE])
-    assert not registry.gone(KNEE, BOOTS[KNEE])
+    assert registry.release(KNEE, BOOTS[KNEE])
+    assert not registry.release(KNEE, BOOTS[KNEE])
     assert (registry.seats[KNEE].boot, registry.seats[KNEE].links_up) == (None, 0)
 
 
@@ -137,9 +137,9 @@ def test_an_evicted_board_may_enrol_again_as_a_new_incarnation() -> None:
     """The boot number is the same, as for a process that was suspended and has resumed."""
     registry = enrolment()
     registry.decide(request(KNEE, links_up=BELOW | ABOVE))
-    registry.dismiss(KNEE)
+    registry.evict(KNEE)
     assert not registry.linked(KNEE)
-    assert not registry.gone(KNEE, BOOTS[KNEE])  # It no longer held the joint.
+    assert not registry.release(KNEE, BOOTS[KNEE])  # It no longer held the joint.
     assert registry.decide(request(KNEE)) == accepted(2)
     assert registry.decide(request(KNEE)) == accepted(2)
 
@@ -147,7 +147,7 @@ def test_an_evicted_board_may_enrol_again_as_a_new_incarnation() -> None:
 def test_an_evicted_board_is_rejected_once_its_joint_is_taken() -> None:
     registry = enrolment()
     registry.decide(request(KNEE))
-    registry.dismiss(KNEE)
+    registry.evict(KNEE)
     assert registry.decide(request(KNEE, 0x20)) == accepted(2)
     assert registry.decide(request(KNEE)).verdict == EnrolmentVerdict.JOINT_TAKEN
 
@@ -175,13 +175,13 @@ def test_links_to_absent_neighbours_are_not_required() -> None:
     assert not registry.linked(KNEE)
     registry.decide(request(KNEE, links_up=ABOVE))
     assert registry.linked(KNEE)
-    assert registry.gone(HIP, BOOTS[HIP])
+    assert registry.release(HIP, BOOTS[HIP])
     registry.decide(request(KNEE, links_up=0))
     assert registry.linked(KNEE)
 
 
 def test_a_robot_of_one_joint_has_no_links() -> None:
-    registry = Enrolment(rig="robot", joints=["ankle"], near=((),), digest=DIGEST)
+    registry = Enrolment(rig="robot", joints=["ankle"], adjacency=((),), digest=DIGEST)
     registry.decide(request(ANKLE))
     assert registry.linked(ANKLE)
 
@@ -201,7 +201,7 @@ def test_a_run_that_has_begun_keeps_its_id() -> None:
     plant = enrolment()
     plant.decide(request(KNEE))
     plant.begun = True
-    plant.dismiss(KNEE)
+    plant.evict(KNEE)
     assert plant.decide(request(KNEE, former_run=RUN)).run_id == RUN
 
 
@@ -218,7 +218,7 @@ def test_a_run_that_has_begun_keeps_its_id() -> None:
 def test_a_board_must_declare_the_features_that_change_the_frames(name, settings, mask, features):
     assert required_features(load(name, settings)) == mask
     registry = Enrolment(
-        rig="robot", joints=JOINTS, near=in_line(3).near, digest=DIGEST, features=mask
+        rig="robot", joints=JOINTS, adjacency=in_line(3).adjacency, digest=DIGEST, features=mask
     )
     reply = registry.decide(request(KNEE)._replace(features=15 - mask))
     assert reply.verdict == EnrolmentVerdict.WRONG_VERSION

@@ -34,17 +34,17 @@ from tests.plant_server.plant import (
     POSTURE_RAD,
     RUN,
     answer,
-    finish,
-    happened,
-    opened,
+    events_of,
+    finish_tick,
+    open_tick,
     plant,
-    play,
     reply,
+    run_tick,
     torque_frame,
 )
 
 
-def unusable(tick: int, board: int) -> list[tuple[Reason, bytes]]:
+def invalid_replies(tick: int, board: int) -> list[tuple[Reason, bytes]]:
     """Return invalid replies for `tick`, each with the reason for its rejection."""
     good = torque_frame(tick, 40.0 + board, board=board)
     flipped = bytearray(encode(good))
@@ -70,10 +70,10 @@ def unusable(tick: int, board: int) -> list[tuple[Reason, bytes]]:
 def test_an_invalid_reply_is_counted_by_reason(case: int) -> None:
     """The plant still waits for the board and accepts its valid reply afterwards."""
     lockstep = plant()
-    opened(lockstep)
-    reason, payload = unusable(0, 0)[case]
+    open_tick(lockstep)
+    reason, payload = invalid_replies(0, 0)[case]
     assert not lockstep.answer(0, payload)
-    assert lockstep.plant.refused == Counter({reason: 1})
+    assert lockstep.plant.rejected == Counter({reason: 1})
     assert lockstep.waiting_for == [0, 1, 2]
     assert lockstep.answer(0, answer(0, 1.0))
     assert lockstep.waiting_for == [1, 2]
@@ -103,10 +103,10 @@ def test_a_reply_with_out_of_range_values_is_rejected(impossible: dict[str, Any]
     if the body diverges, and rejecting that would leave the plant waiting.
     """
     lockstep = plant()
-    opened(lockstep)
+    open_tick(lockstep)
     good = torque_frame(0, 1.0)
     assert not lockstep.answer(0, encode(TorqueFrame(**{**good._asdict(), **impossible})))
-    assert lockstep.plant.refused == Counter({Reason.RANGE: 1})
+    assert lockstep.plant.rejected == Counter({Reason.RANGE: 1})
 
 
 TORQUES_NM = [(7.0, -3.0, 1.0), (6.5, 2.0, -1.0), (-8.0, 0.0, 60.0)]
@@ -119,13 +119,13 @@ def test_order_and_duplicates_of_replies_have_no_effect(data: st.DataObject) -> 
     orderly, chaotic = plant(), plant()
     expected: Counter[Reason] = Counter()
     for tick, torques in enumerate(TORQUES_NM):
-        record = play(orderly, *torques)
-        opened(chaotic)
+        record = run_tick(orderly, *torques)
+        open_tick(chaotic)
         answers = [
             (board, None, answer(tick, torque, board=board)) for board, torque in enumerate(torques)
         ]
         # Invalid frames are mixed in while the tick is still open.
-        noise = [(b, reason, bad) for b in range(3) for reason, bad in unusable(tick, b)]
+        noise = [(b, reason, bad) for b in range(3) for reason, bad in invalid_replies(tick, b)]
         repeats = data.draw(st.lists(st.sampled_from(answers), max_size=5))
         invalid = data.draw(st.lists(st.sampled_from(noise), max_size=8))
         for board, reason, payload in data.draw(st.permutations([*answers, *repeats, *invalid])):
@@ -135,7 +135,7 @@ def test_order_and_duplicates_of_replies_have_no_effect(data: st.DataObject) -> 
                 expected[reason] += 1
         assert not chaotic.waiting_for
         assert chaotic.close() == record
-    assert chaotic.plant.refused == expected
+    assert chaotic.plant.rejected == expected
     assert chaotic.plant.actuators.saturated == orderly.plant.actuators.saturated == 1
     assert orderly.plant.outcome(0.0) == chaotic.plant.outcome(0.0)
 
@@ -143,7 +143,7 @@ def test_order_and_duplicates_of_replies_have_no_effect(data: st.DataObject) -> 
 def test_only_the_first_reply_of_a_tick_counts() -> None:
     """A second, different torque for the same tick is ignored."""
     lockstep = plant()
-    opened(lockstep)
+    open_tick(lockstep)
     assert lockstep.answer(0, answer(0, 5.0))
     assert not lockstep.answer(0, answer(0, 9.0))
     assert not lockstep.answer(0, answer(0, nan))
@@ -155,7 +155,7 @@ def test_only_the_first_reply_of_a_tick_counts() -> None:
 
 def test_a_tick_cannot_close_before_every_board_has_replied() -> None:
     lockstep = plant()
-    opened(lockstep)
+    open_tick(lockstep)
     reply(lockstep, KNEE)
     assert lockstep.waiting_for == [0, 2]
     with pytest.raises(AssertionError):
@@ -166,23 +166,23 @@ def test_a_tick_cannot_close_before_every_board_has_replied() -> None:
 def test_a_non_finite_torque_is_bridged_for_ten_ticks(number: float) -> None:
     """After that the torque is 0. The frame still counts as the board's reply."""
     lockstep = plant()
-    play(lockstep, 12.0, 0.0, 0.0)
-    applied = [play(lockstep, number, 0.0, 0.0).torques_nm[0] for _ in range(15)]
+    run_tick(lockstep, 12.0, 0.0, 0.0)
+    applied = [run_tick(lockstep, number, 0.0, 0.0).torques_nm[0] for _ in range(15)]
     assert applied == [12.0] * 10 + [0.0] * 5
     assert lockstep.plant.actuators.invalid_torques == 15
     assert lockstep.plant.actuators.saturated == 0
     # A valid torque resets the count, so the next gap is also bridged for ten ticks.
-    assert play(lockstep, -4.0, 0.0, 0.0).torques_nm[0] == -4.0
-    applied = [play(lockstep, number, 0.0, 0.0).torques_nm[0] for _ in range(11)]
+    assert run_tick(lockstep, -4.0, 0.0, 0.0).torques_nm[0] == -4.0
+    applied = [run_tick(lockstep, number, 0.0, 0.0).torques_nm[0] for _ in range(11)]
     assert applied == [-4.0] * 10 + [0.0]
     assert not lockstep.plant.body.fallen
 
 
 @pytest.mark.parametrize("hold_ticks", [0, 3])
 def test_the_motor_spec_sets_how_long_a_torque_is_held(hold_ticks: int) -> None:
-    lockstep = plant(motor_sheets=(MotorSpec(hold_ticks=hold_ticks), IDEAL, IDEAL))
-    play(lockstep, 12.0, 12.0, 0.0)
-    applied = [play(lockstep, nan, nan, 0.0).torques_nm for _ in range(12)]
+    lockstep = plant(motor_specs=(MotorSpec(hold_ticks=hold_ticks), IDEAL, IDEAL))
+    run_tick(lockstep, 12.0, 12.0, 0.0)
+    applied = [run_tick(lockstep, nan, nan, 0.0).torques_nm for _ in range(12)]
     assert [torques[0] for torques in applied] == [12.0] * hold_ticks + [0.0] * (12 - hold_ticks)
     assert [torques[1] for torques in applied] == [12.0] * 10 + [0.0] * 2
 
@@ -190,18 +190,18 @@ def test_the_motor_spec_sets_how_long_a_torque_is_held(hold_ticks: int) -> None:
 def test_a_board_that_only_sends_nan_applies_no_torque() -> None:
     lockstep = plant()
     for _ in range(12):
-        assert play(lockstep, 0.0, nan, 0.0).torques_nm == (0.0, 0.0, 0.0)
+        assert run_tick(lockstep, 0.0, nan, 0.0).torques_nm == (0.0, 0.0, 0.0)
 
 
 def test_torques_beyond_the_limit_are_saturated_and_counted() -> None:
     """The limit itself is allowed. A later gap is bridged with the saturated torque."""
     lockstep = plant()
-    assert play(lockstep, LIMIT_NM, -LIMIT_NM, 0.0).torques_nm == (LIMIT_NM, -LIMIT_NM, 0.0)
+    assert run_tick(lockstep, LIMIT_NM, -LIMIT_NM, 0.0).torques_nm == (LIMIT_NM, -LIMIT_NM, 0.0)
     assert lockstep.plant.actuators.saturated == 0
-    beyond = play(lockstep, 50.000001, -1e300, 49.9)
+    beyond = run_tick(lockstep, 50.000001, -1e300, 49.9)
     assert beyond.torques_nm == (LIMIT_NM, -LIMIT_NM, 49.9)
     assert lockstep.plant.actuators.saturated == 2
-    assert play(lockstep, nan, nan, 0.0).torques_nm == (LIMIT_NM, -LIMIT_NM, 0.0)
+    assert run_tick(lockstep, nan, nan, 0.0).torques_nm == (LIMIT_NM, -LIMIT_NM, 0.0)
     assert lockstep.plant.actuators.saturated == 2
 
 
@@ -210,13 +210,13 @@ def test_the_body_is_held_through_the_warm_up_and_released_by_tick_zero() -> Non
     lockstep = plant(warm_up_ticks=4)
     for tick in range(-4, 0):
         assert lockstep.plant.tick == tick
-        record = play(lockstep, 30.0, -30.0, 30.0)
+        record = run_tick(lockstep, 30.0, -30.0, 30.0)
         assert record.tick == tick
         assert (record.angles_rad, record.rates_rad_s) == (POSTURE_RAD, (0.0, 0.0, 0.0))
         assert record.torques_nm == (0.0, 0.0, 0.0)
         assert lockstep.plant.body.angles_rad == list(POSTURE_RAD)
         assert lockstep.plant.body.torques_nm == [0.0, 0.0, 0.0]
-    record = play(lockstep, 30.0, -30.0, 30.0)
+    record = run_tick(lockstep, 30.0, -30.0, 30.0)
     assert (record.tick, record.torques_nm) == (0, (30.0, -30.0, 30.0))
     assert record.angles_rad == POSTURE_RAD
     assert all(q != q0 for q, q0 in zip(lockstep.plant.body.angles_rad, POSTURE_RAD, strict=True))
@@ -226,9 +226,9 @@ def test_the_warm_up_leaves_no_trace() -> None:
     """Runs with and without a warm-up are bit-identical from tick 0."""
     with_warm_up, without = plant(warm_up_ticks=7), plant()
     for _ in range(7):
-        play(with_warm_up, 30.0, -30.0, 30.0)
+        run_tick(with_warm_up, 30.0, -30.0, 30.0)
     for torques in TORQUES_NM * 5:
-        record, other = play(with_warm_up, *torques), play(without, *torques)
+        record, other = run_tick(with_warm_up, *torques), run_tick(without, *torques)
         assert record[:-2] == other[:-2]
         assert record.answers == other.answers
 
@@ -236,9 +236,9 @@ def test_the_warm_up_leaves_no_trace() -> None:
 def test_a_board_reads_only_its_own_sensors() -> None:
     """Every joint has its sensors; only the hip has the IMU and only the ankle the force plate."""
     lockstep = plant()
-    play(lockstep, 20.0, -10.0, 5.0)
+    run_tick(lockstep, 20.0, -10.0, 5.0)
     body = lockstep.plant.body
-    frames = list(opened(lockstep).values())
+    frames = list(open_tick(lockstep).values())
     for board, observation in enumerate(frames):
         assert (observation.run_id, observation.incarnation, observation.tick) == (RUN, 1, 1)
         assert observation.readings.joint_rad == body.angles_rad[board]
@@ -281,18 +281,18 @@ def test_an_observation_reveals_nothing_of_other_joints() -> None:
 def test_the_roster_names_mechanical_neighbours_only() -> None:
     """Each entry also has the last tick that the neighbour completed (S5)."""
     lockstep = plant()
-    before = opened(lockstep).values()
+    before = open_tick(lockstep).values()
     assert [len(o.neighbours) for o in before] == [1, 2, 1]
     assert {n for o in before for n in o.neighbours} == {Neighbour(1, NO_TICK, 1)}
-    finish(lockstep)
-    assert {n for o in opened(lockstep).values() for n in o.neighbours} == {Neighbour(1, 0, 1)}
+    finish_tick(lockstep)
+    assert {n for o in open_tick(lockstep).values() for n in o.neighbours} == {Neighbour(1, 0, 1)}
 
 
 def test_a_run_completes_after_its_ticks() -> None:
     lockstep = plant(warm_up_ticks=2, ticks=3)
     records = []
     while not lockstep.plant.over:
-        records.append(play(lockstep, -20.0, -10.0, -10.0))
+        records.append(run_tick(lockstep, -20.0, -10.0, -10.0))
     assert [record.tick for record in records] == [-2, -1, 0, 1, 2]
     outcome = lockstep.plant.outcome(0.5)
     assert (outcome.tick, outcome.ending, outcome.wall_s) == (3, COMPLETE, 0.5)
@@ -303,7 +303,7 @@ def test_a_fall_ends_the_run_and_is_its_termination_reason() -> None:
     """S21: a fall takes precedence over any other reason for an early end."""
     lockstep = plant()
     while not lockstep.plant.over:
-        play(lockstep, 50.0, 50.0, 50.0)
+        run_tick(lockstep, 50.0, 50.0, 50.0)
     assert lockstep.plant.tick < 1000
     assert lockstep.plant.outcome(0.0).ending == FELL
     assert lockstep.plant.outcome(0.0, "stopped").ending == FELL
@@ -320,9 +320,9 @@ def test_a_push_acts_for_exactly_its_ticks() -> None:
     lockstep = plant(events=pushes)
     forces, begun = [], []
     for _ in range(9):
-        record = play(lockstep)
+        record = run_tick(lockstep)
         forces.append(tuple(lockstep.plant.body.loads.forces_n[1:]))
-        begun += [(record.tick, event) for event in happened(record, "push")]
+        begun += [(record.tick, event) for event in events_of(record, "push")]
     assert forces[:3] == [(0.0, 0.0)] * 3
     assert forces[3:7] == [(0.0, 40.0), (0.0, 30.0), (5.0, 40.0), (5.0, 0.0)]
     assert forces[7:] == [(0.0, 0.0)] * 2
@@ -333,7 +333,7 @@ def test_a_push_acts_for_exactly_its_ticks() -> None:
 def test_a_push_moves_the_body_from_its_tick_on() -> None:
     pushed, control = plant(events=[(3, Push(HIP, 40.0, 2))]), plant()
     for tick in range(6):
-        record, other = play(pushed), play(control)
+        record, other = run_tick(pushed), run_tick(control)
         assert (record.angles_rad == other.angles_rad) == (tick <= 3)
 
 
@@ -342,7 +342,7 @@ def test_the_ankle_angle_is_relative_to_the_tilting_support() -> None:
     stimulus = RaisedCosine(0.2, None)
     tilted, level = plant(events=[(3, Tilt(0.01, stimulus))]), plant()
     for tick in range(12):
-        observations, reference = opened(tilted), opened(level)
+        observations, reference = open_tick(tilted), open_tick(level)
         tilt_rad = 0.01 * stimulus.at((tick - 3) * 1e-3).value
         assert tilted.plant.body.support.tilt_rad == tilt_rad
         from_support_rad = observations[ANKLE].readings.joint_rad + tilt_rad
@@ -350,18 +350,18 @@ def test_the_ankle_angle_is_relative_to_the_tilting_support() -> None:
         imu_rad = observations[HIP].readings.imu_rad
         assert imu_rad == pytest.approx(reference[HIP].readings.imu_rad, abs=1e-9)
         assert (observations[ANKLE].readings == reference[ANKLE].readings) == (tick <= 3)
-        finish(tilted)
-        finish(level)
+        finish_tick(tilted)
+        finish_tick(level)
 
 
 def test_the_support_is_level_during_warm_up_and_keeps_its_final_position() -> None:
     lockstep = plant(warm_up_ticks=3, events=[(0, Translation(0.02, RaisedCosine(0.01, None)))])
-    lockstep.plant.obey(Tilt(0.01, RaisedCosine(0.01, None)))
+    lockstep.plant.apply_command(Tilt(0.01, RaisedCosine(0.01, None)))
     for _ in range(3):
-        play(lockstep)
+        run_tick(lockstep)
         assert lockstep.plant.body.support is LEVEL
     for _ in range(15):
-        play(lockstep)
+        run_tick(lockstep)
     support = lockstep.plant.body.support
     assert (support.tilt_rad, support.tilt_rad_s) == (0.01, 0.0)
     assert (support.translation_m, support.translation_m_s) == (0.02, 0.0)
@@ -370,16 +370,16 @@ def test_the_support_is_level_during_warm_up_and_keeps_its_final_position() -> N
 def test_the_fall_message_names_the_undriven_joints() -> None:
     """S21: one joint has no board, and the other's board has not started to drive."""
     lockstep = plant(unattended=PASSIVE)
-    play(lockstep)
+    run_tick(lockstep)
     lockstep.remove(KNEE, "died")
-    play(lockstep)
+    run_tick(lockstep)
     lockstep.remove(HIP, "died")
-    play(lockstep)
+    run_tick(lockstep)
     lockstep.plant.admit(HIP, 2)
     while not lockstep.plant.over:
-        opened(lockstep)
+        open_tick(lockstep)
         reply(lockstep, HIP, 0.0, State.SYNCING)
-        finish(lockstep)
+        finish_tick(lockstep)
     outcome = lockstep.plant.outcome(0.0)
     assert outcome.undriven == (
         UndrivenJoint("knee", 1, "passive", has_board=False),
@@ -395,7 +395,7 @@ def test_the_fall_message_names_the_undriven_joints() -> None:
 def test_the_fall_message_of_a_complete_robot_has_only_the_time() -> None:
     lockstep = plant()
     while not lockstep.plant.over:
-        play(lockstep, 50.0, 50.0, 50.0)
+        run_tick(lockstep, 50.0, 50.0, 50.0)
     outcome = lockstep.plant.outcome(0.0)
     assert outcome.undriven == ()
     assert last_line(outcome, 1e-3) == f"fell at {outcome.tick / 1000:.2f} s"
@@ -404,13 +404,13 @@ def test_the_fall_message_of_a_complete_robot_has_only_the_time() -> None:
 def test_sides_are_recorded_when_they_change() -> None:
     """The middle board first leaves between two ticks, and later dies during a tick."""
     lockstep = plant()
-    assert happened(play(lockstep), "sides") == []
+    assert events_of(run_tick(lockstep), "sides") == []
     lockstep.remove(KNEE, "unplugged")
-    assert happened(play(lockstep), "sides") == [[[[ANKLE], [HIP]]]]
-    assert happened(play(lockstep), "sides") == []
+    assert events_of(run_tick(lockstep), "sides") == [[[[ANKLE], [HIP]]]]
+    assert events_of(run_tick(lockstep), "sides") == []
     lockstep.plant.admit(KNEE, 2)
-    assert happened(play(lockstep), "sides") == [[[[ANKLE, KNEE, HIP]]]]
-    opened(lockstep)
+    assert events_of(run_tick(lockstep), "sides") == [[[[ANKLE, KNEE, HIP]]]]
+    open_tick(lockstep)
     lockstep.remove(KNEE, "died")
-    assert happened(finish(lockstep), "sides") == []
-    assert happened(play(lockstep), "sides") == [[[[ANKLE], [HIP]]]]
+    assert events_of(finish_tick(lockstep), "sides") == []
+    assert events_of(run_tick(lockstep), "sides") == [[[[ANKLE], [HIP]]]]

@@ -1,6 +1,6 @@
 """Pending plugs and unplugs time out and report a reason."""
 
-from plant_server.session.plugs import LAUNCHER_WITHIN_S, PEOPLE_WITHIN_S, Plugs
+from plant_server.session.plugs import LAUNCHER_WITHIN_S, MANUAL_WITHIN_S, Plugs
 from tests.plant_server.plant import ANKLE, HIP, JOINTS, KNEE
 
 
@@ -13,9 +13,9 @@ def test_a_board_is_overdue_exactly_at_its_timeout() -> None:
     by_hand.begin(KNEE, "plug", 100.0)
     by_hand.begin(HIP, "unplug", 110.0)
     assert by_hand.waited_for == [KNEE, HIP]
-    assert by_hand.overdue(100.0 + PEOPLE_WITHIN_S - 0.1) == []
-    assert by_hand.overdue(100.0 + PEOPLE_WITHIN_S) == [KNEE]
-    assert by_hand.overdue(110.0 + PEOPLE_WITHIN_S) == [KNEE, HIP]
+    assert by_hand.overdue(100.0 + MANUAL_WITHIN_S - 0.1) == []
+    assert by_hand.overdue(100.0 + MANUAL_WITHIN_S) == [KNEE]
+    assert by_hand.overdue(110.0 + MANUAL_WITHIN_S) == [KNEE, HIP]
     launched = Plugs(list(JOINTS))
     launched.begin(KNEE, "plug", 100.0)
     assert launched.overdue(100.0 + LAUNCHER_WITHIN_S) == [KNEE]
@@ -38,7 +38,7 @@ def test_each_kind_of_timeout_has_its_own_reason() -> None:
     assert by_hand.reason(KNEE, enrolled=False) == "it has not enrolled within 5 s"
     links = "it has enrolled, but its links have not come up within 5 s"
     assert by_hand.reason(KNEE, enrolled=True) == links
-    by_hand.left.add(KNEE)
+    by_hand.exited.add(KNEE)
     exited = "its process has ended, and no other has enrolled within 5 s"
     assert by_hand.reason(KNEE, enrolled=False) == exited
     by_hand.begin(KNEE, "plug", 1.0)
@@ -64,15 +64,15 @@ def test_instructions_are_given_only_without_a_launcher() -> None:
     for each in (by_hand, launched):
         each.begin(KNEE, "plug", 0.0)
         each.begin(HIP, "unplug", 0.0)
-    assert list(by_hand.all_to_do()) == [
+    assert list(by_hand.instructions()) == [
         "start knee within 60 s: start knee",
         "end the process of hip within 60 s",
     ]
-    assert list(launched.all_to_do()) == []
+    assert list(launched.instructions()) == []
 
 
 def test_a_launcher_cannot_end_a_board_that_was_started_by_hand():
     launched = Plugs(list(JOINTS))
     launched.started_by_hand.add(KNEE)
-    assert "end the process of knee" in launched.ask(KNEE, "unplug")
-    assert launched.ask(KNEE, "plug") is launched.ask(HIP, "unplug") is None
+    assert "end the process of knee" in launched.request(KNEE, "unplug")
+    assert launched.request(KNEE, "plug") is launched.request(HIP, "unplug") is None

@@ -28,7 +28,7 @@ from protocol.wire.control_requests import (
     PaceOrder,
     StopOrder,
     TimedOrder,
-    encode_terminal_request,
+    encode_control_request,
 )
 
 KNEE, NECK = 1, 3
@@ -37,7 +37,7 @@ PUSH = Push(0, 1.0, 1)
 SCENARIO = load("add-module", ["unattended.how=braked"])
 
 
-class Paused:
+class PausedRobot:
     """An in-process robot that receives commands between two ticks, as a paused plant does."""
 
     def __init__(self, scenario=SCENARIO):
@@ -49,7 +49,7 @@ class Paused:
 
     def send(self, order):
         request = order if order == STATUS else json.dumps(values_of(order))
-        payload = encode_terminal_request(request, next(self._numbers))
+        payload = encode_control_request(request, next(self._numbers))
         return json.loads(decompress(self.control.answer(payload)))
 
     def step(self, ticks, kind=Command):
@@ -67,7 +67,7 @@ def timed(command, ticks):
 
 
 def test_unplug_then_plug_replaces_the_board():
-    robot = Paused()
+    robot = PausedRobot()
     assert [robot.send(order) for order in (Unplug(KNEE), Plug(KNEE))] == [{"tick": 1}, {"tick": 2}]
     assert robot.step(3, Admission) == [(2, Admission(KNEE, 2))]
 
@@ -85,7 +85,7 @@ def test_unplug_then_plug_replaces_the_board():
 )
 def test_a_paused_robot_accepts_the_same_commands_as_a_running_one(orders):
     for sequence in product(orders, repeat=3):
-        paused, running = Paused(), Paused()
+        paused, running = PausedRobot(), PausedRobot()
         for order in sequence:
             accepted = "refused" not in running.send(order)
             running.step(2)
@@ -95,35 +95,35 @@ def test_a_paused_robot_accepts_the_same_commands_as_a_running_one(orders):
 
 
 def test_a_repeated_command_is_rejected_with_the_queued_one_as_the_reason():
-    robot = Paused()
+    robot = PausedRobot()
     for order in (Unplug(KNEE), Plug(KNEE)):
         assert "tick" in robot.send(order)
         assert "queued" in robot.send(order)["refused"]
 
 
 def test_a_plug_cancels_only_the_end_of_the_timed_unplug():
-    robot = Paused()
+    robot = PausedRobot()
     orders = Unplug(KNEE), Plug(KNEE), timed(Unplug(KNEE), 8), Plug(KNEE), Unplug(KNEE)
     assert [robot.send(order)["tick"] for order in orders] == [1, 2, 3, 4, 5]
     assert [tick for tick, _ in robot.step(15)] == [1, 2, 3, 4, 5]
 
 
 def test_a_rejected_command_keeps_the_end_of_a_timed_unplug():
-    robot = Paused()
+    robot = PausedRobot()
     robot.send(timed(Unplug(KNEE), 5))
     assert "refused" in robot.send(timed(Unplug(KNEE), 9))
     assert robot.step(12) == [(1, Unplug(KNEE)), (6, Plug(KNEE))]
 
 
 def test_queued_commands_do_not_lengthen_a_timed_unplug():
-    robot = Paused()
+    robot = PausedRobot()
     robot.send(timed(Unplug(KNEE), 2))
     assert [robot.send(PUSH)["tick"] for _ in range(3)] == [2, 4, 5]
     assert robot.step(7) == [(1, Unplug(KNEE)), (2, PUSH), (3, Plug(KNEE)), (4, PUSH), (5, PUSH)]
 
 
 def test_the_reply_is_exact_after_a_step_with_commands_still_queued():
-    robot = Paused()
+    robot = PausedRobot()
     robot.send(PUSH)
     robot.send(PUSH)
     robot.step(1)
@@ -132,21 +132,21 @@ def test_the_reply_is_exact_after_a_step_with_commands_still_queued():
 
 
 def test_an_unplug_cancels_the_start_up_of_a_queued_plug():
-    robot = Paused(load("paper", ["board.knee.clock.start_up_ms=5"]))
+    robot = PausedRobot(load("paper", ["board.knee.clock.start_up_ms=5"]))
     for order in (Unplug(KNEE), Plug(KNEE), Unplug(KNEE)):
         assert "tick" in robot.send(order)
     assert robot.step(12, Admission) == []
 
 
 def test_the_status_has_the_centre_of_mass_of_a_queued_module():
-    robot = Paused()
+    robot = PausedRobot()
     robot.send(HEAD)
     assert robot.send(STATUS)["queued_coms_m"][NECK] == decode_module(HEAD.module).link.com_m
 
 
 @pytest.mark.parametrize("order", [PUSH, timed(Unplug(KNEE), 5), PaceOrder(1.0), StopOrder()])
 def test_a_run_that_has_ended_early_rejects_all_orders(order):
-    robot = Paused()
+    robot = PausedRobot()
     robot.step(3)
     robot.control.ended = True
     assert robot.send(order) == {"refused": "the run has ended at tick 3"}

@@ -8,7 +8,7 @@ import pytest
 from decmesh.scenario.load import load
 from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant
-from plant_server.session.realtime import FreeRunning
+from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import TickRecord
 from protocol.robot.events import (
     Departure,
@@ -28,9 +28,9 @@ RUN = 2**31 + 9
 RATES = ("board.0.rate_hz=500", "board.1.rate_hz=1000", "board.2.rate_hz=250")
 
 
-def made(*settings: str, admitted: tuple[int, ...] = (0, 1, 2)) -> FreeRunning:
+def make_driver(*settings: str, admitted: tuple[int, ...] = (0, 1, 2)) -> RealtimeDriver:
     scenario = load("paper", ["run.mode=realtime", *RATES, "realtime.age_max_ms=20", *settings])
-    driver = FreeRunning(Plant(plant_config(scenario), run_id=RUN))
+    driver = RealtimeDriver(Plant(plant_config(scenario), run_id=RUN))
     for board in admitted:
         driver.plant.admit(board, 1)
     return driver
@@ -44,74 +44,74 @@ def torque(board: int, tick: int, torque_nm: float, **changes: Any) -> bytes:
     return encode(frame._replace(**changes))
 
 
-def play(driver: FreeRunning) -> tuple[list[int], TickRecord]:
+def run_tick(driver: RealtimeDriver) -> tuple[list[int], TickRecord]:
     driver.plant.begin()
     observers = [board for board, _ in driver.open()]
     return observers, driver.close()
 
 
-def released(driver: FreeRunning) -> FreeRunning:
+def warmed_up(driver: RealtimeDriver) -> RealtimeDriver:
     while driver.plant.tick < 0:
-        play(driver)
+        run_tick(driver)
     return driver
 
 
 def test_the_body_is_locked_while_the_boards_synchronise() -> None:
-    driver = made()
+    driver = make_driver()
     assert driver.plant.tick == -510, "half a second and a delay line"
-    _, record = play(driver)
+    _, record = run_tick(driver)
     assert record.tick == -510
     while driver.plant.tick < 0:
-        _, last = play(driver)
+        _, last = run_tick(driver)
     assert last.angles_rad == record.angles_rad
 
 
 def test_each_board_gets_an_observation_at_the_start_of_its_period() -> None:
-    driver = released(made())
-    assert [play(driver)[0] for _ in range(5)] == [[0, 1, 2], [1], [0, 1], [1], [0, 1, 2]]
+    driver = warmed_up(make_driver())
+    assert [run_tick(driver)[0] for _ in range(5)] == [[0, 1, 2], [1], [0, 1], [1], [0, 1, 2]]
 
 
 def test_an_observation_names_its_tick() -> None:
-    driver = released(made())
+    driver = warmed_up(make_driver())
     assert {decode(Observation, payload).tick for _, payload in driver.open()} == {0}
 
 
 def test_the_latest_torque_is_in_force_until_a_newer_one_comes() -> None:
-    driver = released(made())
+    driver = warmed_up(make_driver())
     assert driver.answer(0, torque(0, 0, 5.0))
-    applied = [play(driver)[1].torques_nm[0] for _ in range(3)]
+    applied = [run_tick(driver)[1].torques_nm[0] for _ in range(3)]
     assert driver.answer(0, torque(0, 2, 7.0))
     assert not driver.answer(0, torque(0, 2, 8.0)), "same tick, different torque"
     assert not driver.answer(0, torque(0, 0, 5.0)), "arrived out of order"
-    applied.append(play(driver)[1].torques_nm[0])
+    applied.append(run_tick(driver)[1].torques_nm[0])
     assert applied == [5.0, 5.0, 5.0, 7.0]
-    assert not driver.plant.refused
+    assert not driver.plant.rejected
 
 
 def test_the_record_has_the_frames_in_force() -> None:
-    driver = released(made())
+    driver = warmed_up(make_driver())
     payload = torque(1, 0, 1.0)
     driver.answer(1, payload)
-    assert [play(driver)[1].answers for _ in range(2)] == [(b"", payload, b"")] * 2
+    assert [run_tick(driver)[1].answers for _ in range(2)] == [(b"", payload, b"")] * 2
 
 
 def test_an_expired_torque_is_counted_and_not_applied() -> None:
-    driver = released(made())
+    driver = warmed_up(make_driver())
     driver.answer(0, torque(0, 0, 5.0))
-    records = [play(driver)[1] for _ in range(30)]
+    records = [run_tick(driver)[1] for _ in range(30)]
     assert [record.torques_nm[0] for record in records] == [5.0] * 21 + [0.0] * 9
     assert driver.stale_ticks == [9, 0, 0]
     assert StaleTorque(0) in records[21].events
     driver.answer(0, torque(0, 28, 6.0))
-    record = play(driver)[1]
+    record = run_tick(driver)[1]
     assert record.torques_nm[0] == 6.0
     assert FreshTorque(0) in record.events
 
 
 def test_a_torque_from_the_future_ages_from_its_arrival() -> None:
-    driver = released(made())
+    driver = warmed_up(make_driver())
     assert driver.answer(0, torque(0, 100, 5.0))
-    assert [play(driver)[1].torques_nm[0] for _ in range(22)] == [5.0] * 21 + [0.0]
+    assert [run_tick(driver)[1].torques_nm[0] for _ in range(22)] == [5.0] * 21 + [0.0]
 
 
 @pytest.mark.parametrize(
@@ -126,58 +126,58 @@ def test_a_torque_from_the_future_ages_from_its_arrival() -> None:
     ids=["crc", "run", "incarnation", "future", "state"],
 )
 def test_an_invalid_torque_frame_is_rejected(payload: bytes, reason: Reason) -> None:
-    driver = released(made())
+    driver = warmed_up(make_driver())
     assert not driver.answer(0, payload)
-    assert driver.plant.refused == {reason: 1}
-    assert play(driver)[1].torques_nm[0] == 0.0
+    assert driver.plant.rejected == {reason: 1}
+    assert run_tick(driver)[1].torques_nm[0] == 0.0
 
 
 def test_nan_is_bridged_and_a_large_torque_is_saturated() -> None:
-    driver = released(made())
+    driver = warmed_up(make_driver())
     driver.answer(0, torque(0, 0, 5.0))
     driver.answer(0, torque(0, 2, float("nan")))
-    assert play(driver)[1].torques_nm[0] == 5.0
+    assert run_tick(driver)[1].torques_nm[0] == 5.0
     driver.answer(0, torque(0, 4, 1e9))
-    assert play(driver)[1].torques_nm[0] == 1000.0
+    assert run_tick(driver)[1].torques_nm[0] == 1000.0
     assert (driver.plant.actuators.invalid_torques, driver.plant.actuators.saturated) == (1, 1)
 
 
 def test_a_removed_board_leaves_its_joint_unattended_at_once() -> None:
-    driver = released(made("unattended.how=braked"))
+    driver = warmed_up(make_driver("unattended.how=braked"))
     driver.answer(1, torque(1, 0, 50.0))
     for _ in range(10):
-        play(driver)
+        run_tick(driver)
     driver.remove(1, "died")
-    _, record = play(driver)
+    _, record = run_tick(driver)
     assert [type(event) for event in record.events] == [Departure, EnergyLoss, Sides]
     angle_rad = driver.plant.body.angles_rad[1]
     for _ in range(10):
-        observers, _ = play(driver)
+        observers, _ = run_tick(driver)
         assert 1 not in observers
     assert driver.plant.body.angles_rad[1] == angle_rad
 
 
 def test_a_new_board_drives_once_it_reports_running() -> None:
-    driver = released(made("unattended.how=braked"))
+    driver = warmed_up(make_driver("unattended.how=braked"))
     driver.remove(1, "died")
-    play(driver)
+    run_tick(driver)
     driver.plant.admit(1, 2)
     assert not driver.answer(1, torque(1, 0, 50.0)), "from the previous incarnation"
     driver.answer(1, torque(1, 2, 0.0, incarnation=2, state=State.SYNCING))
-    play(driver)
+    run_tick(driver)
     assert driver.plant.body._braked[1]
     driver.answer(1, torque(1, 3, 9.0, incarnation=2))
-    assert play(driver)[1].torques_nm[1] == 9.0
+    assert run_tick(driver)[1].torques_nm[1] == 9.0
     assert not driver.plant.body._braked[1]
 
 
 def test_commands_reach_a_board_in_its_next_observation() -> None:
     """Each observation has at most one, and none is lost in ticks without an observation."""
-    driver = released(made())
+    driver = warmed_up(make_driver())
     while driver.plant.tick % 4 != 1:
-        play(driver)
+        run_tick(driver)
     for rad in (0.1, 0.2):
-        driver.plant.agenda.add(driver.plant.tick, ReferenceChange(2, rad))
+        driver.plant.command_queue.add(driver.plant.tick, ReferenceChange(2, rad))
     deliveries = []
     for _ in range(12):
         driver.plant.begin()
@@ -191,7 +191,7 @@ def test_commands_reach_a_board_in_its_next_observation() -> None:
 
 
 def test_traces_update_the_deadline_statistics() -> None:
-    driver = made()
+    driver = make_driver()
     writer = TraceWriter(run_id=RUN, incarnation=1, links=1)
     writer.add(TickTrace(0, 10, 90, 200, 0, 0, 0, 0, (TakenFrames(0, 0),)))
     writer.add(TickTrace(4, 10, 7000, 200, 0, 0, 3, Mark.LATE, (TakenFrames(0, 0),)))
@@ -204,22 +204,24 @@ def test_traces_update_the_deadline_statistics() -> None:
     other = TraceWriter(run_id=RUN + 1, incarnation=1, links=1)
     other.add(TickTrace(0, 10, 90, 200, 0, 0, 0, 0, (TakenFrames(0, 0),)))
     assert not driver.take_trace(0, other.flush() or b"")
-    assert set(driver.plant.refused) == {Reason.CORRUPT, Reason.RUN}
+    assert set(driver.plant.rejected) == {Reason.CORRUPT, Reason.RUN}
 
 
 def test_the_plant_simulates_no_clock_skew() -> None:
     """Start-up takes its ticks as in lockstep, but clock skew is not simulated."""
     settings = ("board.1.clock.skew_ppm=-500", "board.1.clock.start_up_ms=30")
-    clocks = made(*settings).plant.config.clock_sheets
+    clocks = make_driver(*settings).plant.config.clock_specs
     assert clocks[1] == ClockSpec(start_up_ticks=30)
 
 
 def test_motors_sensors_and_passive_joints_are_as_in_lockstep() -> None:
-    driver = released(made("board.0.actuator.lag_ms=10", "board.0.sensors.encoder_offset_deg=1"))
+    driver = warmed_up(
+        make_driver("board.0.actuator.lag_ms=10", "board.0.sensors.encoder_offset_deg=1")
+    )
     driver.answer(0, torque(0, 0, 5.0))
-    assert 0.0 < play(driver)[1].torques_nm[0] < 5.0
+    assert 0.0 < run_tick(driver)[1].torques_nm[0] < 5.0
     while driver.plant.tick % 2:
-        play(driver)
+        run_tick(driver)
     (observation,) = [
         decode(Observation, payload) for board, payload in driver.open() if board == 0
     ]
@@ -227,16 +229,16 @@ def test_motors_sensors_and_passive_joints_are_as_in_lockstep() -> None:
 
 
 def test_a_first_frame_that_expired_on_arrival_can_be_replayed() -> None:
-    live, replayed = made(), made()
+    live, replayed = make_driver(), make_driver()
     for driver in (live, replayed):
         for _ in range(40):
-            play(driver)
+            run_tick(driver)
     live.answer(0, torque(0, live.plant.tick - 30, 1.0, state=State.SYNCING))
     replayed.assume_expired(0)
-    records = [(play(live)[1], play(replayed)[1]) for _ in range(3)]
+    records = [(run_tick(live)[1], run_tick(replayed)[1]) for _ in range(3)]
     for driver in (live, replayed):
         driver.answer(0, torque(0, driver.plant.tick, 1.0))
-    records.append((play(live)[1], play(replayed)[1]))
+    records.append((run_tick(live)[1], run_tick(replayed)[1]))
     assert StaleTorque(0) in records[0][0].events
     assert FreshTorque(0) in records[-1][0].events
     assert all(first == second for first, second in records)

@@ -22,7 +22,7 @@ from protocol.wire.frames import NO_TICK, Neighbour
 
 ANKLE, KNEE, HIP = range(3)
 LOSSY = LinkParameters(loss=0.2)
-LINK = Segment(10.0, 0.5, 0.25, 0.2)
+SEGMENT = Segment(10.0, 0.5, 0.25, 0.2)
 CUT = LinkParameters(cut=1.0)
 
 
@@ -30,14 +30,14 @@ def roster(
     link_faults: dict[tuple[int, int], LinkParameters] | None = None, *, size: int = 3
 ) -> Roster:
     """Return a roster in which all boards have been present for a tick."""
-    members = Roster(in_line(size).near, link_faults or {}, [0.0] * size, [LINK] * size)
+    members = Roster(in_line(size).adjacency, link_faults or {}, [0.0] * size, [SEGMENT] * size)
     for board in range(size):
         members.admit(board, 1)
-    members.newcomers.clear()
+    members.just_admitted.clear()
     return members
 
 
-def told(members: Roster, board: int) -> list[BoardCommand]:
+def drain_commands(members: Roster, board: int) -> list[BoardCommand]:
     """Remove and return all commands that are queued for a board."""
     commands = []
     while payload := members.command_for(board):
@@ -50,33 +50,35 @@ def told(members: Roster, board: int) -> list[BoardCommand]:
 def test_a_board_gets_orders_only_for_its_incoming_links() -> None:
     members = roster()
     members.change(LinkChange(((ANKLE, KNEE), (KNEE, ANKLE)), {"cut": 1.0}))
-    assert told(members, ANKLE) == [LinkOrder(KNEE, CUT)]
-    assert told(members, KNEE) == [LinkOrder(ANKLE, CUT)]
-    assert told(members, HIP) == []
+    assert drain_commands(members, ANKLE) == [LinkOrder(KNEE, CUT)]
+    assert drain_commands(members, KNEE) == [LinkOrder(ANKLE, CUT)]
+    assert drain_commands(members, HIP) == []
 
 
 def test_s15_a_change_of_all_links_takes_one_tick() -> None:
     """The middle board has two links, but an observation carries only one command."""
     members = roster()
     members.change(LinkChange((), {"loss": 0.2}))
-    assert told(members, ANKLE) == told(members, HIP) == [LinkOrder(KNEE, LOSSY)]
-    assert told(members, KNEE) == [LinkOrder(ANY, LOSSY)]
+    assert (
+        drain_commands(members, ANKLE) == drain_commands(members, HIP) == [LinkOrder(KNEE, LOSSY)]
+    )
+    assert drain_commands(members, KNEE) == [LinkOrder(ANY, LOSSY)]
     members.change(LinkRepair(()))
-    assert [len(told(members, board)) for board in range(3)] == [1, 1, 1]
+    assert [len(drain_commands(members, board)) for board in range(3)] == [1, 1, 1]
 
 
 def test_s15_links_that_differ_take_a_tick_each() -> None:
     """Queued commands are sent in order, one per observation."""
     members = roster({(HIP, KNEE): LinkParameters(delay_ticks=3.0)})
     members.change(LinkChange((), {"loss": 0.2}))
-    assert told(members, KNEE) == [
+    assert drain_commands(members, KNEE) == [
         LinkOrder(ANKLE, LOSSY),
         LinkOrder(HIP, LOSSY._replace(delay_ticks=3.0)),
     ]
     members.change(LinkChange(((ANKLE, KNEE),), {"cut": 1.0}))
-    members.refer(ReferenceChange(KNEE, 0.1))
+    members.set_reference(ReferenceChange(KNEE, 0.1))
     members.change(LinkChange(((ANKLE, KNEE),), {"cut": 0.0}))
-    assert told(members, KNEE) == [
+    assert drain_commands(members, KNEE) == [
         LinkOrder(ANKLE, LOSSY._replace(cut=1.0)),
         ReferenceOrder(0.1),
         LinkOrder(ANKLE, LOSSY),
@@ -90,7 +92,7 @@ def test_changes_accumulate_and_healing_removes_them() -> None:
     assert members.links[ANKLE, KNEE] == LOSSY._replace(delay_ticks=2.0)
     members.change(LinkRepair(((ANKLE, KNEE),)))
     assert members.links[ANKLE, KNEE] == PERFECT
-    assert told(members, KNEE)[-1] == LinkOrder(ANKLE, PERFECT)
+    assert drain_commands(members, KNEE)[-1] == LinkOrder(ANKLE, PERFECT)
 
 
 def test_a_new_board_gets_the_changes_since_the_run_began() -> None:
@@ -99,10 +101,10 @@ def test_a_new_board_gets_the_changes_since_the_run_began() -> None:
     members.change(LinkChange(((ANKLE, KNEE),), {"cut": 1.0}))
     members.remove(KNEE)
     members.change(LinkChange(((ANKLE, KNEE),), {"loss": 0.2}))
-    members.refer(ReferenceChange(KNEE, 0.25))
-    assert told(members, KNEE) == []
+    members.set_reference(ReferenceChange(KNEE, 0.25))
+    assert drain_commands(members, KNEE) == []
     members.admit(KNEE, 2)
-    assert told(members, KNEE) == [
+    assert drain_commands(members, KNEE) == [
         LinkOrder(ANKLE, CUT._replace(loss=0.2)),
         ReferenceOrder(0.25),
     ]
@@ -114,7 +116,7 @@ def test_a_new_board_gets_no_orders_for_unchanged_values() -> None:
     members.change(LinkChange(((HIP, KNEE),), {"cut": 0.0}))
     members.remove(KNEE)
     members.admit(KNEE, 2)
-    assert told(members, KNEE) == []
+    assert drain_commands(members, KNEE) == []
 
 
 def test_a_board_gets_the_state_of_its_neighbours_only() -> None:
@@ -161,7 +163,7 @@ def test_sides_of_a_network_that_branches() -> None:
     """In a trunk with a leg and two arms, a cut at a shoulder separates only that arm."""
     leg, trunk, left, elbow, right = range(5)
     adjacency = (trunk,), (leg, left, right), (trunk, elbow), (left,), (trunk,)
-    members = Roster(adjacency, {}, [0.0] * 5, [LINK] * 5)
+    members = Roster(adjacency, {}, [0.0] * 5, [SEGMENT] * 5)
     for board in range(5):
         members.admit(board, 1)
     assert members.sides() == [[leg, trunk, left, elbow, right]]

@@ -19,14 +19,14 @@ from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.control_requests import (
     NUMBER_MAX,
-    decode_terminal_request,
-    encode_terminal_request,
+    decode_control_request,
+    encode_control_request,
 )
 from tests.commands import decmesh as command
 
 NECK = 3
-LINK = {"name": "mast", "mass_kg": 2.0, "length_m": 0.4, "com_m": 0.3}
-MAST = {"controls": "joint-angle", "link": LINK, "servo": {"kp_nm_rad": 15.0, "kd_s": 0.15}}
+SEGMENT = {"name": "mast", "mass_kg": 2.0, "length_m": 0.4, "com_m": 0.3}
+MAST = {"controls": "joint-angle", "link": SEGMENT, "servo": {"kp_nm_rad": 15.0, "kd_s": 0.15}}
 QUIET = {"event": [], "run.duration_s": 0.6}
 EVENTS = (
     'event=[{at_s=0.05,do="plug",joint="neck",module="head"},'
@@ -56,7 +56,7 @@ def test_a_module_adds_its_own_energy_and_no_impulse():
     arms_m = np.array([0.5, 0.5, 0.5, 0.3])
     velocity = arms_m * omega @ np.cos(theta), arms_m * omega @ np.sin(theta)
     kinetic_j = 0.5 * 2.0 * (np.hypot(*velocity) ** 2 + 0.4**2 / 12 * omega[-1] ** 2)
-    plant.obey(Attach(NECK, read_module(MAST, 1.0)))
+    plant.apply_command(Attach(NECK, read_module(MAST, 1.0)))
     assert (plant.body.angles_rad, plant.body.rates_rad_s) == (angles, rates)
     (refit,) = [event for event in plant.events if isinstance(event, Refit)]
     assert kinetic_j > 1e-5
@@ -75,7 +75,7 @@ def test_the_ankle_learns_the_load_from_link_frames_alone(segment, cut, attached
     for tick in (40, 200, 300, 500):
         while twin.lockstep.plant.tick < tick:
             twin.tick()
-        masses_kg.append(twin.boards[0].view.at(tick - 10)[0].supported.mass_kg)
+        masses_kg.append(twin.boards[0].view.sample_at(tick - 10)[0].supported.mass_kg)
     assert masses_kg == [50.0, attached_kg, 50.0, attached_kg]
 
 
@@ -126,7 +126,7 @@ def test_an_ordinary_plug_is_timed():
         ({"board.ankle.lumped_delay_ms": 2}, MAST, "board.ankle.lumped_delay_ms"),
         ({}, MAST | {"lumped_delay_ms": 2.5}, "lumped_delay_ms"),
         ({}, MAST | {"imu": False}, "imu"),
-        ({}, MAST | {"link": LINK | {"mass_kg": 1e9}}, "mass_kg"),
+        ({}, MAST | {"link": SEGMENT | {"mass_kg": 1e9}}, "mass_kg"),
         ({}, MAST | {"servos": {}}, "servos"),
         ({}, "missing.toml", "missing.toml"),
     ],
@@ -193,4 +193,4 @@ def test_the_longest_module_fits_into_a_request():
     actuator = dict.fromkeys(["torque_rate_nm_s", "torque_step_nm", "lag_ms"], odd)
     line = read_module(MAST | {"sensors": sensors, "servo": servo, "actuator": actuator}, 1.0)
     request = json.dumps(values_of(Attach(NECK, line)), separators=(",", ":"))
-    assert decode_terminal_request(encode_terminal_request(request, NUMBER_MAX)).request == request
+    assert decode_control_request(encode_control_request(request, NUMBER_MAX)).request == request

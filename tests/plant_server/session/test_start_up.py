@@ -4,22 +4,22 @@ from plant_server.session.lockstep import Lockstep
 from protocol.robot.events import Command, Plug, Unplug
 from protocol.robot.hardware import STEADY, ClockSpec
 from protocol.robot.sensors import EXACT
-from tests.plant_server.plant import KNEE, happened, plant, play
+from tests.plant_server.plant import KNEE, events_of, plant, run_tick
 
 SLOW = ClockSpec(start_up_ticks=20, start_up_jitter_ticks=5)
 
 
-def pulled(spec: ClockSpec, *extra_events: tuple[int, Command], seed: int = 0) -> Lockstep:
+def replugged_plant(spec: ClockSpec, *extra_events: tuple[int, Command], seed: int = 0) -> Lockstep:
     """Return a plant whose knee has been removed and is plugged in again at tick 10."""
     events = [(10, Plug(KNEE)), *extra_events]
     lockstep = plant(
-        events=events, sensor_sheets=(EXACT,) * 3, clock_sheets=(STEADY, spec, STEADY), seed=seed
+        events=events, sensor_specs=(EXACT,) * 3, clock_specs=(STEADY, spec, STEADY), seed=seed
     )
     lockstep.remove(KNEE, "died")
     return lockstep
 
 
-def admitted(lockstep: Lockstep, ticks: int = 60) -> int | None:
+def admission_tick(lockstep: Lockstep, ticks: int = 60) -> int | None:
     """Return the tick in which the driver is asked to admit the knee, or None."""
     for _ in range(ticks):
         if lockstep.plant.begin() == Plug(KNEE):
@@ -32,43 +32,45 @@ def admitted(lockstep: Lockstep, ticks: int = 60) -> int | None:
 
 
 def test_a_board_without_start_up_time_is_admitted_at_once() -> None:
-    assert admitted(pulled(STEADY)) == 10
+    assert admission_tick(replugged_plant(STEADY)) == 10
 
 
 def test_admission_is_delayed_by_start_up_time_and_jitter() -> None:
-    ticks = {admitted(pulled(SLOW, seed=seed)) for seed in range(60)}
+    ticks = {admission_tick(replugged_plant(SLOW, seed=seed)) for seed in range(60)}
     assert ticks == set(range(30, 36))
-    assert admitted(pulled(SLOW, seed=7)) == admitted(pulled(SLOW, seed=7))
+    assert admission_tick(replugged_plant(SLOW, seed=7)) == admission_tick(
+        replugged_plant(SLOW, seed=7)
+    )
 
 
 def test_repeated_plugs_during_start_up_admit_the_board_once() -> None:
-    lockstep = pulled(SLOW, (15, Plug(KNEE)), (20, Plug(KNEE)))
-    first = admitted(lockstep)
+    lockstep = replugged_plant(SLOW, (15, Plug(KNEE)), (20, Plug(KNEE)))
+    first = admission_tick(lockstep)
     assert first is not None
     assert 30 <= first <= 35
     list(lockstep.open())
     for board in lockstep.waiting_for:
         lockstep.remove(board, "died")
     lockstep.close()
-    assert admitted(lockstep) is None
+    assert admission_tick(lockstep) is None
 
 
 def test_an_unplug_during_start_up_cancels_the_admission() -> None:
-    assert admitted(pulled(SLOW, (15, Unplug(KNEE)))) is None
+    assert admission_tick(replugged_plant(SLOW, (15, Unplug(KNEE)))) is None
 
 
 def test_the_run_continues_during_start_up_and_records_ready() -> None:
-    lockstep = pulled(SLOW)
-    records = [play(lockstep) for _ in range(28)]
-    assert [record.tick for record in records if happened(record, "plug")] == [10]
-    assert lockstep.plant.start_up.under_way(KNEE)
-    assert lockstep.plant.agenda.expects_plug(KNEE)
+    lockstep = replugged_plant(SLOW)
+    records = [run_tick(lockstep) for _ in range(28)]
+    assert [record.tick for record in records if events_of(record, "plug")] == [10]
+    assert lockstep.plant.start_up.is_starting(KNEE)
+    assert lockstep.plant.command_queue.expects_plug(KNEE)
     assert all(not record.answers[KNEE] for record in records)
-    later = [play(lockstep) for _ in range(10)]
-    (ready,) = (record.tick for record in later if happened(record, "ready"))
+    later = [run_tick(lockstep) for _ in range(10)]
+    (ready,) = (record.tick for record in later if events_of(record, "ready"))
     assert 30 <= ready <= 35
 
 
 def test_the_initial_boards_have_no_start_up_time() -> None:
-    lockstep = plant(sensor_sheets=(EXACT,) * 3, clock_sheets=(SLOW,) * 3)
-    assert all(play(lockstep).answers)
+    lockstep = plant(sensor_specs=(EXACT,) * 3, clock_specs=(SLOW,) * 3)
+    assert all(run_tick(lockstep).answers)

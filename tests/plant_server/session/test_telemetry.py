@@ -12,12 +12,12 @@ from tests.plant_server.plant import (
     KNEE,
     OTHER_RUN,
     RUN,
-    finish,
-    happened,
-    opened,
+    events_of,
+    finish_tick,
+    open_tick,
     plant,
-    play,
     reply,
+    run_tick,
     torque_frame,
 )
 
@@ -27,11 +27,11 @@ PART = Fault(RUN, 1, 0, 2, 0, 1, "torque_nm answered nan, which is no finite num
 def test_counters_are_updated_one_per_tick() -> None:
     lockstep = plant()
     for tick in range(2 * len(COUNTERS)):
-        opened(lockstep)
+        open_tick(lockstep)
         index = tick % len(COUNTERS)
         frame = torque_frame(tick, board=KNEE)._replace(counter=index, counted=100 * tick + index)
         lockstep.answer(KNEE, encode(frame))
-        finish(lockstep)
+        finish_tick(lockstep)
     expected = [100 * tick + tick % len(COUNTERS) for tick in range(2 * len(COUNTERS))]
     assert lockstep.plant.telemetry.counters(KNEE) == Counters(*expected[len(COUNTERS) :])
     assert lockstep.plant.telemetry.counters(HIP) == Counters()
@@ -42,20 +42,20 @@ def test_counters_are_updated_one_per_tick() -> None:
 def test_a_failure_is_recorded_after_its_last_part() -> None:
     """It is an event of the tick of its last part. Retransmitted parts are ignored."""
     lockstep = plant()
-    opened(lockstep)
+    open_tick(lockstep)
     for part in range(3):
         assert lockstep.plant.telemetry.failures[KNEE] is None
         payload = encode(PART._replace(part=part, parts=3, text=f"line {part}\n"))
         reported = lockstep.report(KNEE, payload)
         assert (reported is not None) == (part == 2)
         assert lockstep.report(KNEE, payload) is None
-    record = finish(lockstep)
-    assert happened(record, "fault") == [[KNEE, 2, "line 0\nline 1\nline 2\n"]]
+    record = finish_tick(lockstep)
+    assert events_of(record, "fault") == [[KNEE, 2, "line 0\nline 1\nline 2\n"]]
     failure = lockstep.plant.telemetry.failures[KNEE]
     assert failure == (FaultCode.CONTROLLER_NO_TORQUE, "line 0\nline 1\nline 2\n")
     assert str(failure) == "fault 2 (controller no torque), line 0"
-    assert play(lockstep).events == ()
-    assert not lockstep.plant.refused
+    assert run_tick(lockstep).events == ()
+    assert not lockstep.plant.rejected
     lockstep.remove(KNEE, "unplugged")
     assert lockstep.plant.telemetry.failures[KNEE] is None
 
@@ -78,44 +78,44 @@ def test_a_failure_is_recorded_after_its_last_part() -> None:
 )
 def test_an_invalid_fault_report_is_rejected(changes: dict[str, Any], reason: Reason) -> None:
     lockstep = plant()
-    opened(lockstep)
+    open_tick(lockstep)
     assert lockstep.report(KNEE, encode(PART._replace(**changes))) is None
-    assert lockstep.plant.refused == {reason: 1}
-    assert lockstep.plant.telemetry.refused[KNEE] == {reason: 1}
+    assert lockstep.plant.rejected == {reason: 1}
+    assert lockstep.plant.telemetry.rejected[KNEE] == {reason: 1}
     assert lockstep.plant.telemetry.failures[KNEE] is None
-    assert happened(finish(lockstep), "fault") == []
+    assert events_of(finish_tick(lockstep), "fault") == []
 
 
 def test_a_report_with_a_missing_part_is_not_recorded() -> None:
     lockstep = plant()
-    opened(lockstep)
+    open_tick(lockstep)
     lockstep.report(KNEE, encode(PART._replace(part=1, parts=2)))
     assert lockstep.plant.telemetry.failures[KNEE] is None
     assert lockstep.report(KNEE, b"rubbish") is None
-    assert lockstep.plant.refused == {Reason.CORRUPT: 1}
+    assert lockstep.plant.rejected == {Reason.CORRUPT: 1}
 
 
 def test_a_report_for_a_joint_without_a_board_is_rejected() -> None:
-    lockstep = plant(here=(HIP,))
-    opened(lockstep)
+    lockstep = plant(present=(HIP,))
+    open_tick(lockstep)
     lockstep.report(KNEE, encode(PART._replace(incarnation=0)))
-    assert lockstep.plant.refused == {Reason.INCARNATION: 1}
+    assert lockstep.plant.rejected == {Reason.INCARNATION: 1}
 
 
 def test_a_joint_stays_undriven_if_its_new_board_fails_at_once() -> None:
     """S17: it stays braked until a board drives it. A later fault does not brake it again."""
     lockstep = plant(unattended=BRAKED)
-    play(lockstep)
+    run_tick(lockstep)
     lockstep.remove(KNEE, "unplugged")
-    play(lockstep)
+    run_tick(lockstep)
     lockstep.plant.admit(KNEE, 2)
     for state in (State.SYNCING, State.FAULT, State.FAULT):
-        opened(lockstep)
+        open_tick(lockstep)
         reply(lockstep, KNEE, 0.0, state)
-        finish(lockstep)
+        finish_tick(lockstep)
         (undriven,) = lockstep.plant.outcome(0.0).undriven
         assert (undriven.joint, undriven.has_board) == ("knee", True)
-    opened(lockstep)
+    open_tick(lockstep)
     reply(lockstep, HIP, 0.0, State.FAULT)
-    finish(lockstep)
+    finish_tick(lockstep)
     assert [joint.joint for joint in lockstep.plant.outcome(0.0).undriven] == []

@@ -16,7 +16,7 @@ from plant_server.session.termination import (
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import BoardFault, Departure, MidwayDeparture, Unplug
 from protocol.robot.states import FaultCode
-from tests.plant_server.plant import HIP, KNEE, opened, plant, play, reply
+from tests.plant_server.plant import HIP, KNEE, open_tick, plant, reply, run_tick
 
 JOINTS = ["ankle", "knee", "hip"]
 DEATH, FAILED = Death("knee", 150, "died"), Failed("hip", 7, 1, "NameError: no\nc.py:3")
@@ -86,12 +86,12 @@ def test_each_loss_gets_a_line_up_to_the_limit() -> None:
 
 def test_the_plant_lists_the_losses_of_completed_ticks_only() -> None:
     lockstep = plant(ticks=3)
-    opened(lockstep)
+    open_tick(lockstep)
     lockstep.remove(KNEE, "died")
     assert lockstep.plant.lost == BoardLosses([], [])
     for board in lockstep.waiting_for:
         reply(lockstep, board)
     lockstep.close()
     lockstep.remove(HIP, "unplugged")
-    play(lockstep)
+    run_tick(lockstep)
     assert lockstep.plant.lost == BoardLosses([Death("knee", 0, "died")], [])

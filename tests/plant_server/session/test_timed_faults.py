@@ -8,18 +8,18 @@ import pytest
 from plant_server.session.control import Control
 from plant_server.session.watch import PlantWatch
 from protocol.robot.events import LinkChange, LinkRepair, Plug, Push, Unplug, values_of
-from protocol.wire.control_requests import StopOrder, TimedOrder, encode_terminal_request
-from tests.plant_server.plant import JOINTS, KNEE, finish, opened, plant
+from protocol.wire.control_requests import StopOrder, TimedOrder, encode_control_request
+from tests.plant_server.plant import JOINTS, KNEE, finish_tick, open_tick, plant
 
 UP, DOWN = (0, 1), (1, 0)
 
 
-def controlled():
+def make_control():
     return Control(plant(), PlantWatch(list(JOINTS)))
 
 
 def send(control, order, *, may_command=True):
-    payload = encode_terminal_request(json.dumps(values_of(order)), control.driver.plant.tick)
+    payload = encode_control_request(json.dumps(values_of(order)), control.driver.plant.tick)
     return json.loads(decompress(control.answer(payload, may_command=may_command)))
 
 
@@ -33,13 +33,13 @@ def timed(command, ticks):
 
 def losses(orders, ticks=9, starts=None):
     """Send each order one tick before its key; return the loss on UP and DOWN from tick 1 on."""
-    control, rates = controlled(), []
+    control, rates = make_control(), []
     for tick in range(ticks + 1):
         control.timed_faults.before_tick()
-        opened(control.driver)
+        open_tick(control.driver)
         if tick + 1 in orders:
             assert send(control, orders[tick + 1])["tick"] == (starts or {}).get(tick + 1, tick + 1)
-        finish(control.driver)
+        finish_tick(control.driver)
         rates.append([control.driver.plant.roster.links[pair].loss for pair in (UP, DOWN)])
     return [list(column) for column in zip(*rates[1:], strict=True)]
 
@@ -82,8 +82,8 @@ def test_a_command_waits_so_that_durations_are_exact(orders, starts, expected):
 
 
 def test_a_timed_fault_avoids_ending_on_a_scheduled_event():
-    control = controlled()
-    control.driver.plant.agenda.add(4, Push(2, 1.0, 1))
+    control = make_control()
+    control.driver.plant.command_queue.add(4, Push(2, 1.0, 1))
     assert send(control, timed(loss(1), 3)) == {"tick": 2, "until_tick": 5}
 
 
@@ -93,26 +93,26 @@ def test_each_link_returns_to_its_own_value():
 
 
 def test_a_timed_unplug_schedules_a_plug_that_an_earlier_plug_cancels():
-    control = controlled()
+    control = make_control()
     server = control.driver.plant
     assert send(control, timed(Unplug(KNEE), 5)) == {"tick": 1, "until_tick": 6}
-    assert server.agenda.due(1) == Unplug(KNEE)
-    assert server.agenda.due(5) is None
-    assert server.agenda.holds(Plug(KNEE))
+    assert server.command_queue.due(1) == Unplug(KNEE)
+    assert server.command_queue.due(5) is None
+    assert server.command_queue.holds(Plug(KNEE))
     server.remove(KNEE, "unplugged", midway=False)
     assert send(control, Plug(KNEE)) == {"tick": 1}
-    assert [server.agenda.due(tick) for tick in (1, 6)] == [Plug(KNEE), None]
+    assert [server.command_queue.due(tick) for tick in (1, 6)] == [Plug(KNEE), None]
 
 
 @pytest.mark.parametrize("order", [timed(Push(2, 1.0, 1), 5), timed(loss(1), 0), TimedOrder(1, [])])
 def test_an_invalid_timed_order_schedules_nothing(order):
-    control = controlled()
+    control = make_control()
     assert "refused" in send(control, order)
-    assert control.driver.plant.agenda.due(100) is None
+    assert control.driver.plant.command_queue.due(100) is None
 
 
 def test_a_read_only_client_cannot_stop_the_run():
-    control = controlled()
+    control = make_control()
     assert "read-only" in send(control, StopOrder(), may_command=False)["refused"]
     assert not control.stop_requested
     assert send(control, StopOrder()) == {"tick": 0}

@@ -30,10 +30,12 @@ class Recording:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        self.desk = Enrolment(rig="robot", joints=JOINTS, near=in_line(2).near, digest=DIGEST)
+        self.enrolment = Enrolment(
+            rig="robot", joints=JOINTS, adjacency=in_line(2).adjacency, digest=DIGEST
+        )
         self.boot("ankle", 11)
         self.boot("knee", 12)
-        self.recorder = Recorder(SpoolWriter(path, load("paper")), self.desk)
+        self.recorder = Recorder(SpoolWriter(path, load("paper")), self.enrolment)
 
     def boot(self, joint: str, boot: int) -> None:
         fields: tuple[Any, ...] = (
@@ -50,12 +52,12 @@ class Recording:
             0.5,
             0.1,
         )
-        assert self.desk.decide(EnrolmentRequest(*fields)).reason == ""
+        assert self.enrolment.decide(EnrolmentRequest(*fields)).reason == ""
 
-    def keep(self, tick: int, *timings: tuple[int, Timing | bytes]) -> None:
+    def add_tick(self, tick: int, *timings: tuple[int, Timing | bytes]) -> None:
         zeros = (0.0, 0.0)
         record = TickRecord(tick, zeros, zeros, zeros, (b"", b""), ())
-        self.recorder.keep(record, TickWallTimes(1, (2, 3), 4))
+        self.recorder.add_tick(record, TickWallTimes(1, (2, 3), 4))
         self.recorder.write(self._payloads(timings))
 
     def end(self, tick: int, *timings: tuple[int, Timing | bytes]) -> Spool:
@@ -78,15 +80,15 @@ def recording(tmp_path: Path) -> Recording:
     return Recording(tmp_path / "run.spool")
 
 
-def refused(recording: Recording) -> dict[Reason, int]:
-    return dict(recording.recorder.refused)
+def rejections(recording: Recording) -> dict[Reason, int]:
+    return dict(recording.recorder.rejected)
 
 
 def test_reports_are_recorded_with_their_board(recording: Recording) -> None:
     later = FRAME._replace(tick=3)
-    recording.keep(2, (KNEE, FRAME), (ANKLE, FRAME))
-    recording.keep(3)
-    recording.keep(7, (KNEE, later))
+    recording.add_tick(2, (KNEE, FRAME), (ANKLE, FRAME))
+    recording.add_tick(3)
+    recording.add_tick(7, (KNEE, later))
     at_exit = FRAME._replace(tick=6)
     spool = recording.end(8, (KNEE, at_exit))
     assert spool.timings == [
@@ -105,7 +107,7 @@ def test_buffered_ticks_are_written_on_close(recording: Recording) -> None:
     zeros = (0.0, 0.0)
     for tick in (5, 6):
         record = TickRecord(tick, zeros, zeros, zeros, (b"", b""), ())
-        recording.recorder.keep(record, TickWallTimes(tick, (2, 3), 4))
+        recording.recorder.add_tick(record, TickWallTimes(tick, (2, 3), 4))
     spool = recording.end(7, (KNEE, FRAME._replace(tick=4)))
     assert [record.tick for record in spool.ticks] == [5, 6]
     assert [walls and walls.opened_ns for walls in spool.walls] == [5, 6]
@@ -114,8 +116,8 @@ def test_buffered_ticks_are_written_on_close(recording: Recording) -> None:
 
 def test_a_tick_can_be_reported_only_once(recording: Recording) -> None:
     """Duplicates and overlaps are rejected, so no sender can exceed the length of the run."""
-    recording.keep(9, (KNEE, FRAME), (KNEE, FRAME), (KNEE, FRAME._replace(tick=2)))
-    recording.keep(10, (KNEE, FRAME._replace(tick=-5)), (ANKLE, FRAME))
+    recording.add_tick(9, (KNEE, FRAME), (KNEE, FRAME), (KNEE, FRAME._replace(tick=2)))
+    recording.add_tick(10, (KNEE, FRAME._replace(tick=-5)), (ANKLE, FRAME))
     spool = recording.end(11)
     assert spool.timings == [(KNEE, FRAME), (ANKLE, FRAME)]
     assert spool.facts["reports_refused"] == {"tick": 3}
@@ -123,28 +125,28 @@ def test_a_tick_can_be_reported_only_once(recording: Recording) -> None:
 
 def test_a_report_of_future_ticks_is_rejected(recording: Recording) -> None:
     """The open tick is the latest that a board can have run."""
-    recording.keep(0, (KNEE, FRAME))
-    assert refused(recording) == {Reason.TICK: 1}
-    recording.keep(1, (KNEE, FRAME))
-    assert refused(recording) == {Reason.TICK: 1}
+    recording.add_tick(0, (KNEE, FRAME))
+    assert rejections(recording) == {Reason.TICK: 1}
+    recording.add_tick(1, (KNEE, FRAME))
+    assert rejections(recording) == {Reason.TICK: 1}
 
 
 def test_a_report_before_the_first_completed_tick_is_rejected(recording: Recording) -> None:
     premature = recording._payloads(((KNEE, FRAME._replace(ticks=(ENTRY,))),))
     recording.recorder.write(premature)
-    assert refused(recording) == {Reason.TICK: 1}
+    assert rejections(recording) == {Reason.TICK: 1}
 
 
 def test_reports_of_a_replaced_incarnation_are_rejected(
     recording: Recording,
 ) -> None:
-    recording.keep(2, (KNEE, FRAME))
-    recording.desk.gone(KNEE, 12)
+    recording.add_tick(2, (KNEE, FRAME))
+    recording.enrolment.release(KNEE, 12)
     recording.boot("knee", 13)
     new = FRAME._replace(incarnation=2, tick=5)
-    recording.keep(9, (KNEE, FRAME._replace(tick=3)), (KNEE, new))
+    recording.add_tick(9, (KNEE, FRAME._replace(tick=3)), (KNEE, new))
     assert recording.end(10).timings == [(KNEE, FRAME), (KNEE, new)]
-    assert refused(recording) == {Reason.INCARNATION: 1}
+    assert rejections(recording) == {Reason.INCARNATION: 1}
 
 
 @pytest.mark.parametrize(
@@ -171,7 +173,7 @@ def test_reports_of_a_replaced_incarnation_are_rejected(
 def test_an_invalid_report_is_counted_and_not_recorded(
     recording: Recording, frame: Timing | bytes, reason: Reason
 ) -> None:
-    recording.keep(9, (KNEE, frame), (ANKLE, FRAME))
+    recording.add_tick(9, (KNEE, frame), (ANKLE, FRAME))
     spool = recording.end(10)
     assert spool.timings == [(ANKLE, FRAME)]
-    assert recording.recorder.refused == Counter({reason: 1})
+    assert recording.recorder.rejected == Counter({reason: 1})

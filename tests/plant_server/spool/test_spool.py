@@ -81,7 +81,7 @@ def eventually(condition: Callable[[], object]) -> None:
 
 
 @contextmanager
-def a_small_disk(path: Path, more_bytes: int) -> Iterator[None]:
+def file_size_limit(path: Path, more_bytes: int) -> Iterator[None]:
     """Limit every file of this process to the current size of `path` plus `more_bytes`."""
     before = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (path.stat().st_size + more_bytes, before[1]))
@@ -98,7 +98,7 @@ def test_records_survive_a_round_trip(
     """Values and types are preserved exactly for any chunk size."""
     monkeypatch.setattr(spool, "CHUNK_BYTES", chunk_bytes)
     ticks = records(50)
-    assert write(tmp_path / "run", ticks).trouble is None
+    assert write(tmp_path / "run", ticks).error is None
     loaded = read_spool(tmp_path / "run")
     assert loaded.scenario == SCENARIO
     assert loaded.ticks == ticks
@@ -129,8 +129,8 @@ def test_the_realtime_record_of_the_plant_is_distinct_from_those_of_boards(tmp_p
     """`PLANT` differs from every valid board index."""
     assert PLANT not in range(BOARDS_MAX)
     with SpoolWriter(tmp_path / "run", SCENARIO) as writer:
-        writer.keep_realtime(1, b"a trace")
-        writer.keep_realtime(PLANT, {"periods": 3.0})
+        writer.add_realtime(1, b"a trace")
+        writer.add_realtime(PLANT, {"periods": 3.0})
     assert read_spool(tmp_path / "run").realtime == ((1, b"a trace"), (PLANT, {"periods": 3.0}))
 
 
@@ -258,20 +258,20 @@ def test_a_full_disk_is_logged_once_and_never_raises(
     """The control loop continues, and the data written before the error can be read."""
     monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
     path, logged, ticks = tmp_path / "run", list[str](), records(200)
-    writer = SpoolWriter(path, SCENARIO, tell=logged.append)
+    writer = SpoolWriter(path, SCENARIO, log=logged.append)
     for tick in ticks[:10]:
         writer.append(tick, None)
     eventually(lambda: path.stat().st_size)
-    with a_small_disk(path, 2000):
+    with file_size_limit(path, 2000):
         for tick in ticks[10:100]:
             writer.append(tick, None)
-        eventually(lambda: writer.trouble)
-    first = writer.trouble
+        eventually(lambda: writer.error)
+    first = writer.error
     for tick in ticks[100:]:
         writer.append(tick, None)
     writer.close(OUTCOME)
     assert logged == ["recording stopped at tick 98: File too large; the run continues"]
-    assert writer.trouble is first
+    assert writer.error is first
     loaded = read_spool(path)
     assert len(loaded.ticks) > 0
     assert loaded.ticks == ticks[: len(loaded.ticks)]
@@ -283,11 +283,11 @@ def test_a_full_disk_is_logged_on_close_if_no_chunk_was_written(
 ) -> None:
     monkeypatch.setattr(chunks, "WRITE_EVERY_S", 1e6)
     path, logged = tmp_path / "run", list[str]()
-    writer = SpoolWriter(path, SCENARIO, tell=logged.append)
+    writer = SpoolWriter(path, SCENARIO, log=logged.append)
     for tick in records(3):
         writer.append(tick, None)
-    assert writer.trouble is None
-    with a_small_disk(path, 10):
+    assert writer.error is None
+    with file_size_limit(path, 10):
         writer.close(OUTCOME)
     assert logged == ["recording is incomplete: File too large"]
 
@@ -335,14 +335,14 @@ def test_a_disk_that_is_far_too_slow_ends_the_recording(
     monkeypatch.setattr(chunks, "BACKLOG_BYTES_MAX", 5000)
     monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 0.01)
     logged: list[str] = []
-    writer = SpoolWriter(tmp_path / "run", SCENARIO, tell=logged.append)
+    writer = SpoolWriter(tmp_path / "run", SCENARIO, log=logged.append)
     writer.append(records(5)[0], None)
     for tick in records(300):
         writer.append(tick, None)
     writer.close(OUTCOME)
     slow_disk.done.set()
-    assert writer.trouble is not None
-    assert writer.trouble.errno == errno.EAGAIN
+    assert writer.error is not None
+    assert writer.error.errno == errno.EAGAIN
     assert len(logged) == 1
     assert logged[0].startswith("recording stopped at tick ")
     assert logged[0].endswith(": the disk is too slow; the run continues")
@@ -353,7 +353,7 @@ def test_closing_times_out_on_a_slow_disk(
 ) -> None:
     monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 0.01)
     logged: list[str] = []
-    writer = SpoolWriter(tmp_path / "run", SCENARIO, tell=logged.append)
+    writer = SpoolWriter(tmp_path / "run", SCENARIO, log=logged.append)
     writer.close(OUTCOME)
     assert logged == ["recording is incomplete: the disk is too slow"]
     assert slow_disk.reached.wait(30.0)
@@ -374,7 +374,7 @@ def test_wall_times_timings_and_facts_are_read_back(tmp_path: Path) -> None:
     with SpoolWriter(tmp_path / "run", SCENARIO, facts) as writer:
         for tick, wall in zip(ticks, walls, strict=True):
             writer.append(tick, wall)
-            writer.keep_report(tick.tick % 3, encode(frame._replace(tick=tick.tick)))
+            writer.add_report(tick.tick % 3, encode(frame._replace(tick=tick.tick)))
         writer.note({"mode": "processes"})
         writer.close(OUTCOME)
     loaded = read_spool(tmp_path / "run")

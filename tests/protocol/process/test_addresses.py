@@ -5,21 +5,21 @@ import socket
 import pytest
 
 from protocol.process.addresses import (
-    address_trouble,
+    address_problem,
     addresses,
     is_free,
-    name_trouble,
-    network_trouble,
+    listen_problem,
+    name_problem,
 )
 
-ELSEWHERE = "192.0.2.1"
+NON_LOCAL_HOST = "192.0.2.1"
 """An address of TEST-NET-1 (RFC 5737), which no machine has."""
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "localhost"])
 def test_loopback_address_is_usable(host: str) -> None:
-    assert address_trouble(host) is None
-    assert name_trouble(host) is None
+    assert address_problem(host) is None
+    assert name_problem(host) is None
 
 
 @pytest.mark.parametrize("host", ["::1", "[::1]"])
@@ -31,16 +31,18 @@ def test_ipv6_address_resolves_with_and_without_brackets(host: str) -> None:
 @pytest.mark.parametrize("host", ["nohost.invalid", "a" * 64, "x..y"])
 def test_error_names_the_unresolvable_host(host: str) -> None:
     """RFC 6761 reserves the first name, and the others are malformed."""
-    for problem in (name_trouble(host), address_trouble(host)):
+    for problem in (name_problem(host), address_problem(host)):
         assert problem is not None
         assert problem.startswith(f"{host}: ")
 
 
 def test_non_local_address_is_reported() -> None:
-    assert name_trouble(ELSEWHERE) is None
-    expected = f"{ELSEWHERE} is not an address of this machine; set rig.host to a local address"
-    assert address_trouble(ELSEWHERE) == expected
-    assert network_trouble(ELSEWHERE, 17_700, "os error 99 at /build/tcp.rs") == expected
+    assert name_problem(NON_LOCAL_HOST) is None
+    expected = (
+        f"{NON_LOCAL_HOST} is not an address of this machine; set rig.host to a local address"
+    )
+    assert address_problem(NON_LOCAL_HOST) == expected
+    assert listen_problem(NON_LOCAL_HOST, 17_700, "os error 99 at /build/tcp.rs") == expected
 
 
 def test_port_is_free_only_without_a_listener() -> None:
@@ -52,5 +54,5 @@ def test_port_is_free_only_without_a_listener() -> None:
 
 
 def test_zenoh_error_is_shown_without_its_source_location() -> None:
-    line = network_trouble("127.0.0.1", 17_700, "it is tired at /build/tcp.rs:61.")
+    line = listen_problem("127.0.0.1", 17_700, "it is tired at /build/tcp.rs:61.")
     assert line == "cannot listen at 127.0.0.1:17700: it is tired"

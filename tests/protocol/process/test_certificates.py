@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from decmesh.launch.certificates import certificates, holders
-from protocol.process.certificates import own_trouble, pem_file
+from protocol.process.certificates import local_certificate_problem, pem_file
 
 NOW = datetime.now(UTC)
 
@@ -23,7 +23,9 @@ def write_keys(folder: Path, *, now: datetime = NOW) -> Path:
 def test_certificate_tolerates_hours_of_clock_offset(tmp_path: Path) -> None:
     for hours in (-12, 0, 12):
         folder = write_keys(tmp_path / f"{hours}", now=NOW + timedelta(hours=hours))
-        assert all(own_trouble(str(folder), role) is None for role in holders(["knee"]))
+        assert all(
+            local_certificate_problem(str(folder), role) is None for role in holders(["knee"])
+        )
 
 
 @pytest.mark.parametrize(
@@ -34,24 +36,28 @@ def test_certificate_outside_its_validity_period_is_reported(
     age_days: int, message: str, tmp_path: Path
 ) -> None:
     folder = write_keys(tmp_path / "keys", now=NOW - timedelta(days=age_days))
-    problem = own_trouble(str(folder), "knee")
+    problem = local_certificate_problem(str(folder), "knee")
     assert problem is not None
     assert problem.startswith(f"{folder}/knee.pem: {message}")
 
 
 def test_error_names_the_missing_file(tmp_path: Path) -> None:
     folder = write_keys(tmp_path / "keys")
-    assert str(own_trouble(str(folder), "hip")).startswith(f"{folder}/hip.pem: no such file; copy")
+    assert str(local_certificate_problem(str(folder), "hip")).startswith(
+        f"{folder}/hip.pem: no such file; copy"
+    )
     (folder / "ca.pem").unlink()
-    assert str(own_trouble(str(folder), "knee")).startswith(f"{folder}/ca.pem: no such file; copy")
+    assert str(local_certificate_problem(str(folder), "knee")).startswith(
+        f"{folder}/ca.pem: no such file; copy"
+    )
 
 
 def test_certificate_of_another_robot_or_joint_is_rejected(tmp_path: Path) -> None:
     folder, other = write_keys(tmp_path / "keys"), write_keys(tmp_path / "other")
     (folder / "hip.pem").write_bytes((folder / "knee.pem").read_bytes())
-    assert "for knee, not for hip; " in str(own_trouble(str(folder), "hip"))
+    assert "for knee, not for hip; " in str(local_certificate_problem(str(folder), "hip"))
     (folder / "knee.pem").write_bytes((other / "knee.pem").read_bytes())
-    assert "decmesh keys" in str(own_trouble(str(folder), "knee"))
+    assert "decmesh keys" in str(local_certificate_problem(str(folder), "knee"))
 
 
 @pytest.mark.parametrize("content", [b"", b"rubbish", b"-----BEGIN CERTIFICATE-----\n"])
@@ -59,5 +65,5 @@ def test_malformed_certificate_gives_a_one_line_error(content: bytes, tmp_path: 
     for name in ("knee", "ca"):
         folder = write_keys(tmp_path / name)
         pem_file(str(folder), name).write_bytes(content)
-        (line,) = str(own_trouble(str(folder), "knee")).splitlines()
+        (line,) = str(local_certificate_problem(str(folder), "knee")).splitlines()
         assert line.startswith(f"{folder}/")

@@ -9,14 +9,14 @@ from typing import Any
 import pytest
 
 from protocol.process.credentials import (
-    forget_credentials,
+    delete_credentials,
+    with_client_credentials,
     with_credentials,
-    with_terminal_credentials,
 )
 from protocol.process.rig_folder import rig_folder
 from protocol.robot.scenario import Security
-from protocol.wire.access import plant_access, terminal_access
-from protocol.wire.wiring import Rig, plant_session, terminal_session
+from protocol.wire.access import client_access, plant_access
+from protocol.wire.wiring import Rig, client_session, plant_session
 
 RIG = Rig("robot", "127.0.0.1", 17_700, 3, security=Security.SECRET)
 
@@ -28,15 +28,13 @@ def runtime_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "decmesh"
 
 
-def plants(rig: Rig = RIG) -> dict[str, Any]:
+def plant_config(rig: Rig = RIG) -> dict[str, Any]:
     """Return the plant's session configuration with credentials."""
     return with_credentials(plant_session(rig), rig, plant_access(rig.name, ["knee"]))
 
 
-def terminals(rig: Rig = RIG) -> dict[str, Any]:
-    return with_terminal_credentials(
-        terminal_session(rig), rig, terminal_access(rig.name, "operator")
-    )
+def client_config(rig: Rig = RIG) -> dict[str, Any]:
+    return with_client_credentials(client_session(rig), rig, client_access(rig.name, "operator"))
 
 
 def password(session: dict[str, Any]) -> str:
@@ -50,22 +48,22 @@ def password(session: dict[str, Any]) -> str:
 
 def test_concurrent_processes_get_the_same_secret() -> None:
     with ThreadPoolExecutor(16) as processes:
-        sessions = list(processes.map(lambda _: plants(), range(64)))
+        sessions = list(processes.map(lambda _: plant_config(), range(64)))
     assert len(set(map(password, sessions))) == 1
-    assert password(terminals()) == password(sessions[0])
+    assert password(client_config()) == password(sessions[0])
 
 
 def test_next_run_and_other_robots_get_different_secrets() -> None:
-    first = password(plants())
+    first = password(plant_config())
     other_rig = RIG._replace(base_port=17_732)
-    assert password(plants(other_rig)) != first
-    forget_credentials(RIG)
-    assert password(plants()) != first
+    assert password(plant_config(other_rig)) != first
+    delete_credentials(RIG)
+    assert password(plant_config()) != first
 
 
 def test_secret_is_readable_only_by_its_owner(runtime_folder: Path) -> None:
     runtime_folder.mkdir(mode=0o755)
-    plants()
+    plant_config()
     (file,) = runtime_folder.iterdir()
     assert stat.S_IMODE(file.stat().st_mode) == 0o600
     assert stat.S_IMODE(runtime_folder.stat().st_mode) == 0o700
@@ -75,22 +73,22 @@ def test_symlinked_rig_folder_is_rejected(runtime_folder: Path, tmp_path: Path) 
     (tmp_path / "elsewhere").mkdir()
     runtime_folder.symlink_to(tmp_path / "elsewhere")
     with pytest.raises(PermissionError, match="symbolic link"):
-        plants()
+        plant_config()
 
 
 def test_open_robot_has_no_secret() -> None:
     open_rig = RIG._replace(security=Security.OPEN)
-    assert plants(open_rig) == plant_session(open_rig)
-    assert terminals(open_rig) == terminal_session(open_rig)
+    assert plant_config(open_rig) == plant_session(open_rig)
+    assert client_config(open_rig) == client_session(open_rig)
     assert not list(rig_folder().iterdir())
 
 
 def test_client_does_not_create_a_secret() -> None:
-    assert terminals() == terminal_session(RIG)
+    assert client_config() == client_session(RIG)
     assert not list(rig_folder().iterdir())
 
 
 def test_secret_changes_only_the_auth_section() -> None:
-    session = json.loads(json.dumps(plants()))
+    session = json.loads(json.dumps(plant_config()))
     del session["transport"]["auth"]
     assert session == plant_session(RIG)

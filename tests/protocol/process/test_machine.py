@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from protocol.process import machine
-from protocol.process.machine import EffortMeter, clock_id
+from protocol.process.machine import UsageMeter, clock_id
 
 
 def test_processes_on_one_machine_share_the_clock_id() -> None:
@@ -31,10 +31,10 @@ def test_clock_id_depends_on_the_boot_and_is_0_if_unknown(
 
 
 def test_resource_usage_is_monotonic() -> None:
-    before = EffortMeter().read()
+    before = UsageMeter().read()
     waste = [bytes(1 << 20) for _ in range(8)]
     number = 3**400_000
-    after = EffortMeter().read()
+    after = UsageMeter().read()
     assert number
     assert waste
     assert after.cpu_us > before.cpu_us
@@ -45,14 +45,14 @@ def test_resource_usage_is_monotonic() -> None:
 def test_peak_memory_excludes_the_parent_process() -> None:
     """A child's `ru_maxrss` starts at its parent's resident size."""
     waste = bytes(1 << 28)
-    code = "from protocol.process.machine import *; print(EffortMeter().read().memory_kb)"
+    code = "from protocol.process.machine import *; print(UsageMeter().read().memory_kb)"
     child = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert len(waste) // 1024 > int(child.stdout) > 1000
 
 
-LOOKS = """
-from protocol.process.machine import MEMORY_EVERY, EffortMeter
-meter = EffortMeter()
+MEMORY_PROGRAM = """
+from protocol.process.machine import MEMORY_EVERY, UsageMeter
+meter = UsageMeter()
 before = meter.read().memory_kb
 waste = b"x" * (64 << 20)
 print(before, *[meter.read().memory_kb for _ in range(MEMORY_EVERY)])
@@ -62,7 +62,7 @@ print(before, *[meter.read().memory_kb for _ in range(MEMORY_EVERY)])
 def test_memory_is_sampled_periodically() -> None:
     """Uses a subprocess, because earlier tests may have raised this one's peak memory."""
     child = subprocess.run(
-        [sys.executable, "-c", LOOKS], capture_output=True, text=True, check=True
+        [sys.executable, "-c", MEMORY_PROGRAM], capture_output=True, text=True, check=True
     )
     before, *later = map(int, child.stdout.split())
     assert later[0] == before < later[-1]

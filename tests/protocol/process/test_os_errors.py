@@ -11,19 +11,19 @@ from pathlib import Path
 import pytest
 
 from protocol.process.exit_codes import ExitCode
-from protocol.process.os_errors import allow_descriptors, system_trouble
+from protocol.process.os_errors import allow_descriptors, classify_system_error
 from protocol.process.streams import OutputError, child_environment
 
 PROCESS = """
 import sys
-from protocol.process.os_errors import run_at_edge
+from protocol.process.os_errors import run_main
 from protocol.process.streams import write_utf8
 
 def main():
     {body}
     return {code}
 
-run_at_edge(main, output_is_result={result})
+run_main(main, output_is_result={result})
 """
 ROOT = Path(__file__).parents[3]
 
@@ -74,7 +74,7 @@ def shell(script: str, body: str, *, result: bool = True) -> subprocess.Complete
 def test_system_error_maps_to_one_line_and_an_exit_code(
     error: BaseException, code: ExitCode, message: str
 ) -> None:
-    classified = system_trouble(error)
+    classified = classify_system_error(error)
     assert classified is not None
     assert classified[0] == code
     assert message in classified[1]
@@ -83,7 +83,7 @@ def test_system_error_maps_to_one_line_and_an_exit_code(
 
 @pytest.mark.parametrize("error", [RuntimeError("of ours"), ValueError(), AssertionError()])
 def test_other_errors_keep_their_traceback(error: Exception) -> None:
-    assert system_trouble(error) is None
+    assert classify_system_error(error) is None
 
 
 @pytest.mark.parametrize(
@@ -152,7 +152,7 @@ def test_closed_standard_descriptor_is_not_reused() -> None:
     assert finished.returncode == 3
 
 
-RUDE = """
+MISBEHAVING_CONTROLLER = """
     import atexit, os, threading, time
     threading.Thread(target=lambda: time.sleep(600)).start()
     atexit.register(lambda: 1 / 0)
@@ -163,8 +163,8 @@ RUDE = """
     print("on the way", file=sys.stderr)
     {more}
 """
-RUN_AMONG = (
-    "from protocol.process.os_errors import run_among_controllers; run_among_controllers(main)"
+RUN_WITH_HARD_EXIT = (
+    "from protocol.process.os_errors import run_main_with_hard_exit; run_main_with_hard_exit(main)"
 )
 
 
@@ -176,8 +176,8 @@ def test_misbehaving_controller_does_not_block_the_exit(
     extra_code: str, code: int, error: str
 ) -> None:
     """The controller starts a thread, registers an exit handler and closes a stream."""
-    process = command(RUDE.format(more=extra_code), result=False)
-    process[-1] = process[-1].replace("run_at_edge(main, output_is_result=False)", RUN_AMONG)
+    process = command(MISBEHAVING_CONTROLLER.format(more=extra_code), result=False)
+    process[-1] = process[-1].replace("run_main(main, output_is_result=False)", RUN_WITH_HARD_EXIT)
     finished = subprocess.run(
         process,
         env={**os.environ, "PYTHONPATH": str(ROOT)},
@@ -192,7 +192,7 @@ def test_misbehaving_controller_does_not_block_the_exit(
 
 
 def test_reserving_stdout_redirects_other_output_to_stderr() -> None:
-    body = "from protocol.process.streams import output_apart\n    own = output_apart()\n"
+    body = "from protocol.process.streams import reserve_stdout\n    own = reserve_stdout()\n"
     body += "    print('theirs'); import os; os.system('echo program'); print('ours', file=own)"
     finished = shell('"$@"', body)
     assert (finished.stdout, sorted(finished.stderr.split())) == ("ours\n", ["program", "theirs"])

@@ -8,7 +8,7 @@ import pytest
 
 from protocol.process.streams import one_line, printable, printable_json
 
-SAYS = """
+PRINT_PROGRAM = """
 import sys
 from protocol.process.streams import guard_streams
 guard_streams(output_is_result=True)
@@ -50,7 +50,7 @@ def test_only_control_characters_are_replaced(text: str, expected: str) -> None:
 
 @pytest.mark.parametrize("extra_code", ["", RICH.format(text=HOSTILE)])
 def test_every_way_of_writing_escapes_control_characters(extra_code: str) -> None:
-    script = SAYS.format(text=HOSTILE, more=extra_code)
+    script = PRINT_PROGRAM.format(text=HOSTILE, more=extra_code)
     process = subprocess.run([sys.executable, "-c", script], capture_output=True, check=True)
     output = (process.stdout + process.stderr).decode()
     for character in "\x07\x9b\r\u202e\x7f":

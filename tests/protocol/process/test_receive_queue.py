@@ -11,7 +11,7 @@ import pytest
 from protocol.process.receive_queue import (
     BACKLOG_MAX,
     EVENTS_MAX,
-    LOOK_S,
+    POLL_S,
     SAMPLES_MAX,
     ReceiveQueue,
 )
@@ -20,17 +20,17 @@ Sample = str
 FLOOD = 50_000
 
 
-def could_use(sample: Any) -> Hashable | None:
+def sample_key(sample: Any) -> Hashable | None:
     """Return the board of a sample such as "knee 7", or None for "rubbish"."""
     board, _, _ = sample.partition(" ")
     return None if board == "rubbish" else board
 
 
-def intake() -> ReceiveQueue:
-    return ReceiveQueue(could_use)
+def new_queue() -> ReceiveQueue:
+    return ReceiveQueue(sample_key)
 
 
-def rest(queue: ReceiveQueue) -> list[Any]:
+def drain(queue: ReceiveQueue) -> list[Any]:
     items = []
     while not queue.empty():
         items.append(queue.get(timeout=0.0))
@@ -39,7 +39,7 @@ def rest(queue: ReceiveQueue) -> list[Any]:
 
 def test_very_short_timeout_does_not_hang() -> None:
     """A hang would make a board miss its neighbour's frame, or stall a paced plant."""
-    queue = intake()
+    queue = new_queue()
     rescue = Timer(60.0, queue.put, ["get hung"])
     rescue.start()
     try:
@@ -54,63 +54,63 @@ def test_very_short_timeout_does_not_hang() -> None:
 
 
 def test_items_are_returned_in_arrival_order() -> None:
-    queue = intake()
+    queue = new_queue()
     queue.put("knee 1")
-    queue.leave("hip", (1, "fault"))
+    queue.put_event("hip", (1, "fault"))
     queue.put("hip 1")
-    queue.leave("terminal", (2, "status"), query=True)
-    assert rest(queue) == ["knee 1", (1, "fault"), "hip 1", (2, "status")]
+    queue.put_event("terminal", (2, "status"), query=True)
+    assert drain(queue) == ["knee 1", (1, "fault"), "hip 1", (2, "status")]
     with pytest.raises(Empty):
         queue.get(timeout=0.0)
 
 
 def test_event_limit_applies_per_origin() -> None:
-    queue = intake()
+    queue = new_queue()
     for i in range(FLOOD):
-        queue.leave("hip", (1, i))
-    queue.leave("knee", (1, "died"))
+        queue.put_event("hip", (1, i))
+    queue.put_event("knee", (1, "died"))
     for i in range(10):
-        queue.leave("joint", (2, i), most=4)
+        queue.put_event("joint", (2, i), limit=4)
     assert len(queue) == EVENTS_MAX + 1 + 4
-    assert queue.left_out == {"hip": FLOOD - EVENTS_MAX, "joint": 6}
-    assert (1, "died") in rest(queue)
-    queue.leave("hip", (1, "again"))
-    assert rest(queue) == [(1, "again")], "consumed events free the origin's quota"
+    assert queue.dropped == {"hip": FLOOD - EVENTS_MAX, "joint": 6}
+    assert (1, "died") in drain(queue)
+    queue.put_event("hip", (1, "again"))
+    assert drain(queue) == [(1, "again")], "consumed events free the origin's quota"
 
 
 def test_flood_does_not_displace_a_usable_sample() -> None:
     """Invalid samples surround it, and events keep their order."""
-    queue = intake()
+    queue = new_queue()
     for i in range(FLOOD):
         queue.put("rubbish")
         if i % 1000 == 0:
             queue.put(f"hip {i}")
         if i == FLOOD // 2:
             queue.put("knee 7")
-            queue.leave("knee", (1, "fault"))
+            queue.put_event("knee", (1, "fault"))
             queue.put("ankle 7")
     first = queue.get()
     assert len(queue) < 3 + SAMPLES_MAX
-    items = [first, *rest(queue)]
+    items = [first, *drain(queue)]
     index = items.index("knee 7")
     assert items[index : index + 3] == ["knee 7", (1, "fault"), "ankle 7"]
     hips = [item for item in items if str(item).startswith("hip")]
     assert hips == [f"hip {i}" for i in range(0, FLOOD, 1000)][-SAMPLES_MAX:]
-    assert queue.left_out["samples"] == FLOOD + FLOOD // 1000 - SAMPLES_MAX
+    assert queue.dropped["samples"] == FLOOD + FLOOD // 1000 - SAMPLES_MAX
 
 
 def test_short_backlog_is_not_filtered() -> None:
-    queue = intake()
+    queue = new_queue()
     for _ in range(BACKLOG_MAX):
         queue.put("rubbish")
-    assert len(rest(queue)) == BACKLOG_MAX
+    assert len(drain(queue)) == BACKLOG_MAX
 
 
 def test_queries_do_not_starve_ticks() -> None:
     """One query is served per tick, and the rest when the queue is idle."""
-    queue = intake()
+    queue = new_queue()
     for i in range(10):
-        queue.leave(i, (2, i), query=True)
+        queue.put_event(i, (2, i), query=True)
     for tick in range(3):
         queue.put(f"knee {tick}")
         queue.put(f"hip {tick}")
@@ -121,13 +121,13 @@ def test_queries_do_not_starve_ticks() -> None:
             queue.get(timeout=0.0)
     assert queue.get(timeout=1.0) == (2, 3), "an idle queue serves another query"
     queue.close_tick()
-    assert rest(queue) == [(2, i) for i in range(4, 10)]
+    assert drain(queue) == [(2, i) for i in range(4, 10)]
 
 
 @pytest.mark.slow
 def test_unread_queue_stays_bounded() -> None:
     """The main thread is blocked while samples keep arriving."""
-    queue, timer = intake(), Event()
+    queue, timer = new_queue(), Event()
     with queue.watched():
         deadline_s = time.monotonic() + 30.0
         for round_ in range(20):
@@ -138,5 +138,5 @@ def test_unread_queue_stays_bounded() -> None:
                 assert time.monotonic() < deadline_s, (
                     "the background thread did not filter the queue"
                 )
-                timer.wait(LOOK_S / 4)
-    assert f"knee {round_}" in rest(queue)
+                timer.wait(POLL_S / 4)
+    assert f"knee {round_}" in drain(queue)

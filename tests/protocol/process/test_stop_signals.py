@@ -9,7 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from protocol.process.stop_signals import STOPS, StoppedError, signals_deferred, stop_on_signals
+from protocol.process.stop_signals import (
+    STOP_SIGNALS,
+    StoppedError,
+    signals_deferred,
+    stop_on_signals,
+)
 
 STUCK_ONCE = """
 import sys, threading
@@ -43,16 +48,16 @@ except StoppedError:
 
 @pytest.fixture(autouse=True)
 def handlers() -> Iterator[None]:
-    before, hook = [signal.getsignal(number) for number in STOPS], sys.unraisablehook
+    before, hook = [signal.getsignal(number) for number in STOP_SIGNALS], sys.unraisablehook
     signal.signal(signal.SIGHUP, signal.SIG_DFL)  # The test run may have inherited SIG_IGN.
     stop_on_signals()
     yield
-    for number, handler in zip(STOPS, before, strict=True):
+    for number, handler in zip(STOP_SIGNALS, before, strict=True):
         signal.signal(number, handler)
     sys.unraisablehook = hook
 
 
-@pytest.mark.parametrize("number", STOPS)
+@pytest.mark.parametrize("number", STOP_SIGNALS)
 def test_the_first_signal_stops_and_later_ones_do_nothing(number: signal.Signals) -> None:
     with pytest.raises(StoppedError):
         signal.raise_signal(number)

@@ -5,7 +5,15 @@ from math import isclose
 
 import pytest
 
-from protocol.robot.body_changes import Load, LoadError, Swap, heard_of, loaded, refitted, said_of
+from protocol.robot.body_changes import (
+    Load,
+    LoadError,
+    Swap,
+    apply_body_command,
+    apply_load,
+    restore_com_forward,
+    segment_values,
+)
 from protocol.robot.hardware import Segment
 
 TRUNK = Segment(30.0, 0.5, 0.25, 30.0 * 0.5**2 / 12.0)
@@ -27,14 +35,14 @@ def test_load_adds_its_moments_and_removal_restores_the_segment(seed: int) -> No
         rng.choice((0.0, rng.uniform(-0.2, 0.2))),
     )
     added = Load(0, rng.uniform(0.1, 60.0), rng.uniform(0.0, 0.8), rng.uniform(0.0, 2.0))
-    combined = loaded(segment, added)
+    combined = apply_load(segment, added)
     load_kg_m2 = added.inertia_kg_m2 + added.mass_kg * added.at_m**2
     assert combined.length_m == segment.length_m
     assert isclose(combined.mass_kg, segment.mass_kg + added.mass_kg)
     moment_kg_m = segment.mass_kg * segment.com_m + added.mass_kg * added.at_m
     assert isclose(combined.mass_kg * combined.com_m, moment_kg_m)
     assert isclose(second_moment_kg_m2(combined), second_moment_kg_m2(segment) + load_kg_m2)
-    received = heard_of(Segment(*said_of(combined)), segment)
+    received = restore_com_forward(Segment(*segment_values(combined)), segment)
     assert isclose(received.com_forward_m, combined.com_forward_m), (
         "the receiver restores the offset"
     )
@@ -42,7 +50,7 @@ def test_load_adds_its_moments_and_removal_restores_the_segment(seed: int) -> No
         combined.mass_kg * combined.com_forward_m, segment.mass_kg * segment.com_forward_m
     )
     removed = Load(0, -added.mass_kg, added.at_m, added.inertia_kg_m2)
-    restored = loaded(combined, removed)
+    restored = apply_load(combined, removed)
     assert isclose(restored.mass_kg, segment.mass_kg, rel_tol=1e-12)
     assert isclose(restored.com_m, segment.com_m, rel_tol=1e-9)
     assert isclose(restored.inertia_kg_m2, segment.inertia_kg_m2, rel_tol=1e-9, abs_tol=1e-9)
@@ -52,8 +60,8 @@ def test_load_can_be_removed_from_a_point_mass() -> None:
     """A slightly negative inertia from rounding becomes 0."""
     point = Segment(3.1, 0.5, 0.3, 0.0)
     for mass_kg in (0.7, 1.1, 12.3):
-        combined = loaded(point, Load(0, mass_kg, 0.17, 0.0))
-        assert loaded(combined, Load(0, -mass_kg, 0.17, 0.0)).inertia_kg_m2 < 1e-12
+        combined = apply_load(point, Load(0, mass_kg, 0.17, 0.0))
+        assert apply_load(combined, Load(0, -mass_kg, 0.17, 0.0)).inertia_kg_m2 < 1e-12
 
 
 @pytest.mark.parametrize(
@@ -67,18 +75,18 @@ def test_load_can_be_removed_from_a_point_mass() -> None:
 )
 def test_removing_absent_mass_is_rejected(load: Load, message: str) -> None:
     with pytest.raises(LoadError, match=message):
-        loaded(TRUNK, load)
+        apply_load(TRUNK, load)
 
 
 def test_segment_with_off_axis_mass_cannot_be_swapped() -> None:
     """The swap command cannot describe an off-axis centre of mass."""
     with pytest.raises(LoadError, match="off its axis"):
-        refitted([Segment(30.0, 0.5, 0.25, 0.6, 0.02)], Swap(0, 40.0, 0.6, 0.3, 1.2))
+        apply_body_command([Segment(30.0, 0.5, 0.25, 0.6, 0.02)], Swap(0, 40.0, 0.6, 0.3, 1.2))
 
 
 def test_command_changes_only_its_segment() -> None:
     segments = (TRUNK, TRUNK, TRUNK)
     other = Segment(40.0, 0.6, 0.3, 1.2)
-    assert refitted(segments, Swap(1, 40.0, 0.6, 0.3, 1.2)) == (TRUNK, other, TRUNK)
-    lower, middle, upper = refitted(segments, Load(2, 15.0, 0.25, 0.0))
+    assert apply_body_command(segments, Swap(1, 40.0, 0.6, 0.3, 1.2)) == (TRUNK, other, TRUNK)
+    lower, middle, upper = apply_body_command(segments, Load(2, 15.0, 0.25, 0.0))
     assert (lower, middle, upper.mass_kg) == (TRUNK, TRUNK, 45.0)

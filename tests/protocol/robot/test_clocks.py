@@ -15,14 +15,14 @@ def clock(seed: int = 1, board: int = 0, **spec: object) -> Clock:
     return Clock(ClockSpec(**spec), seed=seed, board=board, tick_s=TICK_S)  # type: ignore[arg-type]
 
 
-def late(board_clock: Clock, ticks: int) -> list[int]:
+def late_ticks(board_clock: Clock, ticks: int) -> list[int]:
     return [tick for tick in range(-50, ticks) if board_clock.late(tick)]
 
 
 def test_steady_clock_matches_the_plant() -> None:
     steady = clock()
     assert ClockSpec() == STEADY
-    assert late(steady, 5000) == []
+    assert late_ticks(steady, 5000) == []
     assert {steady.age_ticks(tick) for tick in range(-10, 1000)} == {0.0}
     assert steady.start_up_ticks(7) == 0
 
@@ -33,7 +33,7 @@ def test_slow_clock_loses_ticks_at_its_skew_rate(ppm: float) -> None:
     interval = round(-1e6 / ppm)
     firsts = set()
     for seed in SEEDS:
-        lost = late(clock(seed, skew_ppm=ppm), 10 * interval)
+        lost = late_ticks(clock(seed, skew_ppm=ppm), 10 * interval)
         assert all(abs(b - a - interval) <= 1 for a, b in pairwise(lost))
         assert len(lost) in {9, 10, 11}
         assert lost[0] >= 0
@@ -43,7 +43,7 @@ def test_slow_clock_loses_ticks_at_its_skew_rate(ppm: float) -> None:
 
 def test_a_fast_clock_is_never_late() -> None:
     for seed in SEEDS:
-        assert late(clock(seed, skew_ppm=10_000.0), 2000) == []
+        assert late_ticks(clock(seed, skew_ppm=10_000.0), 2000) == []
 
 
 @pytest.mark.parametrize("ppm", [-5000.0, 5000.0])
@@ -65,7 +65,7 @@ def test_jitter_is_uniform_and_bounded() -> None:
 
 
 def test_board_is_late_in_its_overrun_ticks() -> None:
-    assert late(clock(overrun_ticks=(3, 100)), 200) == [3, 100]
+    assert late_ticks(clock(overrun_ticks=(3, 100)), 200) == [3, 100]
 
 
 def test_start_up_time_covers_its_jitter_range() -> None:

@@ -31,16 +31,16 @@ from protocol.robot.events import (
     LinkRepair,
     Midway,
     ReferenceOrder,
-    changed,
+    applies_to,
     check_event,
     command_of,
-    concerns,
     decode_board_command,
     encode_board_command,
     event_of,
     meaning_of,
     tag_of,
     values_of,
+    with_changes,
 )
 from protocol.robot.sensors import Readings
 from protocol.robot.structure import in_line
@@ -56,12 +56,12 @@ from protocol.wire.frames import (
 )
 from tests.protocol.events_drawn import ALL, BOARD_COMMANDS, annotated_fields
 
-LAW = settings(max_examples=200, deadline=None, derandomize=True)
+INVARIANT = settings(max_examples=200, deadline=None, derandomize=True)
 JOINTS = ["ankle", "knee", "hip"]
-NEAR = in_line(len(JOINTS)).near
+ADJACENCY = in_line(len(JOINTS)).adjacency
 
 
-@LAW
+@INVARIANT
 @given(ALL)
 def test_every_event_round_trips(event: Event) -> None:
     """Covers plain values, JSON and msgpack."""
@@ -83,7 +83,7 @@ def test_every_event_has_one_phase_and_documented_fields() -> None:
             assert meaning_of(hint), kind
 
 
-@LAW
+@INVARIANT
 @given(ALL)
 def test_out_of_range_value_is_rejected(event: Event) -> None:
     """Tries each number just below its minimum, just above its maximum, and non-finite."""
@@ -115,7 +115,7 @@ def test_plant_only_event_is_rejected_as_a_command(tag: str) -> None:
         command_of([tag, 1])
 
 
-GOOD: list[list[Any]] = [
+VALID: list[list[Any]] = [
     ["link", [], {"loss": 0.2}],
     ["link", [[0, 1]], {"loss": 0, "cut": 1, "delay_ticks": 31, "jitter_ticks": 31.0}],
     ["link", [[0, 1], [1, 0], [2, 1]], dict.fromkeys(LinkParameters._fields, 0.0)],
@@ -134,7 +134,7 @@ GOOD: list[list[Any]] = [
     ["plug", 2],
 ]
 
-IMPOSSIBLE: list[tuple[Any, str]] = [
+INVALID: list[tuple[Any, str]] = [
     ([], "expected [kind, ...]"),
     (None, "expected [kind, ...]"),
     ({}, "expected [kind, ...]"),
@@ -202,15 +202,15 @@ IMPOSSIBLE: list[tuple[Any, str]] = [
 ]
 
 
-@pytest.mark.parametrize("values", GOOD, ids=str)
+@pytest.mark.parametrize("values", VALID, ids=str)
 def test_valid_command_is_accepted(values: list[Any]) -> None:
-    check_event(command_of(values), JOINTS, NEAR)
+    check_event(command_of(values), JOINTS, ADJACENCY)
 
 
-@pytest.mark.parametrize(("values", "message"), IMPOSSIBLE, ids=str)
+@pytest.mark.parametrize(("values", "message"), INVALID, ids=str)
 def test_invalid_command_is_rejected_with_its_reason(values: Any, message: str) -> None:
     with pytest.raises(EventError) as rejected:
-        check_event(command_of(values), JOINTS, NEAR)
+        check_event(command_of(values), JOINTS, ADJACENCY)
     assert message in str(rejected.value)
     assert len(str(rejected.value)) < 200
     assert "\n" not in str(rejected.value)
@@ -226,32 +226,32 @@ JSON = st.recursive(
 )
 
 
-@LAW
+@INVARIANT
 @given(st.builds(lambda t, rest: [t, *rest], st.sampled_from([*EVENTS]), st.lists(JSON)) | JSON)
 def test_arbitrary_json_raises_only_event_error(values: Any) -> None:
     with suppress(EventError):
-        check_event(event_of(values), JOINTS, NEAR)
+        check_event(event_of(values), JOINTS, ADJACENCY)
     with suppress(EventError):
-        check_event(event_of(values, strict=False), JOINTS, NEAR)
+        check_event(event_of(values, strict=False), JOINTS, ADJACENCY)
 
 
-@LAW
+@INVARIANT
 @given(BOARD_COMMANDS)
 def test_board_command_round_trips(command: BoardCommand) -> None:
     assert decode_board_command(encode_board_command(command)) == command
 
 
-@LAW
+@INVARIANT
 @given(st.dictionaries(st.sampled_from(LinkParameters._fields), st.sampled_from([0, 1, 1.0])))
 def test_accepted_link_change_is_a_valid_board_command(changes: dict[str, float]) -> None:
     """Integers in a JSON command are converted to floats."""
     if changes:
-        check_event(LinkChange((), changes), JOINTS, NEAR)
-    command = LinkOrder(0, changed(PERFECT, changes))
+        check_event(LinkChange((), changes), JOINTS, ADJACENCY)
+    command = LinkOrder(0, with_changes(PERFECT, changes))
     assert decode_board_command(encode_board_command(command)) == command
 
 
-@LAW
+@INVARIANT
 @given(st.binary(max_size=120))
 def test_random_bytes_do_not_crash_the_command_decoder(payload: bytes) -> None:
     decoded = decode_board_command(payload)
@@ -332,6 +332,6 @@ def test_an_observation_with_the_longest_command_fits_a_frame() -> None:
 
 
 def test_link_command_applies_to_the_listed_links_or_to_all() -> None:
-    assert concerns(LinkRepair(()), 0, 1)
-    assert concerns(LinkChange(((0, 1),), {"cut": 1.0}), 0, 1)
-    assert not concerns(LinkChange(((0, 1),), {"cut": 1.0}), 1, 0)
+    assert applies_to(LinkRepair(()), 0, 1)
+    assert applies_to(LinkChange(((0, 1),), {"cut": 1.0}), 0, 1)
+    assert not applies_to(LinkChange(((0, 1),), {"cut": 1.0}), 1, 0)

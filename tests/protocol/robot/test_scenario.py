@@ -61,7 +61,7 @@ def value_at(path: tuple[Any, ...]) -> Any:
     return node
 
 
-def another(value: Any) -> Any:
+def altered(value: Any) -> Any:
     """Return a different value that is still valid."""
     match value:
         case bool():
@@ -75,7 +75,7 @@ def another(value: Any) -> Any:
 
 # --- The digest ----------------------------------------------------------------------------------
 
-MEANT = [
+MUTABLE_PATHS = [
     path
     for path in leaves(tables())
     if value_at(path) is not None and value_at(path) not in CHOICES
@@ -84,9 +84,9 @@ MEANT = [
 """Paths of the values that can be changed slightly."""
 
 
-@pytest.mark.parametrize("path", MEANT, ids=lambda path: ".".join(map(str, path)))
+@pytest.mark.parametrize("path", MUTABLE_PATHS, ids=lambda path: ".".join(map(str, path)))
 def test_the_digest_changes_with_everything_but_the_rig(path: tuple[Any, ...]) -> None:
-    same = decode(set_at(path, another(value_at(path)))).digest == EVERYTHING.digest
+    same = decode(set_at(path, altered(value_at(path)))).digest == EVERYTHING.digest
     assert same == (path[0] == "rig")
 
 

@@ -13,23 +13,23 @@ from protocol.robot.sensors import (
     FAULTS,
     FULL_SCALES,
     MEANINGS,
-    PLACES,
+    READING_INDICES,
     READINGS,
     SENSORS,
     FaultKind,
     Readings,
     SensorSpec,
-    amount_trouble,
+    amount_problem,
     noises,
     sensors_of,
 )
 
 
 def test_sensors_partition_the_readings() -> None:
-    assert sorted(index for indices in PLACES.values() for index in indices) == [
+    assert sorted(index for indices in READING_INDICES.values() for index in indices) == [
         *range(len(Readings._fields))
     ]
-    assert all(PLACES[sensor] for sensor in SENSORS)
+    assert all(READING_INDICES[sensor] for sensor in SENSORS)
     assert (*SENSORS, "all") == FAULTABLE
 
 
@@ -68,6 +68,6 @@ def test_a_board_has_the_sensors_of_its_equipment() -> None:
 def test_non_finite_or_negative_fault_amount_is_rejected(fault: FaultKind) -> None:
     assert fault in FAULTS
     for amount in (nan, inf, -1.0):
-        assert amount_trouble(fault, amount) is not None
+        assert amount_problem(fault, amount) is not None
     good = {"slow": 20.0, "delayed": 1.0, "intermittent": 0.5}
-    assert amount_trouble(fault, good.get(fault, 0.0)) is None
+    assert amount_problem(fault, good.get(fault, 0.0)) is None

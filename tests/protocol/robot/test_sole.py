@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from decmesh.bodies.anthropometry.bodies import body
+from decmesh.bodies.anthropometry.bodies import body_segments
 from decmesh.recording.posture import com_m
 from decmesh.scenario.load import load
 from protocol.robot.sole import plausible_sole, sole_for_height, upright_com_height_m
@@ -23,6 +23,6 @@ def test_the_height_is_that_of_the_upright_centre_of_mass(name):
 
 @pytest.mark.parametrize("stature_m", [0.5, 1.8])
 def test_a_human_gets_the_foot_length_of_the_tables(stature_m):
-    (segment,) = body(70.0, stature_m, ["ankle"], "winter")
+    (segment,) = body_segments(70.0, stature_m, ["ankle"], "winter")
     sole = sole_for_height(segment.com_m)
     assert sole.ahead_m + sole.behind_m == pytest.approx(0.152 * stature_m, rel=0.02)

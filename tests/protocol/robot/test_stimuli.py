@@ -18,7 +18,7 @@ from protocol.robot.stimuli import (
     Sines,
     Stimulus,
     prts_extent,
-    prts_places,
+    prts_positions,
     prts_states,
 )
 
@@ -38,7 +38,9 @@ STIMULI: list[Stimulus] = [
     Points(0.1, (0.5, 0.6, 0.9, 0.2, 0.5)),
     Points(0.001, tuple(sin(0.01 * i) ** 2 for i in range(400))),
 ]
-every = pytest.mark.parametrize("stimulus", STIMULI, ids=lambda stimulus: str(stimulus)[:40])
+for_every_stimulus = pytest.mark.parametrize(
+    "stimulus", STIMULI, ids=lambda stimulus: str(stimulus)[:40]
+)
 
 
 @pytest.mark.parametrize(
@@ -53,7 +55,7 @@ def test_the_sequences_have_the_published_properties(
     assert tuple(states.count(digit) for digit in (1, 0, -1)) == counts
     windows = {tuple(states[(i + j) % length] for j in range(stages)) for i in range(length)}
     assert len(windows) == length
-    assert sum(states) == prts_places(length)[-1] == 0
+    assert sum(states) == prts_positions(length)[-1] == 0
     assert prts_extent(length) == extent
     assert len(REGISTERS[length].first) == stages
 
@@ -86,7 +88,7 @@ def test_seed_rotates_the_sequence() -> None:
 def test_prts_lags_the_sequence_by_half_a_rise_time() -> None:
     """Checked between the velocity steps, up to rounding."""
     for index, (state, position) in enumerate(
-        zip(prts_states(80), prts_places(80)[:-1], strict=True)
+        zip(prts_states(80), prts_positions(80)[:-1], strict=True)
     ):
         for since_s in (RISE_S, 0.1, 0.249):
             moment = COMTEST.at(index * 0.25 + since_s)
@@ -101,7 +103,7 @@ def test_prts_is_periodic() -> None:
         assert COMTEST.at(0.01 * i) == pytest.approx(COMTEST.at(0.01 * i + 20.0), abs=1e-9)
 
 
-@every
+@for_every_stimulus
 def test_stimulus_starts_at_zero_and_ends_at_rest(stimulus: Stimulus) -> None:
     assert stimulus.at(-1.0) == stimulus.at(0.0)._replace(acceleration_per_s2=0.0) == (0, 0, 0)
     end = stimulus.at(stimulus.duration_s)
@@ -112,7 +114,7 @@ def test_stimulus_starts_at_zero_and_ends_at_rest(stimulus: Stimulus) -> None:
     assert nearly.rate_per_s == pytest.approx(0.0, abs=1e-4)
 
 
-@every
+@for_every_stimulus
 def test_rate_and_acceleration_are_derivatives(stimulus: Stimulus) -> None:
     """Checked by central differences, away from steps in the acceleration."""
     step_s = 1e-5
@@ -128,7 +130,7 @@ def test_rate_and_acceleration_are_derivatives(stimulus: Stimulus) -> None:
 
 
 @pytest.mark.slow
-@every
+@for_every_stimulus
 def test_value_and_rate_are_continuous(stimulus: Stimulus) -> None:
     """The change between samples is bounded by the largest acceleration."""
     count = 20_000
@@ -141,7 +143,7 @@ def test_value_and_rate_are_continuous(stimulus: Stimulus) -> None:
         assert after.value - before.value == pytest.approx(moved, abs=peak * step_s**2 + 1e-12)
 
 
-@every
+@for_every_stimulus
 def test_stimulus_round_trips(stimulus: Stimulus) -> None:
     assert msgspec.json.decode(msgspec.json.encode(stimulus), type=Stimulus) == stimulus
 

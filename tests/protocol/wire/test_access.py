@@ -1,7 +1,7 @@
 """Access control: each process may use its own keys and no others."""
 
 from protocol.wire import keys
-from protocol.wire.access import access_control, board_access, plant_access, terminal_access
+from protocol.wire.access import access_control, board_access, client_access, plant_access
 
 JOINTS = ("ankle", "knee", "hip")
 
@@ -17,15 +17,15 @@ def test_board_publishes_only_under_its_own_joint() -> None:
 
 def test_board_receives_only_from_plant_and_neighbours() -> None:
     access = board_access("robot", "ankle", ["knee"])
-    assert set(access.others) == {"plant", "knee"}
-    assert keys.link("robot", "knee", "ankle") in access.others["knee"]["put"]
-    assert keys.link("robot", "knee", "hip") not in access.others["knee"]["put"]
+    assert set(access.peers) == {"plant", "knee"}
+    assert keys.link("robot", "knee", "ankle") in access.peers["knee"]["put"]
+    assert keys.link("robot", "knee", "hip") not in access.peers["knee"]["put"]
 
 
 def test_only_the_operator_may_send_commands() -> None:
     commanding = [
         role
-        for role, grants in plant_access("robot", JOINTS).others.items()
+        for role, grants in plant_access("robot", JOINTS).peers.items()
         if keys.control("robot") in grants["query"]
     ]
     assert commanding == ["operator"]
@@ -35,7 +35,7 @@ def test_default_is_deny_and_every_rule_has_one_policy() -> None:
     for access in (
         plant_access("robot", JOINTS),
         board_access("robot", "knee", ["ankle", "hip"]),
-        terminal_access("robot", "onlooker"),
+        client_access("robot", "onlooker"),
     ):
         config = access_control(access)
         assert config["default_permission"] == "deny"

@@ -12,9 +12,9 @@ from protocol.wire.frames import (
     LinkFrame,
     ProtocolError,
     Reason,
+    checked_body,
     decode,
     encode_link,
-    opened,
     seal,
 )
 from tests.protocol.wire.test_link_frame import DOWN
@@ -75,7 +75,7 @@ def test_every_flipped_bit_is_detected():
 
 
 def test_a_length_that_contradicts_the_layout_is_malformed():
-    body = opened(encode_link(DOWN, compact=True))
+    body = checked_body(encode_link(DOWN, compact=True))
     for wrong in (body[:1], body[:-1], body + b"\0", b"\x7b" + body[1:] + bytes(16)):
         assert reason_of(seal(wrong)) is Reason.MALFORMED
 

@@ -17,7 +17,7 @@ from protocol.wire.enrolment import (
 )
 from protocol.wire.frames import FRAME_BYTES_MAX, VERSION, ProtocolError, Reason, seal
 
-LAW = settings(max_examples=100, deadline=None, derandomize=True)
+INVARIANT = settings(max_examples=100, deadline=None, derandomize=True)
 INTS = st.integers(-(2**63), 2**64 - 1)
 NAMES = st.text(max_size=16)
 REQUESTS = st.builds(
@@ -47,14 +47,14 @@ REQUEST = EnrolmentRequest(VERSION, "robot", "knee", 0, bytes(32), 5, 3, 0, 10.0
 REPLY = EnrolmentReply(VERSION, EnrolmentVerdict.ACCEPTED, "", 2**31, 1)
 
 
-@LAW
+@INVARIANT
 @given(REQUESTS, REPLIES)
 def test_request_and_reply_round_trip(request: EnrolmentRequest, reply: EnrolmentReply) -> None:
     assert decode_request(encode_enrolment(request)) == request
     assert decode_reply(encode_enrolment(reply)) == reply
 
 
-@LAW
+@INVARIANT
 @given(
     REQUESTS,
     INTS.filter(lambda version: version != VERSION),

@@ -39,13 +39,13 @@ from protocol.wire.frames import (
     encode,
     receive,
     seal,
-    shortened,
+    truncate_text,
 )
 from protocol.wire.mcu import NAME_LENGTH_MAX, FunctionShare, Mcu
 from protocol.wire.timing import TickTiming, Timing
 from protocol.wire.trace import HeardFrame, TakenFrames, TickTrace, Trace
 
-LAW = settings(max_examples=100, deadline=None, derandomize=True)
+INVARIANT = settings(max_examples=100, deadline=None, derandomize=True)
 LONGEST_COMMAND = 93
 """Bytes of a board command that sets all parameters of a link."""
 INTS = st.integers(-(2**63), 2**64 - 1)
@@ -102,7 +102,7 @@ def _values(field: Field) -> st.SearchStrategy[Any]:
 def test_frame_round_trips(kind: Any) -> None:
     """Compares `repr`, which distinguishes -0.0 from 0.0 and int from float, and matches NaN."""
 
-    @LAW
+    @INVARIANT
     @given(_strategy(kind))
     def check(frame: Any) -> None:
         decoded = decode(kind, encode(frame))
@@ -126,7 +126,7 @@ def _encode_any(message: Any) -> bytes:
     return encode(message)
 
 
-def _refusal(payload: bytes, example: Any = LINK) -> Reason:
+def _rejection_reason(payload: bytes, example: Any = LINK) -> Reason:
     with pytest.raises(ProtocolError) as rejected:
         _decode_any(payload, example)
     return rejected.value.reason
@@ -139,7 +139,7 @@ def test_every_single_bit_flip_is_detected(frame: Any) -> None:
     for bit in range(8 * len(payload)):
         flipped = bytearray(payload)
         flipped[bit // 8] ^= 1 << bit % 8
-        assert _refusal(bytes(flipped), frame) is Reason.CORRUPT, f"bit {bit}"
+        assert _rejection_reason(bytes(flipped), frame) is Reason.CORRUPT, f"bit {bit}"
 
 
 @pytest.mark.parametrize("frame", SAMPLES + ENROLMENTS, ids=lambda frame: type(frame).__name__)
@@ -147,33 +147,33 @@ def test_every_truncation_is_detected(frame: Any) -> None:
     payload = _encode_any(frame)
     for length in range(len(payload)):
         reason = Reason.SIZE if length < 5 else Reason.CORRUPT
-        assert _refusal(payload[:length], frame) is reason
+        assert _rejection_reason(payload[:length], frame) is reason
 
 
 def test_size_is_checked_first() -> None:
-    assert _refusal(b"") is Reason.SIZE
-    assert _refusal(seal(bytes(FRAME_BYTES_MAX - 3))) is Reason.SIZE
-    assert _refusal(bytes(FRAME_BYTES_MAX)) is Reason.CORRUPT
-    assert _refusal(bytes(10**6)) is Reason.SIZE
+    assert _rejection_reason(b"") is Reason.SIZE
+    assert _rejection_reason(seal(bytes(FRAME_BYTES_MAX - 3))) is Reason.SIZE
+    assert _rejection_reason(bytes(FRAME_BYTES_MAX)) is Reason.CORRUPT
+    assert _rejection_reason(bytes(10**6)) is Reason.SIZE
 
 
-@LAW
+@INVARIANT
 @given(st.binary(max_size=300), st.sampled_from(SAMPLES + ENROLMENTS))
 def test_random_bytes_are_rejected(payload: bytes, example: Any) -> None:
-    assert _refusal(payload, example) in (Reason.SIZE, Reason.CORRUPT)
+    assert _rejection_reason(payload, example) in (Reason.SIZE, Reason.CORRUPT)
 
 
-@LAW
+@INVARIANT
 @given(st.binary(min_size=1, max_size=252), st.sampled_from(SAMPLES + ENROLMENTS))
 def test_random_bytes_with_a_valid_crc_are_rejected(body: bytes, example: Any) -> None:
-    assert _refusal(seal(body), example) in (Reason.MALFORMED, Reason.VERSION)
+    assert _rejection_reason(seal(body), example) in (Reason.MALFORMED, Reason.VERSION)
 
 
-@LAW
+@INVARIANT
 @given(st.lists(JUNK, max_size=20), st.sampled_from(SAMPLES + ENROLMENTS))
 def test_arbitrary_msgpack_is_rejected(fields: list[Any], example: Any) -> None:
     payload = seal(msgpack.packb([VERSION, *fields]))
-    assert _refusal(payload, example) in (Reason.MALFORMED, Reason.SIZE)
+    assert _rejection_reason(payload, example) in (Reason.MALFORMED, Reason.SIZE)
 
 
 @pytest.mark.parametrize(
@@ -197,7 +197,7 @@ def test_arbitrary_msgpack_is_rejected(fields: list[Any], example: Any) -> None:
 @pytest.mark.parametrize("example", SAMPLES + ENROLMENTS, ids=lambda frame: type(frame).__name__)
 def test_hostile_msgpack_is_malformed(body: bytes, example: Any) -> None:
     reasons = (Reason.MALFORMED, Reason.VERSION)  # A nested array is an invalid version.
-    assert _refusal(seal(body), example) in reasons
+    assert _rejection_reason(seal(body), example) in reasons
 
 
 def _array(frame: Any) -> list[Any]:
@@ -206,9 +206,9 @@ def _array(frame: Any) -> list[Any]:
     return elements
 
 
-def _refused_fields(frame: Any, fields: list[Any]) -> Reason:
+def _reason_for_fields(frame: Any, fields: list[Any]) -> Reason:
     version, kind, _ = _array(frame)
-    return _refusal(seal(msgpack.packb([version, kind, fields])), frame)
+    return _rejection_reason(seal(msgpack.packb([version, kind, fields])), frame)
 
 
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
@@ -220,7 +220,9 @@ def test_every_field_has_one_type(frame: Any) -> None:
         for wrong in others:
             if type(wrong) is not type(fields[i]):
                 modified = [*fields[:i], wrong, *fields[i + 1 :]]
-                assert _refused_fields(frame, modified) is Reason.MALFORMED, f"field {i}: {wrong!r}"
+                assert _reason_for_fields(frame, modified) is Reason.MALFORMED, (
+                    f"field {i}: {wrong!r}"
+                )
 
 
 def test_int_is_accepted_for_a_float() -> None:
@@ -239,30 +241,30 @@ def test_entry_with_wrong_length_or_type_is_malformed(frame: Any) -> None:
         long = [*entry, 1, 1] if isinstance(frame, TorqueFrame) else [*entry, 1]  # sent_bytes
         for wrong in ([], entry[:-1], long, [*entry[:-1], 1.0], [*entry[:-1], ["1"]], None):
             modified = [*fields[:-1], [entry, wrong]]
-            assert _refused_fields(frame, modified) is Reason.MALFORMED, f"entry {wrong!r}"
+            assert _reason_for_fields(frame, modified) is Reason.MALFORMED, f"entry {wrong!r}"
 
 
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
 def test_wrong_field_count_is_malformed(frame: Any) -> None:
     version, kind, fields = _array(frame)
     for length in range(len(fields)):
-        assert _refused_fields(frame, fields[:length]) is Reason.MALFORMED
-    assert _refused_fields(frame, [*fields, 1]) is Reason.MALFORMED
+        assert _reason_for_fields(frame, fields[:length]) is Reason.MALFORMED
+    assert _reason_for_fields(frame, [*fields, 1]) is Reason.MALFORMED
     for elements in ([version], [version, kind], [version, kind, fields, 1]):
-        assert _refusal(seal(msgpack.packb(elements)), frame) is Reason.MALFORMED
-    assert _refusal(seal(encode(frame)[:-4] + b"\x01"), frame) is Reason.MALFORMED
+        assert _rejection_reason(seal(msgpack.packb(elements)), frame) is Reason.MALFORMED
+    assert _rejection_reason(seal(encode(frame)[:-4] + b"\x01"), frame) is Reason.MALFORMED
 
 
 @pytest.mark.parametrize("frame", SAMPLES, ids=lambda frame: type(frame).__name__)
 def test_frame_of_another_kind_is_malformed(frame: Any) -> None:
     for other in SAMPLES:
         if type(other) is not type(frame):
-            assert _refusal(encode(frame), other) is Reason.MALFORMED
+            assert _rejection_reason(encode(frame), other) is Reason.MALFORMED
 
 
 @pytest.mark.parametrize("version", [0, 1, 2, VERSION + 1, -1, 2**64 - 1, 1.5, "1", None, [1]])
 def test_version_is_checked_before_the_fields(version: Any) -> None:
-    assert _refusal(seal(msgpack.packb([version, "what", "ever"]))) is Reason.VERSION
+    assert _rejection_reason(seal(msgpack.packb([version, "what", "ever"]))) is Reason.VERSION
 
 
 @pytest.mark.parametrize("element", [0, 1], ids=["version", "kind"])
@@ -272,7 +274,7 @@ def test_version_and_kind_must_be_ints(element: int, wrong: Any) -> None:
     for frame in SAMPLES:
         fields = _array(frame)
         fields[element] = True if wrong is True else float(fields[element])
-        reason = _refusal(seal(msgpack.packb(fields)), frame)
+        reason = _rejection_reason(seal(msgpack.packb(fields)), frame)
         assert reason is (Reason.VERSION if fields[0] is True else Reason.MALFORMED)
 
 
@@ -292,7 +294,7 @@ def test_float_is_always_sent_as_float64() -> None:
         assert b"\xcb" + struct.pack(">d", value) in encode(LINK._replace(urgency=value))
 
 
-def _worst(message: Any) -> Any:
+def _largest(message: Any) -> Any:
     """Build the largest message: every int at its longest, and two neighbours as in a chain."""
     text_bytes = {Fault: FAULT_TEXT_BYTES_MAX, FunctionShare: NAME_LENGTH_MAX}.get(
         message, TEXT_BYTES_MAX
@@ -303,19 +305,19 @@ def _worst(message: Any) -> Any:
         if field.repeats and field.type in (int, float):
             values.append((field.le,) * 2)
         elif field.repeats:
-            values.append((_worst(field.type),) * 2)
+            values.append((_largest(field.type),) * 2)
         elif field.type is int:
             values.append(2**64 - 1 if field.le is None else int(field.le))
         elif field.type is float:
             values.append(1e-300)
         else:
-            values.append(plain[field.type] if field.type in plain else _worst(field.type))
+            values.append(plain[field.type] if field.type in plain else _largest(field.type))
     return message(*values)
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_largest_frame_of_every_kind_fits(kind: Any) -> None:
-    frame = _worst(kind)
+    frame = _largest(kind)
     payload = encode(frame)
     assert len(payload) <= FRAME_BYTES_MAX
     assert decode(kind, payload) == frame
@@ -326,7 +328,7 @@ def test_encoding_an_oversized_frame_fails_an_assertion() -> None:
         encode(End(2**31, "x" * 300))
 
 
-@LAW
+@INVARIANT
 @given(st.tuples(*[FLOATS] * 14), st.integers(1, 127), st.integers(2**31, 2**32 - 1))
 def test_size_does_not_depend_on_values(
     numbers: tuple[float, ...], incarnation: int, run_id: int
@@ -337,10 +339,10 @@ def test_size_does_not_depend_on_values(
     assert len(encode(frame)) == len(encode(LINK))
 
 
-def _beyond(field: Field) -> list[Any]:
+def _out_of_range(field: Field) -> list[Any]:
     """Return values just outside a field's range; in an array, after a valid element."""
     if field.repeats:
-        return [(field.ge, number) for number in _beyond(field._replace(repeats=False))]
+        return [(field.ge, number) for number in _out_of_range(field._replace(repeats=False))]
     if field.type is float:
         ends = [(field.ge, -inf), (field.le, inf)]
         return [nextafter(end, out) for end, out in ends if end is not None] + [nan, inf, -inf]
@@ -363,18 +365,18 @@ def test_range_is_checked_last(frame: Any) -> None:
     wrong = [
         frame._replace(**{field.name: value})
         for _, field in _bounded(type(frame))
-        for value in _beyond(field)
+        for value in _out_of_range(field)
     ]
     if entries.repeats:
         entry = frame[-1][0]
         wrong += [
             frame._replace(**{entries.name: (entry, entry._replace(**{field.name: value}))})
             for _, field in _bounded(entries.type)
-            for value in _beyond(field)
+            for value in _out_of_range(field)
         ]
     for modified in wrong:
         payload = encode(modified)
-        assert _refusal(payload, frame) is Reason.RANGE, modified
+        assert _rejection_reason(payload, frame) is Reason.RANGE, modified
         read, out_of_range = receive(type(frame), payload)
         assert out_of_range is not None
         assert out_of_range.reason is Reason.RANGE
@@ -415,7 +417,7 @@ def test_text_is_truncated_at_a_character_boundary(letter: str, ahead: int) -> N
     width = len(letter.encode())
     for count in range((TEXT_BYTES_MAX - 8) // width, TEXT_BYTES_MAX // width + 8):
         text = "x" * ahead + letter * count
-        short = shortened(text)
+        short = truncate_text(text)
         if len(text.encode()) <= TEXT_BYTES_MAX:
             assert short == text
             continue

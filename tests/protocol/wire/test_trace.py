@@ -24,15 +24,15 @@ from protocol.wire.frames import (
     seal,
 )
 from protocol.wire.trace import HeardFrame, TakenFrames, TickTrace, Trace
-from protocol.wire.trace_differences import TraceWriter, decode_account, decode_trace
+from protocol.wire.trace_differences import TraceWriter, decode_trace, decode_trace_message
 
 RUN = 2**31 + 5
-TRACE, HEARD_FRAME = KINDS[Trace], KINDS[HeardFrame]
+TRACE, FORWARDED_FRAME = KINDS[Trace], KINDS[HeardFrame]
 TICKS = st.integers(-(2**31), 2**31 - 1)
 SPANS = st.integers(-(2**40), 2**40)
 
 
-def lived(links: int) -> st.SearchStrategy[TickTrace]:
+def iterations(links: int) -> st.SearchStrategy[TickTrace]:
     return st.builds(
         TickTrace,
         slot=TICKS,
@@ -47,7 +47,7 @@ def lived(links: int) -> st.SearchStrategy[TickTrace]:
     )
 
 
-def told(ticks: list[TickTrace], links: int) -> list[bytes]:
+def encode_frames(ticks: list[TickTrace], links: int) -> list[bytes]:
     writer = TraceWriter(run_id=RUN, incarnation=3, links=links)
     frames = [writer.add(tick) for tick in ticks] + [writer.flush()]
     assert writer.flush() is None, "no iteration is sent twice"
@@ -57,8 +57,8 @@ def told(ticks: list[TickTrace], links: int) -> list[bytes]:
 @given(st.data())
 @pytest.mark.parametrize("links", [0, 1, 2, 4])
 def test_trace_round_trips(links: int, data: st.DataObject) -> None:
-    ticks = data.draw(st.lists(lived(links), max_size=20))
-    frames = told(ticks, links)
+    ticks = data.draw(st.lists(iterations(links), max_size=20))
+    frames = encode_frames(ticks, links)
     assert all(len(frame) <= FRAME_BYTES_MAX for frame in frames)
     traces = [decode_trace(frame) for frame in frames]
     assert [tick for trace in traces for tick in trace.lived] == ticks
@@ -74,13 +74,13 @@ def steady(ticks: int) -> list[TickTrace]:
 
 
 def test_frame_holds_at_least_nine_typical_iterations() -> None:
-    frames = told(steady(500), 2)
+    frames = encode_frames(steady(500), 2)
     assert len(frames) <= 500 / 9
 
 
 def test_each_frame_decodes_independently() -> None:
     ticks = steady(100)
-    first, second, *_ = told(ticks, 2)
+    first, second, *_ = encode_frames(ticks, 2)
     count = len(decode_trace(first).lived)
     trace = decode_trace(second)
     assert trace == Trace(RUN, 3, tuple(ticks[count : count + len(trace.lived)]))
@@ -88,7 +88,7 @@ def test_each_frame_decodes_independently() -> None:
 
 def test_unchanged_neighbour_ticks_round_trip() -> None:
     tick = TickTrace(1, 5, 0, 0, 0, 2, 0, 0, (TakenFrames(NO_TICK, 0), TakenFrames(4, 1)))
-    (frame,) = told([tick, tick], 2)
+    (frame,) = encode_frames([tick, tick], 2)
     assert [iteration.taken for iteration in decode_trace(frame).lived] == [tick.taken] * 2
 
 
@@ -96,7 +96,7 @@ def sealed(*fields: Any) -> bytes:
     return seal(msgpack.packb(fields))
 
 
-def a_slot(slot: int = 0, woke_us: int = 0, *links: list[int]) -> list[Any]:
+def raw_entry(slot: int = 0, woke_us: int = 0, *links: list[int]) -> list[Any]:
     return [slot, woke_us, 0, 0, 0, 0, 0, 0, list(links)]
 
 
@@ -105,19 +105,22 @@ def a_slot(slot: int = 0, woke_us: int = 0, *links: list[int]) -> list[Any]:
     [
         (b"", Reason.SIZE),
         (bytes(300), Reason.SIZE),
-        (sealed(VERSION, TRACE, [RUN, 1, [a_slot()]])[:-1] + b"\x00", Reason.CORRUPT),
-        (sealed(VERSION - 1, TRACE, [RUN, 1, [a_slot()]]), Reason.VERSION),
-        (sealed(VERSION, 3, [RUN, 1, [a_slot()]]), Reason.MALFORMED),
+        (sealed(VERSION, TRACE, [RUN, 1, [raw_entry()]])[:-1] + b"\x00", Reason.CORRUPT),
+        (sealed(VERSION - 1, TRACE, [RUN, 1, [raw_entry()]]), Reason.VERSION),
+        (sealed(VERSION, 3, [RUN, 1, [raw_entry()]]), Reason.MALFORMED),
         (sealed(VERSION, TRACE, [RUN, 1]), Reason.MALFORMED),
         (sealed(VERSION, TRACE, [RUN, 1, 1]), Reason.MALFORMED),
         (sealed(VERSION, TRACE, [RUN, 1, []]), Reason.MALFORMED),
-        (sealed(VERSION, TRACE, [RUN, 1, [a_slot(1, 0, *[[0, 0]] * 5)]]), Reason.MALFORMED),
-        (sealed(VERSION, TRACE, [RUN, 1, [a_slot(1, 0, [0, 0]), a_slot()]]), Reason.MALFORMED),
+        (sealed(VERSION, TRACE, [RUN, 1, [raw_entry(1, 0, *[[0, 0]] * 5)]]), Reason.MALFORMED),
+        (
+            sealed(VERSION, TRACE, [RUN, 1, [raw_entry(1, 0, [0, 0]), raw_entry()]]),
+            Reason.MALFORMED,
+        ),
         (sealed(VERSION, TRACE, [RUN, 1, [[1.0] * 8 + [[]]]]), Reason.MALFORMED),
-        (sealed(VERSION, TRACE, [RUN, True, [a_slot()]]), Reason.MALFORMED),
-        (sealed(VERSION, TRACE, [RUN, 1, [a_slot(2**31)]]), Reason.RANGE),
-        (sealed(VERSION, TRACE, [RUN, 1, [a_slot(0, 2**62)] * 2]), Reason.RANGE),
-        (sealed(VERSION, TRACE, [RUN, 1, [a_slot(0, 0, [-(2**31) - 1, 0])]]), Reason.RANGE),
+        (sealed(VERSION, TRACE, [RUN, True, [raw_entry()]]), Reason.MALFORMED),
+        (sealed(VERSION, TRACE, [RUN, 1, [raw_entry(2**31)]]), Reason.RANGE),
+        (sealed(VERSION, TRACE, [RUN, 1, [raw_entry(0, 2**62)] * 2]), Reason.RANGE),
+        (sealed(VERSION, TRACE, [RUN, 1, [raw_entry(0, 0, [-(2**31) - 1, 0])]]), Reason.RANGE),
     ],
 )
 def test_invalid_trace_is_rejected(payload: bytes, reason: Reason) -> None:
@@ -127,7 +130,7 @@ def test_invalid_trace_is_rejected(payload: bytes, reason: Reason) -> None:
 
 
 def test_trace_does_not_decode_as_a_torque_frame() -> None:
-    (frame,) = told(steady(1), 2)
+    (frame,) = encode_frames(steady(1), 2)
     with pytest.raises(ProtocolError):
         decode(TorqueFrame, frame)
 
@@ -144,7 +147,7 @@ def test_a_vector_of_the_specification_holds_in_both_directions(vector: dict[str
     values, frame = vector["values"], bytes.fromhex(vector["frame"])
     if vector["kind"] == "HeardFrame":
         values["frame"] = bytes.fromhex(values["frame"])
-        assert decode_account(frame) == HeardFrame(**values)
+        assert decode_trace_message(frame) == HeardFrame(**values)
         assert encode(HeardFrame(**values)) == frame
         return
     ticks = [
@@ -152,7 +155,7 @@ def test_a_vector_of_the_specification_holds_in_both_directions(vector: dict[str
         for *numbers, links in values["lived"]
     ]
     run_id, incarnation = values["run_id"], values["incarnation"]
-    assert decode_account(frame) == Trace(run_id, incarnation, tuple(ticks))
+    assert decode_trace_message(frame) == Trace(run_id, incarnation, tuple(ticks))
     writer = TraceWriter(run_id=run_id, incarnation=incarnation, links=2)
     assert [writer.add(tick) for tick in ticks] == [None, None]
     assert writer.flush() == frame
@@ -162,7 +165,7 @@ def test_forwarded_frame_holds_the_largest_link_frame() -> None:
     largest = HeardFrame(2**32 - 1, 2**63 - 1, 2**31, bytes(160))
     payload = encode(largest)
     assert len(payload) <= FRAME_BYTES_MAX
-    assert decode_account(payload) == largest
+    assert decode_trace_message(payload) == largest
 
 
 @pytest.mark.parametrize(
@@ -170,5 +173,5 @@ def test_forwarded_frame_holds_the_largest_link_frame() -> None:
 )
 def test_malformed_forwarded_frame_is_rejected(fields: tuple[Any, ...]) -> None:
     with pytest.raises(ProtocolError) as rejected:
-        decode_account(sealed(VERSION, HEARD_FRAME, fields))
+        decode_trace_message(sealed(VERSION, FORWARDED_FRAME, fields))
     assert rejected.value.reason is Reason.MALFORMED

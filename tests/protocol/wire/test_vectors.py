@@ -91,7 +91,7 @@ def encode(content: Any) -> bytes:
     if isinstance(content, EnrolmentRequest | EnrolmentReply):
         return enrolment.encode_enrolment(content)
     if isinstance(content, TerminalRequest):
-        return control_requests.encode_terminal_request(content.request, content.number)
+        return control_requests.encode_control_request(content.request, content.number)
     return frames.encode(content)
 
 
@@ -101,7 +101,7 @@ def decode(kind: str, payload: bytes) -> Any:
     if kind == "EnrolmentReply":
         return enrolment.decode_reply(payload)
     if kind == "TerminalRequest":
-        return control_requests.decode_terminal_request(payload)
+        return control_requests.decode_control_request(payload)
     expected: type[AnyFrame] = MESSAGES[kind]
     return frames.decode(expected, payload)
 
@@ -173,7 +173,7 @@ def test_the_specification_lists_the_parameters_of_a_link_in_their_order() -> No
     assert [name for _, name, _, _ in rows] == list(PERFECT._fields)
     for index, name, perfect, maximum in rows:
         assert float(perfect) == PERFECT[int(index)]
-        check_event(LinkChange((), {name: int(maximum)}), ["ankle", "knee"], in_line(2).near)
+        check_event(LinkChange((), {name: int(maximum)}), ["ankle", "knee"], in_line(2).adjacency)
         assert int(maximum) == (31 if name in IN_TICKS else 1)
 
 

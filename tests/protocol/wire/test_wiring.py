@@ -9,10 +9,10 @@ from protocol.robot.structure import in_line
 from protocol.wire.wiring import (
     Rig,
     board_session,
+    client_session,
     elector_session,
     plant_session,
     rig_of,
-    terminal_session,
 )
 
 SIZES = (1, 2, 3, 7, 40)
@@ -31,7 +31,7 @@ def _configs(rig: Rig) -> list[dict[str, Any]]:
         plant_session(rig),
         *(
             board_session(rig, board, neighbours)
-            for board, neighbours in enumerate(in_line(rig.boards).near)
+            for board, neighbours in enumerate(in_line(rig.boards).adjacency)
         ),
     ]
 
@@ -67,17 +67,17 @@ def test_one_side_of_each_pair_dials(boards: int) -> None:
 @pytest.mark.parametrize("boards", SIZES)
 def test_boards_with_a_cable_are_the_mechanical_neighbours(boards: int) -> None:
     wired = {frozenset((a - 1, b - 1)) for a, b in _cables(_rig(boards)) if b > 0}
-    assert wired == {frozenset((i, n)) for i in range(boards) for n in in_line(boards).near[i]}
+    assert wired == {frozenset((i, n)) for i in range(boards) for n in in_line(boards).adjacency[i]}
 
 
 @pytest.mark.parametrize("boards", SIZES)
 def test_adjacency_is_symmetric_and_sorted(boards: int) -> None:
     for board in range(boards):
-        neighbours = in_line(boards).near[board]
+        neighbours = in_line(boards).adjacency[board]
         assert list(neighbours) == sorted(neighbours)
-        assert all(board in in_line(boards).near[other] for other in neighbours)
+        assert all(board in in_line(boards).adjacency[other] for other in neighbours)
         assert board not in neighbours
-    assert in_line(1).near[0] == ()
+    assert in_line(1).adjacency[0] == ()
 
 
 def test_ports_are_base_and_base_plus_one_plus_board() -> None:
@@ -86,7 +86,7 @@ def test_ports_are_base_and_base_plus_one_plus_board() -> None:
     assert listening == [[f"tcp/127.0.0.1:{port}"] for port in (17700, 17701, 17702, 17703)]
 
 
-def _ends(config: dict[str, Any]) -> tuple[list[int], list[int]]:
+def _ports(config: dict[str, Any]) -> tuple[list[int], list[int]]:
     """Return the ports that a configuration listens on and those that it dials."""
     both = config["listen"]["endpoints"], config["connect"]["endpoints"]
     listens, dials = ([int(endpoint.rpartition(":")[2]) for endpoint in ends] for ends in both)
@@ -96,22 +96,22 @@ def _ends(config: dict[str, Any]) -> tuple[list[int], list[int]]:
 def test_listen_and_dial_ports_of_four_boards() -> None:
     """The plant uses the base port, and board i uses base + 1 + i."""
     rig = _rig(4)
-    assert [_ends(config) for config in _configs(rig)] == [
+    assert [_ports(config) for config in _configs(rig)] == [
         ([17700], []),
         ([17701], [17700]),
         ([17702], [17700, 17701]),
         ([17703], [17700, 17702]),
         ([17704], [17700, 17703]),
     ]
-    assert _ends(board_session(rig, 2, (1, 3), listens=False)) == ([], [17700, 17702])
-    assert _ends(terminal_session(rig)) == ([], [17700])
+    assert _ports(board_session(rig, 2, (1, 3), listens=False)) == ([], [17700, 17702])
+    assert _ports(client_session(rig)) == ([], [17700])
 
 
 def test_boards_without_a_plant_dial_those_below_them_in_any_graph() -> None:
     """In a ring of four, each edge is dialled once, at the listener's port."""
     rig, ring = _rig(4), [(1, 3), (0, 2), (1, 3), (0, 2)]
     sessions = [elector_session(rig, board, neighbours) for board, neighbours in enumerate(ring)]
-    assert [_ends(config) for config in sessions] == [
+    assert [_ports(config) for config in sessions] == [
         ([17701], []),
         ([17702], [17701]),
         ([17703], [17702]),
@@ -127,7 +127,7 @@ def test_session_limit_covers_all_peers_plus_spares(boards: int) -> None:
     plant, *rest = _configs(_rig(boards))
     assert plant["transport"]["unicast"]["max_sessions"] == boards + 16
     for board, config in enumerate(rest):
-        degree = len(in_line(boards).near[board]) + 1
+        degree = len(in_line(boards).adjacency[board]) + 1
         assert config["transport"]["unicast"]["max_sessions"] == degree + 4
 
 
@@ -142,7 +142,7 @@ def test_peer_discovery_is_disabled() -> None:
 
 def test_links_use_the_low_latency_transport() -> None:
     """Zenoh does not allow low latency together with quality of service."""
-    for config in (*_configs(_rig(3)), terminal_session(_rig(3))):
+    for config in (*_configs(_rig(3)), client_session(_rig(3))):
         unicast = config["transport"]["unicast"]
         assert unicast["lowlatency"]
         assert unicast["qos"] == {"enabled": False}

@@ -1,11 +1,11 @@
 """Mutants of a board on a bus."""
 
 from module_agent.firmware.board import Board
-from tests.sim.mutants.mutant import Method, around
+from tests.sim.mutants.mutant import Method, wrap_method
 
 
 def bus_is_ignored(board: Board) -> None:
-    for receiver in board.hearings:
+    for receiver in board.receivers:
 
         def wrap(take: Method, receiver=receiver) -> Method:
             def mutated(*arguments):
@@ -14,7 +14,7 @@ def bus_is_ignored(board: Board) -> None:
 
             return mutated
 
-        around(receiver, "take", wrap)
+        wrap_method(receiver, "take", wrap)
 
 
 def receipts_understate_the_size(board: Board) -> None:
@@ -24,7 +24,7 @@ def receipts_understate_the_size(board: Board) -> None:
 
         return mutated
 
-    around(board.writer, "to_plant", wrap)
+    wrap_method(board.writer, "to_plant", wrap)
 
 
 ALL = (bus_is_ignored, receipts_understate_the_size)

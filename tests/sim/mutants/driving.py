@@ -6,11 +6,11 @@ from msgspec.structs import replace
 
 from module_agent.firmware.board import Board
 from module_agent.firmware.controller import ServoInput
-from tests.sim.mutants.mutant import Method, around, say
+from tests.sim.mutants.mutant import Method, modify_statement, wrap_method
 
 
 def torque_is_sent_while_syncing(board: Board) -> None:
-    say(board, lambda now: now._replace(torque_nm=now.torque_nm or 1.0))
+    modify_statement(board, lambda now: now._replace(torque_nm=now.torque_nm or 1.0))
 
 
 def integral_starts_over_when_switched(board: Board) -> None:
@@ -25,7 +25,7 @@ def integral_starts_over_when_switched(board: Board) -> None:
 
         return mutated
 
-    around(board.servo, "torque_nm", wrap)
+    wrap_method(board.servo, "torque_nm", wrap)
 
 
 def integral_stops_while_disabled(board: Board) -> None:
@@ -39,7 +39,7 @@ def integral_stops_while_disabled(board: Board) -> None:
 
         return mutated
 
-    around(board.servo, "torque_nm", wrap)
+    wrap_method(board.servo, "torque_nm", wrap)
 
 
 def integral_winds_up(board: Board) -> None:
@@ -52,7 +52,7 @@ def integral_winds_up(board: Board) -> None:
 
         return mutated
 
-    around(board.servo, "torque_nm", wrap)
+    wrap_method(board.servo, "torque_nm", wrap)
 
 
 def limit_is_twice_as_high(board: Board) -> None:
@@ -71,7 +71,7 @@ def disabled_board_moves_to_its_reference(board: Board) -> None:
 
         return mutated
 
-    around(board.servo, "torque_nm", wrap)
+    wrap_method(board.servo, "torque_nm", wrap)
 
 
 def first_value_is_held_for_ever(board: Board) -> None:
@@ -88,7 +88,7 @@ def first_value_is_held_for_ever(board: Board) -> None:
 
         return mutated
 
-    around(board, "_drive", wrap)
+    wrap_method(board, "_run_servo", wrap)
 
 
 def _servo(board: Board) -> Any:

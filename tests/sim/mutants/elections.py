@@ -6,16 +6,16 @@ from module_agent.firmware.board import Board
 from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate, Round, Vote
 from protocol.robot.states import State
-from tests.sim.mutants.mutant import Method, around
+from tests.sim.mutants.mutant import Method, wrap_method
 
 
 class LowestOfEqualsWins(MaxConsensus):
     def vote(self, now: Round) -> Vote:
         cast = super().vote(now)
-        candidates = [cast.best, *now.heard, self._own]
+        candidates = [cast.best, *now.heard, self._own_candidate]
         equals = [candidate for candidate in candidates if candidate.urgency == cast.best.urgency]
         self.best = min(equals, key=lambda candidate: candidate.board)
-        return Vote(self.best, self.best == self._own)
+        return Vote(self.best, self.best == self._own_candidate)
 
 
 class ElectsItself(MaxConsensus):
@@ -34,11 +34,11 @@ class MakesUpAnUrgency(MaxConsensus):
 class ForgetsTheRoundBefore(MaxConsensus):
     def vote(self, now: Round) -> Vote:
         if now.number > 0:
-            self.best = self._own
+            self.best = self._own_candidate
         return super().vote(now)
 
 
-class StandsForNothing(MaxConsensus):
+class ClaimsOthersUrgency(MaxConsensus):
     """Forwards the best urgency under its own board index, losing the original owner."""
 
     def vote(self, now: Round) -> Vote:
@@ -63,7 +63,7 @@ def gossip_of_the_round_before_is_forgotten(board: Board) -> None:
 
 
 def urgency_of_others_is_claimed(board: Board) -> None:
-    _election(board).rule = StandsForNothing(board.config)
+    _election(board).rule = ClaimsOthersUrgency(board.config)
 
 
 def urgency_is_nothing_while_disabled(board: Board) -> None:
@@ -72,7 +72,7 @@ def urgency_is_nothing_while_disabled(board: Board) -> None:
     def wrap(tick: Method) -> Method:
         return lambda now, urgency, *rest: tick(now, urgency * election.enabled, *rest)
 
-    around(election, "tick", wrap)
+    wrap_method(election, "tick", wrap)
 
 
 def latch_is_a_round_early(board: Board) -> None:
@@ -93,7 +93,7 @@ def gossip_of_any_epoch_counts(board: Board) -> None:
 
         return mutated
 
-    around(election, "tick", wrap)
+    wrap_method(election, "tick", wrap)
 
 
 def last_is_not_kept(board: Board) -> None:
@@ -102,7 +102,7 @@ def last_is_not_kept(board: Board) -> None:
 
 
 def silence_makes_no_epoch_incomplete(board: Board) -> None:
-    around(_election(board), "tick", lambda tick: lambda *args: tick(*args[:3], ()))
+    wrap_method(_election(board), "tick", lambda tick: lambda *args: tick(*args[:3], ()))
 
 
 def newcomer_is_enabled(board: Board) -> None:
@@ -113,7 +113,7 @@ def newcomer_is_enabled(board: Board) -> None:
 
         return mutated
 
-    around(board, "_admitted", wrap)
+    wrap_method(board, "_start_syncing", wrap)
 
 
 def unsafe_board_stays_enabled(board: Board) -> None:
@@ -126,7 +126,7 @@ def unsafe_board_stays_enabled(board: Board) -> None:
 
         return mutated
 
-    around(board, "_elect", wrap)
+    wrap_method(board, "_run_election", wrap)
 
 
 def _election(board: Board) -> Any:

@@ -5,12 +5,12 @@ from math import nan
 from typing import Any
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.frame_writer import Statement
+from module_agent.firmware.frame_writer import TickOutput
 from module_agent.firmware.link_model import FrameDelivery
 from module_agent.firmware.link_receiver import LinkReceiver
 from protocol.robot.states import COUNTERS
 from protocol.wire.frames import LinkFrame, Neighbour
-from tests.sim.mutants.mutant import Method, around, say
+from tests.sim.mutants.mutant import Method, modify_statement, wrap_method
 
 
 def any_incarnation_is_heard(board: Board) -> None:
@@ -23,21 +23,21 @@ def any_incarnation_is_heard(board: Board) -> None:
 
         return mutated
 
-    for receiver in _hearings(board):
-        around(receiver, "take", partial(wrap, receiver))
+    for receiver in _receivers(board):
+        wrap_method(receiver, "take", partial(wrap, receiver))
 
 
 def nothing_has_come(board: Board) -> None:
-    for receiver in _hearings(board):
-        around(receiver, "has", lambda _has: lambda _tick, _neighbour: False)
+    for receiver in _receivers(board):
+        wrap_method(receiver, "has", lambda _has: lambda _tick, _neighbour: False)
 
 
 def ticks_need_not_be_completed(board: Board) -> None:
     def wrap(take: Method) -> Method:
         return lambda tick, other: take(tick, other._replace(completed_tick=tick - 1))
 
-    for receiver in _hearings(board):
-        around(receiver, "take", wrap)
+    for receiver in _receivers(board):
+        wrap_method(receiver, "take", wrap)
 
 
 def late_frames_outlive_their_sender(board: Board) -> None:
@@ -52,8 +52,8 @@ def late_frames_outlive_their_sender(board: Board) -> None:
 
         return mutated
 
-    for receiver in _hearings(board):
-        around(receiver, "take", partial(wrap, receiver))
+    for receiver in _receivers(board):
+        wrap_method(receiver, "take", partial(wrap, receiver))
 
 
 def late_frames_are_a_tick_later(board: Board) -> None:
@@ -66,8 +66,8 @@ def late_frames_are_a_tick_later(board: Board) -> None:
 
         return mutated
 
-    for receiver in _hearings(board):
-        around(receiver.link, "fate", wrap)
+    for receiver in _receivers(board):
+        wrap_method(receiver.link, "delivery", wrap)
 
 
 def damaged_frames_are_used(board: Board) -> None:
@@ -78,13 +78,13 @@ def damaged_frames_are_used(board: Board) -> None:
 
         return mutated
 
-    for receiver in _hearings(board):
-        around(receiver.link, "fate", wrap)
+    for receiver in _receivers(board):
+        wrap_method(receiver.link, "delivery", wrap)
 
 
 def links_stay_as_they_were(board: Board) -> None:
-    for receiver in _hearings(board):
-        around(receiver.link, "change", lambda _change: lambda _parameters: None)
+    for receiver in _receivers(board):
+        wrap_method(receiver.link, "change", lambda _change: lambda _parameters: None)
 
 
 def reference_stays_as_it_was(board: Board) -> None:
@@ -96,36 +96,36 @@ def reference_stays_as_it_was(board: Board) -> None:
 
         return mutated
 
-    around(board, "obey", wrap)
+    wrap_method(board, "apply_command", wrap)
 
 
 def torque_is_no_number(board: Board) -> None:
-    say(board, lambda statement: statement._replace(torque_nm=nan))
+    modify_statement(board, lambda statement: statement._replace(torque_nm=nan))
 
 
 def gossip_is_of_the_epoch_before(board: Board) -> None:
-    def mutated(statement: Statement) -> Statement:
+    def mutated(statement: TickOutput) -> TickOutput:
         epoch = statement.gossip.epoch
         return statement._replace(gossip=statement.gossip._replace(epoch=epoch - (epoch > 0)))
 
-    say(board, mutated)
+    modify_statement(board, mutated)
 
 
 def answer_is_of_the_next_tick(board: Board) -> None:
     def wrap(to_plant: Method) -> Method:
         return lambda tick, statement, **rest: to_plant(tick + 1, statement, **rest)
 
-    around(board.writer, "to_plant", wrap)
+    wrap_method(board.writer, "to_plant", wrap)
 
 
 def counters_are_told_under_another_name(board: Board) -> None:
     def wrap(to_plant: Method) -> Method:
-        def mutated(tick: int, statement: Statement, *, counter: int, **rest: Any) -> Any:
+        def mutated(tick: int, statement: TickOutput, *, counter: int, **rest: Any) -> Any:
             return to_plant(tick, statement, counter=(counter + 1) % len(COUNTERS), **rest)
 
         return mutated
 
-    around(board.writer, "to_plant", wrap)
+    wrap_method(board.writer, "to_plant", wrap)
 
 
 def newest_frame_is_not_noted(board: Board) -> None:
@@ -139,12 +139,12 @@ def newest_frame_is_not_noted(board: Board) -> None:
 
         return mutated
 
-    for receiver in _hearings(board):
-        around(receiver, "take", partial(wrap, receiver))
+    for receiver in _receivers(board):
+        wrap_method(receiver, "take", partial(wrap, receiver))
 
 
-def _hearings(board: Board) -> list[LinkReceiver]:
-    return [receiver for receiver in board.hearings if isinstance(receiver, LinkReceiver)]
+def _receivers(board: Board) -> list[LinkReceiver]:
+    return [receiver for receiver in board.receivers if isinstance(receiver, LinkReceiver)]
 
 
 ALL = (

@@ -10,54 +10,54 @@ from typing import Any, NamedTuple
 
 from decmesh.launch.twin import Twin
 from module_agent.firmware.board import Board
-from module_agent.firmware.frame_writer import Statement
+from module_agent.firmware.frame_writer import TickOutput
 from plant_server.session.lockstep import Lockstep
 from protocol.robot.scenario import Scenario
 
 Method = Callable[..., Any]
 
 
-class Bug(NamedTuple):
+class Mutant(NamedTuple):
     """A mutant, and the seeds that it applies to."""
 
     name: str
-    spoil_board: Callable[[Board], None] | None = None
+    mutate_board: Callable[[Board], None] | None = None
     """Applied to every incarnation of one joint's board. None leaves the boards unchanged."""
-    spoil_plant: Callable[[Lockstep], None] | None = None
+    mutate_plant: Callable[[Lockstep], None] | None = None
     quorum: bool = False
     """Whether it applies to the seeds with a quorum election, or to the others."""
     bus: bool = False
     """Whether it applies only to seeds with a bus."""
 
 
-class SpoiledTwin(Twin):
+class MutatedTwin(Twin):
     """An in-process run in which one joint's board, or the plant, is mutated."""
 
-    def __init__(self, scenario: Scenario, mutant: Bug, *, joint: int) -> None:
+    def __init__(self, scenario: Scenario, mutant: Mutant, *, joint: int) -> None:
         super().__init__(scenario, empty=True)
-        self._bug, self._joint = mutant, joint
-        if mutant.spoil_plant is not None:
-            mutant.spoil_plant(self.lockstep)
+        self._mutant, self._joint = mutant, joint
+        if mutant.mutate_plant is not None:
+            mutant.mutate_plant(self.lockstep)
         for board in range(len(scenario.joints)):
             self.plug(board)
 
     def boot(self, board: int) -> Board:
         """Build a board, and mutate it if it belongs to the selected joint."""
         firmware = super().boot(board)
-        if self._bug.spoil_board is not None and board == self._joint:
-            self._bug.spoil_board(firmware)
+        if self._mutant.mutate_board is not None and board == self._joint:
+            self._mutant.mutate_board(firmware)
         return firmware
 
 
-def around(component: object, name: str, wrap: Callable[[Method], Method]) -> None:
+def wrap_method(component: object, name: str, wrap: Callable[[Method], Method]) -> None:
     """Replace the method `name` of a component with `wrap(method)`."""
     setattr(component, name, wrap(getattr(component, name)))
 
 
-def say(board: Board, modify: Callable[[Statement], Statement]) -> None:
+def modify_statement(board: Board, modify: Callable[[TickOutput], TickOutput]) -> None:
     """Make a board send a modified statement to the plant."""
 
     def wrap(to_plant: Method) -> Method:
         return lambda tick, statement, **rest: to_plant(tick, modify(statement), **rest)
 
-    around(board.writer, "to_plant", wrap)
+    wrap_method(board.writer, "to_plant", wrap)

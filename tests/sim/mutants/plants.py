@@ -5,7 +5,7 @@ from typing import Any
 from plant_server.session.lockstep import Lockstep
 from protocol.robot.sensors import Readings
 from protocol.wire.frames import Neighbour, TorqueFrame, receive
-from tests.sim.mutants.mutant import Method, around
+from tests.sim.mutants.mutant import Method, wrap_method
 
 
 def torque_of_the_tick_before_is_applied(lockstep: Lockstep) -> None:
@@ -18,11 +18,11 @@ def torque_of_the_tick_before_is_applied(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(lockstep.plant.actuators, "torques_nm", wrap)
+    wrap_method(lockstep.plant.actuators, "torques_nm", wrap)
 
 
 def every_board_counts_as_the_first(lockstep: Lockstep) -> None:
-    around(lockstep.plant, "admit", lambda admit: lambda board, _incarnation: admit(board, 1))
+    wrap_method(lockstep.plant, "admit", lambda admit: lambda board, _incarnation: admit(board, 1))
 
 
 def answers_of_any_incarnation_count(lockstep: Lockstep) -> None:
@@ -35,7 +35,7 @@ def answers_of_any_incarnation_count(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(lockstep.plant, "read_answer", wrap)
+    wrap_method(lockstep.plant, "read_answer", wrap)
 
 
 def brakes_do_not_hold(lockstep: Lockstep) -> None:
@@ -48,7 +48,7 @@ def brakes_do_not_hold(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(body, "brake", wrap)
+    wrap_method(body, "brake", wrap)
 
 
 def ticks_count_as_completed_by_the_dead(lockstep: Lockstep) -> None:
@@ -63,7 +63,7 @@ def ticks_count_as_completed_by_the_dead(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(plant.roster, "neighbours_of", wrap)
+    wrap_method(plant.roster, "neighbours_of", wrap)
 
 
 def newcomers_are_not_told_of_links(lockstep: Lockstep) -> None:
@@ -76,7 +76,7 @@ def newcomers_are_not_told_of_links(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(roster, "admit", wrap)
+    wrap_method(roster, "admit", wrap)
 
 
 def sensors_show_the_tick_before(lockstep: Lockstep) -> None:
@@ -91,7 +91,7 @@ def sensors_show_the_tick_before(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(lockstep.plant.sensors, "read", wrap)
+    wrap_method(lockstep.plant.sensors, "read", wrap)
 
 
 def two_commands_are_obeyed_in_a_tick(lockstep: Lockstep) -> None:
@@ -101,7 +101,7 @@ def two_commands_are_obeyed_in_a_tick(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(lockstep.plant, "begin", wrap)
+    wrap_method(lockstep.plant, "begin", wrap)
 
 
 def body_is_released_a_tick_early(lockstep: Lockstep) -> None:
@@ -114,7 +114,7 @@ def body_is_released_a_tick_early(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(plant, "start_tick", wrap)
+    wrap_method(plant, "start_tick", wrap)
 
 
 def excuses_are_not_told(lockstep: Lockstep) -> None:
@@ -126,7 +126,7 @@ def excuses_are_not_told(lockstep: Lockstep) -> None:
 
         return mutated
 
-    around(lockstep, "excuse", wrap)
+    wrap_method(lockstep, "waive_frame", wrap)
 
 
 ALL = (

@@ -5,7 +5,7 @@ from typing import Any
 from module_agent.firmware.board import Board
 from module_agent.firmware.controller import Round, Vote
 from module_agent.firmware.quorum import Quorum
-from tests.sim.mutants.mutant import Method, around
+from tests.sim.mutants.mutant import Method, wrap_method
 
 
 class CountsAllVotes(Quorum):
@@ -51,7 +51,7 @@ def lease_never_ends(board: Board) -> None:
 
         return mutated
 
-    around(election, "tick", wrap)
+    wrap_method(election, "tick", wrap)
 
 
 def board_starts_with_a_lease(board: Board) -> None:

@@ -4,10 +4,10 @@ from typing import Any
 
 from module_agent.firmware.board import Board
 from module_agent.firmware.body_view import BodySample
-from module_agent.firmware.frame_writer import KnownBody
+from module_agent.firmware.frame_writer import BodyData
 from protocol.robot.states import State
 from protocol.wire.frames import Observation
-from tests.sim.mutants.mutant import Method, around
+from tests.sim.mutants.mutant import Method, wrap_method
 
 
 def sample_is_held_a_tick_too_long(board: Board) -> None:
@@ -20,7 +20,7 @@ def sample_is_held_a_tick_too_long(board: Board) -> None:
 
         return mutated
 
-    around(board.view, "at", wrap)
+    wrap_method(board.view, "sample_at", wrap)
 
 
 def sample_is_extrapolated_a_tick_too_long(board: Board) -> None:
@@ -33,7 +33,7 @@ def sample_is_extrapolated_a_tick_too_long(board: Board) -> None:
 
         return mutated
 
-    around(board.view, "at", wrap)
+    wrap_method(board.view, "sample_at", wrap)
 
 
 def sample_is_given_up_a_tick_too_early(board: Board) -> None:
@@ -41,16 +41,16 @@ def sample_is_given_up_a_tick_too_early(board: Board) -> None:
         def mutated(tick: int) -> tuple[BodySample, State]:
             sample, state = at(tick)
             if state is State.EXTRAPOLATING and _stage(board, at, tick + 1) is State.RECKONING:
-                sample, state = board.view._reckoned(tick), State.RECKONING
+                sample, state = board.view._dead_reckoned(tick), State.RECKONING
             return sample, state
 
         return mutated
 
-    around(board.view, "at", wrap)
+    wrap_method(board.view, "sample_at", wrap)
 
 
 def extrapolation_goes_half_the_way(board: Board) -> None:
-    around(
+    wrap_method(
         board.view,
         "_extrapolated",
         lambda extrapolate: lambda sample, ahead: extrapolate(sample, ahead / 2.0),
@@ -67,20 +67,22 @@ def reckoning_forgets_what_is_above(board: Board) -> None:
 
         return mutated
 
-    around(board.view, "_reckoned", wrap)
+    wrap_method(board.view, "_dead_reckoned", wrap)
 
 
 def delay_line_is_a_tick_off_after_a_plug(board: Board) -> None:
     view = board.view
     if board.incarnation > 1:
-        around(view, "at", lambda at: lambda tick: at(tick - view.sampled(tick - 1)))
+        wrap_method(
+            view, "sample_at", lambda at: lambda tick: at(tick - view.has_measurement(tick - 1))
+        )
 
 
 def sample_of_another_tick_is_joined(board: Board) -> None:
     def wrap(receive: Method) -> Method:
         return lambda frame: receive(frame._replace(sample_tick=frame.sample_tick + 1))
 
-    board._hear_body = [wrap(receive) for receive in board._hear_body]
+    board._body_handlers = [wrap(receive) for receive in board._body_handlers]
 
 
 def one_branch_stands_for_all(board: Board) -> None:
@@ -88,29 +90,29 @@ def one_branch_stands_for_all(board: Board) -> None:
 
 
 def samples_are_kept_for_ever(board: Board) -> None:
-    board.view._forget_tick = 2**31
+    board.view._next_cleanup_tick = 2**31
 
 
 def velocity_is_told_backwards(board: Board) -> None:
     def wrap(known_body: Method) -> Method:
-        def mutated(state: State) -> KnownBody:
+        def mutated(state: State) -> BodyData:
             tick, validity, (rad, rad_s, mass, x_m, y_m, x_m_s, *rest) = known_body(state)
             return tick, validity, (rad, rad_s, mass, x_m, y_m, -x_m_s, *rest)
 
         return mutated
 
-    board.writer._known = [wrap(known_body) for known_body in board.writer._known]
+    board.writer._body_getters = [wrap(known_body) for known_body in board.writer._body_getters]
 
 
 def sample_is_named_a_tick_early(board: Board) -> None:
     def wrap(known_body: Method) -> Method:
-        def mutated(state: State) -> KnownBody:
+        def mutated(state: State) -> BodyData:
             tick, validity, values = known_body(state)
             return tick - (tick > 0), validity, values
 
         return mutated
 
-    board.writer._known = [wrap(known_body) for known_body in board.writer._known]
+    board.writer._body_getters = [wrap(known_body) for known_body in board.writer._body_getters]
 
 
 def nonsense_is_believed_for_ever(board: Board) -> None:
@@ -122,7 +124,7 @@ def nonsense_is_believed_for_ever(board: Board) -> None:
 
         return mutated
 
-    around(board.sensing, "read", wrap)
+    wrap_method(board.sensing, "read", wrap)
 
 
 def sensors_are_believed_again_at_once(board: Board) -> None:
@@ -133,12 +135,12 @@ def sensors_are_believed_again_at_once(board: Board) -> None:
 
         return mutated
 
-    around(board.sensing, "read", wrap)
+    wrap_method(board.sensing, "read", wrap)
 
 
 def _stage(board: Board, at: Method, tick: int) -> State | None:
     """Return the state for another tick, or None if the board has no sample of that tick."""
-    state: State | None = at(tick)[1] if board.view.sampled(tick) else None
+    state: State | None = at(tick)[1] if board.view.has_measurement(tick) else None
     return state
 
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.sim.mutants.detection import catch
+from tests.sim.mutants.detection import detect
 
-AT_ONCE = {
+QUICK_MUTANTS = {
     "everybody_is_elected": "S12",
     "tie_break_is_reversed": "S11",
     "latch_is_a_round_early": "S11",
@@ -22,6 +22,6 @@ AT_ONCE = {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "rule"), AT_ONCE.items(), ids=AT_ONCE)
+@pytest.mark.parametrize(("name", "rule"), QUICK_MUTANTS.items(), ids=QUICK_MUTANTS)
 def test_mutant_violates_the_expected_invariant(name: str, rule: str) -> None:
-    assert catch(name).law.startswith(f"{rule} ")
+    assert detect(name).invariant_name.startswith(f"{rule} ")

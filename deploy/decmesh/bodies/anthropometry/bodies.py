@@ -14,7 +14,12 @@ from protocol.robot.sole import sole_for_height
 
 Joint = Literal["ankle", "knee", "hip", "neck"]
 JOINTS: tuple[Joint, ...] = get_args(Joint)
-LINKS: dict[Joint, str] = {"ankle": "shank", "knee": "thigh", "hip": "trunk", "neck": "head"}
+SEGMENT_NAMES: dict[Joint, str] = {
+    "ankle": "shank",
+    "knee": "thigh",
+    "hip": "trunk",
+    "neck": "head",
+}
 """The segment above each joint. A segment that spans an omitted joint gets another name."""
 BENT: dict[Joint, float] = {"ankle": -4.0, "knee": -8.0, "hip": 33.0, "neck": 20.0}
 """Initial segment orientations in degrees: the bow of the paper's experiment."""
@@ -36,7 +41,7 @@ class BodyError(ValueError):
     """The requested body is invalid. The message is shown to the user."""
 
 
-class BodyLink(NamedTuple):
+class BodySegment(NamedTuple):
     """A body segment and the joint below it."""
 
     joint: Joint
@@ -52,9 +57,11 @@ def source_for(joints: Sequence[str]) -> Source:
     return "de-leva" if "neck" in joints else "winter"
 
 
-def body(mass_kg: float, stature_m: float, joints: Sequence[str], source: Source) -> list[BodyLink]:
+def body_segments(
+    mass_kg: float, stature_m: float, joints: Sequence[str], source: Source
+) -> list[BodySegment]:
     """Return the segments of a human body, from the ground up. Raises `BodyError`."""
-    chosen = _joints(joints)
+    chosen = _validated_joints(joints)
     table = TABLES[source]
     proportions = [table.shank, table.thigh, table.trunk]
     if table.head is not None:
@@ -66,11 +73,15 @@ def body(mass_kg: float, stature_m: float, joints: Sequence[str], source: Source
     ends = [*(JOINTS.index(joint) for joint in chosen), len(proportions)]
     segments = []
     for joint, (first, last) in zip(chosen, pairwise(ends), strict=True):
-        combined = _joined(proportions[first:last])
+        combined = _combine(proportions[first:last])
         segments.append(
-            BodyLink(
+            BodySegment(
                 joint,
-                LINKS[joint] if last - first == 1 else "body" if first == 0 else f"{joint}_up",
+                SEGMENT_NAMES[joint]
+                if last - first == 1
+                else "body"
+                if first == 0
+                else f"{joint}_up",
                 mass_kg * combined.mass,
                 stature_m * combined.length,
                 stature_m * combined.com,
@@ -80,7 +91,7 @@ def body(mass_kg: float, stature_m: float, joints: Sequence[str], source: Source
     return segments
 
 
-def _joints(names: Sequence[str]) -> list[Joint]:
+def _validated_joints(names: Sequence[str]) -> list[Joint]:
     chosen = [joint for joint in JOINTS if joint in names]
     if list(names) != chosen or not chosen or chosen[0] != "ankle":
         raise BodyError(
@@ -90,7 +101,7 @@ def _joints(names: Sequence[str]) -> list[Joint]:
     return chosen
 
 
-def _joined(segments: Sequence[SegmentProportions]) -> SegmentProportions:
+def _combine(segments: Sequence[SegmentProportions]) -> SegmentProportions:
     """Combine stacked segments into one rigid segment."""
     parts, height = [], 0.0
     for segment in segments:
@@ -99,7 +110,7 @@ def _joined(segments: Sequence[SegmentProportions]) -> SegmentProportions:
     return lumped(parts, height) if len(parts) > 1 else segments[0]
 
 
-def com_height_m(segments: Sequence[BodyLink]) -> float:
+def com_height_m(segments: Sequence[BodySegment]) -> float:
     """Return the height of the centre of mass above the ankle with all segments upright."""
     base_m = moment_kg_m = 0.0
     for segment in segments:
@@ -109,7 +120,7 @@ def com_height_m(segments: Sequence[BodyLink]) -> float:
 
 
 def scenario(
-    segments: Sequence[BodyLink],
+    segments: Sequence[BodySegment],
     *,
     mass_kg: float,
     stature_m: float,
@@ -157,7 +168,10 @@ rounds = {max(1, len(segments) - 1)}
 
 
 def _board(
-    segment: BodyLink, keys: Mapping[str, float | bool], servo: Mapping[str, float], sole: FootSpec
+    segment: BodySegment,
+    keys: Mapping[str, float | bool],
+    servo: Mapping[str, float],
+    sole: FootSpec,
 ) -> str:
     foot = ""
     if segment.joint == "ankle":

@@ -10,7 +10,7 @@ from functools import partial
 from math import sqrt
 from pathlib import Path
 
-from decmesh.bodies.anthropometry.bodies import DAMPING_S, BodyLink, scenario
+from decmesh.bodies.anthropometry.bodies import DAMPING_S, BodySegment, scenario
 from decmesh.bodies.anthropometry.segments import Source
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -26,7 +26,7 @@ DELAYS_MS = (None, 5, 3)
 
 
 def scaled_scenario(
-    segments: Sequence[BodyLink], *, mass_kg: float, stature_m: float, source: Source
+    segments: Sequence[BodySegment], *, mass_kg: float, stature_m: float, source: Source
 ) -> "partial[str]":
     """Return `bodies.scenario` bound to this body and to a stabilising damping and delay.
 

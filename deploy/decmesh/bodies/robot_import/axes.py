@@ -42,7 +42,7 @@ class RobotAxes(NamedTuple):
     ahead: Floats
     left: Floats
     up: Floats
-    remark: str
+    note: str
     """An import note that gives the directions and the evidence for them."""
 
 

@@ -48,7 +48,7 @@ class Lump(NamedTuple):
     """Moment of inertia about the centre of mass."""
 
 
-class ChainLink(NamedTuple):
+class ChainSegment(NamedTuple):
     """A segment of the chain and the joint below it."""
 
     joints: tuple[ModelJoint, ...]
@@ -84,7 +84,7 @@ class SagittalChain(NamedTuple):
     """The feet and the segments of a standing robot."""
 
     feet: tuple[ModelBody, ...]
-    links: tuple[ChainLink, ...]
+    segments: tuple[ChainSegment, ...]
     """The segments, from the ground up."""
 
 
@@ -93,7 +93,7 @@ def is_sagittal(joint: ModelJoint) -> bool:
     return joint.kind == "hinge" and abs(joint.leans) >= SAGITTAL
 
 
-def line_to_world(model: RobotModel, body: int) -> list[int]:
+def path_to_world(model: RobotModel, body: int) -> list[int]:
     """Return a body and its ancestors, without the world."""
     line = []
     while body != WORLD:
@@ -107,11 +107,11 @@ def pitch_joints(model: RobotModel, first: int) -> list[ModelJoint]:
     return [
         joint
         for joint in model.joints
-        if is_sagittal(joint) and first in line_to_world(model, joint.body)
+        if is_sagittal(joint) and first in path_to_world(model, joint.body)
     ]
 
 
-def beside(model: RobotModel, joint: ModelJoint) -> list[ModelJoint]:
+def paired_joints(model: RobotModel, joint: ModelJoint) -> list[ModelJoint]:
     """Return the same joint of the other leg or arm.
 
     A biped's legs are matched joint by joint, other limbs by their position.
@@ -130,14 +130,14 @@ def beside(model: RobotModel, joint: ModelJoint) -> list[ModelJoint]:
         if is_sagittal(other)
         and line_between(joint.place, other.place).length_m < SAME_PLACE_M
         and abs(abs(other.left_m) - abs(joint.left_m)) < SAME_PLACE_M
-        and other.body not in line_to_world(model, joint.body)
-        and joint.body not in line_to_world(model, other.body)
+        and other.body not in path_to_world(model, joint.body)
+        and joint.body not in path_to_world(model, other.body)
     ]
 
 
-def chain_of(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChain:
+def build_chain(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChain:
     """Build the chain with these joints, given from the ground up. Raises `RobotError`."""
-    legs = [(joint, *beside(model, joint)) for joint in joints]
+    legs = [(joint, *paired_joints(model, joint)) for joint in joints]
     orders: dict[int, int] = {}
     for order, leg in enumerate(legs):
         for leg_joint in leg:
@@ -155,10 +155,10 @@ def chain_of(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChain:
         )
         for level in range(len(joints) + 1)
     ]
-    segments: list[ChainLink] = []
+    segments: list[ChainSegment] = []
     below_rad = 0.0
     for order, (joint, line) in enumerate(zip(joints, _lines(joints, parts[1:]), strict=True)):
-        lump = lump_of(parts[order + 1])
+        lump = lump_bodies(parts[order + 1])
         towards = line_between(joint.place, lump.com)
         off_rad = towards.leans_rad - line.leans_rad
         bent_rad = remainder(line.leans_rad - below_rad, tau)
@@ -168,7 +168,7 @@ def chain_of(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChain:
         }
         stops = [_stops_rad(leg_joint, bent_rad, sign) for leg_joint, sign in signs.items()]
         segments.append(
-            ChainLink(
+            ChainSegment(
                 joints=legs[order],
                 bodies=parts[order + 1],
                 mass_kg=lump.mass_kg,
@@ -206,7 +206,7 @@ def _lines(
     for joint, above, part in zip(joints, [*joints[1:], None], parts, strict=True):
         if not any(body.mass_kg for body in part):
             raise IncompatibleJointError(above or joint, "adjoins a segment that has no mass")
-        towards = line_between(joint.place, lump_of(part).com)
+        towards = line_between(joint.place, lump_bodies(part).com)
         if above is None:
             line = towards._replace(length_m=2.0 * towards.length_m)
             if line.length_m < SAME_PLACE_M:
@@ -236,13 +236,13 @@ def _levels(
 
     `orders` maps a body to the chain position of the joint that moves it.
     """
-    root = line_to_world(model, joints[0].body)[-1]
+    root = path_to_world(model, joints[0].body)[-1]
     parts = {WORLD: WORLD}
     for body in range(1, len(model.bodies)):
-        if line_to_world(model, body)[-1] == root:
+        if path_to_world(model, body)[-1] == root:
             parts[body] = body if body in orders else parts[model.bodies[body].parent]
     ends = {body: (parts[model.bodies[body].parent], body) for body in orders}
-    top = ends[joints[-1].body][0 if _is_above_what_hangs(model, joints, parts) else 1]
+    top = ends[joints[-1].body][0 if _carries_parent(model, joints, parts) else 1]
     levels, visited = {top: len(joints)}, [top]
     for part in visited:
         for body, pair in ends.items():
@@ -259,21 +259,21 @@ def _levels(
     return {body: levels[part] for body, part in parts.items()}
 
 
-def _is_above_what_hangs(
-    model: RobotModel, joints: Sequence[ModelJoint], parts: dict[int, int]
-) -> bool:
+def _carries_parent(model: RobotModel, joints: Sequence[ModelJoint], parts: dict[int, int]) -> bool:
     """Return whether the last joint carries its parent body, as a hip does, and not its child."""
     last = joints[-1]
     if len(joints) > 1:
-        return last.body in line_to_world(model, joints[-2].body)
-    hanging = [body for body in parts if last.body in line_to_world(model, body)]
+        return last.body in path_to_world(model, joints[-2].body)
+    hanging = [body for body in parts if last.body in path_to_world(model, body)]
     rest = [model.bodies[body] for body in parts if body not in hanging]
     if not any(body.mass_kg for body in rest):
         return False
-    return lump_of(rest).com.up_m > lump_of([model.bodies[body] for body in hanging]).com.up_m
+    return (
+        lump_bodies(rest).com.up_m > lump_bodies([model.bodies[body] for body in hanging]).com.up_m
+    )
 
 
-def lump_of(bodies: Sequence[ModelBody]) -> Lump:
+def lump_bodies(bodies: Sequence[ModelBody]) -> Lump:
     """Combine bodies with the parallel-axis theorem. At least one of them must have a mass."""
     mass_kg = sum(body.mass_kg for body in bodies)
     com = Place(

@@ -8,11 +8,11 @@ from decmesh.bodies.robot_import.chain import (
     SAME_PLACE_M,
     IncompatibleJointError,
     SagittalChain,
-    beside,
-    chain_of,
+    build_chain,
     is_sagittal,
     line_between,
-    line_to_world,
+    paired_joints,
+    path_to_world,
 )
 from decmesh.bodies.robot_import.model import WORLD, ModelJoint, RobotError, RobotModel
 
@@ -24,7 +24,7 @@ TOE_LEAN_RAD = radians(50.0)
 LEVEL_M = 0.001
 
 
-def named(model: RobotModel, names: Sequence[str]) -> SagittalChain:
+def named_chain(model: RobotModel, names: Sequence[str]) -> SagittalChain:
     """Build the chain of the named joints, given from the ground up. Raises `RobotError`."""
     by_name = {joint.name: joint for joint in model.joints}
     for name in names:
@@ -38,18 +38,18 @@ def named(model: RobotModel, names: Sequence[str]) -> SagittalChain:
                 else "is not a joint of this robot"
             )
             raise RobotError(f"{name} {problem}; sagittal joints: {available}")
-    return chain_of(model, [by_name[name] for name in dict.fromkeys(names)])
+    return build_chain(model, [by_name[name] for name in dict.fromkeys(names)])
 
 
-def guessed(model: RobotModel) -> tuple[SagittalChain, list[str]]:
+def detect_chain(model: RobotModel) -> tuple[SagittalChain, list[str]]:
     """Detect the chain from the lowest joint up through the trunk. Raises `RobotError`.
 
     Return the chain and one message for each joint that had to be dropped from it.
     """
-    joints, conflicts = _likely(model), list[str]()
+    joints, conflicts = _candidate_joints(model), list[str]()
     while True:
         try:
-            return chain_of(model, joints), conflicts
+            return build_chain(model, joints), conflicts
         except IncompatibleJointError as error:
             joints.remove(error.joint)
             if not joints:
@@ -57,7 +57,7 @@ def guessed(model: RobotModel) -> tuple[SagittalChain, list[str]]:
             conflicts.append(str(error))
 
 
-def _likely(model: RobotModel) -> list[ModelJoint]:
+def _candidate_joints(model: RobotModel) -> list[ModelJoint]:
     """Return the pitch joints of one leg and then those of the trunk, from the ground up."""
     carriers = floating_base(model)
     turning = [joint for joint in model.joints if is_sagittal(joint) and joint.body not in carriers]
@@ -69,10 +69,10 @@ def _likely(model: RobotModel) -> list[ModelJoint]:
             " --forward or --up"
         )
     in_legs = [
-        joint for joint in turning if set(model.legs) & set(line_to_world(model, joint.body))
+        joint for joint in turning if set(model.legs) & set(path_to_world(model, joint.body))
     ]
     lowest = _lowest(in_legs or turning)
-    line = line_to_world(model, lowest.body)
+    line = path_to_world(model, lowest.body)
     leg = sorted(
         (joint for joint in turning if joint.body in line), key=lambda joint: line.index(joint.body)
     )
@@ -84,11 +84,17 @@ def _likely(model: RobotModel) -> list[ModelJoint]:
     hips_m = [abs(joint.left_m) for joint in model.joints if joint.body in model.legs]
     aside_m = max([*hips_m, SAME_PLACE_M]) if hips_m else inf
     for joint in sorted(turning, key=lambda joint: (round(joint.place.up_m, 6), joint.name)):
-        path = line_to_world(model, joint.body)
+        path = path_to_world(model, joint.body)
         follows = path[-1] == line[-1] and selected[-1].body in (*line, *path)
         above = joint.place.up_m > selected[-1].place.up_m + ROUNDING_M
         free = joint not in (*leg, *in_legs) and joint.torque_limit_nm != 0.0
-        if follows and above and free and abs(joint.left_m) < aside_m and not beside(model, joint):
+        if (
+            follows
+            and above
+            and free
+            and abs(joint.left_m) < aside_m
+            and not paired_joints(model, joint)
+        ):
             selected.append(joint)
     trunk = [joint for joint in selected if joint not in in_legs]
     if in_legs and len(trunk) > TRUNK_JOINTS_MAX:
@@ -123,7 +129,7 @@ def floating_base(model: RobotModel) -> set[int]:
         if joint.kind in {"free", "slide"} and model.bodies[joint.body].parent == WORLD
     }
     for leg in model.legs:  # A chain of massless bodies can represent a free joint.
-        for body in reversed(line_to_world(model, leg)[1:]):
+        for body in reversed(path_to_world(model, leg)[1:]):
             carriers.add(body)
             if model.bodies[body].mass_kg:
                 break

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.bodies.robot_import.chain import SagittalChain, line_to_world, lump_of
+from decmesh.bodies.robot_import.chain import SagittalChain, lump_bodies, path_to_world
 from decmesh.bodies.robot_import.model import RobotModel
 from decmesh.tabular.columns import Floats
 
@@ -89,12 +89,12 @@ def stance_of(scenario_text: str) -> RestingBody:
     return RestingBody(joints_m, coms_m, masses_kg)
 
 
-def compared(model: RobotModel, chain: SagittalChain, stance: RestingBody) -> Comparison:
+def compare_totals(model: RobotModel, chain: SagittalChain, stance: RestingBody) -> Comparison:
     """Compare every body of the robot's kinematic tree with the scenario's segments."""
-    lowest = chain.links[0].joints[0]
-    root = line_to_world(model, lowest.body)[-1]
-    tree = [body for i, body in enumerate(model.bodies) if root in line_to_world(model, i)]
-    moving = lump_of([body for body in tree if body not in chain.feet])
+    lowest = chain.segments[0].joints[0]
+    root = path_to_world(model, lowest.body)[-1]
+    tree = [body for i, body in enumerate(model.bodies) if root in path_to_world(model, i)]
+    moving = lump_bodies([body for body in tree if body not in chain.feet])
     feet_kg, result_kg = sum(body.mass_kg for body in chain.feet), float(stance.masses_kg.sum())
     height_m = moving.com.up_m - lowest.place.up_m
     return Comparison(

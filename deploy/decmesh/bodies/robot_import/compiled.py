@@ -12,13 +12,13 @@ from xml.etree.ElementTree import Element, tostring
 import mujoco
 
 from decmesh.bodies.robot_import import urdf
-from decmesh.bodies.robot_import.diagnostic_groups import Findings
+from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.bodies.robot_import.inertia import take_inertia
-from decmesh.bodies.robot_import.source import document, referenced
+from decmesh.bodies.robot_import.source import parse_document, read_referenced
 from decmesh.tabular.columns import Floats
 
-NOTHING_KG = 1e-6
+NEGLIGIBLE_KG = 1e-6
 """MuJoCo requires a mass for every moving body. At most this mass counts as none."""
 SIZES_MAX = {"bodies": 1000, "joints": 300}
 ATTACHED_DEPTH_MAX = 4
@@ -29,7 +29,7 @@ _POSITION = re.compile(r",? line \d+|(?:XML )?Error: ")
 """MuJoCo's line numbers refer to the simplified text."""
 
 
-class Compiled(NamedTuple):
+class CompiledRobot(NamedTuple):
     """A MuJoCo model in the file's zero pose."""
 
     model: Any
@@ -43,9 +43,11 @@ class Compiled(NamedTuple):
     """Joints that a URDF marks as having no motor."""
 
 
-def compiled(text: str, folder: Path, notes: Findings, warnings: Findings) -> Compiled:
+def compile_robot(
+    text: str, folder: Path, notes: DiagnosticGroups, warnings: DiagnosticGroups
+) -> CompiledRobot:
     """Compile a file's text; `folder` holds the files it refers to. Raises `RobotError`."""
-    root = document(text, folder)
+    root = parse_document(text, folder)
     has_loops = root.tag == "robot" and urdf.simplify(root, notes, warnings)
     unpowered = urdf.unpowered(root)
     attached: dict[str, bytes] = {}
@@ -55,7 +57,7 @@ def compiled(text: str, folder: Path, notes: Findings, warnings: Findings) -> Co
         for kind, limit in SIZES_MAX.items():
             if (count := len(getattr(spec, kind))) > limit:
                 raise RobotError(f"{count} {kind} exceed the limit of {limit}; simplify the model")
-        has_loops |= _name_constraints(spec, notes, warnings)
+        has_loops |= _report_constraints(spec, notes, warnings)
         others = [actuator for actuator in spec.actuators if actuator.trntype not in _ON_JOINTS]
         for actuator in others:
             spec.delete(actuator)
@@ -71,15 +73,15 @@ def compiled(text: str, folder: Path, notes: Findings, warnings: Findings) -> Co
         mujoco.mj_comPos(model, data)
     if not model.njnt:
         raise RobotError("the model has no movable joint")
-    if model.body_mass.max() <= NOTHING_KG:
+    if model.body_mass.max() <= NEGLIGIBLE_KG:
         causes = "; ".join(warnings.lines()) or "add <inertial> elements"
         raise RobotError(f"no body has a mass; {causes}")
     inertias = {  # settotalmass scales the inertia with the mass.
         body.id: tensor * (model.body_mass[body.id] / body.mass)
         for body, tensor in tensors
-        if body.mass > NOTHING_KG
+        if body.mass > NEGLIGIBLE_KG
     }
-    return Compiled(model, data, inertias, has_loops, bool(others), unpowered)
+    return CompiledRobot(model, data, inertias, has_loops, bool(others), unpowered)
 
 
 @contextmanager
@@ -97,7 +99,11 @@ def _quiet_mujoco() -> Iterator[None]:
 
 
 def _prepare(
-    root: Element, folder: Path, attached: dict[str, bytes], warnings: Findings, depth: int = 0
+    root: Element,
+    folder: Path,
+    attached: dict[str, bytes],
+    warnings: DiagnosticGroups,
+    depth: int = 0,
 ) -> None:
     """Remove deformable bodies, and add the text of attached models to `attached`."""
     for parent in root.findall(".//flexcomp/.."):
@@ -108,8 +114,8 @@ def _prepare(
         name = part.attrib["file"]
         if depth >= ATTACHED_DEPTH_MAX:
             raise RobotError(f"{name}: models are attached over {ATTACHED_DEPTH_MAX} levels deep")
-        path, text = referenced(name, (folder,))
-        inner = document(text, path.parent)
+        path, text = read_referenced(name, (folder,))
+        inner = parse_document(text, path.parent)
         for mesh in inner.findall("asset/mesh[@file]"):
             mesh.set("file", str(path.parent.resolve() / _mesh_folder(inner) / mesh.attrib["file"]))
         _prepare(inner, path.parent, attached, warnings, depth + 1)
@@ -124,7 +130,7 @@ def _mesh_folder(root: Element) -> str:
     return options.get("meshdir", options.get("assetdir", ""))
 
 
-def _name_constraints(spec: Any, notes: Findings, warnings: Findings) -> bool:
+def _report_constraints(spec: Any, notes: DiagnosticGroups, warnings: DiagnosticGroups) -> bool:
     """Report the constraints and tendons. Return whether a constraint closes a chain."""
     loops = []
     for constraint in spec.equalities:
@@ -154,7 +160,7 @@ def _has_inertial(spec: Any, body: Any) -> bool:
     return bool(body.explicitinertial) and not (always and body.geoms)
 
 
-def _strip(spec: Any, folder: Path, warnings: Findings) -> None:
+def _strip(spec: Any, folder: Path, warnings: DiagnosticGroups) -> None:
     """Delete everything that needs another file, except the meshes that give a body its mass."""
     needed = _keep_massive_meshes(spec, folder, warnings)
     for shape in (*spec.geoms, *spec.sites):
@@ -168,11 +174,11 @@ def _strip(spec: Any, folder: Path, warnings: Findings) -> None:
         if _mesh_name(mesh) not in needed:
             spec.delete(mesh)
     spec.compiler.fusestatic = False  # A body that is fixed to the world may be the trunk.
-    spec.compiler.boundmass = max(spec.compiler.boundmass, NOTHING_KG)
-    spec.compiler.boundinertia = max(spec.compiler.boundinertia, NOTHING_KG**2)
+    spec.compiler.boundmass = max(spec.compiler.boundmass, NEGLIGIBLE_KG)
+    spec.compiler.boundinertia = max(spec.compiler.boundinertia, NEGLIGIBLE_KG**2)
 
 
-def _keep_massive_meshes(spec: Any, folder: Path, warnings: Findings) -> set[str]:
+def _keep_massive_meshes(spec: Any, folder: Path, warnings: DiagnosticGroups) -> set[str]:
     """Delete the other mesh shapes. Returns the names of the meshes that are still used."""
     meshes, needed = {_mesh_name(mesh): mesh for mesh in spec.meshes}, set()
     never = spec.compiler.inertiafromgeom == mujoco.mjtInertiaFromGeom.mjINERTIAFROMGEOM_FALSE

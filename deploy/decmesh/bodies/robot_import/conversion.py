@@ -4,9 +4,19 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from decmesh.bodies.robot_import import choice, diagnostics
-from decmesh.bodies.robot_import.comparison import Comparison, RestingBody, compared, stance_of
+from decmesh.bodies.robot_import.comparison import (
+    Comparison,
+    RestingBody,
+    compare_totals,
+    stance_of,
+)
 from decmesh.bodies.robot_import.model import RobotModel
-from decmesh.bodies.robot_import.scenario import StandingRobot, scenario, simplifications, standing
+from decmesh.bodies.robot_import.scenario import (
+    StandingRobot,
+    scenario,
+    simplifications,
+    standing_robot,
+)
 
 
 class Conversion(NamedTuple):
@@ -15,14 +25,14 @@ class Conversion(NamedTuple):
     robot: StandingRobot
     text: str
     """The scenario file."""
-    remarks: list[str]
+    notes: list[str]
     """The notes, followed by the warnings."""
     warnings: list[str]
     stance: RestingBody
     comparison: Comparison
 
 
-def converted(
+def convert(
     model: RobotModel,
     source: str,
     joints: Sequence[str] | None = None,
@@ -30,14 +40,14 @@ def converted(
 ) -> Conversion:
     """Convert a model from the file named `source`. Raises `RobotError`."""
     chain, conflicts = (
-        choice.guessed(model) if joints is None else (choice.named(model, joints), [])
+        choice.detect_chain(model) if joints is None else (choice.named_chain(model, joints), [])
     )
-    robot = standing(chain, delay_ms)
-    notes = [*conflicts, *diagnostics.remarks(model, chain), *simplifications(chain)]
-    notes += [] if robot.sole is None else [robot.sole.remark]
+    robot = standing_robot(chain, delay_ms)
+    notes = [*conflicts, *diagnostics.import_notes(model, chain), *simplifications(chain)]
+    notes += [] if robot.sole is None else [robot.sole.note]
     notes += robot.notes
     stance = stance_of(scenario(robot, source, []))
-    comparison = compared(model, chain, stance)
-    warnings = [*diagnostics.warnings(model, chain), *comparison.warnings()]
+    comparison = compare_totals(model, chain, stance)
+    warnings = [*diagnostics.import_warnings(model, chain), *comparison.warnings()]
     notes += [f"Warning: {warning}" for warning in warnings]
     return Conversion(robot, scenario(robot, source, notes), notes, warnings, stance, comparison)

@@ -6,14 +6,14 @@ NAMES_MAX = 40
 """A line lists this many names and counts the rest."""
 
 
-class Findings:
+class DiagnosticGroups:
     """Names of parts, grouped by the statement that applies to them."""
 
     def __init__(self) -> None:
         self._names: dict[str, dict[str, None]] = {}
 
     def add(self, statement: str, names: Iterable[str]) -> None:
-        """Record that `statement` applies to `names`, which may be empty."""
+        """Record that `output` applies to `names`, which may be empty."""
         self._names.setdefault(statement, {}).update(dict.fromkeys(names))
 
     def lines(self) -> tuple[str, ...]:

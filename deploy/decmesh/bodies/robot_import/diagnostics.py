@@ -9,14 +9,14 @@ from math import acos, copysign, degrees, sqrt, tau
 
 from decmesh.bodies.robot_import.chain import (
     SAME_PLACE_M,
-    ChainLink,
+    ChainSegment,
     SagittalChain,
     is_sagittal,
     line_between,
     pitch_joints,
 )
 from decmesh.bodies.robot_import.choice import LEG_JOINTS, floating_base
-from decmesh.bodies.robot_import.diagnostic_groups import Findings
+from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.model import ModelBody, ModelJoint, RobotModel
 
 TILT_DEG = 2.0
@@ -24,15 +24,15 @@ TILT_DEG = 2.0
 SIZE_MAX_M = 20.0
 
 
-def remarks(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
+def import_notes(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
     """Yield the notes, one line for each kind."""
-    moving, included, notes = _joints(chain), {*chain.feet, *_carried(chain)}, Findings()
+    moving, included, notes = _joints(chain), {*chain.feet, *_carried(chain)}, DiagnosticGroups()
     notes.add("standing on the ground", [body.name for body in chain.feet if body.mass_kg])
     carriers = floating_base(model)
     for joint in model.joints:
         body = model.bodies[joint.body]
         if joint not in moving and body in included:
-            notes.add(_why_locked(joint, carriers), [joint.name])
+            notes.add(_lock_reason(joint, carriers), [joint.name])
             if joint.range_rad and not joint.range_rad[0] <= 0.0 <= joint.range_rad[1]:
                 notes.add("joints locked at zero, outside their limits", [joint.name])
         if not body.mass_kg and body in included:
@@ -43,18 +43,18 @@ def remarks(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
         "the legs' limits differ; the end stops enclose the range that both legs reach",
         [
             " and ".join(joint.name for joint in segment.joints)
-            for segment in chain.links
-            if _differ(segment)
+            for segment in chain.segments
+            if _ranges_differ(segment)
         ],
     )
     yield model.orientation
-    yield from model.left_out
+    yield from model.notes
     yield from notes.lines()
 
 
-def warnings(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
+def import_warnings(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
     """Yield the warnings, one line for each kind."""
-    groups, included = Findings(), {*chain.feet, *_carried(chain)}
+    groups, included = DiagnosticGroups(), {*chain.feet, *_carried(chain)}
     groups.add(
         "bodies ignored (not attached to the robot)",
         [body.name for body in model.bodies if body not in included and body.mass_kg],
@@ -76,7 +76,7 @@ def warnings(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
             and model.bodies[joint.body] not in chain.feet
         ],
     )
-    for segment in chain.links:
+    for segment in chain.segments:
         first, *others = segment.joints
         for other in others:
             apart_m = line_between(first.place, other.place).length_m
@@ -92,14 +92,14 @@ def warnings(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
 
 
 def _joints(chain: SagittalChain) -> list[ModelJoint]:
-    return [joint for segment in chain.links for joint in segment.joints]
+    return [joint for segment in chain.segments for joint in segment.joints]
 
 
 def _carried(chain: SagittalChain) -> list[ModelBody]:
-    return [body for segment in chain.links for body in segment.bodies]
+    return [body for segment in chain.segments for body in segment.bodies]
 
 
-def _differ(segment: ChainLink) -> bool:
+def _ranges_differ(segment: ChainSegment) -> bool:
     """Return whether the merged joints have different ranges, apart from the sign of their axes."""
     ranges_deg = {
         joint.range_rad
@@ -111,7 +111,7 @@ def _differ(segment: ChainLink) -> bool:
     return len(ranges_deg) > 1
 
 
-def _why_locked(joint: ModelJoint, carriers: set[int]) -> str:
+def _lock_reason(joint: ModelJoint, carriers: set[int]) -> str:
     if joint.body in carriers:
         return "floating-base joints removed (the feet are fixed)"
     if joint.kind != "hinge":
@@ -123,7 +123,7 @@ def _why_locked(joint: ModelJoint, carriers: set[int]) -> str:
     return "joints locked (not in the chain)"
 
 
-def _joint_notes(joint: ModelJoint, notes: Findings) -> None:
+def _joint_notes(joint: ModelJoint, notes: DiagnosticGroups) -> None:
     for kind, value, unit in (
         ("joint springs", joint.stiffness_nm_rad, "N m/rad"),
         ("joint dampers", joint.damping_nm_s_rad, "N m s/rad"),
@@ -154,9 +154,9 @@ def _joint_notes(joint: ModelJoint, notes: Findings) -> None:
         )
 
 
-def _check_support(model: RobotModel, chain: SagittalChain, groups: Findings) -> None:
+def _check_support(model: RobotModel, chain: SagittalChain, groups: DiagnosticGroups) -> None:
     """Warn about a support that the plant cannot model: only fixed feet touch the ground."""
-    lowest, base = chain.links[0], chain.links[0].joints[0].place
+    lowest, base = chain.segments[0], chain.segments[0].joints[0].place
     names = [joint.name for joint in lowest.joints]
     points = [point for body in chain.feet for point in body.contacts]
     ground_m = min(
@@ -165,7 +165,7 @@ def _check_support(model: RobotModel, chain: SagittalChain, groups: Findings) ->
     if (
         model.legs
         and base.up_m - ground_m > 0.45 * lowest.length_m
-        and len(chain.links) < LEG_JOINTS
+        and len(chain.segments) < LEG_JOINTS
     ):
         groups.add(
             "point feet cannot be represented: without an ankle, the legs are fixed to the ground"
@@ -197,8 +197,8 @@ def _check_support(model: RobotModel, chain: SagittalChain, groups: Findings) ->
     )
 
 
-def _check_units(chain: SagittalChain, groups: Findings) -> None:
-    size_m = sum(segment.length_m for segment in chain.links)
+def _check_units(chain: SagittalChain, groups: DiagnosticGroups) -> None:
+    size_m = sum(segment.length_m for segment in chain.segments)
     if size_m > SIZE_MAX_M:
         groups.add("the robot is implausibly tall; lengths must be in metres", [f"{size_m:.4g} m"])
     groups.add(
@@ -208,7 +208,7 @@ def _check_units(chain: SagittalChain, groups: Findings) -> None:
             for body in _carried(chain)
             if body.mass_kg
             and sqrt(body.inertia_kg_m2 / body.mass_kg) > size_m
-            and body.inertia_kg_m2 > 1e-3 * sum(segment.inertia_kg_m2 for segment in chain.links)
+            and body.inertia_kg_m2 > 1e-3 * sum(segment.inertia_kg_m2 for segment in chain.segments)
         ],
     )
     groups.add(

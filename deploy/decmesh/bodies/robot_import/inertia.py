@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from decmesh.bodies.robot_import.diagnostic_groups import Findings
+from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.tabular.columns import Floats
 
@@ -20,7 +20,7 @@ PLACEHOLDER_KG_M2 = 1e-5
 ROUNDING = 1e-9
 
 
-def take_inertia(body: Any, notes: Findings, warnings: Findings) -> Floats:
+def take_inertia(body: Any, notes: DiagnosticGroups, warnings: DiagnosticGroups) -> Floats:
     """Return the tensor of a spec's body in its inertial frame, and leave one that MuJoCo accepts.
 
     Raises `RobotError` for a negative or non-finite mass.

@@ -14,7 +14,7 @@ from xacro import substitution_args
 from decmesh.bodies.robot_import.error import RobotError
 
 
-def expanded(path: Path, arguments: Iterable[str] = ()) -> str:
+def expand_xacro(path: Path, arguments: Iterable[str] = ()) -> str:
     """Return the expanded text; `arguments` are NAME=VALUE. Raises `RobotError`."""
     mappings = {}
     for argument in arguments:
@@ -23,7 +23,7 @@ def expanded(path: Path, arguments: Iterable[str] = ()) -> str:
             raise RobotError(f"invalid --xacro-arg {argument!r}; expected NAME=VALUE")
         mappings[name.removesuffix(":")] = value
     # xacro's own $(find) needs a ROS installation, and it has no hook to replace the search.
-    find = patch.object(substitution_args, "_eval_find", partial(_package, path.resolve()))
+    find = patch.object(substitution_args, "_eval_find", partial(_find_package, path.resolve()))
     try:
         with find, redirect_stdout(sys.stderr):
             return str(xacro.process_file(str(path), mappings=mappings).toxml())
@@ -33,7 +33,7 @@ def expanded(path: Path, arguments: Iterable[str] = ()) -> str:
         raise RobotError(f"xacro failed: {problem}{hint}") from error
 
 
-def _package(path: Path, name: str) -> str:
+def _find_package(path: Path, name: str) -> str:
     """Find a ROS package above or beside the file, or on the ROS search paths."""
     folders = [
         *(folder for folder in path.parents if folder.name == name or _declares(folder, name)),

@@ -11,9 +11,9 @@ import mujoco
 import numpy as np
 
 from decmesh.bodies.robot_import.axes import Axis, RobotAxes, find_frame
-from decmesh.bodies.robot_import.compiled import NOTHING_KG, Compiled, compiled
+from decmesh.bodies.robot_import.compiled import NEGLIGIBLE_KG, CompiledRobot, compile_robot
 from decmesh.bodies.robot_import.contacts import contact_points
-from decmesh.bodies.robot_import.diagnostic_groups import Findings
+from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError as RobotError  # noqa: PLC0414 - raised by `read`
 from decmesh.bodies.robot_import.legs import find_legs
 from decmesh.bodies.robot_import.motors import torque_limits_nm
@@ -77,7 +77,7 @@ class RobotModel(NamedTuple):
     bodies: tuple[ModelBody, ...]
     """The bodies, starting with the world."""
     joints: tuple[ModelJoint, ...]
-    left_out: tuple[str, ...]
+    notes: tuple[str, ...]
     """Notes on the parts that were omitted or changed, one line for each kind."""
     warnings: tuple[str, ...] = ()
     """Warnings about changes that are likely to affect results, one line for each kind."""
@@ -96,8 +96,8 @@ def read(
 
     `forward` and `up` are detected unless given.
     """
-    notes, warnings = Findings(), Findings()
-    robot = compiled(text, folder, notes, warnings)
+    notes, warnings = DiagnosticGroups(), DiagnosticGroups()
+    robot = compile_robot(text, folder, notes, warnings)
     legs = find_legs(robot.model, robot.data)
     frame = find_frame(robot.model, robot.data, legs, forward, up)
     if legs:
@@ -114,11 +114,11 @@ def read(
         warnings.lines(),
         tuple(leg.bodies[0] for leg in legs or ()),
         robot.has_loops,
-        frame.remark,
+        frame.note,
     )
 
 
-def _bodies(robot: Compiled, frame: RobotAxes) -> Iterator[ModelBody]:
+def _bodies(robot: CompiledRobot, frame: RobotAxes) -> Iterator[ModelBody]:
     model, data = robot.model, robot.data
     for body in range(model.nbody):
         mass_kg = float(model.body_mass[body])
@@ -128,14 +128,14 @@ def _bodies(robot: Compiled, frame: RobotAxes) -> Iterator[ModelBody]:
         yield ModelBody(
             model.body(body).name or f"body {body}",
             int(model.body_parentid[body]),
-            mass_kg if mass_kg > NOTHING_KG else 0.0,
+            mass_kg if mass_kg > NEGLIGIBLE_KG else 0.0,
             _place(data.xipos[body], frame),
-            max(float(axis @ tensor @ axis), NOTHING_KG**2) if mass_kg > NOTHING_KG else 0.0,
+            max(float(axis @ tensor @ axis), NEGLIGIBLE_KG**2) if mass_kg > NEGLIGIBLE_KG else 0.0,
             tuple(_place(point, frame) for point in points),
         )
 
 
-def _joints(robot: Compiled, frame: RobotAxes, middle: Floats) -> Iterator[ModelJoint]:
+def _joints(robot: CompiledRobot, frame: RobotAxes, middle: Floats) -> Iterator[ModelJoint]:
     model, data = robot.model, robot.data
     has_springs, has_dampers, has_friction = (
         not model.opt.disableflags & getattr(mujoco.mjtDisableBit, f"mjDSBL_{name}").value

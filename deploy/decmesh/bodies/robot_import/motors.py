@@ -6,13 +6,13 @@ from typing import Any
 import mujoco
 import numpy as np
 
-from decmesh.bodies.robot_import.compiled import Compiled
+from decmesh.bodies.robot_import.compiled import CompiledRobot
 
 UNLIMITED_NM = 1e9
 """Files use such values for "no limit"."""
 
 
-def torque_limits_nm(robot: Compiled) -> list[float | None]:
+def torque_limits_nm(robot: CompiledRobot) -> list[float | None]:
     """Return a limit for each joint: 0 without a motor, None if the file specifies none.
 
     A joint has no motor if the file gives one to other joints only.

@@ -7,10 +7,10 @@ from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from decmesh.bodies.robot_import.chain import SagittalChain, line_to_world, lump_of
+from decmesh.bodies.robot_import.chain import SagittalChain, lump_bodies, path_to_world
 from decmesh.bodies.robot_import.comparison import RestingBody
 from decmesh.bodies.robot_import.model import ModelBody, RobotModel
-from decmesh.plots.figures import STYLE, encoded
+from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.plots.legends import add_legend
 from decmesh.tabular.columns import Floats
 
@@ -34,12 +34,12 @@ def overlay(model: RobotModel, chain: SagittalChain, stance: RestingBody, extens
         axes.set_ylabel("Above the lowest joint (m)")
         axes.set_title("Discs are masses; their area is proportional to the mass", loc="left")
         add_legend(figure, loc="outside lower center", ncols=2, frameon=False)
-        return encoded(figure, extension)
+        return encode_figure(figure, extension)
 
 
 def _draw_source(axes: Axes, model: RobotModel, chain: SagittalChain, area_per_kg: float) -> None:
-    origin = np.array(chain.links[0].joints[0].place)
-    carried = [body for segment in chain.links for body in segment.bodies]
+    origin = np.array(chain.segments[0].joints[0].place)
+    carried = [body for segment in chain.segments for body in segment.bodies]
     bodies = [body for body in (*chain.feet, *carried) if body.mass_kg]
     bones = np.array(_bones(model, set(bodies))) - origin
     gaps = np.full((len(bones), 1, 2), np.nan)
@@ -50,7 +50,7 @@ def _draw_source(axes: Axes, model: RobotModel, chain: SagittalChain, area_per_k
     axes.scatter(coms[:, 0], coms[:, 1], s=areas, color=SOURCE, alpha=0.25, linewidths=0)
     if contacts := [point for body in chain.feet for point in body.contacts]:
         axes.plot(*(np.array(contacts) - origin).T, ".", color=SOURCE, markersize=2)
-    _draw_com(axes, np.array(lump_of(carried).com) - origin, "x", "black", "Source CoM")
+    _draw_com(axes, np.array(lump_bodies(carried).com) - origin, "x", "black", "Source CoM")
 
 
 def _bones(model: RobotModel, bodies: set[ModelBody]) -> list[Floats]:
@@ -60,9 +60,9 @@ def _bones(model: RobotModel, bodies: set[ModelBody]) -> list[Floats]:
     for index, body in enumerate(model.bodies):
         if body in bodies:
             places = [
-                hinges[ancestor] for ancestor in line_to_world(model, index) if ancestor in hinges
+                hinges[ancestor] for ancestor in path_to_world(model, index) if ancestor in hinges
             ]
-            root = model.bodies[line_to_world(model, index)[-1]]
+            root = model.bodies[path_to_world(model, index)[-1]]
             points = [body.com, *places, *([root.com] if root.mass_kg else [])]
             bones += [np.array(pair) for pair in pairwise(points[:3])]
     return bones
@@ -73,7 +73,7 @@ def _draw_result(axes: Axes, chain: SagittalChain, stance: RestingBody, area_per
     axes.plot(*joints_m.T, "o-", color=RESULT, markevery=slice(-1), label="Result, standing")
     areas = area_per_kg * stance.masses_kg
     axes.scatter(coms_m[:, 0], coms_m[:, 1], s=areas, facecolors="none", edgecolors=RESULT)
-    for segment, point in zip(chain.links, joints_m, strict=False):
+    for segment, point in zip(chain.segments, joints_m, strict=False):
         name = segment.joints[0].name
         axes.annotate(name, point, (24, -2), textcoords="offset points", color=RESULT)
     _draw_com(axes, stance.com_m, "+", "#d55e00", "Result CoM")

@@ -40,7 +40,9 @@ class Posture(NamedTuple):
 def standing_posture(chain: SagittalChain) -> Posture:
     """Fit the segments' orientations to those in the file, within the stops and in balance."""
     in_file_rad = _segments_in_file_rad(chain)
-    low_rad, high_rad = np.array([_clear_range_rad(segment.stops_rad) for segment in chain.links]).T
+    low_rad, high_rad = np.array(
+        [_clear_range_rad(segment.stops_rad) for segment in chain.segments]
+    ).T
 
     def residuals(joints_rad: Floats) -> Floats:
         segments_rad = np.cumsum(joints_rad)
@@ -55,8 +57,8 @@ def standing_posture(chain: SagittalChain) -> Posture:
 
 def carried_moments_kg_m(chain: SagittalChain, segments_rad: Floats) -> Floats:
     """Return the first moment, forward and up, of the mass above each joint, (n, 2)."""
-    moments, above_kg = np.zeros((len(chain.links) + 1, 2)), 0.0
-    for i, segment in reversed(list(enumerate(chain.links))):
+    moments, above_kg = np.zeros((len(chain.segments) + 1, 2)), 0.0
+    for i, segment in reversed(list(enumerate(chain.segments))):
         along = segment.mass_kg * segment.com_m + above_kg * segment.length_m
         across = segment.mass_kg * segment.com_forward_m
         sin, cos = np.sin(segments_rad[i]), np.cos(segments_rad[i])
@@ -67,9 +69,9 @@ def carried_moments_kg_m(chain: SagittalChain, segments_rad: Floats) -> Floats:
 
 def _segments_in_file_rad(chain: SagittalChain) -> Floats:
     """Return the segment orientations: towards the next joint, or the last centre of mass."""
-    top = chain.links[-1].bodies
+    top = chain.segments[-1].bodies
     com = np.average([body.com for body in top], axis=0, weights=[body.mass_kg for body in top])
-    points = np.array([*(segment.joints[0].place for segment in chain.links), com])
+    points = np.array([*(segment.joints[0].place for segment in chain.segments), com])
     return np.unwrap([atan2(forward_m, up_m) for forward_m, up_m in np.diff(points, axis=0)])
 
 

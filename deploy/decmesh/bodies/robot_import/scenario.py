@@ -14,10 +14,10 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from decmesh.bodies.robot_import.chain import ChainLink, SagittalChain
+from decmesh.bodies.robot_import.chain import ChainSegment, SagittalChain
 from decmesh.bodies.robot_import.model import RobotError
 from decmesh.bodies.robot_import.posture import Posture, carried_moments_kg_m, standing_posture
-from decmesh.bodies.robot_import.servos import DELAYS_MS, ServoChoice, Servos, chosen_servos
+from decmesh.bodies.robot_import.servos import DELAYS_MS, ServoChoice, Servos, choose_servos
 from decmesh.bodies.robot_import.sole import Sole, sole_of, with_flat_feet
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -56,7 +56,7 @@ class StandingRobot(NamedTuple):
 
     chain: SagittalChain
     joints: tuple[str, ...]
-    links: tuple[str, ...]
+    segment_names: tuple[str, ...]
     posture: Posture
     delay_ms: float
     damping_s: tuple[float, ...]
@@ -66,16 +66,16 @@ class StandingRobot(NamedTuple):
     """Notes on the choice of the delay and, if the robot cannot stand, on possible remedies."""
 
 
-def standing(chain: SagittalChain, delay_ms: float | None = None) -> StandingRobot:
+def standing_robot(chain: SagittalChain, delay_ms: float | None = None) -> StandingRobot:
     """Choose names, posture, sole, damping and, unless it is given, the lumped delay.
 
     If no stable gains are found, the best attempt is returned with advice in its notes.
     Raises `RobotError` if the chain is too long or no tick suits the delay.
     """
     chain = with_flat_feet(chain)
-    joints = _names(min(joint.name for joint in segment.joints) for segment in chain.links)
+    joints = _names(min(joint.name for joint in segment.joints) for segment in chain.segments)
     segment_names = _names(
-        max(segment.bodies, key=lambda part: part.mass_kg).name for segment in chain.links
+        max(segment.bodies, key=lambda part: part.mass_kg).name for segment in chain.segments
     )
     count = len(joints)
     if count > JOINTS_MAX:
@@ -94,10 +94,10 @@ def standing(chain: SagittalChain, delay_ms: float | None = None) -> StandingRob
     def build(servos: Servos) -> Scenario:
         return _resolved(robot._replace(**servos._asdict()))
 
-    choice = chosen_servos(body, build, usable_ms if delay_ms is None else [delay_ms])
+    choice = choose_servos(body, build, usable_ms if delay_ms is None else [delay_ms])
     notes = [_delay_note(choice.servos.delay_ms, count, is_given=delay_ms is not None)]
     if not choice.accepted:
-        other = choice if delay_ms is None else chosen_servos(body, build, usable_ms)
+        other = choice if delay_ms is None else choose_servos(body, build, usable_ms)
         notes.append(_gains_advice(chain, choice, other))
     notes += _overloads(robot)
     if offset_deg := _angle_deg(degrees(_lean_against_spring_rad(robot))):
@@ -138,7 +138,7 @@ def simplifications(chain: SagittalChain) -> Iterator[str]:
     changes_deg = np.degrees(posture.joints_rad - posture.in_file_rad)
     turned = [
         f"{segment.joints[0].name} {change_deg:+.1f}°"
-        for segment, change_deg in zip(chain.links, changes_deg, strict=True)
+        for segment, change_deg in zip(chain.segments, changes_deg, strict=True)
         if abs(change_deg) >= NOTED_DEG
     ]
     if turned:
@@ -146,7 +146,7 @@ def simplifications(chain: SagittalChain) -> Iterator[str]:
     if abs(sway_deg := degrees(posture.sway_rad)) >= NOTED_DEG:
         yield (
             f"the end stops keep the centre of mass {abs(sway_deg):.1f}°"
-            f" {'ahead of' if sway_deg > 0.0 else 'behind'} {chain.links[0].joints[0].name};"
+            f" {'ahead of' if sway_deg > 0.0 else 'behind'} {chain.segments[0].joints[0].name};"
             " widen the joint limits in the file, or select other joints with --joints"
         )
 
@@ -176,9 +176,12 @@ def _gains_advice(chain: SagittalChain, choice: ServoChoice, other: ServoChoice)
     if other.accepted:
         return f"{problem}; --delay {other.servos.delay_ms:g}ms works"
     lightest = min(
-        chain.links, key=lambda segment: segment.inertia_kg_m2 + segment.mass_kg * segment.com_m**2
+        chain.segments,
+        key=lambda segment: segment.inertia_kg_m2 + segment.mass_kg * segment.com_m**2,
     )
-    others = ",".join(segment.joints[0].name for segment in chain.links if segment is not lightest)
+    others = ",".join(
+        segment.joints[0].name for segment in chain.segments if segment is not lightest
+    )
     fewer = f", or lock its joint with --joints {others}" if others else ""
     return f"{problem}; check the inertia of the segment above {lightest.joints[0].name}{fewer}"
 
@@ -186,7 +189,7 @@ def _gains_advice(chain: SagittalChain, choice: ServoChoice, other: ServoChoice)
 def _overloads(robot: StandingRobot) -> Iterator[str]:
     """Yield a note for each joint whose motors cannot hold the standing posture."""
     moments_kg_m = carried_moments_kg_m(robot.chain, robot.posture.segments_rad)
-    for segment, (forward_kg_m, _) in zip(robot.chain.links, moments_kg_m, strict=True):
+    for segment, (forward_kg_m, _) in zip(robot.chain.segments, moments_kg_m, strict=True):
         needed_nm, limit_nm = GRAVITY_M_S2 * abs(forward_kg_m), segment.torque_limit_nm
         if limit_nm is not None and needed_nm > limit_nm:
             yield (
@@ -197,10 +200,10 @@ def _overloads(robot: StandingRobot) -> Iterator[str]:
 
 def _lean_deg(robot: StandingRobot) -> float:
     """Return an initial lean that the lowest joint's motor, sole and forward stop allow."""
-    chain, lowest = robot.chain, robot.chain.links[0]
+    chain, lowest = robot.chain, robot.chain.segments[0]
     limit_nm = lowest.torque_limit_nm or inf
     if robot.sole is not None:
-        weight_n = GRAVITY_M_S2 * sum(segment.mass_kg for segment in chain.links)
+        weight_n = GRAVITY_M_S2 * sum(segment.mass_kg for segment in chain.segments)
         limit_nm = min(limit_nm, weight_n * robot.sole.extent.ahead_m)
     moment_kg_m = np.hypot(*carried_moments_kg_m(chain, robot.posture.segments_rad)[0])
     max_rad = limit_nm / ((1.0 + GRAVITY_WEIGHT) * GRAVITY_M_S2 * moment_kg_m)
@@ -218,10 +221,10 @@ def _lean_against_spring_rad(robot: StandingRobot) -> float:
     """
     if robot.sole is None:
         return 0.0
-    chain, sole, spring = robot.chain, robot.sole.extent, robot.chain.links[0].passive
+    chain, sole, spring = robot.chain, robot.sole.extent, robot.chain.segments[0].passive
     pull_nm = spring.stiffness_nm_rad * (robot.posture.joints_rad[0] - spring.rest_rad)
     moment_kg_m = np.hypot(*carried_moments_kg_m(chain, robot.posture.segments_rad)[0])
-    mass_kg = sum(segment.mass_kg for segment in chain.links)
+    mass_kg = sum(segment.mass_kg for segment in chain.segments)
     middle_rad = 0.5 * (sole.ahead_m - sole.behind_m) * mass_kg / moment_kg_m
     return float(np.median([0.0, pull_nm / (GRAVITY_M_S2 * moment_kg_m), middle_rad]))
 
@@ -251,7 +254,7 @@ def _tables(robot: StandingRobot) -> dict[str, Any]:
 
 
 def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
-    segment, is_top = robot.chain.links[order], order == len(robot.joints) - 1
+    segment, is_top = robot.chain.segments[order], order == len(robot.joints) - 1
     limit_nm = segment.torque_limit_nm
     controls, reference_rad = _controlled(robot.posture, order)
     if order == 0:
@@ -270,7 +273,7 @@ def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
             **({} if limit_nm is None else {"torque_limit_nm": _rounded(limit_nm)}),
         },
         "link": {
-            "name": robot.links[order],
+            "name": robot.segment_names[order],
             "mass_kg": _rounded(segment.mass_kg),
             "length_m": _rounded(segment.length_m),
             "com_m": _rounded(segment.com_m),
@@ -288,7 +291,7 @@ def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
     return board
 
 
-def _passive(segment: ChainLink) -> dict[str, float]:
+def _passive(segment: ChainSegment) -> dict[str, float]:
     """Return the non-zero keys of `[board.passive]`."""
     stiffness_nm_rad, rest_rad, damping_nm_s_rad, friction_nm = segment.passive
     if stiffness_nm_rad and abs(degrees(rest_rad)) > STOP_MAX_DEG:
@@ -314,7 +317,7 @@ def _controlled(posture: Posture, order: int) -> tuple[str, float]:
     return "joint-angle", posture.joints_rad[order]
 
 
-def _stops_deg(segment: ChainLink) -> dict[str, float]:
+def _stops_deg(segment: ChainSegment) -> dict[str, float]:
     if segment.stops_rad is None:
         return {}
     stops = zip(("low_deg", "high_deg"), map(degrees, segment.stops_rad), strict=True)

@@ -60,7 +60,7 @@ class ServoChoice(NamedTuple):
     """Whether the reserve is at least 1 and the loop is not unstable with elections."""
 
 
-def chosen_servos(
+def choose_servos(
     body: Scenario, build: Callable[[Servos], Scenario], delays_ms: Sequence[float]
 ) -> ServoChoice:
     """Return the first delay that is accepted, with its damping, or else the best attempt.

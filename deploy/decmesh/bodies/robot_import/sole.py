@@ -25,7 +25,7 @@ class Sole(NamedTuple):
     """A sole and its origin."""
 
     extent: FootSpec
-    remark: str
+    note: str
     """An import note that gives the extent and its origin."""
 
 
@@ -60,7 +60,9 @@ def foot_pitch_rad(chain: SagittalChain) -> float:
         (end.forward_m - start.forward_m, start.up_m - end.up_m)
         for start, end in pairwise(_underside(_points(chain)))
     ]
-    leg_joints = sum(len(segment.joints) == len(chain.links[0].joints) for segment in chain.links)
+    leg_joints = sum(
+        len(segment.joints) == len(chain.segments[0].joints) for segment in chain.segments
+    )
     if not edges or leg_joints == KNEE_AND_HIP or _supports(_measured(chain, 0.0)):
         return 0.0
     ahead_m, down_m = max(edges, key=lambda edge: hypot(*edge))
@@ -71,18 +73,18 @@ def foot_pitch_rad(chain: SagittalChain) -> float:
 
 def with_flat_feet(chain: SagittalChain) -> SagittalChain:
     """Return the chain with the lowest joint's stops and spring as they are on flat feet."""
-    (lowest, *others), pitch_rad = chain.links, foot_pitch_rad(chain)
+    (lowest, *others), pitch_rad = chain.segments, foot_pitch_rad(chain)
     stops_rad, passive = lowest.stops_rad, lowest.passive
     turned = lowest._replace(
         stops_rad=stops_rad and (stops_rad[0] - pitch_rad, stops_rad[1] - pitch_rad),
         passive=passive._replace(rest_rad=passive.rest_rad - pitch_rad),
     )
-    return chain._replace(links=(turned, *others))
+    return chain._replace(segments=(turned, *others))
 
 
 def _points(chain: SagittalChain) -> list[Place]:
     """Return the feet's contact points, relative to the lowest joint."""
-    ankle = chain.links[0].joints[0].place
+    ankle = chain.segments[0].joints[0].place
     return [
         Place(point.forward_m - ankle.forward_m, point.up_m - ankle.up_m)
         for body in chain.feet

@@ -29,7 +29,7 @@ def file_text(path: Path) -> str:
         raise RobotError(f"expected a URDF or MuJoCo XML file, but {error}") from error
 
 
-def document(text: str, folder: Path) -> Element:
+def parse_document(text: str, folder: Path) -> Element:
     """Parse a robot and insert the files that it includes from `folder`. Raises `RobotError`."""
     root = _parse(text)
     if cause := next(_xacro_uses(root), None):
@@ -49,7 +49,7 @@ def document(text: str, folder: Path) -> Element:
     return root
 
 
-def referenced(name: str, folders: tuple[Path, ...]) -> tuple[Path, str]:
+def read_referenced(name: str, folders: tuple[Path, ...]) -> tuple[Path, str]:
     """Return the path and text of a file that a model refers to. Raises `RobotError`."""
     paths = [folder / name.replace("\\", "/") for folder in folders]
     try:
@@ -119,7 +119,7 @@ def _insert_includes(parent: Element, folders: tuple[Path, ...], visited: list[P
             children.append(child)
             continue
         name = child.get("file", "")
-        path, text = referenced(name, folders)
+        path, text = read_referenced(name, folders)
         if path in visited:
             raise RobotError(f"{name} is included twice; MuJoCo allows each file once")
         if len(visited) >= INCLUDES_MAX:

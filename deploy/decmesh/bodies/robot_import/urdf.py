@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from math import isfinite
 from xml.etree.ElementTree import Element, SubElement
 
-from decmesh.bodies.robot_import.diagnostic_groups import Findings
+from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
 
 CLOSED_CHAINS = "closed kinematic chains cannot be represented; their constraints are ignored"
@@ -27,7 +27,7 @@ _NUMBERS = {
 """The count of numbers in each attribute that matters."""
 
 
-def simplify(robot: Element, notes: Findings, warnings: Findings) -> bool:
+def simplify(robot: Element, notes: DiagnosticGroups, warnings: DiagnosticGroups) -> bool:
     """Simplify the tree in place; return whether it had closed chains. Raises `RobotError`."""
     loops = list(_loops(robot))
     warnings.add(CLOSED_CHAINS, loops)
@@ -97,7 +97,7 @@ def _rename_massive_world(robot: Element) -> None:
             end.set("link", "world (link)")
 
 
-def _simplify_link(link: Element, notes: Findings, warnings: Findings) -> None:
+def _simplify_link(link: Element, notes: DiagnosticGroups, warnings: DiagnosticGroups) -> None:
     name, inertials = link.get("name", ""), link.findall("inertial")
     if len(inertials) > 1:
         raise RobotError(f"link {name} has {len(inertials)} <inertial> elements; keep one")
@@ -123,7 +123,7 @@ def _simplify_link(link: Element, notes: Findings, warnings: Findings) -> None:
     link[:] = [*inertials, *primitives]
 
 
-def _simplify_joint(joint: Element, notes: Findings) -> None:
+def _simplify_joint(joint: Element, notes: DiagnosticGroups) -> None:
     name, mimic = joint.get("name", ""), joint.find("mimic")
     if mimic is not None:
         joint.remove(mimic)

@@ -5,7 +5,7 @@ from typing import Annotated, Any
 
 import typer
 
-from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, do, quantity
+from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity, send_command
 from decmesh.cli.terminal import JsonOption
 from protocol.robot.body_changes import Load, Swap
 from protocol.robot.events import Command
@@ -77,7 +77,7 @@ def swap(
     slender_kg_m2 = mass_kg * length_m**2 / 12.0
     inertia_kg_m2 = slender_kg_m2 if inertia is None else quantity(inertia, "inertia")
     properties = mass_kg, length_m, quantity(com, "length"), inertia_kg_m2
-    _on_link(segment, lambda link, _com_m: Swap(link, *properties), rig, as_json=as_json)
+    _send_for_segment(segment, lambda link, _com_m: Swap(link, *properties), rig, as_json=as_json)
 
 
 ALL = (load, unload, swap)
@@ -91,14 +91,14 @@ def _load(
     def build(link: int, com_m: float) -> Command:
         return Load(link, mass_kg, com_m if at_m is None else at_m, 0.0)
 
-    _on_link(segment, build, rig, as_json=as_json)
+    _send_for_segment(segment, build, rig, as_json=as_json)
 
 
 def _metres(text: str | None) -> float | None:
     return None if text is None else quantity(text, "length")
 
 
-def _on_link(
+def _send_for_segment(
     segment: str | None,
     build: Callable[[int, float], Command],
     rig: str | None,
@@ -111,4 +111,4 @@ def _on_link(
         link = control_client.link_of(segment, status)
         return build(link, status.get("queued_coms_m", status["coms_m"])[link])
 
-    do(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json)

@@ -30,13 +30,13 @@ def cable_loss(
     Example: decmesh cable-loss 20% ankle-knee
     """
     from decmesh.launch import cable_loss as cables
-    from decmesh.launch.control_client import about_rig, find_rig
+    from decmesh.launch.control_client import find_rig, rig_file_entry
     from decmesh.launch.namespaces import NET, Hosts
     from decmesh.launch.processes import SCENARIO
     from protocol.process.scenario_loader import load
 
     address = find_rig(rig)
-    description = about_rig(address)
+    description = rig_file_entry(address)
     hosts = None
     if description.get("run") and address.host.startswith(f"{NET}.") and os.geteuid() == 0:
         hosts = Hosts(load(str(Path(description["run"]) / SCENARIO), []))

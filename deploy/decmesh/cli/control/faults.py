@@ -10,12 +10,12 @@ import typer
 from rich.table import Table
 
 from decmesh.cli.control.module_option import ModuleOption, attachment
-from decmesh.cli.terminal import JsonOption, answer, fraction, out, print_json
-from decmesh.launch.status import status_shown
+from decmesh.cli.terminal import JsonOption, fraction, out, print_json, print_reply
+from decmesh.launch.status import render_status
 from decmesh.scenario.fault_amount import amount_of
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.robot import events
-from protocol.robot.events import DELAY_TICKS_MAX, LAST_TICKS_MAX, Command
+from protocol.robot.events import DELAY_TICKS_MAX, DURATION_TICKS_MAX, Command
 from protocol.robot.sensors import FAULTS, Faultable, FaultKind
 from protocol.wire.control_requests import TimedOrder
 
@@ -88,7 +88,7 @@ def cut(
 
     Example: decmesh cut ankle-knee --for 500ms
     """
-    _change(link, {"cut": 1.0}, rig, duration, one_way=one_way, as_json=as_json)
+    _change_link(link, {"cut": 1.0}, rig, duration, one_way=one_way, as_json=as_json)
 
 
 def heal(
@@ -103,9 +103,9 @@ def heal(
     """
 
     def command(status: dict[str, Any], control_client: Any) -> Command:
-        return events.LinkRepair(control_client.pairs_of(link, status, one_way=one_way))
+        return events.LinkRepair(control_client.link_pairs(link, status, one_way=one_way))
 
-    do(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json)
 
 
 def loss(
@@ -122,8 +122,13 @@ def loss(
 
     Example: decmesh loss 20% knee-hip --for 2s
     """
-    _change(
-        link, {"loss": _probability(probability)}, rig, duration, one_way=one_way, as_json=as_json
+    _change_link(
+        link,
+        {"loss": _parse_probability(probability)},
+        rig,
+        duration,
+        one_way=one_way,
+        as_json=as_json,
     )
 
 
@@ -143,7 +148,7 @@ def delay(
 
     def command(status: dict[str, Any], control_client: Any) -> Command:
         pairs, tick_ms = (
-            control_client.pairs_of(link, status, one_way=one_way),
+            control_client.link_pairs(link, status, one_way=one_way),
             1e3 * status["tick_s"],
         )
         ticks = whole_ticks(1e3 * delay_s, tick_ms)
@@ -152,7 +157,7 @@ def delay(
             raise typer.BadParameter(f"delay {time!r} must be 0 to {limit}")
         return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
 
-    do(command, rig, duration, as_json=as_json)
+    send_command(command, rig, duration, as_json=as_json)
 
 
 def push(
@@ -171,10 +176,10 @@ def push(
     force_n, duration_s = quantity(force, "force"), quantity(duration, "time")
 
     def command(status: dict[str, Any], control_client: Any) -> Command:
-        link = control_client.link_of(segment, status)
+        link = control_client.segment_index(segment, status)
         return events.Push(link, force_n, max(1, round(duration_s / status["tick_s"])))
 
-    do(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json)
 
 
 def reference(
@@ -188,7 +193,7 @@ def reference(
     Example: decmesh reference hip 5deg
     """
     rad = quantity(angle, "angle")
-    _of_joint(joint, lambda board: events.ReferenceChange(board, rad), rig, as_json=as_json)
+    _send_for_joint(joint, lambda board: events.ReferenceChange(board, rad), rig, as_json=as_json)
 
 
 def sensor(
@@ -215,7 +220,7 @@ def sensor(
 
     for_ms = None if duration is None else quantity(duration, "time") * 1e3
     amount = _aliased_amount(fault, amount, period=period, delay=delay, probability=probability)
-    amounts = _amount_given(fault, amount)
+    amounts = _parse_amount(fault, amount)
 
     def command(status: dict[str, Any], control_client: Any) -> Command:
         tick_ms = status["tick_s"] * 1e3
@@ -228,7 +233,7 @@ def sensor(
         board = control_client.index_of(joint, joints, "joint")
         return events.SensorFault(board, which, fault, size, ticks)
 
-    do(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json)
 
 
 def unplug(
@@ -241,7 +246,7 @@ def unplug(
 
     Example: decmesh unplug knee --for 1s
     """
-    _of_joint(joint, events.Unplug, rig, duration, as_json=as_json)
+    _send_for_joint(joint, events.Unplug, rig, duration, as_json=as_json)
 
 
 def plug(
@@ -263,7 +268,7 @@ def plug(
         )
         return events.Plug(board) if module is None else attachment(board, module, status)
 
-    do(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json)
 
 
 def status(
@@ -290,18 +295,18 @@ def status(
     if as_json:
         print_json(reply)
         return
-    for renderable in status_shown(reply):
+    for renderable in render_status(reply):
         if isinstance(renderable, Table):
             out.print(renderable)
         else:
             out.print(renderable, highlight=False, markup=False, soft_wrap=True)
 
 
-TO_DO = (cut, heal, loss, delay, push, reference, sensor, unplug, plug)
-ALL = (*TO_DO, status)
+EVENT_COMMANDS = (cut, heal, loss, delay, push, reference, sensor, unplug, plug)
+ALL = (*EVENT_COMMANDS, status)
 
 
-def _probability(text: str) -> float:
+def _parse_probability(text: str) -> float:
     """Parse 0.2 or 20%. Raises `typer.BadParameter`."""
     with suppress(ValueError):
         if 0.0 <= (value := fraction(text)) <= 1.0:
@@ -309,7 +314,7 @@ def _probability(text: str) -> float:
     raise typer.BadParameter(f"invalid probability {text!r}; expected 0 to 1, or 0% to 100%")
 
 
-def _change(
+def _change_link(
     link: str,
     changes: dict[str, float],
     rig: str | None,
@@ -319,12 +324,12 @@ def _change(
     as_json: bool,
 ) -> None:
     def command(status: dict[str, Any], control_client: Any) -> Command:
-        return events.LinkChange(control_client.pairs_of(link, status, one_way=one_way), changes)
+        return events.LinkChange(control_client.link_pairs(link, status, one_way=one_way), changes)
 
-    do(command, rig, duration, as_json=as_json)
+    send_command(command, rig, duration, as_json=as_json)
 
 
-def _of_joint(
+def _send_for_joint(
     joint: str,
     build: Callable[[int], Command],
     rig: str | None,
@@ -336,7 +341,7 @@ def _of_joint(
         joints = [board["joint"] for board in status["boards"]]
         return build(control_client.index_of(joint, joints, "joint"))
 
-    do(command, rig, duration, as_json=as_json)
+    send_command(command, rig, duration, as_json=as_json)
 
 
 def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None) -> str | None:
@@ -353,7 +358,7 @@ def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None)
     return amount
 
 
-def _amount_given(fault: FaultKind, text: str | None) -> "FaultAmounts":
+def _parse_amount(fault: FaultKind, text: str | None) -> "FaultAmounts":
     """Parse `--amount` into the key that this kind of fault uses."""
     from decmesh.scenario.sensor_faults import FaultAmounts
 
@@ -374,18 +379,20 @@ def _amount_given(fault: FaultKind, text: str | None) -> "FaultAmounts":
 
 def _timed(command: Command, duration_s: float, tick_s: float) -> TimedOrder:
     """Limit a command to a duration, rounded to whole ticks. Raises `typer.BadParameter`."""
-    if not 0.0 < duration_s <= LAST_TICKS_MAX * tick_s:
-        line = f"{duration_s:g} s must be above 0 and at most {LAST_TICKS_MAX * tick_s:g} s"
+    if not 0.0 < duration_s <= DURATION_TICKS_MAX * tick_s:
+        line = f"{duration_s:g} s must be above 0 and at most {DURATION_TICKS_MAX * tick_s:g} s"
         raise typer.BadParameter(line, param_hint="--for")
     return TimedOrder(max(1, round(duration_s / tick_s)), events.values_of(command))
 
 
-def do(command: Any, rig: str | None, duration: str | None = None, *, as_json: bool) -> None:
+def send_command(
+    command: Any, rig: str | None, duration: str | None = None, *, as_json: bool
+) -> None:
     """Build a command from the plant's status, send it, and print when it takes effect."""
     from decmesh.launch import control_client
 
     duration_s = None if duration is None else quantity(duration, "time")
-    with control_client.terminal_for(rig) as client:
+    with control_client.client_for(rig) as client:
         now = client.status()
         order = command(now, control_client)
         if duration_s is not None:
@@ -402,6 +409,6 @@ def do(command: Any, rig: str | None, duration: str | None = None, *, as_json: b
         line += f", until tick {reply['until_tick']} ({reply['until_tick'] * now['tick_s']:.3f} s)"
     if "waits_for" in reply:
         line += f"; tick {reply['open_tick']} waits for {', '.join(reply['waits_for'])}"
-    answer(line)
+    print_reply(line)
     if "to_do" in reply:
-        answer(f"then {reply['to_do']}")
+        print_reply(f"then {reply['to_do']}")

@@ -5,8 +5,8 @@ from typing import Annotated, Any
 import typer
 
 from decmesh.cli.control.faults import RigOption
-from decmesh.cli.terminal import JsonOption, answer, print_json
-from protocol.wire.control_requests import GO_ON, PACE_MAX, PACE_MIN, PaceOrder, StopOrder
+from decmesh.cli.terminal import JsonOption, print_json, print_reply
+from protocol.wire.control_requests import PACE_MAX, PACE_MIN, RESUME, PaceOrder, StopOrder
 
 
 def pause(rig: RigOption = None, as_json: JsonOption = False) -> None:
@@ -16,7 +16,7 @@ def pause(rig: RigOption = None, as_json: JsonOption = False) -> None:
 
     Example: decmesh pause
     """
-    _order(PaceOrder(hold_after_ticks=0), rig, as_json=as_json)
+    _send_pace_order(PaceOrder(hold_after_ticks=0), rig, as_json=as_json)
 
 
 def resume(rig: RigOption = None, as_json: JsonOption = False) -> None:
@@ -24,7 +24,7 @@ def resume(rig: RigOption = None, as_json: JsonOption = False) -> None:
 
     Example: decmesh resume
     """
-    _order(PaceOrder(hold_after_ticks=GO_ON), rig, as_json=as_json)
+    _send_pace_order(PaceOrder(hold_after_ticks=RESUME), rig, as_json=as_json)
 
 
 def step(
@@ -36,7 +36,7 @@ def step(
 
     Example: decmesh step 10
     """
-    _order(PaceOrder(hold_after_ticks=ticks), rig, as_json=as_json)
+    _send_pace_order(PaceOrder(hold_after_ticks=ticks), rig, as_json=as_json)
 
 
 def pace(
@@ -53,7 +53,7 @@ def pace(
 
     Example: decmesh pace 0.25
     """
-    _order(PaceOrder(pace=factor), rig, as_json=as_json)
+    _send_pace_order(PaceOrder(pace=factor), rig, as_json=as_json)
 
 
 def stop(rig: RigOption = None, as_json: JsonOption = False) -> None:
@@ -67,29 +67,29 @@ def stop(rig: RigOption = None, as_json: JsonOption = False) -> None:
     from decmesh.launch import control_client
 
     order: Any = StopOrder()
-    with control_client.terminal_for(rig) as client:
+    with control_client.client_for(rig) as client:
         robot = control_client.describe_rig(client.rig)
         reply = client.command(order)
     if as_json:
         print_json(reply)
     else:
-        answer(f"stopped before tick {max(reply['tick'], 0)}: {robot}")
+        print_reply(f"stopped before tick {max(reply['tick'], 0)}: {robot}")
 
 
 ALL = (pause, resume, step, pace, stop)
 
 
-def _order(order: PaceOrder, rig: str | None, *, as_json: bool) -> None:
+def _send_pace_order(order: PaceOrder, rig: str | None, *, as_json: bool) -> None:
     from decmesh.launch import control_client
 
-    with control_client.terminal_for(rig) as client:
-        reply = client.keep_pace(order)
+    with control_client.client_for(rig) as client:
+        reply = client.set_pace(order)
     held_at_tick = reply["held_at_tick"]
     if as_json:
         print_json(reply)
     elif held_at_tick is None:
-        answer(f"running from tick {reply['tick']}")
+        print_reply(f"running from tick {reply['tick']}")
     elif held_at_tick > reply["tick"]:
-        answer(f"running from tick {reply['tick']}; will be paused before tick {held_at_tick}")
+        print_reply(f"running from tick {reply['tick']}; will be paused before tick {held_at_tick}")
     else:
-        answer(f"paused before tick {held_at_tick}")
+        print_reply(f"paused before tick {held_at_tick}")

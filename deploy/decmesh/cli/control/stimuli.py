@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, do, quantity
+from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity, send_command
 from decmesh.cli.terminal import JsonOption
 from decmesh.scenario.settings import value_of
 from decmesh.scenario.ticks import ResolutionError
@@ -37,8 +37,8 @@ def tilt(
     Example: decmesh tilt prts cycles=3 --by 1deg
     """
     rad, rad_s = _quantity(by, "angle"), _quantity(velocity, "angular velocity")
-    stimulus = stimulus_typed(kind, keys, rad, rad_s, unit="rad")
-    do(lambda _status, _control_client: events.Tilt(*stimulus), rig, as_json=as_json)
+    stimulus = parse_stimulus(kind, keys, rad, rad_s, unit="rad")
+    send_command(lambda _status, _control_client: events.Tilt(*stimulus), rig, as_json=as_json)
 
 
 def translate(
@@ -53,10 +53,12 @@ def translate(
 
     Example: decmesh translate raised-cosine out_s=0.5 hold_s=1 --by 2cm
     """
-    stimulus = stimulus_typed(
+    stimulus = parse_stimulus(
         kind, keys, _quantity(by, "length"), _quantity(velocity, "velocity"), unit="m"
     )
-    do(lambda _status, _control_client: events.Translation(*stimulus), rig, as_json=as_json)
+    send_command(
+        lambda _status, _control_client: events.Translation(*stimulus), rig, as_json=as_json
+    )
 
 
 def wrench(
@@ -83,14 +85,14 @@ def wrench(
     components = quantity(forward, "force"), quantity(up, "force"), quantity(moment, "moment")
     if not any(components):
         raise typer.BadParameter("a wrench needs --forward, --up or --moment")
-    _, stimulus = stimulus_typed(kind, keys, 1.0, None, unit="", force=max(map(abs, components)))
+    _, stimulus = parse_stimulus(kind, keys, 1.0, None, unit="", force=max(map(abs, components)))
 
     def command(status: dict[str, Any], control_client: Any) -> Command:
         link = control_client.link_of(segment, status)
         point_m = status["coms_m"][link] if at_m is None else at_m
         return events.Wrench(link, point_m, *components, stimulus)
 
-    do(command, rig, as_json=as_json)
+    send_command(command, rig, as_json=as_json)
 
 
 ALL = (tilt, translate, wrench)
@@ -100,7 +102,7 @@ def _quantity(text: str | None, kind: str) -> float | None:
     return None if text is None else quantity(text, kind)
 
 
-def stimulus_typed(
+def parse_stimulus(
     kind: str,
     keys: list[str] | None,
     peak_to_peak: float | None,
@@ -115,7 +117,7 @@ def stimulus_typed(
     from decmesh.scenario.stimulus_tables import (
         Amplitude,
         AnyStimulus,
-        sized,
+        resolve_stimulus,
     )
 
     amplitude = Amplitude(peak_to_peak, velocity, force)
@@ -127,7 +129,7 @@ def stimulus_typed(
         table[key] = value_of(text)
     try:
         validated = TypeAdapter[Any](AnyStimulus).validate_python(table)
-        return sized(validated, amplitude, unit=unit, folders=[Path.cwd()])
+        return resolve_stimulus(validated, amplitude, unit=unit, folders=[Path.cwd()])
     except ValidationError as error:
         issue = error.errors()[0]
         path = ".".join(map(str, issue["loc"][1:])) or "kind"

@@ -39,7 +39,7 @@ class ChannelKind(Generic[M]):
     """The schema name, description and message class of a channel."""
 
     name: str
-    about: str
+    description: str
     message: type[M]
 
     @property
@@ -52,7 +52,7 @@ class ChannelKind(Generic[M]):
         return {
             "$schema": "https://json-schema.org/draft/2020-12/schema",
             "title": self.name,
-            "description": self.about,
+            "description": self.description,
             **_schema(self.message, joints),
         }
 
@@ -69,7 +69,7 @@ def encode_all(messages: Sequence[Any]) -> list[bytes]:
     """Encode messages of any channel."""
     lines = _encoder.encode_lines(messages)
     if b"null" in lines:  # The encoder writes non-finite numbers as null.
-        lines = _encoder.encode_lines(_spelled(msgspec.to_builtins(messages)))
+        lines = _encoder.encode_lines(_non_finite_as_text(msgspec.to_builtins(messages)))
     return lines.split(b"\n")[:-1]
 
 
@@ -140,11 +140,11 @@ def _schema(hint: Any, joints: Sequence[str]) -> dict[str, Any]:
     return {"type": _JSON_TYPES[plain], **({"properties": {}} if plain is dict else {})}
 
 
-def _spelled(value: Any) -> Any:
+def _non_finite_as_text(value: Any) -> Any:
     if isinstance(value, dict):
-        return {name: _spelled(inner) for name, inner in value.items()}
+        return {name: _non_finite_as_text(inner) for name, inner in value.items()}
     if isinstance(value, list | tuple):
-        return [_spelled(inner) for inner in value]
+        return [_non_finite_as_text(inner) for inner in value]
     if isinstance(value, float) and not math.isfinite(value):
         return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
     return value

@@ -16,7 +16,7 @@ from plant_server.session.record import Outcome, TickRecord, TickWallTimes, Undr
 from plant_server.spool.spool import PLANT, Spool, recorded_scenario
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.events import Event
-from protocol.robot.named_events import event_from
+from protocol.robot.named_events import event_from_fields
 from protocol.robot.states import COUNTERS
 from protocol.wire.fields import fields
 from protocol.wire.frames import Report, encode_torque
@@ -49,9 +49,13 @@ class _ChunkDecoder:
             for board, joint in enumerate(joints)
             for kind in channels.REPORTS
         }
-        self._turn_topics = {topics.turn(joint): board for board, joint in enumerate(joints)}
-        self._heard_topics = {topics.heard(joint): board for board, joint in enumerate(joints)}
-        self._realtime_topics = {*self._turn_topics, *self._heard_topics, topics.PACE}
+        self._iteration_topics = {
+            topics.iteration(joint): board for board, joint in enumerate(joints)
+        }
+        self._forwarded_topics = {
+            topics.forwarded(joint): board for board, joint in enumerate(joints)
+        }
+        self._realtime_topics = {*self._iteration_topics, *self._forwarded_topics, topics.PACE}
         self._open_traces: defaultdict[str, list[TickTrace]] = defaultdict(list)
 
     def decode(self, metadata: dict[str, str], messages: list[StoredMessage]) -> RecordChunk:
@@ -103,7 +107,7 @@ class _ChunkDecoder:
         events: defaultdict[int, tuple[Event, ...]] = defaultdict(tuple)
         for message in channels.EVENT.decode(messages):
             events[message.tick] += (
-                event_from(message.what, to_builtins(message), self._scenario),
+                event_from_fields(message.what, to_builtins(message), self._scenario),
             )
         return events
 
@@ -132,18 +136,18 @@ class _ChunkDecoder:
         for topic, _, data in messages:
             if topic == topics.PACE:
                 yield PLANT, asdict(channels.PACE.decode([data])[0])
-            elif topic in self._heard_topics:
-                (forwarded,) = channels.HEARD_FRAME.decode([data])
-                yield self._heard_topics[topic], bytes.fromhex(forwarded.frame_hex)
+            elif topic in self._forwarded_topics:
+                (forwarded,) = channels.FORWARDED_FRAME.decode([data])
+                yield self._forwarded_topics[topic], bytes.fromhex(forwarded.frame_hex)
             else:
-                (iteration,) = channels.TURN.decode([data])
+                (iteration,) = channels.ITERATION.decode([data])
                 self._open_traces[topic].append(_wire_form(TickTrace, iteration))
                 if not iteration.follow:
                     trace = Trace(
                         iteration.run_id, iteration.incarnation, (*self._open_traces.pop(topic),)
                     )
                     frame = bytes.fromhex(iteration.frame_hex or "") or encode_trace(trace)
-                    yield self._turn_topics[topic], frame
+                    yield self._iteration_topics[topic], frame
 
 
 def _foot(message: channels.FootMessage | None) -> FootState | None:

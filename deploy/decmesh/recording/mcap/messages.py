@@ -18,7 +18,7 @@ from plant_server.session.record import Outcome
 from plant_server.spool.spool import PLANT
 from protocol.robot.events import Event, tag_of
 from protocol.robot.host_paths import without_host_paths
-from protocol.robot.named_events import named
+from protocol.robot.named_events import fields_with_names
 from protocol.robot.scenario import Scenario, canonical
 from protocol.robot.states import COUNTERS
 from protocol.wire.compact import is_compact
@@ -37,7 +37,7 @@ from protocol.wire.trace_differences import encode_trace
 
 Series = tuple[str, list[int], list[bytes]]
 """Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
-_FATES = [status.name.lower() for status in DeliveryStatus]
+_STATUS_NAMES = [status.name.lower() for status in DeliveryStatus]
 _Neighbour, _Receipt = mirror(Neighbour), mirror(LinkUse)
 _unpack = msgspec.msgpack.Decoder().decode
 
@@ -70,10 +70,10 @@ def opening(scenario: Scenario, facts: dict[str, Any], tick: int) -> list[Series
     ]
 
 
-def of_ticks(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[Series]:
+def tick_series(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[Series]:
     """Yield the per-tick messages. The reader needs `/plant/tick` after the torque frames."""
     records, joints = chunk.records, chunk.records.scenario.joints
-    yield series(topics.EVENT, [of_event(*entry, records.scenario) for entry in chunk.events])
+    yield series(topics.EVENT, [event_message(*entry, records.scenario) for entry in chunk.events])
     yield from regenerated
     for board, joint in enumerate(joints):
         sent = {
@@ -104,7 +104,7 @@ def of_ticks(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[Seri
     yield series(topics.TIMING, times)
 
 
-def after_ticks(chunk: RecordChunk, last_tick: int) -> Iterator[Series]:
+def trailing_series(chunk: RecordChunk, last_tick: int) -> Iterator[Series]:
     """Yield the reports and traces of a chunk in their order of arrival, then the outcome."""
     records, joints = chunk.records, chunk.records.scenario.joints
     for board, report in records.reports:
@@ -117,11 +117,11 @@ def after_ticks(chunk: RecordChunk, last_tick: int) -> Iterator[Series]:
             continue
         _, frame = next(decoded)
         if isinstance(frame, HeardFrame):
-            message = channels.HEARD_FRAME.message(*frame[:-1], payload.hex())
-            yield single(topics.heard(joints[board]), last_tick, message)
+            message = channels.FORWARDED_FRAME.message(*frame[:-1], payload.hex())
+            yield single(topics.forwarded(joints[board]), last_tick, message)
         else:
             period = records.scenario.boards[board].ticks_per_period or 1
-            yield series(topics.turn(joints[board]), _turns(frame, payload, period))
+            yield series(topics.iteration(joints[board]), _iterations(frame, payload, period))
     if (outcome := records.outcome) is not None:
         yield series(topics.OUTCOME, [_outcome(outcome, joints, support_at(chunk, outcome.tick))])
 
@@ -131,12 +131,12 @@ def support_at(chunk: RecordChunk, tick: int) -> SupportMessage | None:
     return SupportMessage(*chunk.support[tick]) if chunk.support else None
 
 
-def of_event(tick: int, event: Event, scenario: Scenario) -> Any:
+def event_message(tick: int, event: Event, scenario: Scenario) -> Any:
     """Return the message of an event."""
-    return channels.EVENT.message(tick, tag_of(event), **named(event, scenario))
+    return channels.EVENT.message(tick, tag_of(event), **fields_with_names(event, scenario))
 
 
-def of_observation(payload: bytes) -> Any:
+def observation_message(payload: bytes) -> Any:
     """Return the message of a valid observation frame."""
     _, _, (run_id, incarnation, tick, readings, command, neighbours) = _unpack(payload[:-CRC_BYTES])
     return channels.OBSERVATION.message(
@@ -144,7 +144,9 @@ def of_observation(payload: bytes) -> Any:
     )
 
 
-def of_link(frame: FrameOutcome, sent_crc: int | None, payload: bytes | None, size: int) -> Any:
+def link_message(
+    frame: FrameOutcome, sent_crc: int | None, payload: bytes | None, size: int
+) -> Any:
     """Return the message of a link frame; `payload` is None if its content is unknown."""
     content: list[Any] = []
     if payload:
@@ -155,11 +157,16 @@ def of_link(frame: FrameOutcome, sent_crc: int | None, payload: bytes | None, si
             _, _, content = _unpack(payload[:-CRC_BYTES])
         del content[2]  # The tick.
     return channels.LINK.message(
-        frame.said_tick, _FATES[frame.fate], frame.heard_tick, size, sent_crc, *content
+        frame.sent_tick,
+        _STATUS_NAMES[frame.delivery],
+        frame.consumed_tick,
+        size,
+        sent_crc,
+        *content,
     )
 
 
-def of_rejections(
+def rejections_message(
     by_link: Mapping[tuple[str, str], Mapping[str, int]], by_joint: Mapping[str, Mapping[str, int]]
 ) -> channels.RejectionsMessage:
     """Return the message of the counts of rejected frames, given by reason."""
@@ -177,7 +184,7 @@ def of_rejections(
     )
 
 
-def of_epoch(epochs: Epochs, row: int, joints: Sequence[str]) -> EpochMessage:
+def epoch_message(epochs: Epochs, row: int, joints: Sequence[str]) -> EpochMessage:
     """Return the message of one election."""
     present = epochs.members[row]
     members = [joint for joint, member in zip(joints, present, strict=True) if member]
@@ -201,10 +208,10 @@ def _torque(frame: TorqueFrame, payload: bytes) -> Any:
     return message
 
 
-def _turns(trace: Trace, payload: bytes, ticks_per_period: int) -> list[Any]:
+def _iterations(trace: Trace, payload: bytes, ticks_per_period: int) -> list[Any]:
     sender, last = (trace.run_id, trace.incarnation), len(trace.lived) - 1
     iterations = [
-        channels.TURN.message(
+        channels.ITERATION.message(
             *sender, iteration.slot * ticks_per_period, *_mirrored(iteration), last - i
         )
         for i, iteration in enumerate(trace.lived)

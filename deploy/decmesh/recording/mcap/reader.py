@@ -12,7 +12,7 @@ from protocol.wire.frames import VERSION
 FORMAT = 4
 METADATA = "decmesh"
 """The name of the metadata record that describes the file."""
-TIMELESS = frozenset({topics.SCENARIO, topics.FACTS, topics.EVENT, topics.REFUSED, topics.PACE})
+TIMELESS = frozenset({topics.SCENARIO, topics.FACTS, topics.EVENT, topics.REJECTIONS, topics.PACE})
 """Topics that are read regardless of the time range."""
 Batch = tuple[dict[str, str], list[StoredMessage]]
 """The file's metadata and a batch of messages."""

@@ -4,7 +4,7 @@ from protocol.wire.frames import Report, report_name
 
 SCENARIO, FACTS, PLANT_TICK, PACE = "/scenario", "/facts", "/plant/tick", "/plant/pace"
 EPOCH, EVENT, TIMING = "/epoch", "/event", "/timing"
-REFUSED, OUTCOME = "/refused", "/outcome"
+REJECTIONS, OUTCOME = "/refused", "/outcome"
 TRANSFORMS, JOINT_STATES, SCENE, LOG = "/tf", "/joint_states", "/scene", "/log"
 """Topics for robotics viewers, with their conventional names."""
 
@@ -29,11 +29,11 @@ def link(sender: str, receiver: str) -> str:
     return f"/{sender}/link/{receiver}"
 
 
-def turn(joint: str) -> str:
+def iteration(joint: str) -> str:
     """Return the topic of a board's loop iterations in realtime."""
     return f"/{joint}/turn"
 
 
-def heard(joint: str) -> str:
+def forwarded(joint: str) -> str:
     """Return the topic of the link frames that a board forwards to the plant."""
     return f"/{joint}/heard"

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from decmesh.recording.event_text import EventFormatter, Trouble, election_in_words
+from decmesh.recording.event_text import EventFormatter, ProblemEvent, describe_election
 from decmesh.recording.mcap import topics, viewers
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
 from decmesh.recording.mcap.log_time import log_time_ns
@@ -14,11 +14,11 @@ from protocol.robot.events import Admission, Event
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import TorqueFrame
 
-Shown = Iterator[tuple[str, Body]]
+TopicMessages = Iterator[tuple[str, Body]]
 """Pairs of topic and message."""
 
 
-class Showing:
+class ViewerPublisher:
     """Produces the viewer messages of a recording, from its first tick to its last."""
 
     def __init__(self, scenario: Scenario) -> None:
@@ -28,13 +28,13 @@ class Showing:
             scenario.joints, scenario.link_names, scenario.structure.parents
         )
         self._lengths_m = [board.link.length_m for board in scenario.boards]
-        self._wording = EventFormatter.of(scenario)
-        self._shown: object = None
+        self._formatter = EventFormatter.from_scenario(scenario)
+        self._last_scene: object = None
         """The board colours, enabling variables and segment lengths of the last scene."""
 
-    def begin(self, tick: int) -> Shown:
+    def begin(self, tick: int) -> TopicMessages:
         """Yield a warning for each link fault that is present from the start."""
-        for text in self._wording.standing():
+        for text in self._formatter.initial_faults():
             yield self._log(tick, viewers.WARNING, text)
 
     def tick(
@@ -42,7 +42,7 @@ class Showing:
         record: TickRecord,
         answers: Sequence[TorqueFrame],
         support: SupportMessage | None,
-    ) -> Shown:
+    ) -> TopicMessages:
         """Yield the events of a tick and, at 100 Hz, the pose of the body at its start.
 
         `answers` are the decoded torque frames of the tick.
@@ -61,32 +61,32 @@ class Showing:
         )
         boards = [(frame.state, frame.enabled) for frame in answers]
         looks = [(viewers.BOARD_COLOURS[state], enabled) for state, enabled in boards]
-        if (looks, self._lengths_m) != self._shown:
-            self._shown = looks, list(self._lengths_m)
+        if (looks, self._lengths_m) != self._last_scene:
+            self._last_scene = looks, list(self._lengths_m)
             scene = viewers.scene(self._body, self._lengths_m, boards)
-            yield topics.SCENE, viewers.at(stance.time_ns, scene)
+            yield topics.SCENE, viewers.timestamped(stance.time_ns, scene)
         if stance.can_be_drawn:
             yield topics.TRANSFORMS, viewers.transforms(self._body, stance)
             yield topics.JOINT_STATES, viewers.joint_states(self._body, stance)
 
-    def election(self, election: EpochMessage) -> Shown:
+    def election(self, election: EpochMessage) -> TopicMessages:
         """Yield a warning if an election did not enable exactly one board."""
         elected = [joint for joint, enabled in election.y.items() if enabled]
         if len(elected) != 1:
-            text = election_in_words(election.epoch, elected)
+            text = describe_election(election.epoch, elected)
             yield self._log(election.tick, viewers.WARNING, text)
 
-    def end(self, outcome: Outcome) -> Shown:
+    def end(self, outcome: Outcome) -> TopicMessages:
         """Yield an error with the termination reason if the run ended early."""
         if outcome.ending != COMPLETE:
             yield self._log(outcome.tick, viewers.ERROR, f"the run ended: {outcome.ending}")
 
-    def _event(self, tick: int, event: Event) -> Shown:
+    def _event(self, tick: int, event: Event) -> TopicMessages:
         if isinstance(event, Refit):
             self._lengths_m[event.link] = event.length_m
         if tick >= 0 or not isinstance(event, Admission):
-            level = viewers.WARNING if isinstance(event, Trouble) else viewers.INFORMATION
-            yield self._log(tick, level, self._wording.event(event))
+            level = viewers.WARNING if isinstance(event, ProblemEvent) else viewers.INFORMATION
+            yield self._log(tick, level, self._formatter.event(event))
 
     def _log(self, tick: int, level: int, text: str) -> tuple[str, Any]:
         return topics.LOG, viewers.log(log_time_ns(tick, self._tick_s), level, text)

@@ -32,7 +32,7 @@ BOARD_COLOURS: dict[int, Colour] = {
     **dict.fromkeys((State.SAFE, State.FAULT), _FAILED),
 }
 """Colour of each state, as on the page of `decmesh live`. State 0 means no board."""
-LINK_SHARE, BOARD_SHARE, HALO_SHARE = 0.035, 0.055, 0.09
+SEGMENT_SHARE, BOARD_SHARE, HALO_SHARE = 0.035, 0.055, 0.09
 """Diameters, as fractions of the total length of all segments."""
 
 
@@ -40,7 +40,7 @@ class Skeleton(NamedTuple):
     """The constant structure of a body, from the ground up."""
 
     joints: Sequence[str]
-    links: Sequence[str]
+    segments: Sequence[str]
     parents: Sequence[int]
     """Index of each segment's parent, or `GROUND`."""
 
@@ -68,9 +68,11 @@ class Stance(NamedTuple):
 def transforms(body: Skeleton, stance: Stance) -> Body:
     """Return the poses of the support on the earth and of each segment on its parent."""
     poses = [(EARTH, SUPPORT, stance.translation_m, stance.up_m, stance.tilt_rad)]
-    for segment, parent, angle_rad in zip(body.links, body.parents, stance.angles_rad, strict=True):
+    for segment, parent, angle_rad in zip(
+        body.segments, body.parents, stance.angles_rad, strict=True
+    ):
         on_ground = parent == GROUND
-        parent_frame = SUPPORT if on_ground else body.links[parent]
+        parent_frame = SUPPORT if on_ground else body.segments[parent]
         up_m = 0.0 if on_ground else stance.lengths_m[parent]
         poses.append((parent_frame, segment, 0.0, up_m, angle_rad))
     timestamp = _time(stance.time_ns)
@@ -110,8 +112,8 @@ def scene(body: Skeleton, lengths_m: Sequence[float], boards: Sequence[tuple[int
     entities = [
         _entity(SUPPORT, cubes=[_solid(_GREY, (foot_m, foot_m, 0.01 * size_m), -0.005 * size_m)])
     ]
-    for segment, length_m, (state, enabled) in zip(body.links, lengths_m, boards, strict=True):
-        diameter_m = LINK_SHARE * size_m
+    for segment, length_m, (state, enabled) in zip(body.segments, lengths_m, boards, strict=True):
+        diameter_m = SEGMENT_SHARE * size_m
         limb = _solid(_GREY, (diameter_m, diameter_m, length_m), length_m / 2)
         spheres = [_ball(BOARD_COLOURS[state], BOARD_SHARE * size_m)]
         spheres += [_ball(_HALO, HALO_SHARE * size_m)] if enabled else []
@@ -120,7 +122,7 @@ def scene(body: Skeleton, lengths_m: Sequence[float], boards: Sequence[tuple[int
     return {"deletions": [], "entities": entities}
 
 
-def at(time_ns: int, update: Body) -> Body:
+def timestamped(time_ns: int, update: Body) -> Body:
     """Return a scene with a timestamp."""
     timestamp = _time(time_ns)
     return {

@@ -63,19 +63,19 @@ class MessageWriter:
         """Alternating log times and offsets of the messages in this chunk, by channel."""
         self._counts: defaultdict[int, int] = defaultdict(int)
         self._write(MCAP0_MAGIC)
-        self._write(_written(Header("", library)))
+        self._write(_serialised(Header("", library)))
 
     def add_metadata(self, name: str, metadata: dict[str, str]) -> None:
         """Write a metadata record, which can be read without scanning the messages."""
         offset = self._file.tell()
-        record = _written(Metadata(name=name, metadata=metadata))
+        record = _serialised(Metadata(name=name, metadata=metadata))
         self._write(record)
         self._metadata.append(MetadataIndex(offset=offset, length=len(record), name=name))
 
     def add_schema(self, name: str, data: bytes) -> int:
         """Register a JSON schema and return its number."""
         self._schemas.append(Schema(len(self._schemas) + 1, data, "jsonschema", name))
-        self._chunk += _written(self._schemas[-1])
+        self._chunk += _serialised(self._schemas[-1])
         return len(self._schemas)
 
     def add_channel(self, topic: str, schema: int, key: str = "") -> int:
@@ -86,7 +86,7 @@ class MessageWriter:
         number = len(self._channels) + 1
         self._numbers[key or topic] = number, self._numbers[topic][1] if key else count()
         self._channels.append(Channel(number, topic, "json", {}, schema))
-        self._chunk += _written(self._channels[-1])
+        self._chunk += _serialised(self._channels[-1])
         return number
 
     def add_messages(self, time_ns: int, messages: Iterable[tuple[str, bytes]]) -> None:
@@ -105,7 +105,7 @@ class MessageWriter:
         """Write the last chunk and the summary."""
         if self._index:
             self._end_chunk()
-        self._write(_written(DataEnd(self._crc)))
+        self._write(_serialised(DataEnd(self._crc)))
         self._write_summary()
 
     def _write(self, data: bytes) -> None:
@@ -116,7 +116,7 @@ class MessageWriter:
         data, times = self._chunk, [time for index in self._index.values() for time in index[::2]]
         compressed = self._compress(data)
         first_ns, last_ns, start = min(times), max(times), self._file.tell()
-        record = _written(Chunk("zstd", compressed, last_ns, first_ns, crc32(data), len(data)))
+        record = _serialised(Chunk("zstd", compressed, last_ns, first_ns, crc32(data), len(data)))
         self._write(record)
         index_start, offsets = self._file.tell(), {}
         for channel, entries in self._index.items():
@@ -127,7 +127,7 @@ class MessageWriter:
             )
             self._write(head + Struct(f"<{len(entries)}Q").pack(*entries))
         self._spans_ns.append((first_ns, last_ns))
-        self._chunk_indexes += _written(
+        self._chunk_indexes += _serialised(
             ChunkIndex(
                 chunk_length=len(record),
                 chunk_start_offset=start,
@@ -147,20 +147,20 @@ class MessageWriter:
         start, summary = self._file.tell(), bytearray()
         offsets: list[SummaryOffset] = []
         groups = {
-            Opcode.SCHEMA: _written(*self._schemas),
-            Opcode.CHANNEL: _written(*self._channels),
-            Opcode.STATISTICS: _written(self._statistics()),
+            Opcode.SCHEMA: _serialised(*self._schemas),
+            Opcode.CHANNEL: _serialised(*self._channels),
+            Opcode.STATISTICS: _serialised(self._statistics()),
             Opcode.CHUNK_INDEX: bytes(self._chunk_indexes),
             Opcode.ATTACHMENT_INDEX: b"",
-            Opcode.METADATA_INDEX: _written(*self._metadata),
+            Opcode.METADATA_INDEX: _serialised(*self._metadata),
         }
         for opcode, group in groups.items():
             offsets.append(SummaryOffset(opcode, start + len(summary), len(group)))
             summary += group
         offset_start = start + len(summary)
-        summary += b"".join(map(_written, offsets))
+        summary += b"".join(map(_serialised, offsets))
         crc = crc32(_FOOTER.pack(Opcode.FOOTER, 20, start, offset_start), crc32(summary))
-        self._file.write(summary + _written(Footer(start, offset_start, crc)) + MCAP0_MAGIC)
+        self._file.write(summary + _serialised(Footer(start, offset_start, crc)) + MCAP0_MAGIC)
 
     def _statistics(self) -> Statistics:
         return Statistics(
@@ -176,7 +176,7 @@ class MessageWriter:
         )
 
 
-def _written(*records: McapRecord) -> bytes:
+def _serialised(*records: McapRecord) -> bytes:
     builder = RecordBuilder()
     for record in records:
         record.write(builder)

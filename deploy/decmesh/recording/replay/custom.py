@@ -17,7 +17,7 @@ from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.files import UnreadableError
 from decmesh.recording.replay.window import history_ticks
 from decmesh.upgrade.origin import RELEASED_CONTROLLERS
-from module_agent.assembly import ExecutedParts
+from module_agent.assembly import SandboxedParts
 from module_agent.custom.sandbox import IN_MEMORY
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import (
@@ -40,7 +40,7 @@ SHIPPED = Path(__file__).parents[2] / "scenarios"
 CONTROLLER_BYTES_MAX = 10_000_000
 """Larger files are ignored."""
 ELECTION = "the election"
-_OF_THE_RULE = (FaultCode.ELECTION_RAISED, FaultCode.ELECTION_NO_VOTE)
+_RULE_FAULTS = (FaultCode.ELECTION_RAISED, FaultCode.ELECTION_NO_VOTE)
 
 
 class NotRecordedError(Exception):
@@ -132,16 +132,16 @@ class RecordedParts:
     def __init__(self, spool: Spool, files: Files | None = None) -> None:
         named = named_controllers(spool.scenario)
         self._files = shipped_files() if named and files is None else files or {}
-        self.standing_in = [
+        self.substituted = [
             controller for controller in named if controller.sha256 not in self._files
         ]
         """The classes whose output is taken from the recording."""
-        self._executed = ExecutedParts()
+        self._executed = SandboxedParts()
         self._answers = RecordedAnswers(spool.scenario)
 
     def preview(self, chunk: RecordChunk) -> None:
         """Store the recorded output of a chunk, some time before the chunk is replayed."""
-        if self.standing_in:
+        if self.substituted:
             self._answers.add(chunk.records.ticks)
 
     def servo(self, source: Source, config: BoardConfig, incarnation: int) -> Controller:
@@ -195,7 +195,7 @@ class RecordedAnswers:
                     self.faults.setdefault(boot, fault)
             for board, payload in enumerate(record.answers):
                 if payload:
-                    self._take(board, payload)
+                    self._add_frame(board, payload)
 
     def fault(self, boot: Boot) -> RecordedFault | None:
         """Return the fault of a board; None if it did not fail."""
@@ -206,7 +206,7 @@ class RecordedAnswers:
             return report._replace(tick=tick)  # In realtime the report reaches the plant later.
         return report
 
-    def _take(self, board: int, payload: bytes) -> None:
+    def _add_frame(self, board: int, payload: bytes) -> None:
         try:
             frame = decode(TorqueFrame, payload)
         except ProtocolError:  # Not from a built-in board; the replay will report it.
@@ -257,7 +257,7 @@ class RecordedServo(_FromRecording):
         compared.
         """
         tick, fault = seen.tick * self._ticks_per_period, self._fault
-        if fault is not None and fault.code not in _OF_THE_RULE and tick >= fault.tick:
+        if fault is not None and fault.code not in _RULE_FAULTS and tick >= fault.tick:
             raise self._fail()
         return self._answers.torques_nm.get((self._boot, tick), 0.0)
 
@@ -272,7 +272,7 @@ class RecordedRule(_FromRecording):
         vote = answers.votes.get(key)
         if vote is not None:
             return vote
-        if fault is not None and fault.code in _OF_THE_RULE:
+        if fault is not None and fault.code in _RULE_FAULTS:
             raise self._fail()
         vote = answers.last_votes.get(key)
         if vote is None and answers.in_realtime:

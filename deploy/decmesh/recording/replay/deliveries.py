@@ -12,11 +12,11 @@ from msgspec import Struct
 from decmesh.recording.delivery_status import NEVER, DeliveryStatus, FrameOutcome
 from decmesh.recording.replay.engine import Link, LinkDraw, ReplayedTick
 from plant_server.bus.robot_bus import BusStatus
-from protocol.robot.structure import Near
+from protocol.robot.structure import Adjacency
 from protocol.wire.frames import TorqueFrame
 
 MASK = 2**64 - 1
-HEARD = DeliveryStatus.HEARD
+ON_TIME = DeliveryStatus.HEARD
 UNDELIVERED = {
     BusStatus.DROPPED: DeliveryStatus.DROPPED,
     BusStatus.SKIPPED: DeliveryStatus.SKIPPED,
@@ -39,7 +39,7 @@ class PendingFrame(Struct, gc=False):
 class DeliveryTracker:
     """Tracks every link frame of a run, tick by tick."""
 
-    def __init__(self, adjacency: Near) -> None:
+    def __init__(self, adjacency: Adjacency) -> None:
         self._links: list[tuple[Link, int, dict[int, PendingFrame]]] = [
             ((sender, receiver), index, {})
             for receiver, senders in enumerate(adjacency)
@@ -60,15 +60,15 @@ class DeliveryTracker:
             sender, receiver = link
             answer = answers[receiver]
             if pending:
-                if answer is None or receiver in replayed.newcomers:
-                    yield from self._all(DeliveryStatus.NOBODY, link, pending)
+                if answer is None or receiver in replayed.admitted:
+                    yield from self._settle_all(DeliveryStatus.NOBODY, link, pending)
                 else:
                     consumed_mask = answer.links[index].heard_mask
                     if consumed_mask == 1 and tick - 1 in pending:  # The common case.
                         del pending[tick - 1]
-                        yield FrameOutcome(link, tick - 1, HEARD, tick)
+                        yield FrameOutcome(link, tick - 1, ON_TIME, tick)
                     if pending:
-                        yield from _arrive(link, pending, replayed, consumed_mask)
+                        yield from _settle(link, pending, replayed, consumed_mask)
             if answers[sender] is not None:
                 pending[tick] = PendingFrame(replayed.incarnations[sender], tick + 1)
             else:
@@ -80,10 +80,10 @@ class DeliveryTracker:
     def end(self) -> Iterator[FrameOutcome]:
         """Yield the frames that were still in transit at the end of the recording."""
         for link, _, pending in self._links:
-            yield from self._all(DeliveryStatus.PENDING, link, pending)
+            yield from self._settle_all(DeliveryStatus.PENDING, link, pending)
 
     @staticmethod
-    def _all(
+    def _settle_all(
         delivery: DeliveryStatus, link: Link, pending: dict[int, PendingFrame]
     ) -> Iterator[FrameOutcome]:
         for sent_tick in pending:
@@ -91,7 +91,7 @@ class DeliveryTracker:
         pending.clear()
 
 
-def _arrive(
+def _settle(
     link: Link, pending: dict[int, PendingFrame], replayed: ReplayedTick, consumed_mask: int
 ) -> Iterator[FrameOutcome]:
     """Yield the frames that a receiver consumed in a tick, and those that it never will."""
@@ -102,7 +102,7 @@ def _arrive(
         consumed_mask ^= 1 << age
         sent_tick = tick - 1 - age
         if pending.pop(sent_tick, None) is not None:  # Otherwise it is a duplicate.
-            yield FrameOutcome(link, sent_tick, DeliveryStatus.LATE if age else HEARD, tick)
+            yield FrameOutcome(link, sent_tick, DeliveryStatus.LATE if age else ON_TIME, tick)
     sender = replayed.incarnations[link[0]]
     for sent_tick, frame in list(pending.items()):
         delivery: DeliveryStatus | None = None
@@ -129,10 +129,10 @@ def _leave_bus(
     frame.on_bus = False
     if frame.drawn is not None:
         frame.due_tick = replayed.record.tick + max(frame.drawn.late_ticks, default=0)
-    return _unheard(frame.drawn)
+    return _loss_reason(frame.drawn)
 
 
-def _unheard(drawn: LinkDraw | None) -> DeliveryStatus | None:
+def _loss_reason(drawn: LinkDraw | None) -> DeliveryStatus | None:
     """Return the reason why a frame was not consumed when it was due; None if it is delayed."""
     if drawn is None:
         return DeliveryStatus.VOID

@@ -12,7 +12,7 @@ from decmesh.recording.replay.deviation import Deviation
 from decmesh.recording.replay.engine import ImpossibleRunError, Replay, ReplayedTick
 from decmesh.recording.replay.torque_comparison import NOTHING, Pair, answer_values, first_pair
 from plant_server.body.foot_state import FootState
-from plant_server.session.record import BY_ITSELF, Outcome, TickRecord
+from plant_server.session.record import NATURAL_ENDINGS, Outcome, TickRecord
 from protocol.robot.events import BoardFault
 
 
@@ -20,17 +20,17 @@ class Difference(NamedTuple):
     """The first value of a recording that its replay does not reproduce."""
 
     tick: int
-    what: str
+    name: str
     """Description of the value."""
     recorded: Any
     replayed: Any
 
     @property
-    def facts(self) -> dict[str, Any]:
+    def json_fields(self) -> dict[str, Any]:
         """The difference for JSON output. Values are strings, because some are non-finite."""
         return {
             "tick": self.tick,
-            "what": self.what,
+            "what": self.name,
             "recorded": repr(self.recorded),
             "replayed": repr(self.replayed),
         }
@@ -38,7 +38,7 @@ class Difference(NamedTuple):
     def __str__(self) -> str:
         """Format the difference as one line."""
         return (
-            f"tick {self.tick}: {self.what}: recorded {self.recorded!r}, replayed {self.replayed!r}"
+            f"tick {self.tick}: {self.name}: recorded {self.recorded!r}, replayed {self.replayed!r}"
         )
 
 
@@ -53,12 +53,12 @@ class TickComparison:
         self.first: Difference | None = None
         self.deviation = Deviation()
 
-    def play(self, replay: Replay, recorded: TickRecord) -> ReplayedTick:
+    def step(self, replay: Replay, recorded: TickRecord) -> ReplayedTick:
         """Replay and compare one tick. Raises `MismatchError`."""
         if self.first and replay.twin.lockstep.plant.over:
             raise MismatchError
         try:
-            replayed = replay.play(recorded)
+            replayed = replay.step(recorded)
         except ImpossibleRunError as error:
             impossible = Difference(recorded.tick, f"event ({error})", recorded.events, NOTHING)
             self.first = self.first or impossible
@@ -129,7 +129,7 @@ def _by_joint(
 
 def _outcome_values(outcome: Outcome, replay: Replay) -> Iterator[Pair]:
     """Yield the values of the outcome. A run that ended by itself must do so in the replay too."""
-    by_itself = outcome.ending in BY_ITSELF
+    by_itself = outcome.ending in NATURAL_ENDINGS
     ended = replay.twin.lockstep.plant.outcome(
         outcome.wall_s, None if by_itself else outcome.ending
     )

@@ -18,7 +18,7 @@ from msgspec import Struct
 from decmesh.launch.twin import Twin
 from decmesh.recording.replay.external_boards import ExternalBoards
 from decmesh.upgrade.origin import Origin
-from module_agent.assembly import CustomParts, assemble, native
+from module_agent.assembly import CustomParts, assemble, build_native_board
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.firmware import Firmware
@@ -31,13 +31,13 @@ from protocol.robot.events import (
     BetweenTicks,
     BoardFault,
     Departure,
+    DepartureCause,
     Event,
     EventError,
     FrameWaived,
     Midway,
     MidwayDeparture,
     Scheduled,
-    Why,
     check_event,
 )
 from protocol.robot.scenario import Scenario
@@ -55,7 +55,7 @@ class DiscardedOutput(TextIOBase):
         return len(text)
 
 
-NOWHERE = DiscardedOutput()
+DISCARDED_OUTPUT = DiscardedOutput()
 
 
 class ImpossibleRunError(ValueError):
@@ -78,9 +78,9 @@ class RecordingLinkModel(LinkModel):
 
     drawn: LinkDraw | None = None
 
-    def fate(self, sent_tick: int) -> FrameDelivery:
+    def delivery(self, sent_tick: int) -> FrameDelivery:
         """Draw the delivery of a frame and remember it."""
-        delivery = super().fate(sent_tick)
+        delivery = super().delivery(sent_tick)
         cut = bool(self.parameters.cut)
         self.drawn = LinkDraw(delivery.late_ticks, delivery.flipped_bit is not None, cut)
         return delivery
@@ -93,11 +93,11 @@ class ReplayedTick(Struct, gc=False):
     """The tick as the replay would record it."""
     incarnations: tuple[int, ...]
     """Incarnation of each joint's board when the tick was opened; 0 if there was none."""
-    newcomers: frozenset[int]
+    admitted: frozenset[int]
     """Boards that were just admitted. Earlier frames were not addressed to them."""
     observations: dict[int, bytes]
     """The observation of each board that completed the tick."""
-    said: dict[int, tuple[bytes, ...]]
+    sent: dict[int, tuple[bytes, ...]]
     """The link frames that these boards sent, one per neighbour; empty if unknown."""
     drawn: Callable[[Link], LinkDraw | None]
     """`Replay.drawn`, which is valid until the next tick is replayed."""
@@ -114,43 +114,43 @@ class Replay:
         custom: CustomParts,
         external: ExternalBoards | None = None,
         *,
-        quick: bool = False,
+        use_c: bool = False,
         origin: Origin | None = None,
     ) -> None:
-        """Create a robot without boards. With `quick`, boards run in C where possible."""
+        """Create a robot without boards. With `fast_elections`, boards run in C where possible."""
         self.origin = origin or Origin({})
-        self.foreign = external
+        self.external = external
         """The external boards; None if all boards are built-in."""
         # The recorded events admit the boards.
-        factory = native if quick else assemble
+        factory = build_native_board if use_c else assemble
         self.twin: Twin[Any] = Twin(scenario, factory, empty=True, custom=custom)
-        self.witnesses: list[list[RecordingLinkModel]] = [[] for _ in self.twin.boards]
+        self.link_models: list[list[RecordingLinkModel]] = [[] for _ in self.twin.boards]
         self._overruns: dict[int, OverrunRule] = {}
         """The rule of each emulated board, which runs natively with its recorded late ticks."""
-        self._hushed = redirect_stdout(NOWHERE)
-        self.everybody: list[Firmware] = []
+        self._discard_stdout = redirect_stdout(DISCARDED_OUTPUT)
+        self.all_boards: list[Firmware] = []
         """All boards admitted so far, including those that have left."""
 
-    def play(self, recorded: TickRecord) -> ReplayedTick:
+    def step(self, recorded: TickRecord) -> ReplayedTick:
         """Replay the next tick. Raises `ImpossibleRunError`."""
         lockstep = self.twin.lockstep
         roster = lockstep.plant.roster
-        if not self.everybody:
-            self._name(recorded)
+        if not self.all_boards:
+            self._adopt_run_id(recorded)
         for event in recorded.events:
             self._check(event)
             if isinstance(event, BetweenTicks):
-                self._before(event)
-        admitted = frozenset(roster.newcomers)
+                self._apply_between_ticks(event)
+        admitted = frozenset(roster.just_admitted)
         observations = dict(lockstep.open())
         incarnations = tuple(roster.incarnations)
         for event in recorded.events:
             if isinstance(event, Midway):
-                self._midway(event, observations)
+                self._apply_midway(event, observations)
         sent = {}
-        with self._hushed:
+        with self._discard_stdout:
             for board, payload in observations.items():
-                sent[board] = self._live(board, payload, recorded)
+                sent[board] = self._step_board(board, payload, recorded)
         bus = None if lockstep.plant.bus is None else lockstep.plant.bus.last
         record = lockstep.close()
         return ReplayedTick(record, incarnations, admitted, observations, sent, self.drawn, bus)
@@ -165,14 +165,14 @@ class Replay:
         if isinstance(firmware, BoardInC):
             draw = firmware.drawn()[index]
             return None if draw is None else LinkDraw(*draw)
-        return self.witnesses[receiver][index].drawn
+        return self.link_models[receiver][index].drawn
 
-    def _live(self, board: int, payload: bytes, recorded: TickRecord) -> tuple[bytes, ...]:
+    def _step_board(self, board: int, payload: bytes, recorded: TickRecord) -> tuple[bytes, ...]:
         """Step a board through the tick and return the link frames that it sends."""
         twin = self.twin
         firmware: Firmware | None = twin.boards[board]
         assert firmware is not None
-        for model in self.witnesses[board]:
+        for model in self.link_models[board]:
             model.drawn = None
         try:
             firmware.observe(payload)
@@ -181,75 +181,75 @@ class Replay:
         actuation = self.origin.actuation(firmware.play())
         if board in self._overruns:
             actuation = self._overruns[board].as_recorded(actuation, recorded.answers[board])
-        if self.foreign is not None and board in self.foreign.boards:
-            actuation = self.foreign.said(firmware, recorded, actuation)
+        if self.external is not None and board in self.external.boards:
+            actuation = self.external.recorded_output(firmware, recorded, actuation)
             faults = (event for event in recorded.events if isinstance(event, BoardFault))
             twin.lockstep.plant.events += [fault for fault in faults if fault.board == board]
-        twin.take(board, actuation)
-        twin.pass_on(board, actuation.links)
+        twin.submit_actuation(board, actuation)
+        twin.deliver_frames(board, actuation.links)
         return actuation.links
 
-    def _name(self, recorded: TickRecord) -> None:
+    def _adopt_run_id(self, recorded: TickRecord) -> None:
         """Adopt the recorded run identifier; a restarted plant does not use the default one."""
         for answer in filter(None, recorded.answers):
             self.twin.lockstep.plant.run_id = decode(TorqueFrame, answer).run_id
 
     def _check(self, event: Event) -> None:
         try:
-            check_event(event, self.twin.scenario.joints, self.twin.scenario.near)
+            check_event(event, self.twin.scenario.joints, self.twin.scenario.adjacency)
         except EventError as error:
             raise ImpossibleRunError(f"invalid event {event!r}: {error}") from error
 
-    def _before(self, event: BetweenTicks) -> None:
+    def _apply_between_ticks(self, event: BetweenTicks) -> None:
         """Apply an event that occurred between two ticks."""
         if isinstance(event, Scheduled):
             # Admissions and departures have events of their own.
-            self.twin.lockstep.plant.obey(event)
+            self.twin.lockstep.plant.apply_command(event)
             return
         match event:
             case Admission(board, incarnation):
                 self._admit(board, incarnation)
             case Departure(board, reason):
-                self._lose(board, reason)
+                self._remove(board, reason)
             case _:
                 assert_never(event)
 
-    def _midway(self, event: Midway, observations: dict[int, bytes]) -> None:
+    def _apply_midway(self, event: Midway, observations: dict[int, bytes]) -> None:
         """Apply an event that occurred while the tick was open."""
         match event:
             case MidwayDeparture(board, reason):
                 if observations.pop(board, None) is None:
                     raise ImpossibleRunError(f"invalid event {event!r}")
-                self._lose(board, reason)
+                self._remove(board, reason)
             case FrameWaived(sender, receiver):
                 if receiver not in observations:
                     raise ImpossibleRunError(f"invalid event {event!r}")
-                observations[receiver] = self.twin.lockstep.excuse(sender, receiver)
+                observations[receiver] = self.twin.lockstep.waive_frame(sender, receiver)
             case _:
                 assert_never(event)
 
     def _admit(self, board: int, incarnation: int) -> None:
         if self.twin.lockstep.plant.sockets.is_empty(board):
             raise ImpossibleRunError(f"board {board} is admitted to an empty socket")
-        firmware = self.twin.assembled(board, incarnation)
+        firmware = self.twin.build_incarnation(board, incarnation)
         if isinstance(firmware, Board):
             self._watch_links(board, firmware)
         if firmware.config.mcu is not None:
             self._overruns[board] = OverrunRule(firmware.config.election)
-        self.everybody.append(firmware)
+        self.all_boards.append(firmware)
         self.twin.admit(firmware)
 
     def _watch_links(self, board: int, firmware: Board) -> None:
         config = firmware.config
-        self.witnesses[board] = [
+        self.link_models[board] = [
             RecordingLinkModel(
                 seed=config.seed, sender=sender, receiver=board, standing=receiver.link.parameters
             )
-            for sender, receiver in zip(config.neighbours, firmware.hearings, strict=True)
+            for sender, receiver in zip(config.neighbours, firmware.receivers, strict=True)
         ]
-        for receiver, model in zip(firmware.hearings, self.witnesses[board], strict=True):
+        for receiver, model in zip(firmware.receivers, self.link_models[board], strict=True):
             receiver.link = model
 
-    def _lose(self, board: int, reason: Why) -> None:
-        self.witnesses[board] = []
+    def _remove(self, board: int, reason: DepartureCause) -> None:
+        self.link_models[board] = []
         self.twin.remove(board, reason)

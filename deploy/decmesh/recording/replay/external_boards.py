@@ -33,7 +33,7 @@ class FrameOrigin(NamedTuple):
     receiver: int
 
 
-class Unlike(NamedTuple):
+class BoardDifference(NamedTuple):
     """The first value in which an external board differs from the built-in firmware."""
 
     tick: int
@@ -64,7 +64,7 @@ class ExternalBoardReport(NamedTuple):
         return f"played back: the output of {board} is taken from the recording{because}"
 
 
-def played_back(spool: Spool) -> list[ExternalBoardReport]:
+def unverified_reports(spool: Spool) -> list[ExternalBoardReport]:
     """Return a report for each external board that marks it as not compared."""
     rig = spool.scenario.rig
     programs = {joint: " ".join(command) for joint, command in rig.commands.items()} | rig.firmware
@@ -78,41 +78,43 @@ class ExternalBoards:
     """The recorded output of a run's external boards."""
 
     def __init__(self, spool: Spool) -> None:
-        self.boards = spool.scenario.foreign
+        self.boards = spool.scenario.external
         self.joints = spool.scenario.joints
-        self.unlike: dict[int, Unlike] = {}
+        self.differences: dict[int, BoardDifference] = {}
         """The first difference of each board that differs from the built-in firmware."""
-        self._heard: dict[FrameOrigin, bytes] = {}
-        self._accounts = played_back(spool)
+        self._forwarded: dict[FrameOrigin, bytes] = {}
+        self._reports = unverified_reports(spool)
 
     def preview(self, chunk: RecordChunk) -> None:
         """Store the forwarded link frames of a chunk, some time before it is replayed."""
-        self._heard.update(forwarded_frames(chunk))
+        self._forwarded.update(forwarded_frames(chunk))
 
-    def accounts(self) -> list[ExternalBoardReport]:
+    def reports(self) -> list[ExternalBoardReport]:
         """Return the report of each external board. Call this after the last tick."""
         reports = []
-        for report in self._accounts:
-            difference = self.unlike.get(self.joints.index(report.joint))
+        for report in self._reports:
+            difference = self.differences.get(self.joints.index(report.joint))
             text = "" if difference is None else str(difference)
             reports.append(report._replace(proved=difference is None, why=text))
         return reports
 
-    def said(self, firmware: Firmware, recorded: TickRecord, built_in: Actuation) -> Actuation:
+    def recorded_output(
+        self, firmware: Firmware, recorded: TickRecord, built_in: Actuation
+    ) -> Actuation:
         """Return the recorded output that replaces `built_in`. An unknown link frame is empty."""
         board = firmware.config.index
         torque = recorded.answers[board]
-        if torque != built_in.torque and board not in self.unlike:
+        if torque != built_in.torque and board not in self.differences:
             pair = first_pair(answer_values(self.joints[board], torque, built_in.torque))
             if pair is not None:
-                self.unlike[board] = Unlike(recorded.tick, pair)
+                self.differences[board] = BoardDifference(recorded.tick, pair)
         receipts = decode(TorqueFrame, torque).links
         links = []
         for receiver, computed, receipt in zip(
             firmware.config.neighbours, built_in.links, receipts, strict=True
         ):
             key = FrameOrigin(recorded.tick, board, firmware.incarnation, receiver)
-            forwarded = self._heard.pop(key, b"")
+            forwarded = self._forwarded.pop(key, b"")
             links.append(computed if receipt.sent_crc == crc_of(computed) else forwarded)
         return Actuation(torque, tuple(links))
 

@@ -23,11 +23,11 @@ from decmesh.recording.replay.deviation import Deviation, on_track
 from decmesh.recording.replay.external_boards import FrameOrigin, forwarded_frames
 from decmesh.recording.replay.window import history_ticks
 from decmesh.upgrade.origin import Origin
-from module_agent.assembly import CustomParts, assemble_on_own_time
+from module_agent.assembly import CustomParts, assemble_realtime
 from module_agent.firmware.config import board_config
 from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant
-from plant_server.session.realtime import FreeRunning
+from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import (
@@ -53,7 +53,7 @@ from protocol.wire.frames import (
 from protocol.wire.trace import TickTrace, Trace
 
 
-class Life(NamedTuple):
+class BoardInstance(NamedTuple):
     """One incarnation of a board."""
 
     board: int
@@ -73,7 +73,7 @@ class RealtimeReplay(NamedTuple):
     """Number of loop iterations replayed, over all boards."""
     torques: int
     """Number of torque frames compared."""
-    unplayed: int
+    unreplayed: int
     """Number of iterations that could not be replayed because their inputs were not recorded."""
     differences: tuple[str, ...]
     """The first mismatch of the plant and of each board."""
@@ -85,7 +85,7 @@ class PlantReplay:
 
     def __init__(self, head: Spool) -> None:
         scenario = head.scenario
-        self.running = FreeRunning(Plant(plant_config(scenario), run_id=run_id(scenario.digest)))
+        self.running = RealtimeDriver(Plant(plant_config(scenario), run_id=run_id(scenario.digest)))
         self.difference: str | None = None
         self.deviation = Deviation()
 
@@ -95,11 +95,11 @@ class PlantReplay:
         if frame := next(filter(None, answers), None):
             self.running.plant.run_id = decode(TorqueFrame, frame).run_id
 
-    def play(self, record: TickRecord) -> tuple[dict[int, bytes], bool]:
+    def step(self, record: TickRecord) -> tuple[dict[int, bytes], bool]:
         """Replay and compare one tick. Return the observations and whether they match the run's."""
         running = self.running
         for event in record.events:
-            self._happen(event)
+            self._apply_event(event)
         observations = dict(running.open())
         for board, payload in enumerate(record.answers):
             if payload:
@@ -116,11 +116,11 @@ class PlantReplay:
             self.deviation.add(record, replayed)
         return observations, on_track(record, replayed)
 
-    def _happen(self, event: Event) -> None:
+    def _apply_event(self, event: Event) -> None:
         plant = self.running.plant
-        check_event(event, list(plant.config.joints), plant.config.near)
+        check_event(event, list(plant.config.joints), plant.config.adjacency)
         if isinstance(event, Scheduled):
-            plant.obey(event)
+            plant.apply_command(event)
         elif isinstance(event, Admission):
             plant.admit(event.board, event.incarnation)
         elif isinstance(event, Departure):
@@ -138,7 +138,7 @@ class BoardReplays:
 
     def __init__(self, head: Spool, plant: PlantReplay, custom: RecordedParts) -> None:
         self._head, self._plant, self._custom = head, plant, custom
-        self._boards: dict[Life, _BoardReplay] = {}
+        self._boards: dict[BoardInstance, _BoardReplay] = {}
         self._frames: Frames = {}
         self._ticks = 0
 
@@ -148,7 +148,7 @@ class BoardReplays:
         self._frames.update(forwarded_frames(chunk))
         for board, trace in chunk.traces:
             if isinstance(trace, Trace) and (replay := self._board(board, trace.incarnation)):
-                replay.lived += trace.lived
+                replay.iterations += trace.lived
                 replay.recorded += len(trace.lived)
 
     def add(self, tick: int, observations: dict[int, bytes], torques: list[TorqueFrame]) -> None:
@@ -165,7 +165,7 @@ class BoardReplays:
     def advance(self) -> None:
         """Replay every iteration whose inputs are known, and drop old frames."""
         tick = self._plant.running.plant.tick
-        while sum(board.play(tick) for board in self._boards.values()):
+        while sum(board.advance(tick) for board in self._boards.values()):
             pass  # One board's output may be the input that another was waiting for.
         oldest = tick - history_ticks(self._head.scenario)
         for board in self._boards.values():
@@ -181,17 +181,17 @@ class BoardReplays:
         differences = plant.difference, *(board.difference() for board in boards)
         return RealtimeReplay(
             ticks=self._ticks,
-            periods=sum(board.played for board in boards),
+            periods=sum(board.replayed for board in boards),
             torques=sum(board.compared for board in boards),
-            unplayed=sum(board.recorded - board.played for board in boards),
+            unreplayed=sum(board.recorded - board.replayed for board in boards),
             differences=tuple(filter(None, differences)),
             deviation=plant.deviation,
         )
 
     def _board(self, board: int, incarnation: int) -> "_BoardReplay | None":
         """Return the replay of a board; None for an external one, whose frames are forwarded."""
-        instance, scenario = Life(board, incarnation), self._head.scenario
-        if instance not in self._boards and board not in scenario.foreign:
+        instance, scenario = BoardInstance(board, incarnation), self._head.scenario
+        if instance not in self._boards and board not in scenario.external:
             run = self._plant.running.plant.run_id
             self._boards[instance] = _BoardReplay(
                 self._head, run, instance, self._frames, self._custom
@@ -203,18 +203,18 @@ class _BoardReplay:
     """The replay of one incarnation of a board."""
 
     def __init__(
-        self, head: Spool, run: int, instance: Life, frames: Frames, custom: CustomParts
+        self, head: Spool, run: int, instance: BoardInstance, frames: Frames, custom: CustomParts
     ) -> None:
         config = board_config(head.scenario, head.scenario.joints[instance.board])
-        self.life, self.neighbours = instance, config.neighbours
-        self.board = assemble_on_own_time(
+        self.instance, self.neighbours = instance, config.neighbours
+        self.board = assemble_realtime(
             config, run_id=run, incarnation=instance.incarnation, custom=custom
         )
-        self.lived: deque[TickTrace] = deque()
+        self.iterations: deque[TickTrace] = deque()
         self.observations: deque[tuple[int, bytes]] = deque()
         self.in_force: dict[int, TorqueFrame] = {}
         """The recorded torque frames by their tick; `_sent` has the replayed ones."""
-        self.recorded = self.played = self.compared = 0
+        self.recorded = self.replayed = self.compared = 0
         self._sent: dict[int, bytes] = {}
         self._mismatches, self._first_mismatch = 0, TICK_MAX
         self._frames, self._origin = frames, Origin(head.facts)
@@ -222,18 +222,18 @@ class _BoardReplay:
         self._roster: tuple[Neighbour, ...] = ()
         self._taken = [NO_TICK] * len(config.neighbours)
 
-    def play(self, plant_tick: int) -> bool:
+    def advance(self, plant_tick: int) -> bool:
         """Replay the iterations whose inputs are known. Return whether there were any."""
-        before, iterations = self.played, self.lived
+        before, iterations = self.replayed, self.iterations
         while (
             iterations
             and not self._lost
             and iterations[0].seen_tick < plant_tick
-            and self._play(iterations[0])
+            and self._step(iterations[0])
         ):
             iterations.popleft()
-            self.played += 1
-        return self.played > before
+            self.replayed += 1
+        return self.replayed > before
 
     def settle(self, oldest: int, deviation: Deviation) -> None:
         """Compare and drop the torque frames before a tick; give up if inputs are that overdue."""
@@ -254,18 +254,18 @@ class _BoardReplay:
         if self._lost or (self.observations and self.observations[0][0] < oldest):
             self._lost = True
             self.observations.clear()
-            self.lived.clear()
+            self.iterations.clear()
 
     def difference(self) -> str | None:
         """Describe the mismatches, if there are any."""
         if not self._mismatches:
             return None
         return (
-            f"board {self.life.board}, incarnation {self.life.incarnation}: {self._mismatches}"
-            f" torque frames differ, the first at tick {self._first_mismatch}"
+            f"board {self.instance.board}, incarnation {self.instance.incarnation}:"
+            f" {self._mismatches} torque frames differ, the first at tick {self._first_mismatch}"
         )
 
-    def _play(self, iteration: TickTrace) -> bool:
+    def _step(self, iteration: TickTrace) -> bool:
         while self.observations and self.observations[0][0] <= iteration.seen_tick:
             _, payload = self.observations.popleft()
             self.board.observe(payload)
@@ -273,32 +273,32 @@ class _BoardReplay:
         if self.board.seen_tick != iteration.seen_tick:
             return False
         inputs = [
-            (link, FrameOrigin(tick, *sender, self.life.board))
-            for link, (sender, tick) in self._heard(iteration)
+            (link, FrameOrigin(tick, *sender, self.instance.board))
+            for link, (sender, tick) in self._new_frames(iteration)
         ]
         if any(key not in self._frames for _, key in inputs):
             return False
         for link, key in inputs:
-            self.board.hear(link, self._frames[key])
+            self.board.receive(link, self._frames[key])
         try:
-            output = self._origin.actuation(self.board.play(iteration.slot))
+            output = self._origin.actuation(self.board.step(iteration.slot))
         except NotRecordedError:  # The state is unknown from the middle of this iteration on.
             self._lost = True
             return False
-        tick = self.board.own_time.plant_tick(iteration.slot)
+        tick = self.board.translator.plant_tick(iteration.slot)
         self._sent[tick] = output.torque
         for receiver, frame in zip(self.neighbours, output.links, strict=True):
-            self._frames[FrameOrigin(tick, *self.life, receiver)] = frame
+            self._frames[FrameOrigin(tick, *self.instance, receiver)] = frame
         self._taken = [taken.newest_tick for taken in iteration.taken]
         return True
 
-    def _heard(self, iteration: TickTrace) -> Iterator[tuple[int, tuple[Life, int]]]:
+    def _new_frames(self, iteration: TickTrace) -> Iterator[tuple[int, tuple[BoardInstance, int]]]:
         """Yield the link, sender and sending tick of each frame that is new in an iteration."""
         for link, (newest_tick, earlier_mask) in enumerate(iteration.taken):
             if newest_tick in (self._taken[link], NO_TICK):
                 continue
-            sender = Life(self.neighbours[link], self._roster[link].incarnation)
-            period = self.board.own_time.cadence.ticks_per_period[sender.board]
+            sender = BoardInstance(self.neighbours[link], self._roster[link].incarnation)
+            period = self.board.translator.cadence.ticks_per_period[sender.board]
             for age in range(earlier_mask.bit_length(), 0, -1):
                 if earlier_mask >> (age - 1) & 1:
                     yield link, (sender, newest_tick - age * period)

@@ -21,12 +21,12 @@ from decmesh.recording.replay.differences import TickComparison
 from decmesh.recording.replay.engine import Link, Replay
 from decmesh.recording.replay.external_boards import ExternalBoards
 from decmesh.recording.replay.realtime import BoardReplays, PlantReplay
-from decmesh.recording.replay.torque_comparison import REFUSED, crc_of
+from decmesh.recording.replay.torque_comparison import REJECTION_COUNTERS, crc_of
 from decmesh.upgrade.origin import Origin
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.states import COUNTERS
-from protocol.robot.structure import Near
+from protocol.robot.structure import Adjacency
 from protocol.wire.frames import (
     ProtocolError,
     Reason,
@@ -60,28 +60,30 @@ class Reconstruction:
         custom: RecordedParts | None = None,
         comparison: TickComparison | None = None,
         *,
-        quick: bool = True,
+        use_c: bool = True,
     ) -> None:
-        self._near, self._comparison = head.scenario.near, comparison
-        self._custom, self.foreign = custom or RecordedParts(head), ExternalBoards(head)
-        self.needs_preview = bool(self._custom.standing_in or head.scenario.foreign)
+        self._adjacency, self._comparison = head.scenario.adjacency, comparison
+        self._custom, self.external = custom or RecordedParts(head), ExternalBoards(head)
+        self.needs_preview = bool(self._custom.substituted or head.scenario.external)
         self.replay = Replay(
-            head.scenario, self._custom, self.foreign, quick=quick, origin=Origin(head.facts)
+            head.scenario, self._custom, self.external, use_c=use_c, origin=Origin(head.facts)
         )
         self.links = list(self.replay.twin.lockstep.plant.roster.links)
-        self._ends = [(link, link[0], self._near[link[0]].index(link[1])) for link in self.links]
+        self._ends = [
+            (link, link[0], self._adjacency[link[0]].index(link[1])) for link in self.links
+        ]
         """Each link, its sender, and its index among the sender's links."""
-        self._all_ours = not head.scenario.foreign
-        self._fates = DeliveryTracker(self._near)
-        self._refused: dict[tuple[int, int, int], int] = {}
+        self._all_built_in = not head.scenario.external
+        self._deliveries = DeliveryTracker(self._adjacency)
+        self._excess_rejections: dict[tuple[int, int, int], int] = {}
         """Latest excess of recorded over replayed rejections, by board, incarnation and counter."""
 
     def preview(self, chunk: RecordChunk) -> None:
         """Store the recorded output of custom code and external boards in advance."""
         self._custom.preview(chunk)
-        self.foreign.preview(chunk)
+        self.external.preview(chunk)
 
-    def play(self, chunk: RecordChunk) -> list[ReconstructedTick]:
+    def reconstruct(self, chunk: RecordChunk) -> list[ReconstructedTick]:
         """Reconstruct the ticks of the next chunk. Raises as `tick`."""
         ticks = [*map(self.tick, chunk.records.ticks)]
         if self._comparison and chunk.records.outcome:
@@ -91,19 +93,19 @@ class Reconstruction:
     def tick(self, recorded: TickRecord) -> ReconstructedTick:
         """Reconstruct one tick. Raises `ImpossibleRunError`, `MismatchError` or `ProtocolError`."""
         if self._comparison is None:
-            replayed = self.replay.play(recorded)
+            replayed = self.replay.step(recorded)
         else:
-            replayed = self._comparison.play(self.replay, recorded)
+            replayed = self._comparison.step(self.replay, recorded)
         same = (
             replayed.record.answers == recorded.answers
         )  # If so, the plant has just decoded them.
         latest = self.replay.twin.lockstep.plant.latest
-        answers = tuple(latest) if same else _answers(recorded, self._near)
-        if self._refused or not same:
-            self._count(recorded, replayed.record, answers)
-        links, trusted = {}, same and self._all_ours
+        answers = tuple(latest) if same else _answers(recorded, self._adjacency)
+        if self._excess_rejections or not same:
+            self._count_rejections(recorded, replayed.record, answers)
+        links, trusted = {}, same and self._all_built_in
         for link, sender, index in self._ends:
-            answer, sent = answers[sender], replayed.said.get(sender)
+            answer, sent = answers[sender], replayed.sent.get(sender)
             frame = sent and sent[index]
             if (
                 answer
@@ -114,42 +116,44 @@ class Reconstruction:
                 )
             ):
                 links[link] = frame
-        settled = list(self._fates.tick(replayed, answers))
+        settled = list(self._deliveries.tick(replayed, answers))
         observations = replayed.observations if on_track(recorded, replayed.record) else {}
         return ReconstructedTick(recorded, answers, observations, links, settled)
 
     def end(self) -> list[FrameOutcome]:
         """Return the frames that were still in transit when the recording ended."""
-        return list(self._fates.end())
+        return list(self._deliveries.end())
 
-    def refused(self, link: Link) -> dict[str, int]:
+    def link_rejections(self, link: Link) -> dict[str, int]:
         """Count the frames that the receiver of a link rejected in the replay, by reason."""
         sender, receiver = link
         counts: Counter[str] = Counter()
-        for firmware in self.replay.everybody:
+        for firmware in self.replay.all_boards:
             if firmware.config.index == receiver:
-                rejected = firmware.refusals(firmware.config.neighbours.index(sender))
+                rejected = firmware.rejection_counts(firmware.config.neighbours.index(sender))
                 counts.update(
                     {str(reason): rejected[reason] for reason in Reason if rejected.get(reason)}
                 )
         return dict(counts)
 
-    def refused_by_network(self, board: int) -> dict[str, int]:
+    def network_rejections(self, board: int) -> dict[str, int]:
         """Count the frames that a board rejected in the run but not in the replay, by reason."""
         counts: Counter[str] = Counter()
-        for (index, _, counter), excess in self._refused.items():
+        for (index, _, counter), excess in self._excess_rejections.items():
             if index == board and excess > 0:
                 counts[COUNTERS[counter].removeprefix("refused_")] += excess
         return dict(counts)
 
-    def _count(self, recorded: TickRecord, replayed: TickRecord, answers: Answers) -> None:
+    def _count_rejections(
+        self, recorded: TickRecord, replayed: TickRecord, answers: Answers
+    ) -> None:
         for board, answer in enumerate(answers):
-            if answer is not None and answer.counter in REFUSED:
+            if answer is not None and answer.counter in REJECTION_COUNTERS:
                 excess = 0
                 if recorded.answers[board] != replayed.answers[board]:
                     frame = replayed.answers[board]
                     excess = answer.counted - (decode(TorqueFrame, frame).counted if frame else 0)
-                self._refused[board, answer.incarnation, answer.counter] = excess
+                self._excess_rejections[board, answer.incarnation, answer.counter] = excess
 
 
 class RealtimeReconstruction:
@@ -168,11 +172,11 @@ class RealtimeReconstruction:
         if self.boards:
             self.boards.preview(chunk)
 
-    def play(self, chunk: RecordChunk) -> list[ReconstructedTick]:
+    def reconstruct(self, chunk: RecordChunk) -> list[ReconstructedTick]:
         """Reconstruct the ticks of the next chunk."""
         ticks = []
         for record, frames in zip(chunk.records.ticks, chunk.answers, strict=True):
-            observations, valid = self._plant.play(record)
+            observations, valid = self._plant.step(record)
             if self.boards:
                 self.boards.add(record.tick, observations, frames)
             ticks.append(ReconstructedTick(record, (), observations if valid else {}, {}, []))
@@ -184,16 +188,16 @@ class RealtimeReconstruction:
         """Return no frames, because realtime frames are not tracked."""
         return []
 
-    def refused(self, _link: Link) -> dict[str, int]:
-        """Return no counts; see `refused_by_network`."""
+    def link_rejections(self, _link: Link) -> dict[str, int]:
+        """Return no counts; see `network_rejections`."""
         return {}
 
-    def refused_by_network(self, _board: int) -> dict[str, int]:
+    def network_rejections(self, _board: int) -> dict[str, int]:
         """Return no counts, because realtime cannot distinguish modelled from real faults."""
         return {}
 
 
-def _answers(recorded: TickRecord, adjacency: Near) -> Answers:
+def _answers(recorded: TickRecord, adjacency: Adjacency) -> Answers:
     return tuple(map(_read, recorded.answers, map(len, adjacency)))
 
 

@@ -22,7 +22,7 @@ from decmesh.upgrade.origin import Origin
 from plant_server.spool.spool import Spool
 
 AnyReconstruction = Reconstruction | RealtimeReconstruction
-Fates = defaultdict[int, list[FrameOutcome]]
+Deliveries = defaultdict[int, list[FrameOutcome]]
 """Frames of known delivery status, by the tick in which they were sent."""
 
 
@@ -38,43 +38,43 @@ def regenerate(
     head, chunks = source.head, source.chunks()
     replay = replay or (RealtimeReconstruction if head.in_realtime else Reconstruction)(head)
     held: deque[tuple[RecordChunk, list[ReconstructedTick]]] = deque()
-    deliveries: Fates = defaultdict(list)
+    deliveries: Deliveries = defaultdict(list)
     links, last_tick = len(replay.links), 0
     for chunk in previewed(chunks, replay.preview) if replay.needs_preview else chunks:
-        held.append((chunk, replay.play(chunk)))
+        held.append((chunk, replay.reconstruct(chunk)))
         for tick in held[-1][1]:
             last_tick = tick.recorded.tick
             for frame in tick.settled:
-                deliveries[frame.said_tick].append(frame)
+                deliveries[frame.sent_tick].append(frame)
         while len(held) > 1 and all(
             len(deliveries[held_tick.recorded.tick]) == links for held_tick in held[0][1]
         ):
             oldest, ticks = held.popleft()
             yield oldest, _frames(head, ticks, deliveries)
     for frame in replay.end():
-        deliveries[frame.said_tick].append(frame)
+        deliveries[frame.sent_tick].append(frame)
     while held:
         oldest, ticks = held.popleft()
         closing = [] if held else [_rejections(replay, head.scenario.joints, last_tick)]
         yield oldest, _frames(head, ticks, deliveries) + closing
 
 
-def _frames(head: Spool, ticks: list[ReconstructedTick], deliveries: Fates) -> list[Series]:
-    joints, adjacency, origin = head.scenario.joints, head.scenario.near, Origin(head.facts)
+def _frames(head: Spool, ticks: list[ReconstructedTick], deliveries: Deliveries) -> list[Series]:
+    joints, adjacency, origin = head.scenario.joints, head.scenario.adjacency, Origin(head.facts)
     observations, links = defaultdict(list), defaultdict(list)
     unsent = DeliveryStatus.UNSAID
     for tick in ticks:
         for board, observation in tick.observations.items():
-            observations[board].append(messages.of_observation(observation))
+            observations[board].append(messages.observation_message(observation))
         for frame in deliveries.pop(tick.recorded.tick, ()):
-            if frame.fate is unsent:
+            if frame.delivery is unsent:
                 continue
             sender, receiver = link = frame.link
             answer, payload = tick.answers[sender], tick.links.get(link)
             sent_crc = answer and answer.links[adjacency[sender].index(receiver)].sent_crc
             size = len(origin.link_frame(payload)) if payload else 0
-            size = 0 if frame.fate is DeliveryStatus.SKIPPED else size
-            links[link].append(messages.of_link(frame, sent_crc, payload, size))
+            size = 0 if frame.delivery is DeliveryStatus.SKIPPED else size
+            links[link].append(messages.link_message(frame, sent_crc, payload, size))
     return [
         *(messages.series(topics.observation(joints[i]), m) for i, m in observations.items()),
         *(messages.series(topics.link(joints[a], joints[b]), m) for (a, b), m in links.items()),
@@ -82,8 +82,8 @@ def _frames(head: Spool, ticks: list[ReconstructedTick], deliveries: Fates) -> l
 
 
 def _rejections(replay: AnyReconstruction, joints: list[str], tick: int) -> Series:
-    counts = messages.of_rejections(
-        {(joints[a], joints[b]): replay.refused((a, b)) for a, b in replay.links},
-        {joint: replay.refused_by_network(board) for board, joint in enumerate(joints)},
+    counts = messages.rejections_message(
+        {(joints[a], joints[b]): replay.link_rejections((a, b)) for a, b in replay.links},
+        {joint: replay.network_rejections(board) for board, joint in enumerate(joints)},
     )
-    return messages.single(topics.REFUSED, tick, counts)
+    return messages.single(topics.REJECTIONS, tick, counts)

@@ -42,7 +42,7 @@ class MessageComparison:
         self._opening = messages.opening(head.scenario, head.facts, head.ticks[0].tick)
         # An upgrade estimates the counts, and a recovered file may have those of more ticks.
         exact_counts = head.complete and not self._upgraded
-        self._ignored = {*CHANNELS, *([] if exact_counts else [topics.REFUSED])}
+        self._ignored = {*CHANNELS, *([] if exact_counts else [topics.REJECTIONS])}
 
     def add(self, chunk: RecordChunk, regenerated: list[Series]) -> None:
         """Compare the messages of the next chunk."""
@@ -53,8 +53,8 @@ class MessageComparison:
         for topic, data in chunk.stored.items():
             if data and topic not in self._ignored:
                 self._stored.setdefault(topic, []).extend(data)
-        later = messages.after_ticks(chunk, self._columns.next_tick - 1)
-        for series in (*self._opening, *messages.of_ticks(chunk, regenerated), *later):
+        later = messages.trailing_series(chunk, self._columns.next_tick - 1)
+        for series in (*self._opening, *messages.tick_series(chunk, regenerated), *later):
             self._compare(*series)
         self._opening = []
 
@@ -72,7 +72,7 @@ class MessageComparison:
         if epochs is not None:
             for block in blocks(len(epochs.number), EPOCHS_AT_ONCE):
                 rows = range(block.start, block.stop)
-                elections = [messages.of_epoch(epochs, row, run.joints) for row in rows]
+                elections = [messages.epoch_message(epochs, row, run.joints) for row in rows]
                 self._compare(*messages.series(topics.EPOCH, elections))
         return self.first or next(self._unmatched(run.ticks), None) or _support_difference(run)
 
@@ -96,7 +96,7 @@ class MessageComparison:
         stored, expected = (
             msgspec.json.decode(data, type=dict[str, Any]) for data in (recorded, replayed)
         )
-        if topic == topics.REFUSED:  # In 0.1.0 the order of the counts depended on the backend.
+        if topic == topics.REJECTIONS:  # In 0.1.0 the order of the counts depended on the backend.
             for counts in (*stored.values(), *expected.values()):
                 counts.sort(key=_canonical)
         if _canonical(stored) == _canonical(expected):

@@ -11,7 +11,7 @@ from typing import Any
 from protocol.robot.states import COUNTERS
 from protocol.wire.frames import CRC_BYTES, ProtocolError, TorqueFrame, decode
 
-REFUSED = frozenset(i for i, name in enumerate(COUNTERS) if name.startswith("refused_"))
+REJECTION_COUNTERS = frozenset(i for i, name in enumerate(COUNTERS) if name.startswith("refused_"))
 """The values of `TorqueFrame.counter` that count rejected frames."""
 NOTHING = "nothing"
 """Placeholder for a value that one side lacks."""
@@ -26,7 +26,7 @@ def first_pair(pairs: Iterator[Pair]) -> Pair | None:
 
 def answer_values(joint: str, recorded: bytes, replayed: bytes) -> Iterator[Pair]:
     """Yield the values to compare of two torque frames. An empty frame was not sent."""
-    yield f"torque frame of {joint}", _said(recorded), _said(replayed)
+    yield f"torque frame of {joint}", _presence(recorded), _presence(replayed)
     if not recorded or recorded == replayed:
         return
     try:
@@ -36,7 +36,7 @@ def answer_values(joint: str, recorded: bytes, replayed: bytes) -> Iterator[Pair
         return
     actual = decode(TorqueFrame, replayed)
     for name in TorqueFrame._fields:
-        if name != "links" and (name != "counted" or expected.counter not in REFUSED):
+        if name != "links" and (name != "counted" or expected.counter not in REJECTION_COUNTERS):
             yield (
                 f"{name} of the torque frame of {joint}",
                 getattr(expected, name),
@@ -50,7 +50,7 @@ def _differ(recorded: Any, replayed: Any) -> bool:
     return repr(recorded) != repr(replayed)  # `repr` represents a float exactly.
 
 
-def _said(frame: bytes) -> str:
+def _presence(frame: bytes) -> str:
     return "sent" if frame else NOTHING
 
 

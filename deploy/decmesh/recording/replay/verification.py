@@ -5,12 +5,12 @@ from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from decmesh.launch.twin import no_collector
+from decmesh.launch.twin import gc_disabled
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.replay.custom import NamedController, RecordedParts
 from decmesh.recording.replay.deviation import Deviation
 from decmesh.recording.replay.differences import Difference, MismatchError, TickComparison
-from decmesh.recording.replay.external_boards import ExternalBoardReport, played_back
+from decmesh.recording.replay.external_boards import ExternalBoardReport, unverified_reports
 from decmesh.recording.replay.realtime import RealtimeReplay
 from decmesh.recording.replay.reconstruction import RealtimeReconstruction, Reconstruction
 from decmesh.recording.replay.regenerated import AnyReconstruction, regenerate
@@ -34,7 +34,7 @@ class Verification:
     other_arithmetic: list[str]
     """The processes whose arithmetic fingerprint differs from this machine's."""
     not_executed: list[NamedController]
-    foreign: list[ExternalBoardReport]
+    external: list[ExternalBoardReport]
     difference: Difference | None = None
     realtime: RealtimeReplay | None = None
     deviation: Deviation = field(default_factory=Deviation)
@@ -56,7 +56,7 @@ class Verification:
         """Success only if every value was recomputed and is identical."""
         if self.mismatches:
             return ExitCode.FAILED
-        unverified = self.not_executed or not all(board.proved for board in self.foreign)
+        unverified = self.not_executed or not all(board.proved for board in self.external)
         return ExitCode.PARTLY_PROVED if unverified or self._skipped else ExitCode.OK
 
     def as_json(self) -> dict[str, Any]:
@@ -68,19 +68,19 @@ class Verification:
             "same_arithmetic": not self.other_arithmetic,
             "other_arithmetic": self.other_arithmetic,
             "not_executed": self.not_executed,
-            "foreign": self.foreign,
+            "foreign": self.external,
             "largest_deviation": asdict(self.deviation),
             "fixes": self.fixes,
             "other_engine": self.other_engine,
             "emulated": self.emulated,
         }
         if self.realtime is None:
-            return {**common, "difference": self.difference and self.difference.facts}
+            return {**common, "difference": self.difference and self.difference.json_fields}
         return {
             **common,
             "turns": self.realtime.periods,
             "torque_frames": self.realtime.torques,
-            "unplayed_turns": self.realtime.unplayed,
+            "unplayed_turns": self.realtime.unreplayed,
             "differences": self.mismatches,
         }
 
@@ -96,7 +96,7 @@ class Verification:
                 yield f"largest deviation: {self.deviation}"
             return
         yield self._headline()
-        yield from map(str, self.foreign)
+        yield from map(str, self.external)
         if self.emulated:
             yield (
                 f"no ELF was executed: the CPU load and late ticks of {', '.join(self.emulated)}"
@@ -109,7 +109,7 @@ class Verification:
 
     @property
     def _skipped(self) -> int:
-        return self.realtime.unplayed if self.realtime else 0
+        return self.realtime.unreplayed if self.realtime else 0
 
     def _headline(self) -> str:
         ticks = f"{self.ticks} ticks" + ("" if self.complete else "; the recording is incomplete")
@@ -136,12 +136,12 @@ def verify(
     Boards run in C where they can, unless `python_boards` is set.
     """
     head = source.head
-    with source.validating(), no_collector():
+    with source.validating(), gc_disabled():
         ticks, stored = TickComparison(), MessageComparison(head) if source.mcap else None
         replay: AnyReconstruction = (
             RealtimeReconstruction(head, custom)
             if head.in_realtime
-            else Reconstruction(head, custom, ticks, quick=not python_boards)
+            else Reconstruction(head, custom, ticks, use_c=not python_boards)
         )
         overview = _RunOverview(head)
         try:
@@ -161,13 +161,13 @@ def verify(
             other_arithmetic=other_arithmetic(overview.last.facts),
             other_engine=_other_engine(head),
             emulated=[head.scenario.joints[board] for board in sorted(head.scenario.emulated)],
-            not_executed=custom.standing_in,
-            foreign=played_back(head),
+            not_executed=custom.substituted,
+            external=unverified_reports(head),
             difference=ticks.first,
             deviation=ticks.deviation,
         )
         if isinstance(replay, Reconstruction):
-            result.foreign = replay.foreign.accounts()
+            result.external = replay.external.reports()
         elif replay.boards:
             result.realtime = replay.boards.finish()
             result.deviation = result.realtime.deviation

@@ -22,7 +22,7 @@ BINS_MAX = 500
 TICKS_SHOWN_MAX, LINKS_SHOWN_MAX = 60, 24
 ROW_IN, BAR = 0.22, 0.66
 NS_PER_MS = 1e6
-INK, VOTE, OTHER, FAULTY, FOREIGN = "#222222", "#4477aa", "#c3ced6", "#882255", "#ddcc77"
+INK, VOTE, OTHER, FAULTY, EXTERNAL = "#222222", "#4477aa", "#c3ced6", "#882255", "#ddcc77"
 
 
 def bus_load(run: Trajectory, bus: BusHistory) -> Figure:
@@ -61,7 +61,7 @@ def bus_timeline(recording: Recording, bus: BusHistory, votes: range) -> Figure:
     axes, zero_ms = figure.subplots(), votes.start * tick_ms
     for row, link in enumerate(links):
         link_sent, history = sent[sent[:, LINK] == row], recording.links[link]
-        deliveries = history.fate[np.maximum(link_sent[:, SENT_TICK] - run.start_tick, 0)]
+        deliveries = history.delivery[np.maximum(link_sent[:, SENT_TICK] - run.start_tick, 0)]
         colours = [
             FAULTY if delivery in MISSED else VOTE if tick in votes else OTHER
             for delivery, tick in zip(
@@ -71,7 +71,7 @@ def bus_timeline(recording: Recording, bus: BusHistory, votes: range) -> Figure:
         _bars(axes, link_sent, row, colours, zero_ms)
         for tick in ticks:
             ready_ms = tick * tick_ms + 1e3 * bus.layout.settings.ready_s - zero_ms
-            delivery = history.fate[tick - run.start_tick]
+            delivery = history.delivery[tick - run.start_tick]
             if delivery == DeliveryStatus.DROPPED:
                 axes.plot(ready_ms, row, "x", color=FAULTY, markersize=4)
             elif delivery not in (
@@ -81,7 +81,7 @@ def bus_timeline(recording: Recording, bus: BusHistory, votes: range) -> Figure:
             ):
                 axes.plot(ready_ms, row, ".", color=INK, markersize=3)
     if len(background := sent[sent[:, LINK] == BACKGROUND]):
-        _bars(axes, background, len(names), [FOREIGN] * len(background), zero_ms)
+        _bars(axes, background, len(names), [EXTERNAL] * len(background), zero_ms)
         names.append("background")
     for tick in ticks:
         axes.axvline(tick * tick_ms - zero_ms, color="0.88", linewidth=0.5, zorder=0)

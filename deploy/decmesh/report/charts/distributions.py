@@ -16,12 +16,12 @@ from matplotlib.image import AxesImage
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator, PercentFormatter
 
 from decmesh.metrics.latency import Distribution, spread
-from decmesh.metrics.link_counts import FATES, LinkCounts
+from decmesh.metrics.link_counts import SENT_STATUSES, LinkCounts
 from decmesh.plots.decimation import worst_cells
 from decmesh.plots.drawing import INK, PALE, board_colour
 from decmesh.plots.figures import DOTS_PER_INCH
 from decmesh.plots.legends import add_legend, legend_entries
-from decmesh.plots.text_size import legend_columns, names_in, rows_of, width_in
+from decmesh.plots.text_size import legend_columns, legend_rows, names_width_in, width_in
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.report.charts.strips import MISSED
@@ -41,8 +41,8 @@ BOTTOM_IN, RIGHT_IN, LEGEND_ROW_IN = 0.4, 0.16, 0.15
 BINS = 60
 ROUNDS_LARGE_MAX, ROUNDS_SHOWN_MAX = 12, 16
 LEGEND_MAX, LEGEND_COLUMNS_MAX, LEGEND_SIZE = 6, 4, 6.5
-KEY_IN = 1.3
-KEY_SHARES = (0.0, 0.01, 0.1, 0.5, 1.0)
+COLOUR_BAR_IN = 1.3
+COLOUR_BAR_TICKS = (0.0, 0.01, 0.1, 0.5, 1.0)
 """The width and the tick positions of the colour bar in `over_time`."""
 DIGITS = {
     0.9: (1.0, 1.5, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0),
@@ -53,12 +53,12 @@ DIGITS = {
 
 An axis has room for two to eight ticks.
 """
-FEW_SHOW = 0.4
+SHARE_GAMMA = 0.4
 """The exponent of the colour scale in `over_time`, which makes small shares visible."""
-DARK = 0.5
+DARK_SHARE = 0.5
 """Cell labels are white above this fraction of the largest share."""
 SHARES = LinearSegmentedColormap.from_list("shares", ["#ffffff", "#dbe3e8", "#7f97a6", "#2b4352"])
-FATE_LOOKS: dict[DeliveryStatus, dict[str, Any]] = {
+DELIVERY_STYLES: dict[DeliveryStatus, dict[str, Any]] = {
     DeliveryStatus.HEARD: {"color": "#d9dfe3"},
     DeliveryStatus.LATE: {"color": "#ddcc77"},
     DeliveryStatus.LOST: {"color": "#882255"},
@@ -92,7 +92,7 @@ def log_limits(values_ms: Sequence[Floats]) -> tuple[float, float] | None:
 
 def histogram(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -> Figure:
     """Draw a stacked histogram of times, with percentiles."""
-    figure, axes = _curves(groups)
+    figure, axes = _histogram_figure(groups)
     edges, counts = _binned(groups, limits_ms)
     colours = [group.colour for group in groups]
     labels = [group.label for group in groups]
@@ -105,18 +105,18 @@ def histogram(groups: Sequence[Group], limits_ms: tuple[float, float], label: st
         label=labels,
         linewidth=0,
     )
-    _explain_times(axes, groups, limits_ms, label)
+    _format_time_axis(axes, groups, limits_ms, label)
     _place_legend(figure, axes, groups)
     return figure
 
 
 def tails(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -> Figure:
     """Draw a histogram of times with one outline per group and a log count axis to show tails."""
-    figure, axes = _curves(groups)
+    figure, axes = _histogram_figure(groups)
     edges, counts = _binned(groups, limits_ms)
     for group, group_counts in zip(groups, counts, strict=True):
         axes.stairs(group_counts, edges, color=group.colour, label=group.label, linewidth=0.9)
-    _explain_times(axes, groups, limits_ms, label)
+    _format_time_axis(axes, groups, limits_ms, label)
     axes.set_yscale("log")
     axes.set_ylim(bottom=0.7)
     axes.yaxis.set_major_formatter(FuncFormatter(lambda value, _position: f"{value:.0f}"))
@@ -125,14 +125,16 @@ def tails(groups: Sequence[Group], limits_ms: tuple[float, float], label: str) -
     return figure
 
 
-def _curves(groups: Sequence[Group]) -> tuple[Figure, Axes]:
+def _histogram_figure(groups: Sequence[Group]) -> tuple[Figure, Axes]:
     """Create the figure and axes of a histogram, with room for a legend below."""
-    legend_in = LEGEND_ROW_IN * rows_of(groups, _columns(groups)) if _named(groups) else 0.0
+    legend_in = (
+        LEGEND_ROW_IN * legend_rows(groups, _columns(groups)) if _needs_legend(groups) else 0.0
+    )
     bottom_in = BOTTOM_IN + legend_in
     return _figure(HEIGHT_IN + legend_in, left_in=0.5, top_in=0.34, bottom_in=bottom_in)
 
 
-def _named(groups: Sequence[Group]) -> bool:
+def _needs_legend(groups: Sequence[Group]) -> bool:
     """Return whether there are several groups, but few enough to distinguish by colour."""
     return 1 < len(groups) <= LEGEND_MAX
 
@@ -143,7 +145,7 @@ def _columns(groups: Sequence[Group]) -> int:
 
 def _place_legend(figure: Figure, axes: Axes, groups: Sequence[Group]) -> None:
     """Add a legend below the axes if the groups need one."""
-    if _named(groups):
+    if _needs_legend(groups):
         add_legend(
             figure,
             *legend_entries(axes),
@@ -165,7 +167,7 @@ def _binned(groups: Sequence[Group], limits_ms: tuple[float, float]) -> tuple[Fl
     ]
 
 
-def _explain_times(
+def _format_time_axis(
     axes: Axes, groups: Sequence[Group], limits_ms: tuple[float, float], label: str
 ) -> None:
     """Add the percentiles, the logarithmic time scale and the axis labels to a histogram."""
@@ -192,22 +194,22 @@ def over_time(
         interpolation="nearest",
         origin="lower",
         cmap=MISSED,
-        norm=PowerNorm(FEW_SHOW, 0.0, 1.0),
+        norm=PowerNorm(SHARE_GAMMA, 0.0, 1.0),
         extent=(limits_s[0], end_s, -0.5, len(names) - 0.5),
     )
     axes.set_xlim(limits_s)
     axes.set_xlabel("Time (s)")
-    _draw_key(figure, image)
+    _draw_colour_bar(figure, image)
     return figure
 
 
-def _draw_key(figure: Figure, image: AxesImage) -> None:
+def _draw_colour_bar(figure: Figure, image: AxesImage) -> None:
     """Draw the colour bar above the rows."""
     height_in = figure.get_size_inches()[1]
-    left, bottom = 1.0 - (RIGHT_IN + KEY_IN) / WIDTH_IN, 1.0 - 0.14 / height_in
-    bar_axes = figure.add_axes((left, bottom, KEY_IN / WIDTH_IN, 0.08 / height_in))
+    left, bottom = 1.0 - (RIGHT_IN + COLOUR_BAR_IN) / WIDTH_IN, 1.0 - 0.14 / height_in
+    bar_axes = figure.add_axes((left, bottom, COLOUR_BAR_IN / WIDTH_IN, 0.08 / height_in))
     bar = figure.colorbar(image, cax=bar_axes, orientation="horizontal")
-    bar.set_ticks(KEY_SHARES, labels=[f"{100.0 * share:g} %" for share in KEY_SHARES])
+    bar.set_ticks(COLOUR_BAR_TICKS, labels=[f"{100.0 * share:g} %" for share in COLOUR_BAR_TICKS])
     bar.minorticks_off()
     bar.outline.set_linewidth(0.4)
     bar_axes.tick_params(length=1.5, pad=1.0, labelsize=5.0)
@@ -249,7 +251,7 @@ def rounds_matrix(epochs: Epochs, joints: Sequence[str], rounds: int) -> Figure:
     axes.imshow(share, aspect="auto", origin="lower", cmap=SHARES, vmin=0.0)
     size = 6.0 if len(columns) <= ROUNDS_LARGE_MAX else 4.8
     for row, column in np.argwhere(counts > 0) if len(columns) <= ROUNDS_SHOWN_MAX else ():
-        colour = "white" if share[row, column] > DARK * share.max() else INK
+        colour = "white" if share[row, column] > DARK_SHARE * share.max() else INK
         number = f"{counts[row, column]}"
         axes.text(column, row, number, size=size, ha="center", va="center", color=colour)
     step = 1 + rounds // ROUNDS_LARGE_MAX
@@ -269,7 +271,11 @@ def ranges(
     figure, axes = _rows_figure(names, 0.72, min_left_in=0.95, top_in=0.26)
     for row, (_name, distribution) in enumerate(rows):
         axes.plot(
-            [distribution.p50, distribution.most], [row, row], color="0.7", linewidth=0.8, zorder=1
+            [distribution.p50, distribution.maximum],
+            [row, row],
+            color="0.7",
+            linewidth=0.8,
+            zorder=1,
         )
     for name, marker, face in (("p50", "o", INK), ("p90", "s", "0.55"), ("p99", "D", "white")):
         values = [getattr(distribution, name) for _name, distribution in rows]
@@ -277,7 +283,7 @@ def ranges(
             values, range(len(rows)), marker, markersize=3.4, markeredgecolor=INK,
             markerfacecolor=face, markeredgewidth=0.6, linestyle="none", label=name,
         )  # fmt: skip
-    maxima = [distribution.most for _name, distribution in rows]
+    maxima = [distribution.maximum for _name, distribution in rows]
     axes.plot(maxima, range(len(rows)), "|", color=INK, markersize=5.0, label="max")
     add_legend(axes,
         loc="lower right", bbox_to_anchor=(1.0, 1.0), ncols=4, borderaxespad=0.0,
@@ -291,17 +297,19 @@ def ranges(
     return figure
 
 
-def fates(links: Sequence[LinkCounts], joints: Sequence[str]) -> Figure:
+def deliveries(links: Sequence[LinkCounts], joints: Sequence[str]) -> Figure:
     """Draw the delivery statuses on each directed link, as shares of the frames sent."""
-    used = [delivery for delivery in FATES if any(link.fates[delivery] for link in links)]
+    used = [
+        delivery for delivery in SENT_STATUSES if any(link.deliveries[delivery] for link in links)
+    ]
     columns = len(used) if len(used) <= LEGEND_COLUMNS_MAX else (len(used) + 1) // 2
-    legend_in = 0.16 * rows_of(used, max(columns, 1))
+    legend_in = 0.16 * legend_rows(used, max(columns, 1))
     names = [f"{joints[link.sender]} → {joints[link.receiver]}" for link in links]
     figure, axes = _rows_figure(names, 0.5 + legend_in, min_left_in=0.95, top_in=legend_in)
     left = np.zeros(len(links))
     for delivery in used:
-        share = np.array([link.fates[delivery] / max(link.sent, 1) for link in links])
-        name, style = delivery_label(delivery), FATE_LOOKS[delivery]
+        share = np.array([link.deliveries[delivery] / max(link.sent, 1) for link in links])
+        name, style = delivery_label(delivery), DELIVERY_STYLES[delivery]
         axes.barh(range(len(links)), share, 0.74, left, label=name, linewidth=0.0, **style)
         left += share
     axes.set_xlim(0.0, 1.0)
@@ -315,7 +323,7 @@ def fates(links: Sequence[LinkCounts], joints: Sequence[str]) -> Figure:
     return figure
 
 
-def waited_for(last: Integers, joints: Sequence[str]) -> Figure:
+def last_responders(last: Integers, joints: Sequence[str]) -> Figure:
     """Draw the share of ticks in which each board was the last to respond."""
     figure, axes = _rows_figure(joints, 0.5, min_left_in=0.62, top_in=0.06)
     share = last / max(int(last.sum()), 1)
@@ -340,9 +348,9 @@ def _rows_figure(
     names: Sequence[str], margins_in: float, *, min_left_in: float, top_in: float
 ) -> tuple[Figure, Axes]:
     """Create a figure with one row per name, bottom up, plus `margins_in` of further height."""
-    labels = [_in_two_lines(name) for name in names]
+    labels = [_split_name(name) for name in names]
     row_in = TWO_LINES_IN if any("\n" in name for name in labels) else ROW_IN
-    left_in = names_in(labels, ROW_SIZE, min_left_in)
+    left_in = names_width_in(labels, ROW_SIZE, min_left_in)
     figure, axes = _figure(margins_in + row_in * len(labels), left_in=left_in, top_in=top_in)
     axes.set_yticks(range(len(labels)), labels)
     axes.tick_params(axis="y", length=0.0, labelsize=ROW_SIZE)
@@ -350,7 +358,7 @@ def _rows_figure(
     return figure, axes
 
 
-def _in_two_lines(name: str) -> str:
+def _split_name(name: str) -> str:
     """Split a long two-part name into two lines."""
     if len(name) <= NAME_LETTERS_MAX:
         return name

@@ -20,7 +20,7 @@ from decmesh.metrics.link_counts import MISSED
 from decmesh.plots.drawing import INK, PALE, board_colour
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
-from decmesh.plots.text_size import legend_columns, names_in, rows_of, width_in, wrapped
+from decmesh.plots.text_size import legend_columns, legend_rows, names_width_in, width_in, wrapped
 from decmesh.recording.arrays import LinkHistory, Recording
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
@@ -36,7 +36,7 @@ NAME_SIZE, TITLE_SIZE, LABEL_SIZE = 6.5, 7.5, 6.0
 TITLE_ROW_IN, LEGEND_ROW_IN = 0.14, 0.14
 BROKEN_AT = 0.4
 """The fraction of its path at which a lost frame ends. At 0.5 the two directions would collide."""
-BEYOND_MAX = 0.55
+RIGHT_MARGIN_MAX = 0.55
 """The margin after the last round, in ticks. It is smaller if there are few rounds."""
 MARKS = {
     DeliveryStatus.LOST: "x",
@@ -77,7 +77,7 @@ class Scene(NamedTuple):
     @property
     def right(self) -> float:
         """The right limit of the diagram, in rounds."""
-        return self.rounds + min(BEYOND_MAX, 0.12 * self.rounds)
+        return self.rounds + min(RIGHT_MARGIN_MAX, 0.12 * self.rounds)
 
     @property
     def joints(self) -> list[str]:
@@ -85,13 +85,13 @@ class Scene(NamedTuple):
         return self.recording.trajectory.scenario.joints
 
 
-def telling_epoch(recording: Recording, epochs: Epochs) -> int:
+def first_lossy_epoch(recording: Recording, epochs: Epochs) -> int:
     """Return the index in `epochs` of the first epoch with a missed frame, or else 0."""
     start, links = recording.trajectory.start_tick, recording.links.values()
     for block in blocks(len(epochs.number), BLOCK_EPOCHS):
         for row in range(block.start, block.stop):
             rounds = slice(epochs.first_tick[row] - start, epochs.latch_tick[row] - start)
-            if np.isin([link.fate[rounds] for link in links], MISSED).any():
+            if np.isin([link.delivery[rounds] for link in links], MISSED).any():
                 return row
     return 0
 
@@ -112,7 +112,7 @@ def outcome(scene: Scene) -> str:
 def spacetime(scene: Scene) -> Figure:
     """Draw the rounds of one epoch."""
     boards = len(scene.joints)
-    left_in = names_in(_names(scene), NAME_SIZE, LEFT_IN)
+    left_in = names_width_in(_names(scene), NAME_SIZE, LEFT_IN)
     plot_in = WIDTH_IN - left_in - RIGHT_IN
     number = f"Epoch {int(scene.epochs.number[scene.row])}  "
     title = wrapped(number + outcome(scene), TITLE_SIZE, WIDTH_IN - 0.3).removeprefix(
@@ -122,7 +122,7 @@ def spacetime(scene: Scene) -> Figure:
     labels = [str(line.get_label()) for line in legend]
     columns = legend_columns(labels, LABEL_SIZE, plot_in + RIGHT_IN)
     top_in = TOP_IN + TITLE_ROW_IN * title.count("\n")
-    bottom_in = BOTTOM_IN + LEGEND_ROW_IN * (rows_of(labels, columns) - 1)
+    bottom_in = BOTTOM_IN + LEGEND_ROW_IN * (legend_rows(labels, columns) - 1)
     row_in = min(0.62, (HEIGHT_IN_MAX - top_in - bottom_in) / boards)
     height_in = top_in + bottom_in + row_in * boards
     figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
@@ -139,7 +139,7 @@ def spacetime(scene: Scene) -> Figure:
         _draw_board(axes, scene, board, scene.right / plot_in)
     for (sender, receiver), link in sorted(scene.recording.links.items()):
         _draw_frames(axes, scene, link, sender, receiver)
-    _name_axes(axes, scene)
+    _label_axes(axes, scene)
     _place_legend(axes, legend, columns)
     axes.set_title(
         rf"$\bf{{Epoch\ {int(scene.epochs.number[scene.row])}}}$  {title.lstrip()}",
@@ -171,7 +171,9 @@ def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> N
         if round_ > 0 and candidate != previous:
             w_deg = np.degrees(trajectory.urgency[row, board])
             axes.annotate(
-                _fitting([f"{joints[candidate]} {w_deg:.3g}°", joints[candidate]], rounds_per_in),
+                _fitting_label(
+                    [f"{joints[candidate]} {w_deg:.3g}°", joints[candidate]], rounds_per_in
+                ),
                 (round_, board),
                 (0.0, 6.0 if board else -11.5),  # There are no arrows below the lowest line.
                 textcoords="offset points",
@@ -184,7 +186,7 @@ def _draw_board(axes: Axes, scene: Scene, board: int, rounds_per_in: float) -> N
         previous = candidate
 
 
-def _fitting(labels: Sequence[str], rounds_per_in: float) -> str:
+def _fitting_label(labels: Sequence[str], rounds_per_in: float) -> str:
     """Return the first label that is no wider than a round, or "", leaving only the colour."""
     return next(
         (label for label in labels if width_in(label, LABEL_SIZE) * rounds_per_in <= 1.0), ""
@@ -195,13 +197,13 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
     """Draw the frames from one board to another during the election."""
     for round_ in range(scene.rounds):
         row = scene.first_row + round_
-        delivery = DeliveryStatus(int(link.fate[row]))
+        delivery = DeliveryStatus(int(link.delivery[row]))
         silent = scene.recording.trajectory.silent
         unsent = delivery in (DeliveryStatus.UNSAID, DeliveryStatus.SKIPPED)
         if unsent or (silent is not None and silent[row, sender]):
             continue
-        colour = _said_colour(scene, row, sender)
-        received_round = int(link.heard_tick[row]) - scene.first_tick
+        colour = _sent_colour(scene, row, sender)
+        received_round = int(link.consumed_tick[row]) - scene.first_tick
         start = np.array([round_, sender], dtype=np.float64)
         if delivery in MARKS:
             direction = np.array([1.0, receiver - sender])
@@ -211,7 +213,7 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
                 x, y, MARKS[delivery], color=INK, markersize=4.2, markeredgewidth=1.1, zorder=3
             )
             continue
-        adopted = _learned(scene, row, sender, received_round, receiver)
+        adopted = _adopted(scene, row, sender, received_round, receiver)
         end = _clipped(start, np.array([received_round, receiver], dtype=np.float64), scene.right)
         axes.annotate(
             "",
@@ -230,7 +232,7 @@ def _draw_frames(axes: Axes, scene: Scene, link: LinkHistory, sender: int, recei
         )
 
 
-def _said_colour(scene: Scene, row: int, sender: int) -> object:
+def _sent_colour(scene: Scene, row: int, sender: int) -> object:
     """Return the colour of the sender's best candidate, or grey if it was in another epoch."""
     trajectory = scene.recording.trajectory
     if trajectory.epoch[row, sender] != scene.epochs.number[scene.row]:
@@ -238,10 +240,10 @@ def _said_colour(scene: Scene, row: int, sender: int) -> object:
     return board_colour(int(trajectory.candidate[row, sender]), len(scene.joints))
 
 
-def _learned(scene: Scene, row: int, sender: int, received_round: int, receiver: int) -> bool:
+def _adopted(scene: Scene, row: int, sender: int, received_round: int, receiver: int) -> bool:
     """Return whether the receiver adopted the frame's candidate and had a different one before."""
     trajectory, received_row = scene.recording.trajectory, scene.first_row + received_round
-    if received_round > scene.rounds or _said_colour(scene, row, sender) == GREY:
+    if received_round > scene.rounds or _sent_colour(scene, row, sender) == GREY:
         return False
     sent = trajectory.candidate[row, sender]
     current, previous = (
@@ -271,7 +273,7 @@ def _names(scene: Scene) -> list[str]:
     ]
 
 
-def _name_axes(axes: Axes, scene: Scene) -> None:
+def _label_axes(axes: Axes, scene: Scene) -> None:
     """Label the boards and their w on the left, their results on the right, and the rounds."""
     epochs, row, names = scene.epochs, scene.row, _names(scene)
     for board in np.flatnonzero(epochs.members[row]).tolist():
@@ -304,7 +306,9 @@ def _legend(scene: Scene) -> list[Line2D]:
     """Return legend entries for the arrows and markers that occur in the diagram."""
     rounds = slice(scene.first_row, scene.first_row + scene.rounds)
     used = {
-        int(delivery) for link in scene.recording.links.values() for delivery in link.fate[rounds]
+        int(delivery)
+        for link in scene.recording.links.values()
+        for delivery in link.delivery[rounds]
     }
     lines = [Line2D([], [], color=INK, linewidth=1.7, label="received, new maximum")]
     lines.append(Line2D([], [], color=INK, linewidth=0.8, label="received, no change"))

@@ -22,12 +22,12 @@ from decmesh.plots.decimation import (
 from decmesh.plots.drawing import INK, PALE, board_colour, draw_bars, time_limits_s
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
-from decmesh.plots.text_size import KEY_IN, names_in, width_in
+from decmesh.plots.text_size import KEY_IN, names_width_in, width_in
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.charts.timeline import LOOKS, draw_timeline, lanes_of
-from decmesh.report.sections.event_timeline import Span, SpanKind, absence
+from decmesh.report.charts.timeline import SPAN_STYLES, draw_timeline, lane_names
+from decmesh.report.sections.event_timeline import Span, SpanKind, absence_label
 from decmesh.tabular.columns import (
     Floats,
     blockwise,
@@ -42,7 +42,7 @@ MISSED_BIN_S = 0.1
 """The bin width for counting frames in a run without epochs."""
 W_FLOOR_DEG = 1e-3
 """Smaller errors are drawn at this value, because the scale is logarithmic."""
-MARKS_MANY = 120
+MARKERS_MAX = 120
 """Markers are omitted or made smaller above this number of epochs."""
 MISSED = LinearSegmentedColormap.from_list("missed", ["#f4f4f2", "#b9b9b9", "#555555", "#000000"])
 
@@ -52,7 +52,7 @@ class Strips(NamedTuple):
 
     recording: Recording
     epochs: Epochs | None
-    happened: Sequence[Span]
+    spans: Sequence[Span]
 
 
 class Limits(NamedTuple):
@@ -78,7 +78,7 @@ def strips(run: Strips, shared: Limits) -> Figure:
     """Draw the strips: enabled boards, w, rounds, packet loss, support motion and events."""
     trajectory = run.recording.trajectory
     boards = trajectory.torques_nm.shape[1]
-    lanes = lanes_of(run.happened)
+    lanes = lane_names(run.spans)
     heights = [max(ROWS_IN_MIN, BOARD_ROW_IN * (boards + 1))]
     if run.epochs is not None:
         heights += [W_IN, ROUNDS_IN]
@@ -87,7 +87,7 @@ def strips(run: Strips, shared: Limits) -> Figure:
     heights += [SUPPORT_IN] * (trajectory.support is not None)
     heights += [LANE_IN * len(lanes)] * bool(lanes)
     names = [*_joints(run), *lanes, *map(_link_name(run), run.recording.links)]
-    left_in = names_in(names, ROW_SIZE, LEFT_IN)
+    left_in = names_width_in(names, ROW_SIZE, LEFT_IN)
     rows = iter(_stack(heights, shared.time_s, left_in))
     axes = next(rows)
     figure = axes.figure
@@ -103,8 +103,8 @@ def strips(run: Strips, shared: Limits) -> Figure:
     if lanes:
         axes = next(rows)
         plot_in = WIDTH_IN - left_in - RIGHT_IN
-        draw_timeline(axes, run.happened, _tick_s(run), shared.time_s, plot_in)
-        _name_rows(axes, lanes[::-1])
+        draw_timeline(axes, run.spans, _tick_s(run), shared.time_s, plot_in)
+        _label_rows(axes, lanes[::-1])
         _title(axes, "Faults and commands")
     figure.axes[-1].tick_params(labelbottom=True)
     figure.axes[-1].set_xlabel("Time (s)")
@@ -145,7 +145,7 @@ def _title(axes: Axes, text: str, legend_in: float = 0.0) -> None:
     axes.set_title(text, loc="left", pad=3.0, size=TITLE_SIZE, color="0.2", weight="bold", x=left)
 
 
-def _name_rows(axes: Axes, names: Sequence[str]) -> None:
+def _label_rows(axes: Axes, names: Sequence[str]) -> None:
     """Label the rows from the bottom up, and hide the axis line."""
     axes.set_yticks(range(len(names)), names)
     axes.set_ylim(-0.6, len(names) - 0.4)
@@ -165,9 +165,11 @@ def _draw_enabled(axes: Axes, run: Strips) -> None:
     for board in range(len(joints)):
         band, colour = (board - 0.38, 0.76), board_colour(board, len(joints))
         draw_bars(axes, trajectory, active[:, board], band, facecolors=colour)
-        hatched = draw_bars(axes, trajectory, absent[:, board], band, **LOOKS[SpanKind.AWAY])
+        hatched = draw_bars(
+            axes, trajectory, absent[:, board], band, **SPAN_STYLES[SpanKind.ABSENT]
+        )
         if board == 0 and absent.any():
-            hatched.set_label(absence(trajectory.scenario))
+            hatched.set_label(absence_label(trajectory.scenario))
     top, names = len(joints), [*joints]
     if run.epochs is not None:
         names.append("winners ≠ 1")
@@ -197,7 +199,7 @@ def _draw_enabled(axes: Axes, run: Strips) -> None:
             handlelength=1.2,
             fontsize=ROW_SIZE,
         )
-    _name_rows(axes, names)
+    _label_rows(axes, names)
     labels = legend_entries(axes)[1]
     legend_in = sum(width_in(label, ROW_SIZE) + KEY_IN for label in labels)
     _title(axes, "Enabled boards", legend_in=legend_in)
@@ -207,7 +209,7 @@ def _draw_w(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> None:
     """Draw each board's urgency w per epoch, on a logarithmic scale."""
     joints, times_s = _joints(run), epochs.first_tick * _tick_s(run)
     w_deg = np.maximum(np.degrees(epochs.w_rad), W_FLOOR_DEG)
-    few = len(times_s) <= MARKS_MANY
+    few = len(times_s) <= MARKERS_MAX
     rows, kept_deg = min_max(len(w_deg), lambda block: w_deg[block])
     for board in range(len(joints)):
         axes.plot(
@@ -235,7 +237,7 @@ def _draw_rounds(axes: Axes, run: Strips, epochs: Epochs, shared: Limits) -> Non
     marked = distinct_markers(epochs.rounds_to_agreement)
     times_s, agreed = epochs.first_tick[marked] * _tick_s(run), epochs.rounds_to_agreement[marked]
     never, top = agreed == NOT_KNOWN, 1.3 * shared.rounds
-    size = 2.0 if len(times_s) <= MARKS_MANY else 1.2
+    size = 2.0 if len(times_s) <= MARKERS_MAX else 1.2
     axes.plot(times_s[~never], agreed[~never], "o", color=INK, markersize=size, clip_on=False)
     axes.plot(
         times_s[never],
@@ -277,7 +279,7 @@ def _draw_missed(axes: Axes, run: Strips, limits_s: tuple[float, float]) -> None
         extent=(start_s, end_s, -0.5, len(pairs) - 0.5),
     )
     axes.set_xlim(limits_s)
-    _name_rows(axes, [*map(_link_name(run), pairs)])
+    _label_rows(axes, [*map(_link_name(run), pairs)])
     axes.set_ylim(-0.5, len(pairs) - 0.5)
     _title(axes, "Packet loss (light grey: 0 %, black: 100 %, white: board absent)")
 

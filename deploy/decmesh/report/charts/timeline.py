@@ -18,28 +18,28 @@ from decmesh.plots.drawing import INK
 from decmesh.plots.text_size import shortened, width_in
 from decmesh.report.sections.event_timeline import Span, SpanKind
 
-SIZE = 5.5
+LABEL_SIZE = 5.5
 """The font size of a label, in points."""
 GAP_IN = 0.05
 """The padding before and after a label."""
 SHORTENED_LETTERS_MIN = 12
 HALO = {"facecolor": "white", "edgecolor": "none", "pad": 0.8}
 """The background of a label on a hatched span."""
-LOOKS: dict[SpanKind, dict[str, Any]] = {
+SPAN_STYLES: dict[SpanKind, dict[str, Any]] = {
     SpanKind.CUT: {"facecolor": "#222222", "edgecolor": "none"},
     SpanKind.FAULTS: {"facecolor": "#ddcc77", "edgecolor": "none"},
-    SpanKind.AWAY: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
+    SpanKind.ABSENT: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
     SpanKind.SYNCING: {"facecolor": "0.8", "edgecolor": "0.55"},
     SpanKind.SAFE: {"facecolor": "#ddaa99", "edgecolor": "none"},
     SpanKind.FAULT: {"facecolor": "#993322", "edgecolor": "none"},
     SpanKind.PUSH: {"facecolor": "#882255", "edgecolor": "none"},
     SpanKind.SUPPORT: {"facecolor": "#bbccdd", "edgecolor": "none"},
-    SpanKind.APART: {"facecolor": "#bbbbbb", "edgecolor": "none"},
+    SpanKind.PARTITIONED: {"facecolor": "#bbbbbb", "edgecolor": "none"},
 }
 ON_DARK = {SpanKind.CUT, SpanKind.PUSH, SpanKind.FAULT}
 
 
-def lanes_of(spans: Sequence[Span]) -> list[str]:
+def lane_names(spans: Sequence[Span]) -> list[str]:
     """Return the names of the lanes, from top to bottom."""
     return list(dict.fromkeys(span.lane for span in spans))
 
@@ -54,7 +54,7 @@ def draw_timeline(
     """Draw all spans on axes that are `plot_in` wide and cover `limits_s`, without lane labels."""
     end_s, shown_s = limits_s[1], limits_s[1] - limits_s[0]
     s_per_in = shown_s / plot_in
-    for row, lane in enumerate(reversed(lanes_of(all_spans))):
+    for row, lane in enumerate(reversed(lane_names(all_spans))):
         spans = [span for span in all_spans if span.lane == lane]
         if len(spans) > MARKER_BINS:
             spans = _merged(spans, shown_s / tick_s / MARKER_BINS)
@@ -64,7 +64,7 @@ def draw_timeline(
                 axes.plot([start_s], [row], "D", color=INK, markersize=2.6, clip_on=False)
             else:
                 drawn_s = max(length_s, 0.2 * GAP_IN * s_per_in)
-                axes.barh(row, drawn_s, 0.7, start_s, linewidth=0.3, **LOOKS[span.kind])
+                axes.barh(row, drawn_s, 0.7, start_s, linewidth=0.3, **SPAN_STYLES[span.kind])
         labelled = [
             span
             for span in spans
@@ -76,20 +76,20 @@ def draw_timeline(
             next_s = end_s if successor is None else successor.first_tick * tick_s
             within_in = length_s / s_per_in - 2.0 * GAP_IN
             after_in = (next_s - start_s - length_s) / s_per_in - 2.0 * GAP_IN
-            inside = within_in >= min(width_in(span.label, SIZE), after_in)
+            inside = within_in >= min(width_in(span.label, LABEL_SIZE), after_in)
             axes.text(
                 start_s + GAP_IN * s_per_in + (0.0 if inside else length_s),
                 row,
                 shortened(
                     span.label,
-                    SIZE,
+                    LABEL_SIZE,
                     within_in if inside else after_in,
                     letters_min=SHORTENED_LETTERS_MIN,
                 ),
-                size=SIZE,
+                size=LABEL_SIZE,
                 va="center",
                 color="white" if inside and span.kind in ON_DARK else INK,
-                bbox=HALO if inside and span.kind is SpanKind.AWAY else None,
+                bbox=HALO if inside and span.kind is SpanKind.ABSENT else None,
                 zorder=3,
             )
 

@@ -46,7 +46,7 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         *_leader_tables(runs),
         *_latency_tables(runs),
         *heal_tables(runs),
-        *pictures.each(
+        *pictures.add_per_run(
             "rounds",
             electing,
             _rounds_matrix,
@@ -135,7 +135,7 @@ def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[
         ]
         return charts.histogram(groups, limits_ms, "Wall time to decision (ms)")
 
-    return pictures.each(
+    return pictures.add_per_run(
         "decisions",
         timed,
         draw,

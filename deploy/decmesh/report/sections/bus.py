@@ -25,7 +25,7 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
         for run in with_bus
         for remark in remarks(runs, [run], *bus_lines(run.summary["bus"]))
     ]
-    blocks += pictures.each(
+    blocks += pictures.add_per_run(
         "bus-load",
         with_bus,
         lambda run: bus_load(run.recording.trajectory, _history(run)),
@@ -38,7 +38,7 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
         for run in with_bus
         if (scene := shown_epoch(run, epoch)) is not None
     }
-    blocks += pictures.each(
+    blocks += pictures.add_per_run(
         "bus-election",
         [run for run in with_bus if run.number in votes],
         lambda run: bus_timeline(run.recording, _history(run), votes[run.number]),

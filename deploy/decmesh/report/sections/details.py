@@ -28,7 +28,7 @@ DIGITS = 12
 """The number of hash digits shown; `summary.json` has the full hashes."""
 
 
-def glance(runs: Sequence[ReportedRun]) -> Section:
+def run_details(runs: Sequence[ReportedRun]) -> Section:
     """Build the table of settings and results, with one column per run."""
     header = ["", *(run.label for run in runs)]
     facts = PageTable(
@@ -37,12 +37,12 @@ def glance(runs: Sequence[ReportedRun]) -> Section:
         "bit-identical motion.",
         header,
         [[name, *map(format_cell, runs)] for name, format_cell in FACTS.items()],
-        texts=frozenset(range(len(header))),
+        text_columns=frozenset(range(len(header))),
     )
     return Section("glance", "Run details", [facts])
 
 
-def differing(runs: Sequence[ReportedRun]) -> Section:
+def differences_section(runs: Sequence[ReportedRun]) -> Section:
     """Build the table of differences between runs, with one column per run."""
     traits = differences([run.recording for run in runs])
     rows = [["recording", *(run.folder for run in runs)]]
@@ -56,7 +56,7 @@ def differing(runs: Sequence[ReportedRun]) -> Section:
             "in this report are derived from them.",
             header,
             shown,
-            texts=frozenset(range(len(header))),
+            text_columns=frozenset(range(len(header))),
         )
     ]
     if collapsed:
@@ -66,7 +66,7 @@ def differing(runs: Sequence[ReportedRun]) -> Section:
                 "Continuation of the table above.",
                 header,
                 collapsed,
-                texts=frozenset(range(len(header))),
+                text_columns=frozenset(range(len(header))),
                 folded=True,
             )
         )
@@ -94,7 +94,7 @@ def _chatter(run: ReportedRun) -> str:
     return chatter_line(chatter, run.end_s) if chatter else NONE
 
 
-def _seldom(run: ReportedRun, count: Callable[[ReportedRun], int]) -> str:
+def _election_count(run: ReportedRun, count: Callable[[ReportedRun], int]) -> str:
     if run.epochs is None:
         return NONE
     return f"{count(run)} of {len(run.epochs.number)}"
@@ -106,7 +106,7 @@ def _enabled(run: ReportedRun, minimum: int, maximum: int) -> int:
     return int(((boards >= minimum) & (boards <= maximum)).sum())
 
 
-def _never(run: ReportedRun) -> int:
+def _without_agreement(run: ReportedRun) -> int:
     assert run.epochs is not None
     return int((run.epochs.rounds_to_agreement == NOT_KNOWN).sum())
 
@@ -118,9 +118,8 @@ def _rounds(run: ReportedRun) -> str:
     rounds = spread(agreed[agreed != NOT_KNOWN].astype(np.float64))
     if rounds is None:
         return NONE
-    return (
-        f"{rounds.p50:g} (p50), {rounds.most:g} (max); {coverage_text(rounds.known, len(agreed))}"
-    )
+    coverage = coverage_text(rounds.samples, len(agreed))
+    return f"{rounds.p50:g} (p50), {rounds.maximum:g} (max); {coverage}"
 
 
 def _missed(run: ReportedRun) -> str:
@@ -164,7 +163,7 @@ def _decision(run: ReportedRun) -> str:
         return NONE
     elections = len(run.epochs.number)
     covered = (
-        f"{distribution.known:,} of {due:,} decisions in {coverage_text(elections, elections)}"
+        f"{distribution.samples:,} of {due:,} decisions in {coverage_text(elections, elections)}"
     )
     return f"{_ms(distribution)}; {covered}"
 
@@ -197,9 +196,11 @@ FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "chatter": _chatter,
     "energy, positive": lambda run: f"{run.summary['energy_j']['positive']:.2f} J",
     "rounds to agreement": _rounds,
-    "elections without agreement": lambda run: _seldom(run, _never),
-    "elections with no winner": lambda run: _seldom(run, lambda reported: _enabled(reported, 0, 0)),
-    "elections with several winners": lambda run: _seldom(
+    "elections without agreement": lambda run: _election_count(run, _without_agreement),
+    "elections with no winner": lambda run: _election_count(
+        run, lambda reported: _enabled(reported, 0, 0)
+    ),
+    "elections with several winners": lambda run: _election_count(
         run, lambda reported: _enabled(reported, 2, 10**6)
     ),
     "time to agreement (simulated)": lambda run: _simulated(run, "latency_ms"),

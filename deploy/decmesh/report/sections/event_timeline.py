@@ -11,13 +11,13 @@ from typing import NamedTuple
 
 from decmesh.recording.event_text import (
     ALL_LINKS,
-    APART,
+    PARTITIONED,
     EventFormatter,
     Pair,
-    Trouble,
-    faults_in_words,
-    lanes_in_words,
-    sides_in_words,
+    ProblemEvent,
+    describe_link_faults,
+    describe_sides,
+    link_lanes,
 )
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
@@ -38,7 +38,7 @@ from protocol.robot.events import (
     SensorFault,
     Sides,
     SupportCommand,
-    concerns,
+    applies_to,
     parameters_after,
 )
 from protocol.robot.modules import PLACEHOLDER
@@ -55,19 +55,19 @@ class SpanKind(StrEnum):
 
     CUT = "cut"
     FAULTS = "faults"
-    AWAY = "no board"
+    ABSENT = "no board"
     SYNCING = "filling its delay line"
     SAFE = "implausible sensor readings"
     FAULT = "fault"
     PUSH = "push"
     SUPPORT = "moving support"
-    APART = "partitioned"
+    PARTITIONED = "partitioned"
     MOMENT = "moment"
     """An instantaneous event, whose span has zero length."""
 
 
 STATES = {
-    SpanKind.AWAY: 0,
+    SpanKind.ABSENT: 0,
     SpanKind.SYNCING: State.SYNCING,
     SpanKind.SAFE: State.SAFE,
     SpanKind.FAULT: State.FAULT,
@@ -75,9 +75,9 @@ STATES = {
 """The recorded state for each kind of span in which a board does not drive its joint."""
 
 
-def absence(scenario: Scenario) -> str:
+def absence_label(scenario: Scenario) -> str:
     """Return the label for a board that sent nothing. In realtime it may be present but late."""
-    return SpanKind.AWAY if scenario.realtime is None else "silent"
+    return SpanKind.ABSENT if scenario.realtime is None else "silent"
 
 
 class Span(NamedTuple):
@@ -94,8 +94,8 @@ class EventEntry(NamedTuple):
     """An event with its description."""
 
     tick: int
-    words: str
-    trouble: bool = False
+    text: str
+    is_problem: bool = False
     """Whether the event is a problem that no command requested."""
 
 
@@ -123,22 +123,22 @@ def _in_range(trajectory: Trajectory, tick: int) -> bool:
     return trajectory.start_tick <= max(tick, 0) <= trajectory.end_tick
 
 
-def happenings(trajectory: Trajectory) -> list[EventEntry]:
+def event_entries(trajectory: Trajectory) -> list[EventEntry]:
     """Describe every event except the admissions before tick 0.
 
     The list starts with the initial faults, and ends with the termination reason if the run did not
     complete.
     """
-    formatter = EventFormatter.of(trajectory.scenario)
-    entries = [EventEntry(0, text) for text in formatter.standing()]
+    formatter = EventFormatter.from_scenario(trajectory.scenario)
+    entries = [EventEntry(0, text) for text in formatter.initial_faults()]
     entries += [
-        EventEntry(tick, formatter.event(event), isinstance(event, Trouble))
+        EventEntry(tick, formatter.event(event), isinstance(event, ProblemEvent))
         for tick, event in trajectory.events
         if _in_range(trajectory, tick) and (tick >= 0 or not isinstance(event, Admission))
     ]
     if trajectory.ending not in (COMPLETE, EXCERPT):
         text = f"the run ended: {trajectory.ending}"
-        entries.append(EventEntry(trajectory.end_tick, text, trouble=True))
+        entries.append(EventEntry(trajectory.end_tick, text, is_problem=True))
     return entries
 
 
@@ -146,25 +146,25 @@ def _link_spans(trajectory: Trajectory) -> Iterator[Span]:
     """Yield link fault spans, combining links that have the same faults at the same time."""
     joints = trajectory.scenario.joints
     pairs_by_fault: dict[tuple[int, int, LinkParameters], list[Pair]] = {}
-    pairs = list(all_pairs(trajectory.scenario.near))
+    pairs = list(all_pairs(trajectory.scenario.adjacency))
     for pair in pairs:
         for fault in link_faults(trajectory, pair):
             pairs_by_fault.setdefault(fault, []).append(pair)
     rows = []
     for (first, end, parameters), faulty in pairs_by_fault.items():
         kind = SpanKind.CUT if parameters.cut else SpanKind.FAULTS
-        label = faults_in_words(parameters._asdict(), trajectory.tick_s)
-        lanes = {ALL_LINKS: -1} if faulty == pairs else lanes_in_words(faulty, joints)
+        label = describe_link_faults(parameters._asdict(), trajectory.tick_s)
+        lanes = {ALL_LINKS: -1} if faulty == pairs else link_lanes(faulty, joints)
         rows += [(order, Span(lane, first, end, kind, label)) for lane, order in lanes.items()]
     yield from (span for _order, span in sorted(rows))
 
 
 def link_faults(trajectory: Trajectory, pair: Pair) -> Iterator[tuple[int, int, LinkParameters]]:
     """Yield the first tick, end tick and parameters of each faulty interval of a directed link."""
-    current = trajectory.scenario.standing_link(*pair)
+    current = trajectory.scenario.initial_link_parameters(*pair)
     since = 0
     for tick, event in trajectory.events:
-        if not isinstance(event, LinkCommand) or not concerns(event, *pair):
+        if not isinstance(event, LinkCommand) or not applies_to(event, *pair):
             continue
         updated = parameters_after(event, current)
         if updated != current:
@@ -177,7 +177,7 @@ def link_faults(trajectory: Trajectory, pair: Pair) -> Iterator[tuple[int, int, 
 
 def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
     """Yield the spans in which a board was absent or not driving; label faults with their code."""
-    absent_label, start = absence(trajectory.scenario), trajectory.start_tick
+    absent_label, start = absence_label(trajectory.scenario), trajectory.start_tick
     for board, joint in enumerate(trajectory.scenario.joints):
         spans = [
             Span(
@@ -185,7 +185,7 @@ def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
                 start + first,
                 start + end,
                 kind,
-                absent_label if kind is SpanKind.AWAY else kind,
+                absent_label if kind is SpanKind.ABSENT else kind,
             )
             for kind, state in STATES.items()
             for first, end in matching_spans(trajectory.state[:, board], state)
@@ -229,18 +229,18 @@ def _side_spans(trajectory: Trajectory) -> Iterator[Span]:
     changes = [(tick, event.sides) for tick, event in trajectory.events if isinstance(event, Sides)]
     for tick, sides in [*changes, (trajectory.end_tick, ())]:
         if label and tick > since:
-            yield Span(APART, since, tick, SpanKind.APART, label)
-        since, label = max(tick, 0), sides_in_words(sides, joints) if len(sides) > 1 else ""
+            yield Span(PARTITIONED, since, tick, SpanKind.PARTITIONED, label)
+        since, label = max(tick, 0), describe_sides(sides, joints) if len(sides) > 1 else ""
 
 
 def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:
-    formatter = EventFormatter.of(trajectory.scenario)
+    formatter = EventFormatter.from_scenario(trajectory.scenario)
     for tick, event in trajectory.events:
         if isinstance(event, Disturbance | SupportCommand):
             end = min(tick + _duration_ticks(event, trajectory.tick_s), trajectory.end_tick)
             first = min(max(tick, 0), end)
             if isinstance(event, SupportCommand):
-                label = formatter.moved(event)
+                label = formatter.support_motion(event)
                 yield Span(SUPPORT, first, end, SpanKind.SUPPORT, label)
             else:
                 yield Span(PUSHED, first, end, SpanKind.PUSH, formatter.label(event))
@@ -248,7 +248,7 @@ def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:
             label = f"{formatter.joints[event.board]} {degrees(event.reference_rad):g}°"
             yield Span(REFERENCE, tick, tick, SpanKind.MOMENT, label)
         elif isinstance(event, Refit):
-            mass = "detached" if event.sheet == PLACEHOLDER else f"{event.mass_kg:.4g} kg"
+            mass = "detached" if event.spec == PLACEHOLDER else f"{event.mass_kg:.4g} kg"
             label = f"{formatter.segments[event.link]} {mass}"
             yield Span(MASS, tick, tick, SpanKind.MOMENT, label)
 

@@ -24,7 +24,7 @@ HEIGHT_IN = 1.7
 SOLE = "#ebebe7"
 EDGE_MM = 1e-3
 """A centre of pressure this close to an edge counts as being on it."""
-BEYOND = 0.2
+MARGIN = 0.2
 """The plot margin beyond each edge of the sole, as a fraction of its length."""
 
 
@@ -40,7 +40,7 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
         margin_text = NONE if margin_m is None else f"{1e3 * margin_m:.1f}"
         rows.append((run, ["sole", margin_text, f"{foot_summary['tipping_ticks']:,}"]))
     return [
-        *pictures.each(
+        *pictures.add_per_run(
             "foot",
             with_foot,
             draw_foot,
@@ -52,7 +52,7 @@ def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
             ),
             wide=True,
         ),
-        *pictures.each(
+        *pictures.add_per_run(
             "free-foot",
             [run for run in with_foot if run.recording.trajectory.foot is not None],
             draw_free_foot,
@@ -103,7 +103,7 @@ def draw_foot(run: ReportedRun) -> Figure:
         markersize=5,
         label="tipping",
     )
-    margin_mm = BEYOND * (ahead_mm - behind_mm)
+    margin_mm = MARGIN * (ahead_mm - behind_mm)
     axes.set_ylim(behind_mm - margin_mm, ahead_mm + margin_mm)
     axes.set_xlim(time_limits_s(trajectory))
     axes.set_xlabel("Time (s)")

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from decmesh.metrics.latency import Distribution, spread, ways_ns
-from decmesh.metrics.link_counts import FATES
+from decmesh.metrics.latency import Distribution, spread, transit_times_ns
+from decmesh.metrics.link_counts import SENT_STATUSES
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import log_limits
@@ -56,24 +56,24 @@ NOT_TIMED = "One-way latency is unavailable: the boards reported no timestamps."
 def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Build the section on delivery and one-way latency, with remarks on runs without such data."""
     linked = [run for run in runs if any(link.sent for link in run.links)]
-    latencies = {run.number: by_link for run in linked if (by_link := _ways_ms(run))}
+    latencies = {run.number: by_link for run in linked if (by_link := _latencies_ms(run))}
     blocks: list[Block] = [
-        *pictures.each(
+        *pictures.add_per_run(
             "fates",
             linked,
-            lambda run: charts.fates(run.links, run.joints),
+            lambda run: charts.deliveries(run.links, run.joints),
             title="Frame delivery",
             reading=(
                 "Frames sent on each directed link, by delivery status. A frame is on time if it "
                 "is consumed in the tick after it was sent."
             ),
         ),
-        *_way_figures(linked, latencies, pictures),
+        *_latency_figures(linked, latencies, pictures),
     ]
     if linked:
-        blocks += [_links_table(runs, linked), *_refused_table(runs)]
+        blocks += [_links_table(runs, linked), *_rejected_table(runs)]
     if latencies:
-        blocks.append(_ways_table(runs, latencies))
+        blocks.append(_latency_table(runs, latencies))
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
     single_board = [run for run in runs if not run.links and not run.in_realtime]
     blocks += remarks(runs, single_board, "A robot with one board has no links.")
@@ -81,16 +81,16 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     blocks += remarks(runs, without_frames, "The run ended before the first frame was sent.")
     untimed = [run for run in linked if run.number not in latencies]
     for reason in (NO_WALL_TIME, NO_SHARED_CLOCK, NOT_TIMED):
-        blocks += remarks(runs, [run for run in untimed if _why_untimed(run) == reason], reason)
+        blocks += remarks(runs, [run for run in untimed if _untimed_reason(run) == reason], reason)
     return Section("links", "Links", blocks)
 
 
-def _ways_ms(run: ReportedRun) -> list[tuple[str, Floats]]:
+def _latencies_ms(run: ReportedRun) -> list[tuple[str, Floats]]:
     """Return the one-way latencies of each link that has any."""
     if not run.recording.clocks_shared:
         return []
     by_link = [
-        (run.link_name(*pair), in_ms(ways_ns(link)))
+        (run.link_name(*pair), in_ms(transit_times_ns(link)))
         for pair, link in sorted(run.recording.links.items())
     ]
     return [
@@ -100,13 +100,13 @@ def _ways_ms(run: ReportedRun) -> list[tuple[str, Floats]]:
     ]
 
 
-def _why_untimed(run: ReportedRun) -> str:
+def _untimed_reason(run: ReportedRun) -> str:
     if not run.timed:
         return NO_WALL_TIME
     return NOT_TIMED if run.recording.clocks_shared else NO_SHARED_CLOCK
 
 
-def _way_figures(
+def _latency_figures(
     runs: Sequence[ReportedRun], latencies: dict[int, list[tuple[str, Floats]]], pictures: Pictures
 ) -> list[Figure]:
     rows: dict[int, list[tuple[str, Distribution]]] = {
@@ -118,13 +118,13 @@ def _way_figures(
         for number, by_link in latencies.items()
     }
     ends = [
-        np.array([(distribution.p50, distribution.most) for _, distribution in by_link])
+        np.array([(distribution.p50, distribution.maximum) for _, distribution in by_link])
         for by_link in rows.values()
     ]
     limits_ms = log_limits(ends)
     if limits_ms is None:
         return []
-    return pictures.each(
+    return pictures.add_per_run(
         "ways",
         [run for run in runs if run.number in rows],
         lambda run: charts.ranges(rows[run.number], limits_ms, "One-way latency (ms, log scale)"),
@@ -141,19 +141,19 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
         delivery
         for run in linked
         for link in run.links
-        for delivery in FATES
-        if link.fates[delivery]
+        for delivery in SENT_STATUSES
+        if link.deliveries[delivery]
     }
-    used = [delivery for delivery in FATES if delivery in occurring | ALWAYS_COUNTED]
+    used = [delivery for delivery in SENT_STATUSES if delivery in occurring | ALWAYS_COUNTED]
     rows = [
         (
             run,
             [
                 run.link_name(link.sender, link.receiver),
                 f"{link.sent:,}",
-                *(f"{link.fates[delivery]:,}" for delivery in used),
+                *(f"{link.deliveries[delivery]:,}" for delivery in used),
                 f"{link.bytes_sent:,}",
-                _reasons(link.refused),
+                _reasons(link.rejected),
             ],
         )
         for run in linked
@@ -171,12 +171,12 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
     )
 
 
-def _refused_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
+def _rejected_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
     """Tabulate rejected frames that no injected fault explains, which indicate network problems."""
     rows = [
         (run, [joint, _reasons(rejected)])
         for run in runs
-        for joint, rejected in zip(run.joints, run.recording.refused_by_network, strict=True)
+        for joint, rejected in zip(run.joints, run.recording.network_rejections, strict=True)
         if any(rejected.values())
     ]
     if not rows:
@@ -189,7 +189,7 @@ def _refused_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
     return [run_table(runs, "Unexpected rejected frames", reading, header, rows, last_is_text=True)]
 
 
-def _ways_table(
+def _latency_table(
     runs: Sequence[ReportedRun], latencies: dict[int, list[tuple[str, Floats]]]
 ) -> PageTable:
     rows = [

@@ -11,7 +11,7 @@ import numpy as np
 from decmesh.failure import FailedError
 from decmesh.metrics.indices import ABBREVIATIONS
 from decmesh.plots import figures
-from decmesh.report.charts.spacetime import Scene, spacetime, telling_epoch
+from decmesh.report.charts.spacetime import Scene, first_lossy_epoch, spacetime
 from decmesh.report.charts.strips import Strips, limits, strips
 from decmesh.report.page import Block, Figure, PageTable, Section
 from decmesh.report.pictures import Pictures
@@ -25,7 +25,7 @@ from protocol.process.exit_codes import ExitCode
 FOLDED_FROM = 25
 """Tables with more rows are collapsed."""
 EVENTS_MAX = 2000
-NOBODY_ELECTED = "Elections are disabled: all joints move at once."
+NO_ELECTIONS = "Elections are disabled: all joints move at once."
 QUORUM = (
     "This is a quorum election. After half of the rounds each board votes, and its dot keeps that "
     "colour; the later frames collect the votes. A winner needs a majority, not agreement, so a "
@@ -45,7 +45,7 @@ def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         "enabled. B: path of the centre of mass, one dot per 10 ms (fewer beyond 60 s). "
         "C: body poses, evenly spaced along the motion. In B and C, time runs from light to dark."
         + explained(names),
-        [pictures.add("motion", partial(figures.stacked, motions, strip=strip))],
+        [pictures.add("motion", partial(figures.stacked_figure, motions, strip=strip))],
         wide=True,
     )
     return Section("motion", "Motion", [panels, _indices(runs), *foot(runs, pictures)])
@@ -82,16 +82,16 @@ def _indices(runs: Sequence[ReportedRun]) -> PageTable:
         header,
         rows,
         notes=table.notes_on(columns),
-        texts=frozenset({0, 1}),
+        text_columns=frozenset({0, 1}),
         folded=len(rows) > FOLDED_FROM,
     )
 
 
 def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Build the section on enabled boards, w, rounds, packet loss and faults over time."""
-    strip_data = {run.number: Strips(run.recording, run.epochs, run.happened) for run in runs}
+    strip_data = {run.number: Strips(run.recording, run.epochs, run.spans) for run in runs}
     shared_limits = limits(list(strip_data.values()))
-    over_time = pictures.each(
+    over_time = pictures.add_per_run(
         "elections",
         runs,
         lambda run: strips(strip_data[run.number], shared_limits),
@@ -103,7 +103,7 @@ def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         ),
         wide=True,
     )
-    no_elections = remarks(runs, [run for run in runs if run.epochs is None], NOBODY_ELECTED)
+    no_elections = remarks(runs, [run for run in runs if run.epochs is None], NO_ELECTIONS)
     return Section("elections", "Elections", [*over_time, *no_elections])
 
 
@@ -113,7 +113,7 @@ def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | Non
     scenes = {
         run.number: scene for run in lockstep if (scene := shown_epoch(run, number)) is not None
     }
-    diagrams = pictures.each(
+    diagrams = pictures.add_per_run(
         "epoch",
         [run for run in runs if run.number in scenes],
         lambda run: spacetime(scenes[run.number]),
@@ -132,7 +132,7 @@ def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | Non
         [
             *diagrams,
             *remarks(runs, [run for run in lockstep if _has_quorum(run)], QUORUM),
-            *remarks(runs, [run for run in lockstep if run.epochs is None], NOBODY_ELECTED),
+            *remarks(runs, [run for run in lockstep if run.epochs is None], NO_ELECTIONS),
             *remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER),
             *remarks(
                 runs,
@@ -153,7 +153,7 @@ def shown_epoch(run: ReportedRun, number: int | None) -> Scene | None:
     if epochs is None or not len(epochs.number):
         return None
     if number is None:
-        return Scene(run.recording, epochs, telling_epoch(run.recording, epochs))
+        return Scene(run.recording, epochs, first_lossy_epoch(run.recording, epochs))
     rows = np.flatnonzero(epochs.number == number)
     if not len(rows):
         available = f"{epochs.number[0]} to {epochs.number[-1]}"
@@ -162,14 +162,13 @@ def shown_epoch(run: ReportedRun, number: int | None) -> Scene | None:
     return Scene(run.recording, epochs, int(rows[0]))
 
 
-def happenings(runs: Sequence[ReportedRun]) -> Section:
+def event_log(runs: Sequence[ReportedRun]) -> Section:
     """Build the section that lists every fault and command."""
     blocks: list[Block] = []
     for run in runs:
         tick_s = run.recording.trajectory.tick_s
         rows = [
-            [f"{tick * tick_s:.3f}", f"{tick:,}", text]
-            for tick, text, _ in run.happenings[:EVENTS_MAX]
+            [f"{tick * tick_s:.3f}", f"{tick:,}", text] for tick, text, _ in run.events[:EVENTS_MAX]
         ]
         if rows:
             blocks.append(
@@ -180,16 +179,16 @@ def happenings(runs: Sequence[ReportedRun]) -> Section:
                     "the same events.",
                     ["time (s)", "tick", "event"],
                     rows,
-                    texts=frozenset({2}),
+                    text_columns=frozenset({2}),
                     folded=len(rows) > FOLDED_FROM,
                 )
             )
-        if len(run.happenings) > EVENTS_MAX:
+        if len(run.events) > EVENTS_MAX:
             omitted = (
-                f"The log shows the first {EVENTS_MAX:,} of {len(run.happenings):,} events. Select "
+                f"The log shows the first {EVENTS_MAX:,} of {len(run.events):,} events. Select "
                 "later ones with --start, or list all with decmesh export."
             )
             blocks += remarks(runs, [run], omitted)
     no_events = "No commands or faults occurred, and no board joined or left."
-    blocks += remarks(runs, [run for run in runs if not run.happenings], no_events)
+    blocks += remarks(runs, [run for run in runs if not run.events], no_events)
     return Section("happenings", "Faults and commands", blocks)

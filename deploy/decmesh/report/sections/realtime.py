@@ -27,7 +27,7 @@ from decmesh.text.realtime_table import verdict
 POLICIES = {"skip": "skip", "catch-up": "catch up (at most 10 periods)"}
 BIN_S = 0.1
 """The bin width for counting missed deadlines."""
-Of = Callable[[RealtimeBoardTimes], Floats]
+TimesSelector = Callable[[RealtimeBoardTimes], Floats]
 
 
 def realtime(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
@@ -110,7 +110,7 @@ def _missed_figures(realtime_runs: Sequence[ReportedRun], pictures: Pictures) ->
         shares = [_missed_shares(board, run.start_s, run.end_s) for _, board in _boards(run)]
         return charts.over_time(np.array(shares), BIN_S, limits_s, run.joints)
 
-    return pictures.each(
+    return pictures.add_per_run(
         "deadlines",
         realtime_runs,
         draw,
@@ -141,7 +141,7 @@ def _histograms(
     name: str,
     realtime_runs: Sequence[ReportedRun],
     pictures: Pictures,
-    select: Of,
+    select: TimesSelector,
     *,
     label: str,
     title: str,
@@ -159,7 +159,7 @@ def _histograms(
         ]
         return charts.tails(groups, limits_ms, label)
 
-    return pictures.each(name, realtime_runs, draw, title=title, reading=reading)
+    return pictures.add_per_run(name, realtime_runs, draw, title=title, reading=reading)
 
 
 def _ages(run: ReportedRun) -> Iterator[tuple[str, Floats]]:
@@ -187,7 +187,7 @@ def _age_figures(realtime_runs: Sequence[ReportedRun], pictures: Pictures) -> li
     limits_ms = log_limits(percentiles)
     if limits_ms is None:
         return []
-    return pictures.each(
+    return pictures.add_per_run(
         "ages",
         [run for run in realtime_runs if rows[run.number]],
         lambda run: charts.ranges(rows[run.number][::-1], limits_ms, "Age when used (ms)"),
@@ -280,7 +280,7 @@ def _election_tables(
             decided = int(np.isfinite(board.decision_ms).sum())
             board_rounds = epochs.known_after[epochs.members[:, index], index]
             rounds = spread(board_rounds[board_rounds != NOT_KNOWN].astype(np.float64))
-            rounds_text = NONE if rounds is None else f"{rounds.p50:g} / {rounds.most:g}"
+            rounds_text = NONE if rounds is None else f"{rounds.p50:g} / {rounds.maximum:g}"
             missed = f"{len(board.decision_ms) - decided:,}"
             counts = [f"{decided:,}", missed] if board.traced else [NONE, NONE]
             cells = [joint, *counts, rounds_text]

@@ -38,7 +38,7 @@ def run_table(
         [*["run"] * several, *header],
         [[*[run.label] * several, *cells] for run, cells in rows],
         notes=notes,
-        texts=frozenset(text_columns),
+        text_columns=frozenset(text_columns),
     )
 
 
@@ -52,4 +52,4 @@ def spread_cells(values: Floats, digits: str) -> list[str]:
     distribution: Distribution | None = spread(values)
     if distribution is None:
         return ["0", *[NONE] * 4]
-    return [f"{distribution.known:,}", *(format(value, digits) for value in distribution[1:])]
+    return [f"{distribution.samples:,}", *(format(value, digits) for value in distribution[1:])]

@@ -19,7 +19,7 @@ from decmesh.report.sections.run_table import (
 )
 
 
-def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
+def timing_and_resources(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Build the section on timing and resources, with remarks on runs that have no wall times."""
     lockstep = [run for run in runs if not run.in_realtime]
     timed = [run for run in lockstep if run.timed]
@@ -27,7 +27,7 @@ def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     limits_ms = log_limits(list(durations_ms.values()))
     blocks: list[Block] = []
     if limits_ms is not None:
-        blocks += pictures.each(
+        blocks += pictures.add_per_run(
             "ticks",
             timed,
             lambda run: charts.histogram(
@@ -41,10 +41,10 @@ def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
                 "last response."
             ),
         )
-        blocks += pictures.each(
+        blocks += pictures.add_per_run(
             "waits",
             timed,
-            lambda run: charts.waited_for(waits(run.recording).last, run.joints),
+            lambda run: charts.last_responders(waits(run.recording).last, run.joints),
             title="Slowest board per tick",
             reading=(
                 "Fraction of ticks in which each board responded last. Equally fast boards have "
@@ -52,7 +52,7 @@ def effort(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
             ),
         )
         blocks += [_time_table(runs, timed), _waits_table(runs, timed)]
-        blocks += _effort_table(runs, timed)
+        blocks += _resources_table(runs, timed)
     blocks += remarks(runs, [run for run in lockstep if not run.timed], NO_WALL_TIME)
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
     return Section("time", "Timing and resources", blocks)
@@ -83,7 +83,7 @@ def _waits_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> P
         run_waits = waits(run.recording)
         for board, joint in enumerate(run.joints):
             share = 100.0 * run_waits.last[board] / max(run_waits.ticks, 1)
-            _samples, *percentiles = spread_cells(in_ms(run_waits.of_board_ns(board)), ".3f")
+            _samples, *percentiles = spread_cells(in_ms(run_waits.board_lag_ns(board)), ".3f")
             rows.append(
                 (run, [joint, f"{run_waits.last[board]:,}", f"{share:.1f} %", *percentiles])
             )
@@ -97,7 +97,7 @@ def _waits_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> P
     )
 
 
-def _effort_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> list[PageTable]:
+def _resources_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> list[PageTable]:
     rows = []
     for run in timed:
         wall_s = run.summary["wall_s"]

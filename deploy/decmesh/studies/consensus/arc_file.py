@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from decmesh.studies.consensus.diameter import unheard
+from decmesh.studies.consensus.diameter import find_unreachable
 from decmesh.studies.consensus.graph_formats import (
     ARCS_MAX,
     FORM,
@@ -27,7 +27,7 @@ from decmesh.tabular.table_rows import FILE_BYTES_MAX
 from protocol.process.text_file import read_text
 
 ROUNDS_MAX = 1_000
-NAMED_MAX = 3
+LISTED_BOARDS_MAX = 3
 
 
 class GraphInterpretation(NamedTuple):
@@ -105,7 +105,7 @@ def _direction(
     returned = sum((sender, receiver) in pairs for receiver, sender in pairs)
     if returned == len(pairs):
         return True, "every link is listed in both directions"
-    if not returned and unheard(_network(edges, nodes, directed=True, scheduled=False)):
+    if not returned and find_unreachable(_network(edges, nodes, directed=True, scheduled=False)):
         return False, (
             "undirected, because each link is listed once and one-way arcs would not connect all"
             " boards; --edges overrides this"
@@ -190,13 +190,13 @@ def _ranges(text: str) -> Iterator[range]:
 
 def _check_connected(topology: Topology, listed: EdgeList) -> None:
     """Raise `EdgeError`, with an unreachable pair, unless the network is strongly connected."""
-    missing = unheard(topology)
+    missing = find_unreachable(topology)
     if missing is None:
         return
     source, boards = missing
-    names = [topology.labels[board] for board in boards[:NAMED_MAX]]
-    if len(boards) > NAMED_MAX:
-        names.append(f"{len(boards) - NAMED_MAX} more")
+    names = [topology.labels[board] for board in boards[:LISTED_BOARDS_MAX]]
+    if len(boards) > LISTED_BOARDS_MAX:
+        names.append(f"{len(boards) - LISTED_BOARDS_MAX} more")
     label = topology.labels[source]
     arc = f"such as '{names[0]} {label}'" if listed.native else f"from {label} to {names[0]}"
     raise EdgeError(

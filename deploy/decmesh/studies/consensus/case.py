@@ -47,7 +47,7 @@ class ConsensusCase(NamedTuple):
 
         This is an upper bound if the arcs follow a schedule.
         """
-        period = len(arc_table(self.topology).there)
+        period = len(arc_table(self.topology).present)
         return self.diameter * (1 + -(-self.variant.delay_rounds // period) * period)
 
     @property

@@ -29,7 +29,9 @@ def with_variants(
     max-consensus is observed until it agrees.
     """
     return [
-        _varied(case, variant, rounds, beyond_r=beyond_r) for case in cases for variant in variants
+        _with_variant(case, variant, rounds, beyond_r=beyond_r)
+        for case in cases
+        for variant in variants
     ]
 
 
@@ -37,11 +39,11 @@ def needed_rounds(case: ConsensusCase) -> int:
     """Return the least R that gives one winner on lossless links."""
     if case.variant.protocol.name != QUORUM:
         return case.lossless_rounds
-    period = len(arc_table(case.topology).there)  # Both phases start with the schedule.
+    period = len(arc_table(case.topology).present)  # Both phases start with the schedule.
     return rounds_min(-(-case.lossless_rounds // period) * period)
 
 
-def _varied(
+def _with_variant(
     case: ConsensusCase, variant: Variant, rounds: int | None, *, beyond_r: bool
 ) -> ConsensusCase:
     varied = case._replace(variant=variant)
@@ -67,6 +69,6 @@ def _check_size(case: ConsensusCase) -> None:
         if applies and case.boards > limit:
             line = f"{option} supports at most {limit} boards, but {case.network} has {case.boards}"
             raise ValueError(f"{line}; use fewer boards")
-    if bus is not None and (arcs := len(arc_table(case.topology).speakers)) > BUS_ARCS_MAX:
+    if bus is not None and (arcs := len(arc_table(case.topology).senders)) > BUS_ARCS_MAX:
         line = f"--bus supports at most {BUS_ARCS_MAX} arcs, but {case.network} has {arcs}"
         raise ValueError(f"{line}; use a sparser graph")

@@ -23,7 +23,7 @@ from decmesh.studies.consensus.figure import (
     NOTE_POINTS,
     Layout,
     figure_notes,
-    line_look,
+    line_style_for,
     scale_x,
 )
 from decmesh.studies.consensus.run import ConsensusRow, Quantiles, agreed_rounds
@@ -41,16 +41,18 @@ class Quantity(NamedTuple):
 
     label: str
     value: Callable[[ConsensusRow], Quantiles | float | None]
-    is_share: bool = False
+    is_fraction: bool = False
 
 
 ROUNDS = Quantity("Rounds to agreement", agreed_rounds)
 LATENCY = Quantity("Consensus latency (ms)", lambda row: row.latency_ms)
 DECISION = Quantity("Time to decision (ms)", lambda row: row.decision_ms)
 BYTES = Quantity("kB per election", lambda row: (row.bytes_per_election or nan) / 1e3)
-UNAGREED = Quantity("No agreement by R", lambda row: 1.0 - row.agreed_in_rounds, is_share=True)
-SEVERAL = Quantity("Several winners", lambda row: row.enabled_2_or_more / row.epochs, is_share=True)
-NONE = Quantity("No winner", lambda row: row.enabled_0 / row.epochs, is_share=True)
+UNAGREED = Quantity("No agreement by R", lambda row: 1.0 - row.agreed_in_rounds, is_fraction=True)
+SEVERAL = Quantity(
+    "Several winners", lambda row: row.enabled_2_or_more / row.epochs, is_fraction=True
+)
+NONE = Quantity("No winner", lambda row: row.enabled_0 / row.epochs, is_fraction=True)
 
 
 def comparison_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
@@ -68,13 +70,15 @@ def comparison_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
         )
         for name, column in zip(columns, panels.T, strict=True):
             for order, line in enumerate(lines):
-                series = sorted((r for r in rows if layout.place(r) == (name, line)), key=layout.at)
-                xs = [layout.at(row, (order - (len(lines) - 1) / 2) / 2) for row in series]
+                series = sorted(
+                    (r for r in rows if layout.place(r) == (name, line)), key=layout.x_of
+                )
+                xs = [layout.x_of(row, (order - (len(lines) - 1) / 2) / 2) for row in series]
                 for axes, quantity in zip(column, quantities, strict=True):
                     _draw(axes, xs, [quantity.value(row) for row in series], order)
             shown = [row for row in rows if layout.column_of(row) == name]
             scale_x(column[0], shown, over_loss=layout.over_loss)
-            if len({layout.at(row) for row in shown}) == 1:
+            if len({layout.x_of(row) for row in shown}) == 1:
                 column[0].margins(x=1.0)
             column[0].set_title(name, loc="left", weight="bold")
             column[-1].set_xlabel("Packet loss" if layout.over_loss else "Boards")
@@ -108,7 +112,7 @@ def _quantities(rows: Sequence[ConsensusRow]) -> list[Quantity]:
 def _draw(
     axes: Axes, xs: Sequence[float], values: Sequence[Quantiles | float | None], order: int
 ) -> None:
-    line_style = line_look(order)
+    line_style = line_style_for(order)
     medians = [value.p50 if isinstance(value, Quantiles) else value for value in values]
     axes.plot(xs, [nan if value is None else value for value in medians], **line_style)
     for x, value in zip(xs, values, strict=True):
@@ -119,7 +123,7 @@ def _draw(
 def _scale_y(axes: Axes, quantity: Quantity) -> None:
     axes.set_ylabel(quantity.label)
     low, high = axes.get_ylim()
-    if quantity.is_share:
+    if quantity.is_fraction:
         high = max(1.04 * high, 0.1)
         axes.set_ylim(-0.04 * high, high)
         axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
@@ -135,7 +139,7 @@ def _scale_y(axes: Axes, quantity: Quantity) -> None:
 
 def _legend(figure: Figure, lines: Sequence[str]) -> None:
     bar: dict[str, Any] = {"color": INK, "marker": "|", "markersize": 7.0, "linestyle": "none"}
-    handles = [Line2D([], [], **line_look(order)) for order in range(len(lines))]
+    handles = [Line2D([], [], **line_style_for(order)) for order in range(len(lines))]
     labels = [*lines, "median to p99"]
     widths = [len(label) + LEGEND_HANDLE_CHARACTERS for label in labels]
     available = figure.get_figwidth() * LEGEND_CHARACTERS_PER_IN

@@ -26,12 +26,12 @@ from decmesh.tabular.columns import Integers
 SEARCHES_MAX = 20
 SWEPT_BOARDS_MAX = 10_000
 WORD_BITS = 64
-KNOWN: dict[str, Callable[[Topology], int]] = {
+CLOSED_FORMS: dict[str, Callable[[Topology], int]] = {
     "line": lambda line: -((1 - line.boards) // line.reach),
     "ring": lambda ring: max(1, ring.boards // 2),
 }
 """Closed-form diameters by graph family. In a ring, the symmetry makes the search slow."""
-UNSEEN = 1e-6
+MISS_PROBABILITY_MAX = 1e-6
 """Upper bound on the probability that an epoch does not agree while it is observed."""
 
 
@@ -41,35 +41,35 @@ def rounds_needed(topology: Topology) -> int:
 
     For a static network, this is its diameter.
     """
-    if not topology.arcs and topology.name in KNOWN:
-        return KNOWN[topology.name](topology)
+    if not topology.arcs and topology.name in CLOSED_FORMS:
+        return CLOSED_FORMS[topology.name](topology)
     table = arc_table(topology)
     longest, unresolved = 1, np.arange(table.boards)
-    if not table.switches:
-        longest, unresolved = _searched(table)
+    if not table.is_scheduled:
+        longest, unresolved = _search_distances(table)
     if table.boards > SWEPT_BOARDS_MAX:
         return longest
     for start in range(0, len(unresolved), WORD_BITS):
-        longest = _swept(table, unresolved[start : start + WORD_BITS], longest)
+        longest = _sweep(table, unresolved[start : start + WORD_BITS], longest)
     return longest
 
 
-def unheard(topology: Topology) -> tuple[int, Integers] | None:
+def find_unreachable(topology: Topology) -> tuple[int, Integers] | None:
     """Return a board and the boards that it cannot reach, or None if strongly connected."""
     table = arc_table(topology)
-    arcs = _matrix(table)
+    arcs = _adjacency_matrix(table)
     count, component = connected_components(arcs, connection="strong")
     if count == 1:
         return None
     # Start in a component without outgoing arcs, whose boards reach only each other.
-    leaving = component[table.speakers] != component[table.listeners]
-    sinks = np.setdiff1d(np.arange(count), component[table.speakers[leaving]])
+    leaving = component[table.senders] != component[table.receivers]
+    sinks = np.setdiff1d(np.arange(count), component[table.senders[leaving]])
     source = int(np.flatnonzero(component == sinks[0])[0])
     reached = breadth_first_order(arcs, source, return_predecessors=False)
     return source, np.setdiff1d(np.arange(table.boards), reached)
 
 
-def rounds_to_watch(topology: Topology, loss: float) -> int:
+def rounds_to_observe(topology: Topology, loss: float) -> int:
     """Return the rounds to observe, so that an epoch almost never ends without agreement.
 
     The maximum must cross at most as many arcs as the diameter, and each arc delivers a frame with
@@ -80,12 +80,15 @@ def rounds_to_watch(topology: Topology, loss: float) -> int:
     if table.boards > SWEPT_BOARDS_MAX:
         hops = int(1.5 * hops)  # The true diameter may exceed the estimate.
     rounds = hops
-    while loss > 0.0 and table.boards * _too_few(rounds, hops, 1.0 - loss) > UNSEEN:
+    while (
+        loss > 0.0
+        and table.boards * _chernoff_bound(rounds, hops, 1.0 - loss) > MISS_PROBABILITY_MAX
+    ):
         rounds += 1
-    return rounds * len(table.there)
+    return rounds * len(table.present)
 
 
-def _too_few(rounds: int, hops: int, p_delivery: float) -> float:
+def _chernoff_bound(rounds: int, hops: int, p_delivery: float) -> float:
     """Bound the probability of fewer than `hops` successes in `rounds` trials."""
     fraction = hops / rounds
     if fraction >= p_delivery:
@@ -96,20 +99,20 @@ def _too_few(rounds: int, hops: int, p_delivery: float) -> float:
     return exp(-rounds * divergence)
 
 
-def _matrix(table: ArcTable) -> "csr_array[np.float64]":
+def _adjacency_matrix(table: ArcTable) -> "csr_array[np.float64]":
     """Return the adjacency matrix, which has an entry (i, j) if j receives from i."""
-    ones = np.ones(len(table.speakers))
+    ones = np.ones(len(table.senders))
     shape = (table.boards, table.boards)
-    return csr_array((ones, table.listeners, table.first), shape=shape)
+    return csr_array((ones, table.receivers, table.first), shape=shape)
 
 
-def _searched(table: ArcTable) -> tuple[int, Integers]:
+def _search_distances(table: ArcTable) -> tuple[int, Integers]:
     """Return the largest distance from a few boards, and the boards that may have a larger one.
 
     By the triangle inequality, no board is farther from v than the distance from v to u plus the
     largest distance from u.
     """
-    arcs = _matrix(table)
+    arcs = _adjacency_matrix(table)
     back = arcs.T.tocsr()
     longest, bounds, start = 1, np.full(table.boards, np.inf), 0
     for search in range(SEARCHES_MAX):
@@ -125,21 +128,21 @@ def _searched(table: ArcTable) -> tuple[int, Integers]:
     return longest, np.flatnonzero(bounds > longest)
 
 
-def _swept(table: ArcTable, sources: Integers, minimum: int) -> int:
+def _sweep(table: ArcTable, sources: Integers, minimum: int) -> int:
     """Return the rounds until up to 64 sources have reached all boards, or `minimum` if larger."""
     reached = np.zeros(table.boards, dtype=np.uint64)
     reached[sources] = np.uint64(1) << np.arange(len(sources), dtype=np.uint64)
     all_sources = np.bitwise_or.reduce(reached)
-    order = np.argsort(table.listeners, kind="stable")
+    order = np.argsort(table.receivers, kind="stable")
     senders, (receivers, first) = (
-        table.speakers[order],
-        np.unique(table.listeners[order], return_index=True),
+        table.senders[order],
+        np.unique(table.receivers[order], return_index=True),
     )
     rounds = 0
     while (reached != all_sources).any():
         rounds += 1
         sent = reached[senders]
-        if table.switches:
+        if table.is_scheduled:
             sent[~table.in_round(rounds)[order]] = 0
         reached[receivers] |= np.bitwise_or.reduceat(sent, first)
     return max(rounds, minimum)

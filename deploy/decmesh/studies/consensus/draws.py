@@ -16,12 +16,12 @@ Bits = NDArray[np.uint64]
 def link_roots(seed: int, senders: Integers, receivers: Integers) -> Bits:
     """Return the hash state that all draws of a directed link share."""
     start = np.uint64(mix(seed & MASK))
-    return _mixed(_mixed(start ^ senders.astype(np.uint64)) ^ receivers.astype(np.uint64))
+    return _mix(_mix(start ^ senders.astype(np.uint64)) ^ receivers.astype(np.uint64))
 
 
 def draws(roots: Bits, ticks: Integers | int, purpose: int) -> Bits:
     """Return 64 random bits per link, for one purpose and tick."""
-    return _mixed(_mixed(roots ^ np.asarray(ticks).astype(np.uint64)) ^ np.uint64(purpose))
+    return _mix(_mix(roots ^ np.asarray(ticks).astype(np.uint64)) ^ np.uint64(purpose))
 
 
 def uniform(roots: Bits, ticks: Integers | int, purpose: int) -> Floats:
@@ -29,7 +29,7 @@ def uniform(roots: Bits, ticks: Integers | int, purpose: int) -> Floats:
     return (draws(roots, ticks, purpose) >> np.uint64(11)).astype(np.float64) * 2.0**-53
 
 
-def _mixed(values: Bits) -> Bits:
+def _mix(values: Bits) -> Bits:
     """Apply `mix` to each element."""
     with np.errstate(over="ignore"):  # The arithmetic is intentionally modulo 2^64.
         values = values + np.uint64(0x9E3779B97F4A7C15)

@@ -24,7 +24,7 @@ from matplotlib.ticker import (
     PercentFormatter,
 )
 
-from decmesh.plots.drawing import INK, PALE, series_look
+from decmesh.plots.drawing import INK, PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.consensus.run import ConsensusRow, Quantiles, observed_beyond_r
@@ -32,12 +32,12 @@ from decmesh.studies.figure_files import save_figure
 
 ROW_IN, ABOVE_IN, BELOW_IN = 1.55, 0.52, 0.4
 NOTE_IN, NOTE_POINTS = 0.14, 7.0
-ASIDE = 0.04
+OFFSET = 0.04
 """Horizontal offset between lines that would overlap, as a fraction of the number of boards."""
-ASIDE_LOSS = 0.003
+OFFSET_LOSS = 0.003
 """The same offset on the loss axis."""
 TICKS_MAX = 7
-WIDE = 300.0
+WIDE_RATIO = 300.0
 """An axis with at least this ratio between its limits has ticks only at powers of ten."""
 DIAMETER: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
 LABELS = ("Rounds to agreement", "Several winners after R rounds", "Wall time to agreement (ms)")
@@ -55,11 +55,11 @@ class Layout(NamedTuple):
         """Return the column and the line of a row."""
         return self.column_of(row), self.line_of(row)
 
-    def at(self, row: ConsensusRow, offset: float = 0.0) -> float:
+    def x_of(self, row: ConsensusRow, offset: float = 0.0) -> float:
         """Return the horizontal position of a row, shifted by `offset` steps."""
         if self.over_loss:
-            return row.loss + ASIDE_LOSS * offset
-        return row.boards * (1.0 + ASIDE * offset)
+            return row.loss + OFFSET_LOSS * offset
+        return row.boards * (1.0 + OFFSET * offset)
 
 
 def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
@@ -90,17 +90,17 @@ def consensus_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
         for name, column in zip(columns, panels.T, strict=True):
             for order, line in enumerate(lines):
                 series = [row for row in rows if layout.place(row) == (name, line)]
-                series.sort(key=layout.at)
-                xs = [layout.at(row, order - (len(lines) - 1) / 2) for row in series]
+                series.sort(key=layout.x_of)
+                xs = [layout.x_of(row, order - (len(lines) - 1) / 2) for row in series]
                 for axes, draw in zip(column, painters, strict=True):
                     draw(axes, series, order, xs)
                 hops = [row.diameter for row in series]
-                column[0].plot([layout.at(row) for row in series], hops, **DIAMETER)
+                column[0].plot([layout.x_of(row) for row in series], hops, **DIAMETER)
             column[0].set_title(name, loc="left", weight="bold")
             column[-1].set_xlabel("Packet loss" if layout.over_loss else "Boards")
-        _axes(panels, rows, over_loss=layout.over_loss)
+        _format_axes(panels, rows, over_loss=layout.over_loss)
         figure.align_ylabels(panels[:, 0])
-        _key(figure, lines)
+        _draw_legend(figure, lines)
         figure.text(0.075, 0.04 / height_in, "\n".join(notes), size=NOTE_POINTS, va="bottom")
         return save_figure(figure, stem)
 
@@ -139,36 +139,36 @@ def _loss(row: ConsensusRow) -> str:
 
 def draw_rounds(axes: Axes, rows: Sequence[ConsensusRow], order: int, xs: Sequence[float]) -> None:
     """Draw one line of the rounds until all boards had the maximum."""
-    _draw_spreads(axes, xs, [row.agreement_rounds for row in rows], order)
+    _draw_quantiles(axes, xs, [row.agreement_rounds for row in rows], order)
 
 
 def draw_several(axes: Axes, rows: Sequence[ConsensusRow], order: int, xs: Sequence[float]) -> None:
     """Draw one line of the fraction of epochs that enabled more than one board."""
-    axes.plot(xs, [row.enabled_2_or_more / row.epochs for row in rows], **line_look(order))
+    axes.plot(xs, [row.enabled_2_or_more / row.epochs for row in rows], **line_style_for(order))
 
 
 def draw_wall(axes: Axes, rows: Sequence[ConsensusRow], order: int, xs: Sequence[float]) -> None:
     """Draw one line of the wall time until all boards had the maximum."""
-    _draw_spreads(axes, xs, [row.wall_ms for row in rows], order)
+    _draw_quantiles(axes, xs, [row.wall_ms for row in rows], order)
 
 
-def _draw_spreads(
+def _draw_quantiles(
     axes: Axes, xs: Sequence[float], quantiles: Sequence[Quantiles], order: int
 ) -> None:
     """Draw a line through the medians, with a bar from each up to its 99th percentile."""
-    line_style = line_look(order)
+    line_style = line_style_for(order)
     axes.plot(xs, [nan if point.p50 is None else point.p50 for point in quantiles], **line_style)
     for x, point in zip(xs, quantiles, strict=True):
         if point.p50 is not None and point.p99 is not None:
             axes.plot((x, x), (point.p50, point.p99), color=line_style["color"], linewidth=0.8)
 
 
-def line_look(order: int) -> dict[str, Any]:
+def line_style_for(order: int) -> dict[str, Any]:
     """Return the style of the line at a position in the legend."""
-    return {**series_look(order), "linewidth": 0.9, "markersize": 2.8}
+    return {**series_style(order), "linewidth": 0.9, "markersize": 2.8}
 
 
-def _axes(panels: Any, rows: Sequence[ConsensusRow], *, over_loss: bool) -> None:
+def _format_axes(panels: Any, rows: Sequence[ConsensusRow], *, over_loss: bool) -> None:
     """Scale boards, rounds and time logarithmically, with plain numbers."""
     for axes, label in zip(panels[:, 0], LABELS, strict=False):
         axes.set_ylabel(label)
@@ -178,9 +178,9 @@ def _axes(panels: Any, rows: Sequence[ConsensusRow], *, over_loss: bool) -> None
             continue
         axes.set_yscale("log")
         low, high = axes.get_ylim()
-        is_narrow = high < WIDE * low
+        is_narrow = high < WIDE_RATIO * low
         axes.yaxis.set_major_locator(LogLocator(subs=(1.0, 2.0, 5.0) if is_narrow else (1.0,)))
-        axes.yaxis.set_major_formatter(_plain)
+        axes.yaxis.set_major_formatter(_format_tick)
         axes.yaxis.set_minor_locator(NullLocator())
     scale_x(panels[0, 0], rows, over_loss=over_loss)
 
@@ -195,17 +195,17 @@ def scale_x(axes: Axes, rows: Sequence[ConsensusRow], *, over_loss: bool) -> Non
     if len(boards) <= TICKS_MAX:
         axes.xaxis.set_major_locator(FixedLocator(boards))
         axes.xaxis.set_minor_locator(NullLocator())
-    axes.xaxis.set_major_formatter(_plain)
+    axes.xaxis.set_major_formatter(_format_tick)
     axes.xaxis.set_minor_formatter(LogFormatter())  # The default writes mathtext.
 
 
-def _plain(value: float, _place: float) -> str:
+def _format_tick(value: float, _place: float) -> str:
     return f"{value:g}"
 
 
-def _key(figure: Figure, lines: Sequence[str]) -> None:
+def _draw_legend(figure: Figure, lines: Sequence[str]) -> None:
     """Draw one legend for all panels, above them."""
-    handles = [Line2D([], [], **line_look(order)) for order in range(len(lines))]
+    handles = [Line2D([], [], **line_style_for(order)) for order in range(len(lines))]
     bar = Line2D([], [], color=INK, linewidth=0.8, marker="|", markersize=7.0, linestyle="none")
     add_legend(
         figure,

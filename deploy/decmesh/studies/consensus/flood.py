@@ -39,57 +39,57 @@ class Flood:
         """The delay of every frame, in rounds."""
         self.round = 0
         self.first_ticks = np.arange(epochs.start, epochs.stop) * period_ticks
-        self.own = _ranks(seed, table.boards, epochs)
+        self.initial = _ranks(seed, table.boards, epochs)
         """The rank of each board's own candidate, epoch after epoch."""
-        self.known = self.own.copy()
-        self.knowing = np.ones(len(epochs), dtype=np.int64)
+        self.best = self.initial.copy()
+        self.informed = np.ones(len(epochs), dtype=np.int64)
         """The number of boards that have the maximum, in each epoch."""
-        self._arriving = self.own.copy()
+        self._arriving = self.initial.copy()
         """The rank in each board's frames that arrive next."""
-        self._in_flight = deque([(self.own[:0], self.own[:0])] * delay)
+        self._in_flight = deque([(self.initial[:0], self.initial[:0])] * delay)
         """Per round, the boards whose value increased, and their new ranks."""
-        self._roots = link_roots(seed, table.speakers, table.listeners)
-        self._news = self._newer(*table.said_by(np.arange(len(self.own))))
+        self._roots = link_roots(seed, table.senders, table.receivers)
+        self._active = self._select_active(*table.outgoing(np.arange(len(self.initial))))
 
-    def play(self) -> None:
+    def step(self) -> None:
         """Run one round, in which every board sends and receives once."""
         self.round += 1
         undelayed = self.round - self.delay
         if undelayed < 1:
             return
-        arcs, places = self._news
+        arcs, places = self._active
         delivered = np.ones(len(arcs), dtype=np.bool_)
-        if self.table.switches:
+        if self.table.is_scheduled:
             delivered &= self.table.in_round(undelayed)[arcs]
         if self.loss > 0.0:
             ticks = self.first_ticks[places // self.table.boards] + undelayed - 1
             delivered &= uniform(self._roots[arcs], ticks, LOSS) >= self.loss
-        receivers = self.table.heard_at(arcs, places)
+        receivers = self.table.receiver_places(arcs, places)
         sent_ranks = self._arriving[places[delivered]]
-        np.maximum.at(self.known, receivers[delivered], sent_ranks)
-        moved = np.zeros(len(self.known), dtype=np.bool_)
+        np.maximum.at(self.best, receivers[delivered], sent_ranks)
+        moved = np.zeros(len(self.best), dtype=np.bool_)
         moved[receivers[delivered]] = True
         updated = np.flatnonzero(moved)
-        complete = updated[self.known[updated] == self.table.boards - 1]
-        self.knowing += np.bincount(complete // self.table.boards, minlength=len(self.knowing))
-        self._in_flight.append((updated, self.known[updated]))
+        complete = updated[self.best[updated] == self.table.boards - 1]
+        self.informed += np.bincount(complete // self.table.boards, minlength=len(self.informed))
+        self._in_flight.append((updated, self.best[updated]))
         changed, ranks = self._in_flight.popleft()
         self._arriving[changed] = ranks
         moved[updated], moved[changed] = False, True
         unchanged = ~moved[places]
-        pending, added = (arcs[unchanged], places[unchanged]), self.table.said_by(changed)
-        self._news = self._newer(*map(np.concatenate, zip(pending, added, strict=True)))
+        pending, added = (arcs[unchanged], places[unchanged]), self.table.outgoing(changed)
+        self._active = self._select_active(*map(np.concatenate, zip(pending, added, strict=True)))
 
     @property
     def enabled(self) -> Integers:
         """The number of boards in each epoch whose best candidate is still their own."""
-        is_winner = (self.known == self.own).reshape(-1, self.table.boards)
+        is_winner = (self.best == self.initial).reshape(-1, self.table.boards)
         count: Integers = is_winner.sum(axis=1)
         return count
 
-    def _newer(self, arcs: Integers, places: Integers) -> tuple[Integers, Integers]:
+    def _select_active(self, arcs: Integers, places: Integers) -> tuple[Integers, Integers]:
         """Return the arcs, with their senders' places, whose frame exceeds the receiver's rank."""
-        newer = self._arriving[places] > self.known[self.table.heard_at(arcs, places)]
+        newer = self._arriving[places] > self.best[self.table.receiver_places(arcs, places)]
         return arcs[newer], places[newer]
 
 

@@ -75,12 +75,12 @@ class EdgeError(ValueError):
 def parse_edges(text: str) -> EdgeList:
     """Parse GraphML, a table with a header, or a plain edge list. Raises ValueError."""
     if _GRAPHML.match(text):
-        return _graphml(text)
+        return _parse_graphml(text)
     lines = lines_of(text, ARCS_MAX)
-    return _headed(lines) or _plain(lines)
+    return _parse_with_header(lines) or _parse_plain(lines)
 
 
-def _graphml(text: str) -> EdgeList:
+def _parse_graphml(text: str) -> EdgeList:
     import networkx as nx  # noqa: PLC0415 - slow to import, and only needed here
 
     if "<!ENTITY" in text:
@@ -110,7 +110,7 @@ def _graphml(text: str) -> EdgeList:
     )
 
 
-def _headed(lines: Sequence[TextLine]) -> EdgeList | None:
+def _parse_with_header(lines: Sequence[TextLine]) -> EdgeList | None:
     """Parse a table whose header names both ends."""
     for place, line in enumerate(leading(lines)):
         for delimiter in DELIMITERS:
@@ -123,7 +123,9 @@ def _headed(lines: Sequence[TextLine]) -> EdgeList | None:
             if sender is None or receiver is None:
                 continue
             if _is_header(lines, place, delimiter, (names[sender], names[receiver])):
-                return _table(names, list(rows_of(lines[place + 1 :], delimiter)), sender, receiver)
+                return _parse_table(
+                    names, list(rows_of(lines[place + 1 :], delimiter)), sender, receiver
+                )
             if not line.is_comment:
                 return None
     return None
@@ -143,7 +145,7 @@ def _is_header(
     return not any(recurs)
 
 
-def _table(names: list[str], rows: list[TableRow], sender: int, receiver: int) -> EdgeList:
+def _parse_table(names: list[str], rows: list[TableRow], sender: int, receiver: int) -> EdgeList:
     keys = list(map(column_key, names))
     rounds = next((i for i, key in enumerate(keys) if key in (ROUNDS, "schedule")), None)
     kind = keys.index("type") if "type" in keys else None  # Gephi's column.
@@ -169,7 +171,7 @@ def _table(names: list[str], rows: list[TableRow], sender: int, receiver: int) -
     return EdgeList(edges, f"column {names[sender]}", directed, named_rounds=True, ignored=ignored)
 
 
-def _plain(lines: Sequence[TextLine]) -> EdgeList:
+def _parse_plain(lines: Sequence[TextLine]) -> EdgeList:
     """Parse a list without a header. SNAP and networkx name the sender first."""
     comments = [line.text for line in leading(lines) if line.is_comment]
     snap = any(map(_SNAP.match, comments))

@@ -26,7 +26,7 @@ GRAPHS = ("line", "ring", "tree", "random", "small-world")
 SHORTCUTS = 0.1
 """Random shortcuts of a small-world graph, as a fraction of the links in its ring."""
 _BEFORE_ALL_TICKS = -1
-_PARENT, _ANYBODY, _SHORTCUT = range(3)
+_PARENT, _TARGET, _SHORTCUT = range(3)
 
 
 class Arc(NamedTuple):
@@ -65,14 +65,14 @@ class ArcTable:
     """All arcs as arrays, sorted by sender."""
 
     boards: int
-    speakers: Integers
-    listeners: Integers
+    senders: Integers
+    receivers: Integers
     first: Integers
     """Offsets, (boards + 1,): sender i has the arcs first[i] to first[i + 1] - 1."""
-    there: NDArray[np.bool_]
+    present: NDArray[np.bool_]
     """Whether each arc exists in each round, (period, arcs). A static network has period 1."""
 
-    def said_by(self, places: Integers) -> tuple[Integers, Integers]:
+    def outgoing(self, places: Integers) -> tuple[Integers, Integers]:
         """Return the outgoing arcs of some senders, and the sender's place for each arc.
 
         A place is an index into a flat array of boards: epoch * boards + board.
@@ -83,20 +83,20 @@ class ArcTable:
         arcs = np.arange(counts.sum()) + np.repeat(first - before, counts)
         return arcs, np.repeat(places, counts)
 
-    def heard_at(self, arcs: Integers, places: Integers) -> Integers:
+    def receiver_places(self, arcs: Integers, places: Integers) -> Integers:
         """Return the places of the arcs' receivers, given those of their senders."""
-        receiver_places: Integers = places + (self.listeners - self.speakers)[arcs]
+        receiver_places: Integers = places + (self.receivers - self.senders)[arcs]
         return receiver_places
 
     def in_round(self, number: int) -> NDArray[np.bool_]:
         """Return the mask of arcs that exist in a round, counted from 1. The schedule repeats."""
-        present: NDArray[np.bool_] = self.there[(number - 1) % len(self.there)]
+        present: NDArray[np.bool_] = self.present[(number - 1) % len(self.present)]
         return present
 
     @property
-    def switches(self) -> bool:
+    def is_scheduled(self) -> bool:
         """Whether the set of arcs changes from round to round."""
-        return len(self.there) > 1
+        return len(self.present) > 1
 
 
 @cache
@@ -137,18 +137,18 @@ def _links(topology: Topology) -> Integers:
         case "tree":
             return np.column_stack([(later - 1) // 2, later])
         case "random":
-            lower = np.column_stack([_one_of(later, seed, later, _PARENT), later])
-            targets = _one_of(boards, seed, all_boards, _ANYBODY)
+            lower = np.column_stack([_draw_below(later, seed, later, _PARENT), later])
+            targets = _draw_below(boards, seed, all_boards, _TARGET)
             return np.concatenate([lower, np.column_stack([targets, all_boards])])
         case _:
             ring = [np.column_stack([all_boards, (all_boards + i) % boards]) for i in (1, 2)]
             roots = link_roots(seed, all_boards, all_boards)
             chosen = all_boards[uniform(roots, _BEFORE_ALL_TICKS, _SHORTCUT) < 2 * SHORTCUTS]
-            targets = _one_of(boards, seed, chosen, _ANYBODY)
+            targets = _draw_below(boards, seed, chosen, _TARGET)
             return np.concatenate([*ring, np.column_stack([targets, chosen])])
 
 
-def _one_of(count: Integers | int, seed: int, boards: Integers, purpose: int) -> Integers:
+def _draw_below(count: Integers | int, seed: int, boards: Integers, purpose: int) -> Integers:
     """Draw a number below `count` for each board, independently of losses and urgencies."""
     bits = draws(link_roots(seed, boards, boards), _BEFORE_ALL_TICKS, purpose)
     return (bits % np.asarray(count).astype(np.uint64)).astype(np.int64)

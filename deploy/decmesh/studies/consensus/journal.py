@@ -7,7 +7,7 @@ from pathlib import Path
 from msgspec import convert
 
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
-from decmesh.studies.consensus.network import BatchResult, EpochBatch, play
+from decmesh.studies.consensus.network import BatchResult, EpochBatch, run_batch
 from decmesh.studies.consensus.variants import Variant
 from decmesh.studies.study.journal import Entry
 from decmesh.studies.sweep import Experiment
@@ -39,7 +39,7 @@ def _custom_folder(batch: EpochBatch) -> Path | None:
 
 
 EPOCH_BATCHES = Experiment[EpochBatch, BatchResult](
-    task=play,
+    task=run_batch,
     key=_digest,
     encode=lambda result: None if result.failure else {"epochs": result.epochs},
     decode=_decode,

@@ -19,9 +19,9 @@ from decmesh.studies.consensus.rule_network import ProtocolFailedError, RuleNetw
 from decmesh.studies.consensus.wireless_flood import WirelessFlood
 from module_agent.firmware.elector import ElectorConfig
 
-PIECE_ARCS = 400_000
+BATCH_ARCS = 400_000
 """The size of a batch in epochs times arcs, which takes about one second."""
-PIECE_VOTES = 100_000
+BATCH_VOTES = 100_000
 """The same for a protocol that is not vectorised: epochs times boards times rounds."""
 
 
@@ -42,33 +42,35 @@ class BatchResult(NamedTuple):
     """The error message if a custom protocol failed. Such a result has no epochs."""
 
 
-def pieces(cases: Iterable[ConsensusCase]) -> list[EpochBatch]:
+def split_into_batches(cases: Iterable[ConsensusCase]) -> list[EpochBatch]:
     """Split cases into batches that take roughly equal time."""
     return [
         EpochBatch(case, first, min(size, case.epochs - first))
         for case in cases
-        for size in [max(1, _piece_epochs(case))]
+        for size in [max(1, _batch_epochs(case))]
         for first in range(0, case.epochs, size)
     ]
 
 
-def _piece_epochs(case: ConsensusCase) -> int:
+def _batch_epochs(case: ConsensusCase) -> int:
     if case.vectorised:
-        return PIECE_ARCS // len(arc_table(case.topology).speakers)
+        return BATCH_ARCS // len(arc_table(case.topology).senders)
     if case.variant.protocol.source is not None:
         return case.epochs  # A custom rule may keep state between epochs.
-    return PIECE_VOTES // (case.boards * case.period_ticks)
+    return BATCH_VOTES // (case.boards * case.period_ticks)
 
 
 def elector_configs(case: ConsensusCase) -> list[ElectorConfig]:
     """Return the configuration of each board's process for a case."""
     table = arc_table(case.topology)
-    period = len(table.there)
+    period = len(table.present)
     absent_rounds: list[dict[int, set[int]]] = [{} for _ in range(case.boards)]
-    for arc, ends in enumerate(zip(table.speakers.tolist(), table.listeners.tolist(), strict=True)):
+    for arc, ends in enumerate(zip(table.senders.tolist(), table.receivers.tolist(), strict=True)):
         sender, receiver = ends
         absent_rounds[sender].setdefault(receiver, set(range(1, period + 1)))
-        absent_rounds[receiver][sender] = {n + 1 for n in range(period) if not table.there[n, arc]}
+        absent_rounds[receiver][sender] = {
+            n + 1 for n in range(period) if not table.present[n, arc]
+        }
     return [
         ElectorConfig(
             board,
@@ -100,7 +102,7 @@ def _medium(case: ConsensusCase, epochs: range) -> Flood | WirelessFlood:
     return WirelessFlood(table, case.air, seed=seed, loss=loss, epochs=epochs, period_ticks=ticks)
 
 
-def play(batch: EpochBatch) -> BatchResult:
+def run_batch(batch: EpochBatch) -> BatchResult:
     """Run a batch until all epochs agree and R rounds are over, or for `watched_rounds`."""
     case = batch.case
     numbers = range(batch.first, batch.first + batch.epochs)
@@ -115,8 +117,8 @@ def play(batch: EpochBatch) -> BatchResult:
     agreed = np.zeros(batch.epochs, dtype=np.int64)
     enabled = medium.enabled
     while medium.round < case.watched_rounds and not (agreed.all() and medium.round >= case.rounds):
-        medium.play()
-        agreed[(agreed == 0) & (medium.knowing == case.boards)] = medium.round
+        medium.step()
+        agreed[(agreed == 0) & (medium.informed == case.boards)] = medium.round
         if medium.round == case.rounds:
             enabled = medium.enabled
             if isinstance(medium, WirelessFlood):

@@ -38,7 +38,7 @@ BASE_PORT = 17_700
 class BoardReport(NamedTuple):
     """One board's report of one epoch."""
 
-    own: Candidate
+    candidate: Candidate
     best: Candidate
     learned_round: int
     elected: bool
@@ -52,7 +52,7 @@ def boards_max() -> int:
     return by_cores if free_mb is None else min(by_cores, free_mb // BOARD_MB)
 
 
-def play(case: ConsensusCase) -> Generator[Epoch, None, None]:
+def run_processes(case: ConsensusCase) -> Generator[Epoch, None, None]:
     """Run a case and yield its epochs. Raises `RunFailedError`."""
     try:
         with (
@@ -89,7 +89,7 @@ class Electors:
             epoch_reports.append(BoardReport(Candidate(urgency, board), Candidate(*best), *rest))
             if len(epoch_reports) == self.case.boards:
                 completed += 1
-                yield _together(number, reports.pop(number))
+                yield _combine_reports(number, reports.pop(number))
 
     def _start(self, config: ElectorConfig) -> None:
         absent_rounds = zip(config.neighbours, config.deaf_rounds, strict=True)
@@ -130,14 +130,16 @@ class Electors:
     def _next_report(self) -> tuple[int, str]:
         """Wait for a report. Raises `RunFailedError` if a board has failed."""
         while not self._reports:
-            self._children.listen()
+            self._children.read_output()
             if not self._reports:  # Polling after every report would add to the measured latency.
                 self._check_exits()
         return self._reports.popleft()
 
     def _check_exits(self) -> None:
         failed = [
-            (code, name) for name in self._children.named if (code := self._children.ended(name))
+            (code, name)
+            for name in self._children.by_name
+            if (code := self._children.exit_code(name))
         ]
         if failed:
             # A board that exits with PEER_LOST only follows the one that caused the failure.
@@ -146,9 +148,9 @@ class Electors:
             raise RunFailedError(ExitCode.PEER_LOST if code < 0 else code, line)
 
 
-def _together(number: int, reports: Sequence[BoardReport]) -> Epoch:
+def _combine_reports(number: int, reports: Sequence[BoardReport]) -> Epoch:
     """Combine the reports of all boards into the result of an epoch."""
-    largest = max(report.own for report in reports)
+    largest = max(report.candidate for report in reports)
     agreed = all(report.best == largest for report in reports)
     learned_ns = max(report.learned_ns for report in reports)
     begun_ns = min(report.begun_ns for report in reports)

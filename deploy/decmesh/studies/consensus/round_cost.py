@@ -27,7 +27,7 @@ def message_bytes(*, compact: bool, downward: bool, payload: int = 0) -> int:
 def arc_bytes(topology: Topology, *, compact: bool, payload: int = 0) -> list[int]:
     """Return the size of a message on each arc."""
     table = arc_table(topology)
-    downward = (table.listeners < table.speakers).tolist()
+    downward = (table.receivers < table.senders).tolist()
     return [message_bytes(compact=compact, downward=down, payload=payload) for down in downward]
 
 

@@ -36,15 +36,15 @@ class RuleNetwork:
 
     def __init__(self, case: ConsensusCase) -> None:
         self._case, table = case, arc_table(case.topology)
-        self._table, self._roots = table, link_roots(case.seed, table.speakers, table.listeners)
-        ends = list(zip(table.speakers.tolist(), table.listeners.tolist(), strict=True))
+        self._table, self._roots = table, link_roots(case.seed, table.senders, table.receivers)
+        ends = list(zip(table.senders.tolist(), table.receivers.tolist(), strict=True))
         senders: list[list[int]] = [[] for _ in range(case.boards)]
         self._arcs = []
         """Sender, receiver and the receiver's link index, in the order of the arc table."""
         for sender, receiver in ends:
             self._arcs.append((sender, receiver, len(senders[receiver])))
             senders[receiver].append(sender)
-        self._rosters = [self._roster(present) for present in table.there.tolist()]
+        self._rosters = [self._roster(present) for present in table.present.tolist()]
         self._elections = [
             self._election(board, neighbours) for board, neighbours in enumerate(senders)
         ]
@@ -106,7 +106,7 @@ class RuleNetwork:
         compact, delivered = case.variant.compact, arrives.tolist()
         for arc in np.flatnonzero(present).tolist():
             sender, receiver, link = self._arcs[arc]
-            gossip = self._elections[sender].said
+            gossip = self._elections[sender].sent
             if not gossip.silent:
                 payload = len(gossip.payload)
                 sizes.append(

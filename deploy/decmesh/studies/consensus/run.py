@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from decmesh.studies.consensus.arc_file import INFERRED, GraphFileOptions, read_arcs
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
-from decmesh.studies.consensus.diameter import rounds_needed, rounds_to_watch
+from decmesh.studies.consensus.diameter import rounds_needed, rounds_to_observe
 from decmesh.studies.consensus.graphs import GRAPHS, Topology, arc_table
 from decmesh.studies.consensus.network import BatchResult
 from decmesh.studies.consensus.round_cost import arc_bytes, round_ticks
@@ -137,7 +137,7 @@ def by_case(
     return {case: sorted(case_epochs) for case, case_epochs in epochs.items() if case_epochs}
 
 
-def spread(values: Iterable[float | None]) -> Quantiles:
+def quantiles_of(values: Iterable[float | None]) -> Quantiles:
     """Return nearest-rank percentiles. None counts as larger than any number."""
     ordered = sorted(values, key=lambda value: (value is None, value))
     if not ordered:
@@ -147,7 +147,7 @@ def spread(values: Iterable[float | None]) -> Quantiles:
 
 def write_csv(summaries: Sequence[ConsensusRow], path: Path) -> None:
     """Write one line per case. Raises OSError."""
-    write_csv_records([_flat(row) for row in summaries], path)
+    write_csv_records([_flatten(row) for row in summaries], path)
 
 
 def _topologies(
@@ -177,7 +177,7 @@ def _case(
         raise ValueError(f"--loss {loss:g} is out of range; use 0 to {LOSS_MAX:g}")
     hops = rounds_needed(topology)
     rounds = rounds or hops
-    observed = max(rounds, rounds_to_watch(topology, loss))
+    observed = max(rounds, rounds_to_observe(topology, loss))
     check_tick_range(epochs, observed)
     return ConsensusCase(topology, loss, rounds, epochs, seed, hops, observed)
 
@@ -194,7 +194,7 @@ def check_tick_range(epochs: int, observed: int) -> None:
 def agreed_rounds(row: ConsensusRow) -> Quantiles:
     """Return the rounds to agreement over the epochs that reached it."""
     counts = {int(rounds): n for rounds, n in row.rounds_to_agreement.items() if rounds != NEVER}
-    return spread(Counter(counts).elements())
+    return quantiles_of(Counter(counts).elements())
 
 
 def observed_beyond_r(summaries: Iterable[ConsensusRow]) -> bool:
@@ -212,7 +212,9 @@ def _with_costs(case: ConsensusCase, epochs: Sequence[Epoch]) -> Sequence[Epoch]
     if not case.vectorised:
         return epochs
     all_sizes = arc_bytes(case.topology, compact=case.variant.compact)
-    sizes = [[*compress(all_sizes, present)] for present in arc_table(case.topology).there.tolist()]
+    sizes = [
+        [*compress(all_sizes, present)] for present in arc_table(case.topology).present.tolist()
+    ]
     durations = [round_ticks(case.variant, case.topology, round_sizes, 0) for round_sizes in sizes]
     last = max(case.rounds, *(epoch.agreed_round or 0 for epoch in epochs))
     ends = [0, *accumulate(islice(cycle(durations), last))]
@@ -237,32 +239,32 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
     return ConsensusRow(
         case.network,
         case.boards,
-        len(arcs.speakers),
+        len(arcs.senders),
         case.diameter,
         case.loss,
         case.rounds,
         case.seed,
         len(epochs),
-        spread(agreed),
+        quantiles_of(agreed),
         sum(n is not None and n <= case.lossless_rounds for n in agreed) / len(epochs),
         sum(n is not None and n <= case.rounds for n in agreed) / len(epochs),
         enabled[0],
         enabled[1],
         enabled[2],
-        spread([epoch.wall_ms for epoch in epochs if epoch.wall_ms is not None]),
+        quantiles_of([epoch.wall_ms for epoch in epochs if epoch.wall_ms is not None]),
         case.air and case.air.weakest / FULL,
         case.air and case.air.noise / FULL,
-        len({frozenset(arc) for arc in zip(arcs.speakers, arcs.listeners, strict=True)}),
+        len({frozenset(arc) for arc in zip(arcs.senders, arcs.receivers, strict=True)}),
         {**by_round, NEVER: counted[None]},
         variant.protocol.label,
         variant.bus.label if variant.bus else None,
         variant.ms(variant.delay_ticks),
         variant.ms(1),
         "compact" if variant.compact else "full",
-        spread(
+        quantiles_of(
             variant.ms(epoch.agreed_ticks) for epoch in epochs if epoch.agreed_ticks is not None
         ),
-        spread(variant.ms(epoch.decided_ticks or 0) for epoch in epochs),
+        quantiles_of(variant.ms(epoch.decided_ticks or 0) for epoch in epochs),
         fmean(epoch.messages or 0 for epoch in epochs),
         None if case.air else fmean(epoch.bytes or 0 for epoch in epochs),
         case.watched_rounds,
@@ -271,7 +273,7 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
     )
 
 
-def _flat(row: ConsensusRow) -> dict[str, object]:
+def _flatten(row: ConsensusRow) -> dict[str, object]:
     """Flatten a row for CSV: one column per percentile, and no histogram."""
     flat: dict[str, object] = {}
     for name, value in row._asdict().items():

@@ -36,7 +36,7 @@ def rounds_table(rows: Sequence[ConsensusRow]) -> Table:
     )
     for above, row in _sections(table, rows):
         table.add_row(
-            *_case(row, above),
+            *_case_cells(row, above),
             *map(_rounds, row.agreement_rounds),
             *(
                 f"{100.0 * fraction:.1f}"
@@ -58,7 +58,7 @@ def latency_table(rows: Sequence[ConsensusRow]) -> Table:
     columns = (*_CASE, *covers, "p50", "p99", "max", "decision", "messages", "bytes")
     table = _table(_title("Consensus latency: simulated time to agreement (ms)", rows), columns)
     for above, row in _sections(table, rows):
-        table.add_row(*_case(row, above), *[_coverage(row)] * len(covers), *_costs(row))
+        table.add_row(*_case_cells(row, above), *[_coverage(row)] * len(covers), *_costs(row))
     return table
 
 
@@ -149,7 +149,7 @@ def wall_table(rows: Sequence[ConsensusRow]) -> Table:
     table = _table(_title("Consensus latency: wall time to agreement (ms)", rows), columns)
     for above, row in _sections(table, rows):
         covers = f"{row.timed_epochs:,}/{row.epochs:,}"
-        table.add_row(*_case(row, above), covers, *map(_ms, row.wall_ms))
+        table.add_row(*_case_cells(row, above), covers, *map(_ms, row.wall_ms))
     return table
 
 
@@ -196,8 +196,8 @@ def theory_table(comparisons: Iterable[TheoryComparison]) -> Table:
             f"{row.loss:.0%}" if row.loss != last else "",
             row.place,
             f"{row.epochs:,}",
-            *_shares(row.several_enabled),
-            *_shares(row.agreed),
+            *_percentages(row.several_enabled),
+            *_percentages(row.agreed),
             f"{row.mean_rounds.measured:.3f}",
             f"{row.mean_rounds.theory:.3f}",
         )
@@ -229,7 +229,7 @@ def _sections(
         above = row
 
 
-def _case(row: ConsensusRow, above: ConsensusRow | None) -> Iterator[str]:
+def _case_cells(row: ConsensusRow, above: ConsensusRow | None) -> Iterator[str]:
     """Yield the cells that identify a case, blank where they repeat the row above."""
     same_boards = above is not None and above.boards == row.boards
     yield "" if above is not None else row.graph
@@ -247,5 +247,5 @@ def _ms(value: float | None) -> str:
     return NEVER if value is None else f"{value:.2f}"
 
 
-def _shares(pair: MeasuredAndExpected) -> tuple[str, str]:
+def _percentages(pair: MeasuredAndExpected) -> tuple[str, str]:
     return f"{pair.measured:.1%}", f"{pair.theory:.1%}"

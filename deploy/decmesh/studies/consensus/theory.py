@@ -66,7 +66,7 @@ def mean_rounds(loss: float, *, at_end: bool) -> float:
     return 2.0 / p_delivery if at_end else 2.0 / p_delivery - 1.0 / (1.0 - loss * loss)
 
 
-def applies(case: ConsensusCase) -> bool:
+def theory_applies(case: ConsensusCase) -> bool:
     """Return whether the closed forms apply to a case."""
     return (
         case.air is None
@@ -79,14 +79,14 @@ def applies(case: ConsensusCase) -> bool:
     )
 
 
-def beside(case: ConsensusCase, epochs: Iterable[Epoch]) -> Iterator[TheoryComparison]:
+def compare_with_theory(case: ConsensusCase, epochs: Iterable[Epoch]) -> Iterator[TheoryComparison]:
     """Yield measurement and theory for each placement that occurred."""
     by_place: dict[str, list[Epoch]] = {place: [] for place in PLACES}
     for epoch in epochs:
         by_place[_place(case, epoch.number)].append(epoch)
     for place, place_epochs in by_place.items():
         if place_epochs:
-            yield _beside(case.loss, place, place_epochs)
+            yield _compare_place(case.loss, place, place_epochs)
 
 
 def _place(case: ConsensusCase, number: int) -> str:
@@ -99,7 +99,7 @@ def _place(case: ConsensusCase, number: int) -> str:
     return PLACES[2] if largest[1] == 1 else PLACES[1]
 
 
-def _beside(loss: float, place: str, epochs: Sequence[Epoch]) -> TheoryComparison:
+def _compare_place(loss: float, place: str, epochs: Sequence[Epoch]) -> TheoryComparison:
     at_end = place != PLACES[2]
     rounds = [epoch.agreed_round for epoch in epochs if epoch.agreed_round is not None]
     deviation = sqrt(_variance(loss, at_end=at_end))
@@ -107,10 +107,10 @@ def _beside(loss: float, place: str, epochs: Sequence[Epoch]) -> TheoryCompariso
         loss,
         place,
         len(epochs),
-        _share(
+        _proportion(
             [epoch.enabled > 1 for epoch in epochs], several_enabled(loss, ends=place == PLACES[0])
         ),
-        _share(
+        _proportion(
             [epoch.agreed_round in (1, R) for epoch in epochs],
             agreed_within(R, loss, at_end=at_end),
         ),
@@ -122,7 +122,7 @@ def _beside(loss: float, place: str, epochs: Sequence[Epoch]) -> TheoryCompariso
     )
 
 
-def _share(outcomes: Sequence[bool], theory: float) -> MeasuredAndExpected:
+def _proportion(outcomes: Sequence[bool], theory: float) -> MeasuredAndExpected:
     margin = Z_95 * sqrt(theory * (1.0 - theory) / len(outcomes))
     return MeasuredAndExpected(sum(outcomes) / len(outcomes), theory, margin)
 

@@ -13,7 +13,7 @@ from pydantic import ValidationError
 from decmesh.scenario.bus_table import BusTable, resolve_bus
 from decmesh.scenario.protocols import RuleFactory, rule_factory
 from decmesh.scenario.settings import hint, value_of
-from decmesh.scenario.validation_errors import complaints_of
+from decmesh.scenario.validation_errors import error_lines
 from module_agent.firmware.config import Source
 from protocol.process.durations import duration_s
 from protocol.robot.bus import DEFAULTS, BusSettings, bus_conflicts
@@ -150,7 +150,7 @@ def _bus(label: str, tick_ns: int) -> BusChoice:
     try:
         settings = resolve_bus(BusTable.model_validate({"kind": kind, **changes}))
     except ValidationError as error:
-        raise ValueError(f"--bus {label:.80}: {next(complaints_of(error, BusTable))}") from error
+        raise ValueError(f"--bus {label:.80}: {next(error_lines(error, BusTable))}") from error
     assert settings is not None
     if conflict := next(bus_conflicts(settings, tick_ns / 1e9), None):
         raise ValueError(f"--bus {label:.80}: {conflict}")

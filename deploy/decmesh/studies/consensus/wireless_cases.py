@@ -14,11 +14,11 @@ from decmesh.studies.consensus.run import grid
 from module_agent.firmware.superposition import BOARDS_MAX, FULL, Air
 
 ALL = "all"
-PATIENCE = 20
+OBSERVED_ROUNDS_PER_BOARD = 20
 """Slot pairs to observe per board; several times the largest number measured."""
 
 
-def air(weakest: float, noise: float) -> Air:
+def wireless_channel(weakest: float, noise: float) -> Air:
     """Build a channel from its weakest gain and noise, as fractions of full strength.
 
     Raises ValueError.
@@ -36,7 +36,7 @@ def air(weakest: float, noise: float) -> Air:
     return Air(max(1, int(weakest * FULL)), int(noise * FULL))
 
 
-def reaches(text: str) -> list[int]:
+def parse_ranges(text: str) -> list[int]:
     """Parse wireless ranges such as `1,5,all`, in joints on each side. Raises ValueError."""
     items = dict.fromkeys(text.replace(" ", "").split(","))
     if not all(item == ALL or item.isdecimal() for item in items):
@@ -49,7 +49,7 @@ def reaches(text: str) -> list[int]:
     return ranges
 
 
-def air_grid(
+def wireless_grid(
     channel: Air,
     ranges: Sequence[int],
     *,
@@ -67,14 +67,18 @@ def air_grid(
     wired = grid(
         boards=boards, graphs=["line"], losses=losses, rounds=rounds, epochs=epochs, seed=seed
     )
-    return wired + [_over_air(case, channel, reach) for reach, case in product(ranges, wired)]
+    return wired + [_wireless_case(case, channel, reach) for reach, case in product(ranges, wired)]
 
 
-def _over_air(wired: ConsensusCase, channel: Air, reach: int) -> ConsensusCase:
+def _wireless_case(wired: ConsensusCase, channel: Air, reach: int) -> ConsensusCase:
     """Return the wireless case with the same boards, urgencies and loss as a wired one."""
     line = Topology("line", wired.boards, wired.seed, reach=reach)
     # With noise, no board ever has the exact maximum, so observing beyond R is pointless.
-    observed = 0 if channel.noise else int(PATIENCE * (wired.boards + 2) / (1.0 - wired.loss))
+    observed = (
+        0
+        if channel.noise
+        else int(OBSERVED_ROUNDS_PER_BOARD * (wired.boards + 2) / (1.0 - wired.loss))
+    )
     return wired._replace(
         topology=line,
         diameter=rounds_needed(line),

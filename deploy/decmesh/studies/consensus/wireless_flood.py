@@ -43,31 +43,31 @@ class WirelessFlood:
         """The number of completed slot pairs."""
         self.first_ticks = np.arange(epochs.start, epochs.stop) * period_ticks
         boards = np.arange(table.boards)
-        self._ears = link_roots(seed, boards, boards)
-        self._links = link_roots(seed, table.speakers, table.listeners)
-        urgencies = np.concatenate([uniform(self._ears, epoch, 0) for epoch in epochs])
-        self.own = (urgencies * LEVELS_PER_RAD).astype(np.int64) * (BOARDS_MAX + 1)
-        self.own += np.tile(boards, len(epochs)) + 1
-        self.known = self.own.copy()
-        self.authorised = np.ones(len(self.own), dtype=np.bool_)
+        self._board_roots = link_roots(seed, boards, boards)
+        self._link_roots = link_roots(seed, table.senders, table.receivers)
+        urgencies = np.concatenate([uniform(self._board_roots, epoch, 0) for epoch in epochs])
+        self.initial = (urgencies * LEVELS_PER_RAD).astype(np.int64) * (BOARDS_MAX + 1)
+        self.initial += np.tile(boards, len(epochs)) + 1
+        self.best = self.initial.copy()
+        self.authorised = np.ones(len(self.initial), dtype=np.bool_)
         self.broadcasts = np.zeros(len(epochs), dtype=np.int64)
         """Transmissions so far, in each epoch."""
 
     @property
-    def knowing(self) -> Integers:
+    def informed(self) -> Integers:
         """The number of boards that have the maximum, in each epoch."""
-        best = self.known.reshape(-1, self.table.boards)
-        largest = self.own.reshape(best.shape).max(axis=1, keepdims=True)
+        best = self.best.reshape(-1, self.table.boards)
+        largest = self.initial.reshape(best.shape).max(axis=1, keepdims=True)
         count: Integers = (best == largest).sum(axis=1)
         return count
 
     @property
     def enabled(self) -> Integers:
         """The number of boards in each epoch that have received no value larger than their own."""
-        count: Integers = (self.known == self.own).reshape(-1, self.table.boards).sum(axis=1)
+        count: Integers = (self.best == self.initial).reshape(-1, self.table.boards).sum(axis=1)
         return count
 
-    def play(self) -> None:
+    def step(self) -> None:
         """Run one pair of slots: authorised boards transmit, and all boards receive the sums."""
         self.round += 1
         self.broadcasts += self.authorised.reshape(-1, self.table.boards).sum(axis=1)
@@ -76,23 +76,23 @@ class WirelessFlood:
         detected = ones > noise
         received = -((noise * NOISE_LEVEL - levels) // np.where(detected, ones + noise, 1))
         received[~detected] = 0
-        self.authorised = received <= self.known
-        np.maximum(self.known, received, out=self.known)
+        self.authorised = received <= self.best
+        np.maximum(self.best, received, out=self.best)
 
     def _sums(self) -> tuple[Integers, Integers]:
         """Return the superposed signals of both slots at every receiver."""
-        arcs, places = self.table.said_by(np.flatnonzero(self.authorised))
+        arcs, places = self.table.outgoing(np.flatnonzero(self.authorised))
         ticks = self.first_ticks + self.round - 1
         sent_ticks = ticks[places // self.table.boards]
         if self.loss > 0.0:
-            delivered = uniform(self._links[arcs], sent_ticks, LOSS) >= self.loss
+            delivered = uniform(self._link_roots[arcs], sent_ticks, LOSS) >= self.loss
             arcs, places, sent_ticks = arcs[delivered], places[delivered], sent_ticks[delivered]
         weakest = self.air.weakest
-        bits = draws(self._links[arcs], sent_ticks, FADING)
+        bits = draws(self._link_roots[arcs], sent_ticks, FADING)
         strengths = weakest + (bits % np.uint64(FULL + 1 - weakest)).astype(np.int64)
-        levels, ones = np.zeros_like(self.known), np.zeros_like(self.known)
-        receivers = self.table.heard_at(arcs, places)
-        np.add.at(levels, receivers, strengths * self.known[places])
+        levels, ones = np.zeros_like(self.best), np.zeros_like(self.best)
+        receivers = self.table.receiver_places(arcs, places)
+        np.add.at(levels, receivers, strengths * self.best[places])
         np.add.at(ones, receivers, strengths)
         if self.air.noise:
             levels += self._noise(ticks, LEVEL_NOISE) * NOISE_LEVEL
@@ -100,7 +100,7 @@ class WirelessFlood:
         return levels, ones
 
     def _noise(self, ticks: Integers, purpose: int) -> Integers:
-        roots = np.tile(self._ears, len(ticks))
+        roots = np.tile(self._board_roots, len(ticks))
         bits = draws(roots, np.repeat(ticks, self.table.boards), purpose)
         span = np.uint64(2 * self.air.noise + 1)
         return (bits % span).astype(np.int64) - self.air.noise

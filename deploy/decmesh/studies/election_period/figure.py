@@ -15,10 +15,10 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullFormatter, NullLocator
 
-from decmesh.plots.drawing import INK, PALE, series_look
+from decmesh.plots.drawing import INK, PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend, legend_entries
-from decmesh.plots.text_size import legend_columns, rows_of
+from decmesh.plots.text_size import legend_columns, legend_rows
 from decmesh.studies.election_period.run import PERIOD, variables
 from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.run import Row
@@ -27,7 +27,7 @@ from plant_server.session.record import COMPLETE
 HEIGHT_IN, BOTTOM, TOP = 4.0, 0.095, 0.875
 """The height with a one-row legend, and the lower and upper edge of the panels as fractions of it.
 """
-KEY_ROW_IN = 0.14
+LEGEND_ROW_IN = 0.14
 INDICES = (
     ("A", "Overshoot (°)", "overshoot_deg", False),
     ("B", "Rise time to the reference (s)", "rise_s", True),
@@ -35,8 +35,8 @@ INDICES = (
 )
 """Letter, title, summary key, and whether the scale is logarithmic."""
 ENERGIES = {"positive": "energy_j", "absolute": "energy_absolute_j", "|net|": "energy_net_j"}
-WITHOUT: dict[str, Any] = {"linewidth": 0.8, "linestyle": (0, (5, 3)), "zorder": 1}
-HAPPENED = 0.82
+BASELINE_STYLE: dict[str, Any] = {"linewidth": 0.8, "linestyle": (0, (5, 3)), "zorder": 1}
+DATA_FRACTION = 0.82
 """Fraction of a panel's height below the band of "never" markers."""
 ROW = 0.055
 LOG_LOW_S = 0.03
@@ -49,7 +49,7 @@ class Line(NamedTuple):
     label: str
     order: int
     """The index of the colour, line style and marker."""
-    reading: Callable[[Row], float | None]
+    value_of: Callable[[Row], float | None]
 
 
 def te_figure(rows: Sequence[Row], default_s: float, stem: Path) -> list[Path]:
@@ -80,22 +80,22 @@ def te_drawing(rows: Sequence[Row], default_s: float) -> Figure:
     add_legend(panels[3], loc="best", ncols=3, columnspacing=1.2)
     for axes in panels:
         _period_axis(axes, rows, default_s)
-    _key(figure, panels[0], default_s)
+    _draw_legend(figure, panels[0], default_s)
     return figure
 
 
 def draw(axes: Axes, lines: Sequence[Line], rows: Sequence[Row], *, log: bool) -> None:
     """Draw lines over T_e, and their values without elections as dashed lines."""
     completed = [row for row in rows if row["ending"] == COMPLETE]
-    values = [line.reading(row) for line in lines for row in completed]
+    values = [line.value_of(row) for line in lines for row in completed]
     _scale(axes, [value for value in values if value is not None], log=log, never=None in values)
     for order, line in enumerate(lines):
-        line_style = _look(line.order)
+        line_style = _line_style(line.order)
         for row in completed:
-            value = line.reading(row)
+            value = line.value_of(row)
             if PERIOD not in row and value is not None:
-                axes.axhline(value, color=line_style["color"], **WITHOUT)
-        by_period = {row[PERIOD]: line.reading(row) for row in completed if PERIOD in row}
+                axes.axhline(value, color=line_style["color"], **BASELINE_STYLE)
+        by_period = {row[PERIOD]: line.value_of(row) for row in completed if PERIOD in row}
         ys = [nan if value is None else value for value in by_period.values()]
         axes.plot(list(by_period), ys, label=line.label, **line_style)
         never = [period_s for period_s, value in by_period.items() if value is None]
@@ -115,7 +115,7 @@ def draw(axes: Axes, lines: Sequence[Line], rows: Sequence[Row], *, log: bool) -
 
 def _scale(axes: Axes, values: Sequence[float], *, log: bool, never: bool) -> None:
     """Fit the vertical axis to the values and, with `never`, to the band of markers above them."""
-    top, fraction = max(values, default=1.0), HAPPENED if never else 0.95
+    top, fraction = max(values, default=1.0), DATA_FRACTION if never else 0.95
     if log:
         low = min([LOG_LOW_S, *values])
         axes.set_yscale("log")
@@ -128,7 +128,7 @@ def _scale(axes: Axes, values: Sequence[float], *, log: bool, never: bool) -> No
         axes.set_yticks([tick for tick in ticks if 0.0 <= tick <= top])
         axes.set_ylim(-0.04 * top, top / fraction)
     if never:
-        height = (1.0 + HAPPENED) / 2.0
+        height = (1.0 + DATA_FRACTION) / 2.0
         axes.text(-0.01, height, "never", transform=axes.transAxes, ha="right", va="center")
 
 
@@ -140,9 +140,9 @@ def _energy(key: str) -> Callable[[Row], float | None]:
     return lambda row: abs(row[key])
 
 
-def _look(order: int) -> dict[str, Any]:
+def _line_style(order: int) -> dict[str, Any]:
     sizes = {"linewidth": 0.9, "markersize": 2.8, "markeredgewidth": 0.7}
-    return {**series_look(order), **sizes}
+    return {**series_style(order), **sizes}
 
 
 def _period_axis(axes: Axes, rows: Sequence[Row], default_s: float) -> None:
@@ -160,19 +160,19 @@ def _period_axis(axes: Axes, rows: Sequence[Row], default_s: float) -> None:
         axes.set_xlabel("Election period Tₑ (s)")
 
 
-def _key(figure: Figure, axes: Axes, default_s: float) -> None:
+def _draw_legend(figure: Figure, axes: Axes, default_s: float) -> None:
     """Draw one legend for all panels, above them."""
     handles, labels = legend_entries(axes)
     grey: dict[str, Any] = {"color": INK, "linestyle": "none", "markersize": 3.4}
     marks = {
-        "without elections": Line2D([], [], color=INK, **WITHOUT),
+        "without elections": Line2D([], [], color=INK, **BASELINE_STYLE),
         f"Tₑ = {default_s:g} s": Line2D([], [], color=PALE, linewidth=0.8),
         "never": Line2D([], [], **grey, marker="o", markerfacecolor="white"),
         "fell": Line2D([], [], **grey, marker="x"),
     }
     all_labels = [*labels, *marks]
     columns = legend_columns(all_labels, STYLE["legend.fontsize"], 0.9 * WIDTH_IN)
-    extra_in = KEY_ROW_IN * (rows_of(all_labels, columns) - 1)
+    extra_in = LEGEND_ROW_IN * (legend_rows(all_labels, columns) - 1)
     figure.set_size_inches(WIDTH_IN, HEIGHT_IN + extra_in)
     figure.subplots_adjust(
         bottom=BOTTOM * HEIGHT_IN / (HEIGHT_IN + extra_in),

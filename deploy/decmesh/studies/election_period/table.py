@@ -9,7 +9,7 @@ from decmesh.studies.study.run import Row
 from decmesh.studies.tables import titled_table
 from plant_server.session.record import COMPLETE
 
-WITHOUT = "none"
+NO_ELECTIONS = "none"
 """The T_e cell of the run without elections."""
 _INDICES = {
     "overshoot_deg": ("over\n°", 2),
@@ -34,7 +34,7 @@ def te_table(rows: Sequence[Row]) -> Table:
 
 def _cells(row: Row, names: Sequence[str]) -> Iterator[str]:
     fell = row["ending"] != COMPLETE
-    yield f"{row[PERIOD]:g}" if PERIOD in row else WITHOUT
+    yield f"{row[PERIOD]:g}" if PERIOD in row else NO_ELECTIONS
     for name in names:
         for key, (_, decimals) in _INDICES.items():
             value = None if fell else row[f"{name}_{key}"]

@@ -22,8 +22,8 @@ from protocol.arithmetic.functions import LIBM
 from protocol.robot.hardware import ServoGains
 from protocol.robot.scenario import Controls, Scenario
 
-ON_ARRAYS = replace(LIBM, sin=np.sin, cos=np.cos)
-LOST_RAD = 6.0
+ARRAY_ARITHMETIC = replace(LIBM, sin=np.sin, cos=np.cos)
+FALLEN_RAD = 6.0
 """A body with a joint angle beyond this has fallen. It is frozen and is no longer a candidate."""
 
 
@@ -61,7 +61,7 @@ class Sample(NamedTuple):
 def simulate(scenario: Scenario, bodies: Bodies, *, samples: int) -> BatchMotion:
     """Simulate the scenario with each body's parameters, for `samples` samples of 10 ms."""
     boards = Boards(scenario, bodies)
-    plant = Chain([board.link for board in scenario.boards], arithmetic=ON_ARRAYS)
+    plant = Chain([board.link for board in scenario.boards], arithmetic=ARRAY_ARITHMETIC)
     tick_s = scenario.run.tick_s
     per_sample = round(0.01 / tick_s)
     angles = np.diff(bodies.initial_rad, axis=0, prepend=0.0)
@@ -71,8 +71,8 @@ def simulate(scenario: Scenario, bodies: Bodies, *, samples: int) -> BatchMotion
     with np.errstate(over="ignore", invalid="ignore"):
         for tick in range((samples - 1) * per_sample + 1):
             if tick % per_sample == 0:
-                fallen = ~(np.abs(angles).max(axis=0) < LOST_RAD)
-                angles[:, fallen], rates[:, fallen] = LOST_RAD, 0.0
+                fallen = ~(np.abs(angles).max(axis=0) < FALLEN_RAD)
+                angles[:, fallen], rates[:, fallen] = FALLEN_RAD, 0.0
                 sampled.append(np.cumsum(angles, axis=0))
             torques_nm = boards.torques_nm(tick, Sample(angles, rates))
             stepped = plant.free_step(list(angles), list(rates), list(torques_nm), tick_s)
@@ -100,7 +100,7 @@ class Boards:
         self.g_servo = _column([servo.g_servo for servo in servos])
         self.limit_nm = _column([servo.torque_limit_nm for servo in servos])
         self.reference_rad = _column([board.reference_rad for board in boards])
-        self.line: list[Sample] = []
+        self.delay_line: list[Sample] = []
         """Samples from one lumped delay ago until now. Initially, the starting posture is used."""
         self.enabled = np.ones(shape, dtype=np.bool_)
         self.urgency = np.zeros(shape)
@@ -111,8 +111,8 @@ class Boards:
 
     def torques_nm(self, tick: int, now: Sample) -> Floats:
         """Step every board by one tick and return the joint torques, (joints, C)."""
-        self.line = [*self.line, now][-1 - self.delay_ticks :]
-        delayed = self.line[0]
+        self.delay_line = [*self.delay_line, now][-1 - self.delay_ticks :]
+        delayed = self.delay_line[0]
         segment_rad, segment_rad_s = (
             np.cumsum(delayed.joint_rad, axis=0),
             np.cumsum(delayed.joint_rad_s, axis=0),

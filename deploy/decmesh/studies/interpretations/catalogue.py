@@ -72,7 +72,7 @@ class Range(NamedTuple):
             return self.on_grid(self.low * (self.high / self.low) ** fraction)
         return self.on_grid(self.low + (self.high - self.low) * fraction)
 
-    def share(self, value: float) -> float:
+    def fraction(self, value: float) -> float:
         """Return the position of a value as a fraction of the range, clipped to 0 to 1."""
         if self.high == self.low:
             return 0.0
@@ -98,7 +98,7 @@ class Ranges(NamedTuple):
     ki_per_s: Range
 
 
-class TextReading(NamedTuple):
+class Interpretation(NamedTuple):
     """One interpretation of the paper."""
 
     name: str
@@ -112,10 +112,10 @@ class TextReading(NamedTuple):
         shank = SHANK.on_grid(shank_deg(sway, knee_deg, trunk_deg))
         return Values(shank, knee_deg, trunk_deg, *others)
 
-    def place(self, values: Values) -> list[float]:
+    def position(self, values: Values) -> list[float]:
         """Return the position of values as a fraction of each range, clipped to 0 to 1."""
         coordinates = values._replace(shank_deg=sway_deg(values))
-        return list(map(Range.share, self.ranges, coordinates))
+        return list(map(Range.fraction, self.ranges, coordinates))
 
 
 SWAY = Range(-3.0, 3.0, 0.01)
@@ -126,7 +126,7 @@ PERIOD = Range(0.01, 1.0, 0.001, logarithmic=True)
 GRAVITY_WEIGHT, INTEGRAL = Range(0.0, 1.5, 0.01), Range(0.0, 1.0, 0.01)
 NO_INTEGRAL = Range(0.0, 0.0, 0.01)
 
-KNOWN = (
+INITIAL_GUESSES = (
     Values(-4.0, -4.0, 33.0, 0.1, 0.8, 0.2),
     Values(-4.0, -5.0, 36.0, 0.1, 0.8, 0.19),
 )
@@ -153,7 +153,7 @@ def shank_deg(sway_deg: float, knee_deg: float, trunk_deg: float) -> float:
     return sway_deg + degrees(asin(across) - phase(legs))
 
 
-def _of_each_board(key: str) -> tuple[str, ...]:
+def _for_all_boards(key: str) -> tuple[str, ...]:
     return tuple(f"board.{board}.{key}" for board in range(BOARDS))
 
 
@@ -161,28 +161,30 @@ BENT = "bent"
 DEPARTURES = {
     "space": ("election.disabled_holds=link-orientation",),
     "error": (
-        *_of_each_board("servo.derivative=error"),
-        *_of_each_board(f"servo.torque_limit_nm={NO_LIMIT_NM:g}"),
+        *_for_all_boards("servo.derivative=error"),
+        *_for_all_boards(f"servo.torque_limit_nm={NO_LIMIT_NM:g}"),
     ),
-    "empty": _of_each_board("servo.delay_line=empty"),
+    "empty": _for_all_boards("servo.delay_line=empty"),
     BENT: (),
 }
 """The second answer to each question, and the `--set` options that select it."""
 
 
-def readings() -> list[TextReading]:
+def interpretations() -> list[Interpretation]:
     """Return all interpretations by number of departures, then the one without an integral."""
     chosen = [
         pick for size in range(len(DEPARTURES) + 1) for pick in combinations(DEPARTURES, size)
     ]
-    no_integral = TextReading("no-integral", (), _ranges(bent=False)._replace(ki_per_s=NO_INTEGRAL))
-    return [*map(_reading, chosen), no_integral]
+    no_integral = Interpretation(
+        "no-integral", (), _ranges(bent=False)._replace(ki_per_s=NO_INTEGRAL)
+    )
+    return [*map(_interpretation, chosen), no_integral]
 
 
-def _reading(departures: Sequence[str]) -> TextReading:
+def _interpretation(departures: Sequence[str]) -> Interpretation:
     settings = [setting for departure in departures for setting in DEPARTURES[departure]]
     name = "+".join(departures) or EQUATION
-    return TextReading(name, tuple(settings), _ranges(bent=BENT in departures))
+    return Interpretation(name, tuple(settings), _ranges(bent=BENT in departures))
 
 
 def _ranges(*, bent: bool) -> Ranges:

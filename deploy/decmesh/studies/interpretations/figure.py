@@ -16,29 +16,33 @@ from matplotlib.lines import Line2D
 from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
 
 from decmesh.metrics.summary import Summary
-from decmesh.plots.drawing import INK, LINK_COLOURS, PALE
+from decmesh.plots.drawing import INK, PALE, SEGMENT_COLOURS
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.figure_files import save_figure
-from decmesh.studies.interpretations.run import ReadingResult
+from decmesh.studies.interpretations.run import InterpretationResult
 from decmesh.studies.interpretations.score import ENERGIES, FIGURES, SHAPE
 from decmesh.text.table_ii import PAPER
 from plant_server.session.record import COMPLETE
 
 ROW_IN, ABOVE_IN, BELOW_IN = 0.17, 0.5, 0.36
 LEFT, RIGHT, BETWEEN = 0.22, 0.985, 0.09
-ORIGINAL, DISTRIBUTED = LINK_COLOURS[1], LINK_COLOURS[0]
-PARTS = (("Table II", LINK_COLOURS[0]), ("path", LINK_COLOURS[2]), ("energy", LINK_COLOURS[4]))
+ORIGINAL, DISTRIBUTED = SEGMENT_COLOURS[1], SEGMENT_COLOURS[0]
+PARTS = (
+    ("Table II", SEGMENT_COLOURS[0]),
+    ("path", SEGMENT_COLOURS[2]),
+    ("energy", SEGMENT_COLOURS[4]),
+)
 
 
-def readings_figure(results: Sequence[ReadingResult], stem: Path) -> list[Path]:
+def interpretations_figure(results: Sequence[InterpretationResult], stem: Path) -> list[Path]:
     """Draw all panels and return the files written. Raises OSError."""
     with style.context(["default", STYLE]):
-        figure = readings_drawing(results)
+        figure = interpretations_drawing(results)
         return save_figure(figure, stem)
 
 
-def readings_drawing(results: Sequence[ReadingResult]) -> Figure:
+def interpretations_drawing(results: Sequence[InterpretationResult]) -> Figure:
     """Draw all panels. The caller must have activated the plot style."""
     height_in = ABOVE_IN + BELOW_IN + ROW_IN * (len(results) + 1)
     figure = Figure(figsize=(WIDTH_IN, height_in), dpi=DOTS_PER_INCH)
@@ -67,11 +71,11 @@ def readings_drawing(results: Sequence[ReadingResult]) -> Figure:
     met.set_ylim(len(results) - 0.4, -0.6)
     for axes in (met, energy, area):
         axes.tick_params(axis="y", length=0.0)
-    _key(figure)
+    _draw_legend(figure)
     return figure
 
 
-def _draw_met(axes: Axes, results: Sequence[ReadingResult]) -> None:
+def _draw_met(axes: Axes, results: Sequence[InterpretationResult]) -> None:
     """Draw the criteria met as stacked bars, each labelled with its count."""
     for row, result in enumerate(results):
         start = 0
@@ -89,7 +93,7 @@ def _draw_met(axes: Axes, results: Sequence[ReadingResult]) -> None:
 
 
 def _draw_pairs(
-    axes: Axes, results: Sequence[ReadingResult], value_of: Callable[[Summary], float]
+    axes: Axes, results: Sequence[InterpretationResult], value_of: Callable[[Summary], float]
 ) -> None:
     """Draw the values of the original and the distributed controller, joined by a line."""
     for row, result in enumerate(results):
@@ -107,7 +111,7 @@ def _draw_pairs(
     axes.xaxis.set_minor_formatter(NullFormatter())
 
 
-def _key(figure: Figure) -> None:
+def _draw_legend(figure: Figure) -> None:
     """Draw one legend for all panels, above them."""
     handles: dict[str, Line2D] = {
         label: Line2D([], [], color=colour, linestyle="none", marker="s", markersize=4.5)

@@ -18,11 +18,11 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.catalogue import (
     EQUATION,
-    KNOWN,
+    INITIAL_GUESSES,
     SCENARIO,
-    TextReading,
+    Interpretation,
     Values,
-    readings,
+    interpretations,
 )
 from decmesh.studies.interpretations.score import Score, score
 from decmesh.studies.interpretations.search import SearchEffort, search
@@ -32,14 +32,14 @@ from decmesh.tabular.csv_file import write_csv_records
 
 CSV = "readings.csv"
 THOROUGH, QUICK = SearchEffort(192, 10), SearchEffort(64, 4)
-AS_SHIPPED = "paper"
+BUILT_IN = "paper"
 """The row name of the built-in scenario: the interpretation `equation`, without a search."""
 
 
-class ReadingCase(NamedTuple):
+class InterpretationCase(NamedTuple):
     """One interpretation to fit."""
 
-    reading: TextReading
+    interpretation: Interpretation
     effort: SearchEffort | None
     """The size of the search, or None to use the built-in scenario's values."""
     seed: int
@@ -47,10 +47,10 @@ class ReadingCase(NamedTuple):
     @property
     def name(self) -> str:
         """The name of the case's row."""
-        return AS_SHIPPED if self.effort is None else self.reading.name
+        return BUILT_IN if self.effort is None else self.interpretation.name
 
 
-class ReadingResult(NamedTuple):
+class InterpretationResult(NamedTuple):
     """The best fit of an interpretation, with the results of its in-process runs."""
 
     name: str
@@ -63,34 +63,37 @@ class ReadingResult(NamedTuple):
     distributed: Summary
 
 
-def reading_names(*, combined: bool) -> list[str]:
+def interpretation_names(*, combined: bool) -> list[str]:
     """Return the interpretations' names; those with several departures only if `combined`."""
     return [
         interpretation.name
-        for interpretation in readings()
+        for interpretation in interpretations()
         if combined or "+" not in interpretation.name
     ]
 
 
-def cases(names: Sequence[str], effort: SearchEffort, seed: int) -> list[ReadingCase]:
+def cases(names: Sequence[str], effort: SearchEffort, seed: int) -> list[InterpretationCase]:
     """Return the built-in scenario and the named interpretations, or all if none is named.
 
     Raises ValueError with a message for the user.
     """
-    by_name = {interpretation.name: interpretation for interpretation in readings()}
+    by_name = {interpretation.name: interpretation for interpretation in interpretations()}
     unknown = [name for name in names if name not in by_name]
     if unknown:
         raise ValueError(f"unknown interpretation {unknown[0]!r}; choose from {', '.join(by_name)}")
     chosen = [by_name[name] for name in dict.fromkeys(names or by_name)]
-    built_in = ReadingCase(by_name[EQUATION], None, seed)
-    return [built_in, *(ReadingCase(interpretation, effort, seed) for interpretation in chosen)]
+    built_in = InterpretationCase(by_name[EQUATION], None, seed)
+    return [
+        built_in,
+        *(InterpretationCase(interpretation, effort, seed) for interpretation in chosen),
+    ]
 
 
-def measure(case: ReadingCase) -> ReadingResult:
+def measure(case: InterpretationCase) -> InterpretationResult:
     """Fit one interpretation and run both controllers with the fitted values."""
-    interpretation = case.reading
+    interpretation = case.interpretation
     if case.effort is None:
-        values = KNOWN[0]
+        values = INITIAL_GUESSES[0]
     else:
         scenario = load(SCENARIO, list(interpretation.settings))
         values = search(scenario, interpretation, case.effort, case.seed).values
@@ -99,10 +102,10 @@ def measure(case: ReadingCase) -> ReadingResult:
         _run([*settings, f"election.enabled={elects}"]) for elects in ("false", "true")
     )
     fit_score = score(original, distributed)
-    return ReadingResult(case.name, values, settings, fit_score, original, distributed)
+    return InterpretationResult(case.name, values, settings, fit_score, original, distributed)
 
 
-def statuses(result: ReadingResult) -> list[RunStatus]:
+def statuses(result: InterpretationResult) -> list[RunStatus]:
     """Return the status of both runs with the fitted values."""
     return [
         RunStatus(
@@ -113,12 +116,12 @@ def statuses(result: ReadingResult) -> list[RunStatus]:
     ]
 
 
-def best(results: Sequence[ReadingResult]) -> ReadingResult:
+def best(results: Sequence[InterpretationResult]) -> InterpretationResult:
     """Return the result that meets the most criteria; a tie goes to the lower cost."""
     return max(results, key=lambda result: result.score.rank)
 
 
-def facts(result: ReadingResult) -> dict[str, Any]:
+def facts(result: InterpretationResult) -> dict[str, Any]:
     """Return the `--json` entry of an interpretation."""
     shank_deg, thigh_deg, trunk_deg = result.values.posture_deg
     return {
@@ -135,9 +138,9 @@ def facts(result: ReadingResult) -> dict[str, Any]:
     }
 
 
-def write_csv(results: Sequence[ReadingResult], path: Path) -> None:
+def write_csv(results: Sequence[InterpretationResult], path: Path) -> None:
     """Write one line per interpretation. Raises OSError."""
-    write_csv_records([_flat(result) for result in results], path)
+    write_csv_records([_csv_row(result) for result in results], path)
 
 
 def _run(settings: list[str]) -> Summary:
@@ -145,7 +148,7 @@ def _run(settings: list[str]) -> Summary:
     return summary(simulated(scenario), mode="twin")
 
 
-def _flat(result: ReadingResult) -> dict[str, Any]:
+def _csv_row(result: InterpretationResult) -> dict[str, Any]:
     """Return a CSV row: `facts`, columns such as `original_TS_overshoot_deg`, and the settings."""
     row = facts(result)
     for run in (result.original, result.distributed):
@@ -161,9 +164,9 @@ def _flat(result: ReadingResult) -> dict[str, Any]:
     return row
 
 
-FITS = Experiment[ReadingCase, ReadingResult](
+FITS = Experiment[InterpretationCase, InterpretationResult](
     task=measure,
-    key=lambda case: journal_key(load(SCENARIO, list(case.reading.settings)), fit=case),
+    key=lambda case: journal_key(load(SCENARIO, list(case.interpretation.settings)), fit=case),
     encode=lambda result: {"fit": result},
-    decode=lambda _case, entry: convert(entry["fit"], ReadingResult),
+    decode=lambda _case, entry: convert(entry["fit"], InterpretationResult),
 )

@@ -23,9 +23,9 @@ FIGURE_KEYS = ("overshoot_deg", "rise_s")
 """
 NO_OVERSHOOT_DEG = 0.05
 FIGURES, SHAPE, ENERGIES = 12, 4, 2
-CLOSE = 0.05
+MET_COST_MAX = 0.05
 """The largest cost of a criterion that is met."""
-FAR = 100.0
+DISTANCE_MAX = 100.0
 """The distance, in margins, at which the cost of a criterion reaches its maximum."""
 
 
@@ -52,7 +52,7 @@ class Score(NamedTuple):
         return self.met, -self.cost
 
 
-LOST = Score(0, 0, 0, 2.0 * (FIGURES + SHAPE + ENERGIES))
+FALLEN_SCORE = Score(0, 0, 0, 2.0 * (FIGURES + SHAPE + ENERGIES))
 """The score of a pair in which a body fell."""
 
 
@@ -60,8 +60,8 @@ def score(original: Summary, distributed: Summary) -> Score:
     """Score the runs of the original and the distributed controller."""
     runs = original, distributed
     if any(run["ending"] != COMPLETE for run in runs):
-        return LOST
-    figures = list(_figures(runs))
+        return FALLEN_SCORE
+    figures = list(_index_distances(runs))
     shape = [
         _ratio(distributed["com_path"][row.key], original["com_path"][row.key]) for row in PATH_ROWS
     ]
@@ -74,7 +74,7 @@ def score(original: Summary, distributed: Summary) -> Score:
     return Score(_count(figures), _count(shape), _count(energies), sum(costs))
 
 
-def _figures(runs: tuple[Summary, Summary]) -> Iterator[float]:
+def _index_distances(runs: tuple[Summary, Summary]) -> Iterator[float]:
     """Yield each index's distance from its published value, in margins. Up to 1 is met."""
     for (name, key), published in PAPER.items():
         if key not in FIGURE_KEYS:
@@ -103,5 +103,5 @@ def _count(distances: list[float]) -> int:
 def _cost(distance: float) -> float:
     """Return a small cost for a criterion that is met, otherwise a cost from 1 to 2."""
     if distance <= 1.0:
-        return CLOSE * distance
-    return 1.0 + min(1.0, log10(distance) / log10(FAR))
+        return MET_COST_MAX * distance
+    return 1.0 + min(1.0, log10(distance) / log10(DISTANCE_MAX))

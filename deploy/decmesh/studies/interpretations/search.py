@@ -14,12 +14,17 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.com_path import CM_PER_M, measured
+from decmesh.metrics.com_path import CM_PER_M, measure_path
 from decmesh.metrics.indices import SAMPLES_PER_S, indices, variables_of
 from decmesh.metrics.summary import Summary
 from decmesh.recording.posture import com_m
-from decmesh.studies.interpretations.batch_simulation import LOST_RAD, BatchMotion, Bodies, simulate
-from decmesh.studies.interpretations.catalogue import KNOWN, TextReading, Values
+from decmesh.studies.interpretations.batch_simulation import (
+    FALLEN_RAD,
+    BatchMotion,
+    Bodies,
+    simulate,
+)
+from decmesh.studies.interpretations.catalogue import INITIAL_GUESSES, Interpretation, Values
 from decmesh.studies.interpretations.score import Score, score
 from decmesh.tabular.columns import Floats
 from plant_server.session.record import COMPLETE, FELL
@@ -27,12 +32,12 @@ from protocol.robot.scenario import Scenario
 
 HORIZON_S = 3.0
 """Simulated time per candidate, by which the body has risen. Only finalists run for longer."""
-WHOLE_S = 10.0
+FINAL_HORIZON_S = 10.0
 FINALISTS = 12
 PARENTS = 16
 STEP_FIRST, STEP_LAST = 0.15, 0.01
 """Standard deviation of a mutation, as a fraction of the value's range."""
-MOVED = 0.5
+MUTATION_RATE = 0.5
 """Fraction of a child's values that are mutated. At least one always is."""
 
 
@@ -44,7 +49,7 @@ class SearchEffort(NamedTuple):
     generations: int
 
 
-class Found(NamedTuple):
+class ScoredValues(NamedTuple):
     """A candidate and its score in the batch simulation."""
 
     values: Values
@@ -52,34 +57,36 @@ class Found(NamedTuple):
 
 
 def search(
-    scenario: Scenario, interpretation: TextReading, effort: SearchEffort, seed: int
-) -> Found:
+    scenario: Scenario, interpretation: Interpretation, effort: SearchEffort, seed: int
+) -> ScoredValues:
     """Fit the values of an interpretation. `scenario` must have that interpretation's settings."""
     random = np.random.default_rng(seed)
     positions = random.uniform(size=(2 * effort.candidates, len(interpretation.ranges)))
-    positions[: len(KNOWN)] = [interpretation.place(values) for values in KNOWN]
-    population = _judged_at(positions, scenario, interpretation)
+    positions[: len(INITIAL_GUESSES)] = [
+        interpretation.position(values) for values in INITIAL_GUESSES
+    ]
+    population = _score_positions(positions, scenario, interpretation)
     for step in np.geomspace(STEP_FIRST, STEP_LAST, effort.generations).tolist():
         parents = np.argsort([candidate.score.cost for candidate in population], kind="stable")[
             :PARENTS
         ]
         children = _children(random, positions[parents], step, effort.candidates)
         positions = np.concatenate([positions[parents], children])
-        population = [population[i] for i in parents] + _judged_at(
+        population = [population[i] for i in parents] + _score_positions(
             children, scenario, interpretation
         )
     closest = sorted(dict.fromkeys(population), key=lambda candidate: candidate.score.cost)[
         :FINALISTS
     ]
     finalists = [candidate.values for candidate in closest]
-    final = map(Found, finalists, scores(scenario, finalists, WHOLE_S))
+    final = map(ScoredValues, finalists, scores(scenario, finalists, FINAL_HORIZON_S))
     return max(final, key=lambda candidate: candidate.score.rank)
 
 
 def _children(random: np.random.Generator, parents: Floats, step: float, children: int) -> Floats:
     """Return the positions of new children. A position beyond a range is reflected at its end."""
     count, values = children, parents.shape[1]
-    mutated = random.uniform(size=(count, values)) < MOVED
+    mutated = random.uniform(size=(count, values)) < MUTATION_RATE
     mutated[np.arange(count), random.integers(0, values, size=count)] = True
     mutations = np.where(mutated, random.normal(scale=step, size=(count, values)), 0.0)
     above = np.abs(parents[random.integers(0, len(parents), size=count)] + mutations)
@@ -87,9 +94,11 @@ def _children(random: np.random.Generator, parents: Floats, step: float, childre
     return within
 
 
-def _judged_at(positions: Floats, scenario: Scenario, interpretation: TextReading) -> list[Found]:
+def _score_positions(
+    positions: Floats, scenario: Scenario, interpretation: Interpretation
+) -> list[ScoredValues]:
     candidates = [interpretation.at(position) for position in positions.tolist()]
-    return list(map(Found, candidates, scores(scenario, candidates, HORIZON_S)))
+    return list(map(ScoredValues, candidates, scores(scenario, candidates, HORIZON_S)))
 
 
 def scores(scenario: Scenario, candidates: Sequence[Values], horizon_s: float) -> Iterator[Score]:
@@ -106,16 +115,18 @@ def scores(scenario: Scenario, candidates: Sequence[Values], horizon_s: float) -
     )
     motion = simulate(scenario, bodies, samples=round(horizon_s * SAMPLES_PER_S))
     for i in range(count):
-        yield score(_judged(scenario, motion, i), _judged(scenario, motion, count + i))
+        yield score(
+            _partial_summary(scenario, motion, i), _partial_summary(scenario, motion, count + i)
+        )
 
 
-def _judged(scenario: Scenario, motion: BatchMotion, body: int) -> Summary:
+def _partial_summary(scenario: Scenario, motion: BatchMotion, body: int) -> Summary:
     """Return the scored parts of a run summary for one body of a batch."""
     orientations_rad = motion.orientations_rad[:, :, body]
     times_s = np.arange(len(orientations_rad)) / SAMPLES_PER_S
-    if np.abs(orientations_rad).max() >= LOST_RAD:
+    if np.abs(orientations_rad).max() >= FALLEN_RAD:
         return {"ending": FELL}
-    path = measured(CM_PER_M * com_m(scenario.boards, orientations_rad))
+    path = measure_path(CM_PER_M * com_m(scenario.boards, orientations_rad))
     return {
         "ending": COMPLETE,
         "indices": {

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from rich.table import Table
 
-from decmesh.studies.interpretations.run import ReadingResult, best
+from decmesh.studies.interpretations.run import InterpretationResult, best
 from decmesh.studies.interpretations.score import ENERGIES, FIGURES, SHAPE
 from decmesh.studies.tables import titled_table
 from plant_server.session.record import COMPLETE
@@ -27,7 +27,7 @@ LEGEND = (
 )
 
 
-def readings_table(results: Sequence[ReadingResult]) -> Table:
+def interpretations_table(results: Sequence[InterpretationResult]) -> Table:
     """Tabulate the fitted values of each interpretation and the criteria that it meets."""
     table = titled_table("Criteria met by each interpretation of the paper")
     table.add_column("interpretation", no_wrap=True)
@@ -39,7 +39,7 @@ def readings_table(results: Sequence[ReadingResult]) -> Table:
     return table
 
 
-def in_words(result: ReadingResult) -> str:
+def describe_best_fit(result: InterpretationResult) -> str:
     """Describe the best fit, and compare its energies with the published ones."""
     return (
         f"Best fit: {result.name} meets {result.score.met} of {FIGURES + SHAPE + ENERGIES} "
@@ -52,7 +52,7 @@ def _energy(run: dict[str, dict[str, float]]) -> str:
     return f"{run['energy_j']['positive']:.1f}"
 
 
-def _cells(result: ReadingResult) -> Iterator[str]:
+def _cells(result: InterpretationResult) -> Iterator[str]:
     values, score = result.values, result.score
     yield result.name
     yield "/".join(f"{angle:g}" for angle in values.posture_deg)

@@ -20,8 +20,8 @@ from protocol.robot.stimuli import Prts, Sines
 
 STATE_S = 0.25
 """Duration of a PRTS state in COMTEST's and Peterka's tilts. Shorter states shift all bands up."""
-LONGEST_S = 1000.0
-WHOLE = 1e-6
+CYCLE_MAX_S = 1000.0
+WHOLE_TOLERANCE = 1e-6
 """Tolerance within which a number of periods counts as whole."""
 
 
@@ -31,7 +31,7 @@ class StimulusCycle(NamedTuple):
     duration_s: float
     repeats: int
     """The number of whole cycles in the stimulus."""
-    after_s: float
+    fade_in_s: float
     """The fade-in time, from the start of the stimulus to its first cycle."""
     bands: Sequence[Band]
     """The harmonics of a cycle, grouped into bands."""
@@ -51,19 +51,25 @@ def cycle_of(stimulus: Prts | Sines, tick_s: float) -> StimulusCycle:
     steady_s = stimulus.length_s - 2.0 * stimulus.fade_s
     harmonics = sorted({round(hz * duration_s) for hz in stimulus.frequencies_hz})
     bands = tuple((harmonic,) for harmonic in harmonics)
-    return StimulusCycle(duration_s, int(steady_s / duration_s + WHOLE), stimulus.fade_s, bands)
+    return StimulusCycle(
+        duration_s, int(steady_s / duration_s + WHOLE_TOLERANCE), stimulus.fade_s, bands
+    )
 
 
 def common_cycle_s(frequencies_hz: Sequence[float], tick_s: float) -> float:
     """Find a duration with a whole number of periods of each frequency. Raises ValueError."""
     first_hz = frequencies_hz[0]
-    for periods in range(ceil(SHORT_CYCLE_S * first_hz - WHOLE), int(LONGEST_S * first_hz) + 1):
+    for periods in range(
+        ceil(SHORT_CYCLE_S * first_hz - WHOLE_TOLERANCE), int(CYCLE_MAX_S * first_hz) + 1
+    ):
         duration_s = periods / first_hz
-        whole = all(abs(hz * duration_s - round(hz * duration_s)) < WHOLE for hz in frequencies_hz)
+        whole = all(
+            abs(hz * duration_s - round(hz * duration_s)) < WHOLE_TOLERANCE for hz in frequencies_hz
+        )
         if whole and whole_ticks(duration_s * 1e3, tick_s * 1e3) is not None:
             return duration_s
     listed = ", ".join(f"{hz:g}" for hz in frequencies_hz)
     raise ValueError(
         f"cannot compute a frequency response: sines of {listed} Hz have no common period within "
-        f"{LONGEST_S:g} s; choose rounder frequencies"
+        f"{CYCLE_MAX_S:g} s; choose rounder frequencies"
     )

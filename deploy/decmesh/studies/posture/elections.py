@@ -15,7 +15,7 @@ import numpy as np
 
 from decmesh.scenario.load import load
 from decmesh.studies.fall_rate import FallRate, fall_rate
-from decmesh.studies.posture.excitation import AskedMotion, settings_of
+from decmesh.studies.posture.excitation import MotionRequest, settings_of
 from decmesh.studies.posture.run import (
     BODY_SWAY,
     DISTRIBUTED,
@@ -81,7 +81,7 @@ def grid(
     cycles: int,
 ) -> list[PostureCase]:
     """Return the original's case, then every T_e with every loss. Raises `ScenarioError`."""
-    common = settings_of(scenario, settings, AskedMotion(cycles))
+    common = settings_of(scenario, settings, MotionRequest(cycles))
     order, first_seed = SettingOrder(scenario, common), load(scenario, common).run.seed
     cases: list[PostureCase] = []
     errors: dict[str, None] = {}
@@ -89,7 +89,7 @@ def grid(
     def add(
         body: str, seed: int, overrides: Point, period_s: float | None = None, loss: float = 0.0
     ) -> None:
-        changes = tuple(order.of(overrides))
+        changes = tuple(order.for_point(overrides))
         try:
             resolved = load(scenario, list(changes))
         except ScenarioError as error:
@@ -110,7 +110,7 @@ def grid(
     return cases
 
 
-def summed_up(results: Iterable[PostureResult]) -> list[ElectionSway]:
+def compare_with_original(results: Iterable[PostureResult]) -> list[ElectionSway]:
     """Compare the runs with the original. The list is empty if that did not run, or fell."""
     runs = list(results)
     originals = [result for result in runs if result.case.body == ORIGINAL and result.angles]
@@ -119,7 +119,7 @@ def summed_up(results: Iterable[PostureResult]) -> list[ElectionSway]:
         return []
     keys = sorted({(result.case.loss, result.case.period_s or 0.0) for result in elected})
     return [
-        _summed_up(
+        _compare_group(
             [run for run in elected if (run.case.loss, run.case.period_s) == (loss, period_s)],
             originals[0],
             angle,
@@ -140,7 +140,9 @@ def write_csv(rows: Sequence[ElectionSway], path: Path) -> None:
     write_csv_rows(lines, path)
 
 
-def _summed_up(runs: Sequence[PostureResult], original: PostureResult, angle: str) -> ElectionSway:
+def _compare_group(
+    runs: Sequence[PostureResult], original: PostureResult, angle: str
+) -> ElectionSway:
     measured = [run.angles[angle] for run in runs if run.angles]
     baseline, baseline_sway = original.angles[angle]
     size = np.linalg.norm(baseline.response)

@@ -13,7 +13,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator
 
-from decmesh.plots.drawing import INK, PALE, series_look
+from decmesh.plots.drawing import INK, PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import LEFT_OUT, SURVIVORS_LEGEND
@@ -25,9 +25,9 @@ from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 HEIGHT_IN = 3.4
 FALLS_IN = 1.8
 """Added height for the fall rate, if a run fell."""
-ASIDE = 0.04
+OFFSET = 0.04
 """Horizontal offset between lines that would overlap, as a fraction of T_e."""
-ROOM = 1.15
+AXIS_MARGIN = 1.15
 """Factor by which the axis extends beyond the shortest and the longest T_e."""
 PANELS: tuple[tuple[str, Callable[[ElectionSway], Spread | None], float], ...] = (
     ("RMS sway relative to original", lambda row: row.rms_share, 1.0),
@@ -35,7 +35,7 @@ PANELS: tuple[tuple[str, Callable[[ElectionSway], Spread | None], float], ...] =
     ("Coherence relative to original", lambda row: row.coherence_share, 1.0),
 )
 """Title, getter of a row's value, and the value of the original controller."""
-WITHOUT: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
+BASELINE_STYLE: dict[str, Any] = {"color": PALE, "linewidth": 3.0, "zorder": 0}
 
 
 def elections_figure(rows: Sequence[ElectionSway], stem: Path) -> list[Path]:
@@ -59,10 +59,10 @@ def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
         for letter, axes, (title, value_of, baseline) in zip("ABC", line, PANELS, strict=True):
             if angle == BODY_SWAY:
                 axes.set_title(rf"$\bf{{{letter}}}$  {title}", loc="left", parse_math=True)
-            axes.axhline(baseline, **WITHOUT)
+            axes.axhline(baseline, **BASELINE_STYLE)
             for order, loss in enumerate(losses):
                 series = [row for row in rows if (row.angle, row.loss) == (angle, loss)]
-                _draw(axes, series, value_of, order, 1.0 + ASIDE * (order - (len(losses) - 1) / 2))
+                _draw(axes, series, value_of, order, 1.0 + OFFSET * (order - (len(losses) - 1) / 2))
     lowest = list(panels[-1])
     if falls:
         lowest.append(figure.add_axes((0.09, 0.1, 0.9, 0.2)))
@@ -70,17 +70,17 @@ def elections_drawing(rows: Sequence[ElectionSway]) -> Figure:
     if any(row.partial for row in rows):
         figure.text(0.09, 0.005, SURVIVORS_LEGEND, color=INK, size=6.5)
     _period_axis(lowest, sorted({row.period_s for row in rows}))
-    _key(figure, losses)
+    _draw_legend(figure, losses)
     return figure
 
 
 def _draw_falls(axes: Axes, rows: Sequence[ElectionSway], losses: Sequence[float]) -> None:
     """Draw the fall rate, one line per loss (D)."""
     for order, loss in enumerate(losses):
-        shift = 1.0 + ASIDE * (order - (len(losses) - 1) / 2)
+        shift = 1.0 + OFFSET * (order - (len(losses) - 1) / 2)
         series = [row for row in rows if (row.angle, row.loss) == (BODY_SWAY, loss)]
         rates = [(row.period_s * shift, row.fall_rate) for row in series]
-        draw_fall_rates(axes, rates, **series_look(order), linewidth=0.9, markersize=2.8)
+        draw_fall_rates(axes, rates, **series_style(order), linewidth=0.9, markersize=2.8)
     axes.set_title(rf"$\bf{{D}}$  {TITLE}", loc="left", parse_math=True)
 
 
@@ -92,7 +92,7 @@ def _draw(
     shift: float,
 ) -> None:
     """Draw a line through the means, with a bar from each minimum to its maximum."""
-    line_style = {**series_look(order), "linewidth": 0.9, "markersize": 2.8}
+    line_style = {**series_style(order), "linewidth": 0.9, "markersize": 2.8}
     spreads = {
         row.period_s * shift: spread for row in rows if (spread := value_of(row)) is not None
     }
@@ -108,22 +108,22 @@ def _period_axis(lowest: Sequence[Axes], periods_s: Sequence[float]) -> None:
     """Scale T_e logarithmically, with a tick for each value."""
     for axes in lowest:
         axes.set_xscale("log")
-        axes.set_xlim(periods_s[0] / ROOM, periods_s[-1] * ROOM)
+        axes.set_xlim(periods_s[0] / AXIS_MARGIN, periods_s[-1] * AXIS_MARGIN)
         axes.xaxis.set_major_locator(FixedLocator(periods_s))
         axes.xaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
         axes.xaxis.set_minor_locator(NullLocator())
         axes.set_xlabel("Election period Tₑ (s)")
 
 
-def _key(figure: Figure, losses: Sequence[float]) -> None:
+def _draw_legend(figure: Figure, losses: Sequence[float]) -> None:
     """Draw one legend for all panels, above them."""
     handles = [
-        Line2D([], [], **{**series_look(order), "linewidth": 0.9, "markersize": 2.8})
+        Line2D([], [], **{**series_style(order), "linewidth": 0.9, "markersize": 2.8})
         for order in range(len(losses))
     ]
     add_legend(
         figure,
-        [*handles, Line2D([], [], **WITHOUT)],
+        [*handles, Line2D([], [], **BASELINE_STYLE)],
         [*(f"{loss:.0%} packet loss" for loss in losses), "original, without elections"],
         loc="upper left",
         bbox_to_anchor=(0.082, 1.0),

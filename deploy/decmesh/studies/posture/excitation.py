@@ -29,7 +29,7 @@ FADE_S = 1.0
 NO_MOTION = "no event tilts or translates the support; add one as in the scenario 'tilt'"
 
 
-class AskedMotion(NamedTuple):
+class MotionRequest(NamedTuple):
     """Requested changes to the support motion of a scenario."""
 
     cycles: int
@@ -44,7 +44,7 @@ class SupportMotion(NamedTuple):
 
     axis: str
     """`TILT` or `TRANSLATION`."""
-    begins_tick: int
+    start_tick: int
     size: float
     """Peak-to-peak amplitude, in `unit`."""
     stimulus: Stimulus
@@ -54,7 +54,7 @@ class SupportMotion(NamedTuple):
         """The unit of the motion: degrees for a tilt, centimetres for a translation."""
         return UNITS[self.axis]
 
-    def of(self, run: Trajectory) -> Floats:
+    def positions(self, run: Trajectory) -> Floats:
         """Return the support's position in each state of a run, in `unit`, (T + 1,)."""
         assert run.support is not None, "its event came"
         if self.axis == TILT:
@@ -73,7 +73,7 @@ class Excitation(NamedTuple):
     @property
     def first_tick(self) -> int:
         """The tick in which the first cycle starts."""
-        return self.motion.begins_tick + round(self.cycle.after_s / self.tick_s)
+        return self.motion.start_tick + round(self.cycle.fade_in_s / self.tick_s)
 
     @property
     def ticks_per_cycle(self) -> int:
@@ -123,7 +123,7 @@ def support_motion(scenario: Scenario, *kinds: type[Stimulus]) -> SupportMotion 
     return None
 
 
-def settings_of(source: str, settings: Sequence[str], request: AskedMotion) -> list[str]:
+def settings_of(source: str, settings: Sequence[str], request: MotionRequest) -> list[str]:
     """Return `settings` followed by the settings that produce the requested motion.
 
     Raises `ScenarioError`.
@@ -142,7 +142,7 @@ def settings_of(source: str, settings: Sequence[str], request: AskedMotion) -> l
     if isinstance(periodic.motion.stimulus, Prts):
         length = f"{key}.stimulus.cycles={request.cycles}"
     else:
-        length = f"{key}.stimulus.length_s={steady_s + 2.0 * periodic.cycle.after_s:g}"
+        length = f"{key}.stimulus.length_s={steady_s + 2.0 * periodic.cycle.fade_in_s:g}"
     duration = f"run.duration_s={periodic.first_tick * tick_s + steady_s:g}"
     return [
         *settings,
@@ -169,6 +169,6 @@ def _sines(frequencies_hz: Sequence[float]) -> str:
 def event_key(source: str, settings: Sequence[str], motion: SupportMotion, tick_s: float) -> str:
     """Return the scenario key of a motion's event, such as `event.0`."""
     events = tree_of(source, settings)["event"]
-    start = motion.axis, motion.begins_tick
+    start = motion.axis, motion.start_tick
     starts = [(event["do"], whole_ticks(event["at_s"] * 1e3, tick_s * 1e3)) for event in events]
     return f"event.{starts.index(start)}"

@@ -15,13 +15,13 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.ticker import FuncFormatter, LogLocator, MultipleLocator, NullFormatter
 
-from decmesh.plots.drawing import INK, PALE, series_look
+from decmesh.plots.drawing import INK, PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import fall_rate, rate_text
 from decmesh.studies.figure_files import save_figure
 from decmesh.studies.posture.humans import HumanGroup
-from decmesh.studies.posture.means import GAIN_MIN, PostureMean, humans_beside
+from decmesh.studies.posture.means import GAIN_MIN, PostureMean, reference_group
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 from decmesh.studies.posture.table import describe
 
@@ -54,7 +54,7 @@ def posture_drawing(bodies: Sequence[PostureMean]) -> Figure:
         3, len(ANGLES), sharex=True, sharey="row", gridspec_kw={"height_ratios": HEIGHTS}
     )
     for letter, angle, column in zip("AB", ANGLES, panels.T, strict=True):
-        group = humans_beside(angle, bodies[0].excitation)
+        group = reference_group(angle, bodies[0].excitation)
         if group is not None:
             draw_humans(column[0], column[1], group)
         for order, body in enumerate(bodies):
@@ -64,9 +64,9 @@ def posture_drawing(bodies: Sequence[PostureMean]) -> Figure:
             rf"$\bf{{{letter}}}$  {angle.capitalize()}", loc="left", parse_math=True
         )
         column[2].set_xlabel("Frequency (Hz)")
-    _axes(panels, bodies[0])
+    _format_axes(panels, bodies[0])
     figure.align_ylabels(panels[:, 0])
-    _key(figure, bodies)
+    _draw_legend(figure, bodies)
     return figure
 
 
@@ -80,13 +80,13 @@ def draw_humans(gains: Axes, phases: Axes, group: HumanGroup) -> None:
 
 def draw_body(column: Sequence[Axes], body: PostureMean, angle: str, order: int) -> None:
     """Draw one body's response, with bars from the smallest to the largest gain of its runs."""
-    result, line_style = body.angles[angle], _look(order)
+    result, line_style = body.angles[angle], _line_style(order)
     response = result.response
     column[0].plot(response.frequencies_hz, response.gain, **line_style)
     column[0].vlines(
         response.frequencies_hz,
-        result.gain_least,
-        result.gain_most,
+        result.gain_min,
+        result.gain_max,
         color=line_style["color"],
         linewidth=0.8,
     )
@@ -95,11 +95,11 @@ def draw_body(column: Sequence[Axes], body: PostureMean, angle: str, order: int)
         axes.plot(response.frequencies_hz, np.where(responds, values, np.nan), **line_style)
 
 
-def _look(order: int) -> dict[str, Any]:
-    return {**series_look(order), "linewidth": 0.9, "markersize": 2.8}
+def _line_style(order: int) -> dict[str, Any]:
+    return {**series_style(order), "linewidth": 0.9, "markersize": 2.8}
 
 
-def _axes(panels: Any, body: PostureMean) -> None:
+def _format_axes(panels: Any, body: PostureMean) -> None:
     """Scale frequency and gain logarithmically, with plain numbers."""
     plain = FuncFormatter(lambda value, _place: f"{value:g}")
     gains, phases, coherences = panels[:, 0]
@@ -120,11 +120,11 @@ def _axes(panels: Any, body: PostureMean) -> None:
     coherences.set_ylim(0.0, 1.05)
 
 
-def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
+def _draw_legend(figure: Figure, bodies: Sequence[PostureMean]) -> None:
     """Draw the stimulus and one legend above the panels, and any fall rates below them."""
-    handles: list[Any] = [Line2D([], [], **_look(order)) for order in range(len(bodies))]
-    labels = [f"{body.body}{_without(body)}" for body in bodies]
-    if any(humans_beside(angle, bodies[0].excitation) for angle in ANGLES):
+    handles: list[Any] = [Line2D([], [], **_line_style(order)) for order in range(len(bodies))]
+    labels = [f"{body.body}{_label_suffix(body)}" for body in bodies]
+    if any(reference_group(angle, bodies[0].excitation) for angle in ANGLES):
         handles += [Line2D([], [], **HUMAN), Patch(facecolor=PALE)]
         labels += ["humans, eyes closed", "standard deviation"]
     figure.text(0.07, 0.975, describe(bodies[0]), color=INK, va="center")
@@ -148,10 +148,10 @@ def _key(figure: Figure, bodies: Sequence[PostureMean]) -> None:
     )
 
 
-def _without(body: PostureMean) -> str:
+def _label_suffix(body: PostureMean) -> str:
     """Return a label suffix that explains why a line is missing or covers fewer runs."""
     counts = {"fell": body.fell, "failed": body.failed}
     if reasons := [f"{ending} in {count}" for ending, count in counts.items() if count]:
         return f" ({', '.join(reasons)} of {body.runs} runs)"
-    responds = any((result.gain_most >= GAIN_MIN).any() for result in body.angles.values())
+    responds = any((result.gain_max >= GAIN_MIN).any() for result in body.angles.values())
     return "" if responds else f" (gain below {GAIN_MIN:g})"

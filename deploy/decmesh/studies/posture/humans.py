@@ -71,7 +71,7 @@ class HumanLikeness(NamedTuple):
     """S C^-1 S, (2 B, 2 B)."""
 
     @classmethod
-    def of(cls, mean: Floats, covariance: Floats) -> "HumanLikeness":
+    def from_statistics(cls, mean: Floats, covariance: Floats) -> "HumanLikeness":
         """Build the reference from m and C, real parts first."""
         weights = np.diag(np.concatenate([WEIGHTS, WEIGHTS]))
         return cls(mean, weights @ np.linalg.inv(covariance) @ weights)
@@ -91,7 +91,9 @@ def human_groups() -> dict[str, HumanGroup]:
 
 def published_likeness() -> HumanLikeness:
     """Return the reference of the published group, which COMTEST uses."""
-    return HumanLikeness.of(_parts(human_groups()[SCORED_GROUP].mean), human_covariance())
+    return HumanLikeness.from_statistics(
+        _parts(human_groups()[SCORED_GROUP].mean), human_covariance()
+    )
 
 
 def human_covariance() -> Floats:
@@ -120,7 +122,7 @@ def human_likeness(responses: Complexes) -> HumanLikeness:
         raise ValueError(
             "the responses are linearly dependent (singular covariance); add independent responses"
         )
-    return HumanLikeness.of(parts.mean(axis=0), covariance)
+    return HumanLikeness.from_statistics(parts.mean(axis=0), covariance)
 
 
 def _rows(path: Path) -> list[dict[str, str]]:

@@ -12,7 +12,7 @@ from decmesh.studies.posture import raised_cosine
 from decmesh.studies.posture.excitation import excitation, support_motion
 from decmesh.studies.posture.frequency_response import FrequencyResponse
 from decmesh.studies.posture.raised_cosine import StepResult
-from decmesh.studies.posture.run import Answer, PostureCase, PostureResult, measure
+from decmesh.studies.posture.run import AngleResult, PostureCase, PostureResult, measure
 from decmesh.studies.posture.step_response import StepResponse
 from decmesh.studies.posture.sway import Sway
 from decmesh.studies.run_status import stored_status
@@ -23,34 +23,34 @@ PERIODIC_FIELDS = ("cycles", "ending", "ended_s", "path_mm_s", "state_sha256")
 
 
 def _encode_periodic(result: PostureResult) -> Entry:
-    angles = {name: _encode_answer(angle) for name, angle in result.angles.items()}
+    angles = {name: _encode_angle(angle) for name, angle in result.angles.items()}
     fields = {name: getattr(result, name) for name in PERIODIC_FIELDS}
     return {"angles": angles, **fields, **result.status._asdict()}
 
 
 def _decode_periodic(case: PostureCase, entry: Entry) -> PostureResult:
-    angles = {name: _decode_answer(angle) for name, angle in dict(entry["angles"]).items()}
+    angles = {name: _decode_angle(angle) for name, angle in dict(entry["angles"]).items()}
     fields = {name: entry[name] for name in PERIODIC_FIELDS}
     fields |= stored_status(case.resolved, entry)._asdict()
     return PostureResult(case, excitation(case.resolved), angles=angles, **fields)
 
 
-def _encode_answer(angle: Answer) -> Entry:
+def _encode_angle(angle: AngleResult) -> Entry:
     frequencies_hz, response, coherence = angle.response
     bands = np.array([frequencies_hz, response.real, response.imag, coherence])
     return {"bands": bands.tolist(), "sway": angle.sway}
 
 
-def _decode_answer(entry: Entry) -> Answer:
+def _decode_angle(entry: Entry) -> AngleResult:
     frequencies_hz, real, imaginary, coherence = np.array(entry["bands"], np.float64)
     response = FrequencyResponse(frequencies_hz, real + 1j * imaginary, coherence)
-    return Answer(response, convert(entry["sway"], Sway))
+    return AngleResult(response, convert(entry["sway"], Sway))
 
 
 def _encode_step(result: StepResult) -> Entry:
     return {
         **result.status._asdict(),
-        "curves": [curve.tolist() for curve in (result.times_s, result.support, result.answer)],
+        "curves": [curve.tolist() for curve in (result.times_s, result.support, result.output)],
         "response": result.response,
         "state_sha256": result.state_sha256,
     }

@@ -13,7 +13,7 @@ from decmesh.studies.posture.humans import (
     HumanLikeness,
     human_groups,
 )
-from decmesh.studies.posture.run import BODY_SWAY, TRUNK, Answer, PostureResult
+from decmesh.studies.posture.run import BODY_SWAY, TRUNK, AngleResult, PostureResult
 from decmesh.studies.posture.sway import Sway
 from decmesh.tabular.columns import Floats
 
@@ -35,7 +35,7 @@ class PostureMean(NamedTuple):
     runs: int
     fell: int
     """Runs that did not fail but have no response."""
-    angles: "dict[str, MeanAnswer]"
+    angles: "dict[str, MeanAngleResult]"
     """The mean results by angle name; empty if no run has a response."""
     path_mm_s: float | None
     score: float | None
@@ -44,14 +44,14 @@ class PostureMean(NamedTuple):
     """Runs with a controller fault."""
 
 
-class MeanAnswer(NamedTuple):
+class MeanAngleResult(NamedTuple):
     """The results of one angle, averaged over runs."""
 
     response: FrequencyResponse
     """Means of H and of the coherence."""
-    gain_least: Floats
+    gain_min: Floats
     """The smallest gain of any run, (B,)."""
-    gain_most: Floats
+    gain_max: Floats
     sway: Sway
 
 
@@ -80,7 +80,7 @@ def means(results: Iterable[PostureResult], likeness: HumanLikeness) -> Iterator
         )
 
 
-def humans_beside(angle: str, excitation: Excitation) -> HumanGroup | None:
+def reference_group(angle: str, excitation: Excitation) -> HumanGroup | None:
     """Return the human group to compare an angle with: eyes closed, as the robots lack vision."""
     if not excitation.compares_with_humans:
         return None
@@ -93,11 +93,11 @@ def humans_beside(angle: str, excitation: Excitation) -> HumanGroup | None:
     return None
 
 
-def _mean(results: Sequence[Answer]) -> MeanAnswer:
+def _mean(results: Sequence[AngleResult]) -> MeanAngleResult:
     responses = [result.response for result in results]
     gains = np.array([response.gain for response in responses])
     sways = np.array([result.sway for result in results])
-    return MeanAnswer(
+    return MeanAngleResult(
         FrequencyResponse(
             responses[0].frequencies_hz,
             np.mean([response.response for response in responses], axis=0),

@@ -13,18 +13,18 @@ from collections.abc import Iterator
 from decmesh.stability.gains import load_stiffness_nm_rad
 from protocol.robot.scenario import BoardSettings, Scenario
 
-STIFFNESS_SHARE, DAMPING_S = 10.0, 0.05
-NOTHING_NM = 1e-9
+STIFFNESS_FACTOR, DAMPING_S = 10.0, 0.05
+NEGLIGIBLE_NM = 1e-9
 
 
 def passive_settings(scenario: Scenario) -> tuple[str, ...]:
     """Return the `--set` options that make a scenario's body passive."""
-    return ("election.enabled=false", *_of_boards(scenario.boards))
+    return ("election.enabled=false", *_board_settings(scenario.boards))
 
 
-def _of_boards(boards: tuple[BoardSettings, ...]) -> Iterator[str]:
+def _board_settings(boards: tuple[BoardSettings, ...]) -> Iterator[str]:
     for i, load_nm_rad in enumerate(load_stiffness_nm_rad(boards)):
-        stiffness_nm_rad = STIFFNESS_SHARE * load_nm_rad
-        yield f"board.{i}.servo.torque_limit_nm={NOTHING_NM}"
+        stiffness_nm_rad = STIFFNESS_FACTOR * load_nm_rad
+        yield f"board.{i}.servo.torque_limit_nm={NEGLIGIBLE_NM}"
         yield f"board.{i}.passive.stiffness_nm_rad={stiffness_nm_rad:.6g}"
         yield f"board.{i}.passive.damping_nm_s_rad={DAMPING_S * stiffness_nm_rad:.6g}"

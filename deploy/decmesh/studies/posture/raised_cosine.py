@@ -29,7 +29,7 @@ from decmesh.studies.posture.excitation import (
     event_key,
     support_motion,
 )
-from decmesh.studies.posture.run import PostureCase, bodies_on, of_all
+from decmesh.studies.posture.run import PostureCase, body_cases, collect_cases
 from decmesh.studies.posture.step_response import StepResponse, step_response
 from decmesh.studies.run_status import RunStatus, status_of
 from decmesh.tabular.columns import Floats
@@ -39,7 +39,7 @@ from protocol.robot.scenario import ScenarioError
 
 HOLD_S = 10.0
 """The time for which COMTEST's platform holds its position, and in which the body can settle."""
-NOTHING = 1e-6
+RESPONSE_MIN = 1e-6
 """A final output below this fraction of the support's travel counts as no response."""
 CSV = "raised-cosine.csv"
 
@@ -54,7 +54,7 @@ class StepResult(NamedTuple):
     """Times of the 100 Hz samples since the support started to move, (S,)."""
     support: Floats
     """The support's position in the motion's unit, positive in the direction of travel, (S,)."""
-    answer: Floats
+    output: Floats
     """The body's output, with the same unit and sign, (S,)."""
     response: StepResponse | None
     """The step-response indices, or None if the body fell or follows its support."""
@@ -79,30 +79,30 @@ def grid(
         if motion is None:
             raise ScenarioError(f"{base.name}: {NO_MOTION}")
         key = event_key(scenario, settings, motion, tick_s)
-        ends_s = motion.begins_tick * tick_s + out_s + HOLD_S
+        ends_s = motion.start_tick * tick_s + out_s + HOLD_S
         common = [
             *settings,
             f'{key}.stimulus={{kind = "raised-cosine", out_s = {out_s:g}}}',
             f"run.duration_s={ends_s:g}",
             *amplitude_settings(key, motion, amplitude),
         ]
-        yield from bodies_on(scenario, common, 0)
+        yield from body_cases(scenario, common, 0)
 
-    return of_all(scenarios, cases)
+    return collect_cases(scenarios, cases)
 
 
 def measure(case: PostureCase) -> StepResult:
     """Run one case in-process and analyse it."""
-    return judged(case, simulated(case.resolved))
+    return analyse_run(case, simulated(case.resolved))
 
 
-def judged(case: PostureCase, run: Trajectory) -> StepResult:
+def analyse_run(case: PostureCase, run: Trajectory) -> StepResult:
     """Analyse a run from the tick in which its support starts to move."""
     motion = support_motion(run.scenario)
     assert motion is not None, "its grid saw to that"
     stride = max(1, round(1.0 / (SAMPLES_PER_S * run.tick_s)))
-    ticks = slice(motion.begins_tick, None, stride)
-    support = motion.of(run)[ticks] if run.ticks > motion.begins_tick else np.zeros(1)
+    ticks = slice(motion.start_tick, None, stride)
+    support = motion.positions(run)[ticks] if run.ticks > motion.start_tick else np.zeros(1)
     positions_m = com_m(run.scenario.boards, run.orientations_rad[ticks])
     if motion.axis == TILT:
         output: Floats = support - np.degrees(np.arctan2(*positions_m.T))
@@ -112,7 +112,7 @@ def judged(case: PostureCase, run: Trajectory) -> StepResult:
         support, output = -support, -output
     times_s = np.arange(len(output), dtype=np.float64) * (stride * run.tick_s)
     status = status_of(run)
-    responds = status.ending == COMPLETE and output[-1] > NOTHING * abs(motion.size)
+    responds = status.ending == COMPLETE and output[-1] > RESPONSE_MIN * abs(motion.size)
     response = step_response(times_s, output) if responds else None
     return StepResult(
         case,

@@ -9,7 +9,7 @@ from pathlib import Path
 from matplotlib import style
 from matplotlib.figure import Figure
 
-from decmesh.plots.drawing import PALE, series_look
+from decmesh.plots.drawing import PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.figure_files import save_figure
@@ -41,8 +41,10 @@ def raised_cosine_drawing(runs: Sequence[StepResult]) -> Figure:
     longest = max(runs, key=lambda run: len(run.times_s))
     axes.plot(longest.times_s, longest.support, color=PALE, linewidth=3.0, label="support")
     for order, run in enumerate(runs):
-        line_style = {**series_look(order), "marker": "", "linewidth": 1.1}
-        axes.plot(run.times_s, run.answer, label=f"{run.case.body}{_without(run)}", **line_style)
+        line_style = {**series_style(order), "marker": "", "linewidth": 1.1}
+        axes.plot(
+            run.times_s, run.output, label=f"{run.case.body}{_label_suffix(run)}", **line_style
+        )
     tilts = longest.motion.axis == TILT
     axes.set_title(describe(longest), loc="left")
     axes.set_xlabel("Time since stimulus onset (s)")
@@ -52,7 +54,7 @@ def raised_cosine_drawing(runs: Sequence[StepResult]) -> Figure:
     return figure
 
 
-def _without(run: StepResult) -> str:
+def _label_suffix(run: StepResult) -> str:
     """Return a label suffix that explains why a body has no step-response indices."""
     if run.response:
         return ""

@@ -7,7 +7,7 @@ from rich.table import Table
 
 from decmesh.studies.posture.excitation import TILT
 from decmesh.studies.posture.raised_cosine import StepResult
-from decmesh.studies.posture.table import NOT_KNOWN, SIGNS
+from decmesh.studies.posture.table import NO_VALUE, UNIT_SUFFIXES
 from decmesh.studies.tables import titled_table
 
 LEGEND = """\
@@ -39,14 +39,14 @@ def describe(result: StepResult) -> str:
     """Describe the stimulus, such as `tilt: raised-cosine tilt of 1°`."""
     motion = result.motion
     kind = "tilt" if motion.axis == TILT else "translation"
-    size = f"{motion.size:g}{SIGNS[motion.axis]}"
+    size = f"{motion.size:g}{UNIT_SUFFIXES[motion.axis]}"
     return f"{Path(result.case.scenario).stem}: raised-cosine {kind} of {size}"
 
 
 def _cells(result: StepResult) -> Iterator[str]:
     response = result.response
     if response is None:
-        yield from [NOT_KNOWN] * len(HEADINGS)
+        yield from [NO_VALUE] * len(HEADINGS)
         return
     for time_s in (response.settling_s, response.rise_s, response.delay_s, response.peak_s):
         yield f"{time_s:.2f}"

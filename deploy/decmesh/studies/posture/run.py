@@ -16,13 +16,13 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.indices import SAMPLES_PER_S
-from decmesh.recording.changing_body import as_it_was
+from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.load import load
 from decmesh.studies.posture.excitation import (
-    AskedMotion,
     Excitation,
+    MotionRequest,
     excitation,
     settings_of,
 )
@@ -72,7 +72,7 @@ class PostureResult(NamedTuple):
     """The number of evaluated cycles."""
     ending: str
     ended_s: float
-    angles: "dict[str, Answer]"
+    angles: "dict[str, AngleResult]"
     """The results by angle name; empty if the body fell."""
     path_mm_s: float | None
     """Path length of the centre of mass per second, relative to the lowest joint."""
@@ -92,7 +92,7 @@ class PostureResult(NamedTuple):
         return likeness.score(self.angles[BODY_SWAY].response.response)
 
 
-class Answer(NamedTuple):
+class AngleResult(NamedTuple):
     """The frequency response and the sway of one angle."""
 
     response: FrequencyResponse
@@ -101,7 +101,7 @@ class Answer(NamedTuple):
 
 
 def grid(
-    scenarios: Sequence[str], request: AskedMotion, *, seeds: int, settings: Sequence[str]
+    scenarios: Sequence[str], request: MotionRequest, *, seeds: int, settings: Sequence[str]
 ) -> list[PostureCase]:
     """Return every scenario, seed and body. Raises `ScenarioError` with all errors."""
     try:
@@ -112,12 +112,12 @@ def grid(
     def cases(scenario: str) -> Iterator[PostureCase]:
         common = settings_of(scenario, settings, request)
         for seed_offset in range(seeds):
-            yield from bodies_on(scenario, common, seed_offset)
+            yield from body_cases(scenario, common, seed_offset)
 
-    return of_all(scenarios, cases)
+    return collect_cases(scenarios, cases)
 
 
-def of_all(
+def collect_cases(
     scenarios: Sequence[str], cases: Callable[[str], Iterable[PostureCase]]
 ) -> list[PostureCase]:
     """Concatenate the cases of several scenarios. Raises `ScenarioError` with all errors."""
@@ -133,7 +133,7 @@ def of_all(
     return all_cases
 
 
-def bodies_on(scenario: str, common: Sequence[str], seed_offset: int) -> Iterator[PostureCase]:
+def body_cases(scenario: str, common: Sequence[str], seed_offset: int) -> Iterator[PostureCase]:
     """Yield the three bodies on one support, with the scenario's seed plus `seed_offset`."""
     base = load(scenario, list(common))
     seed = base.run.seed + seed_offset
@@ -149,10 +149,10 @@ def bodies_on(scenario: str, common: Sequence[str], seed_offset: int) -> Iterato
 
 def measure(case: PostureCase) -> PostureResult:
     """Run one case in-process and analyse it."""
-    return judged(case, simulated(case.resolved))
+    return analyse_run(case, simulated(case.resolved))
 
 
-def judged(case: PostureCase, run: Trajectory) -> PostureResult:
+def analyse_run(case: PostureCase, run: Trajectory) -> PostureResult:
     """Analyse the whole cycles of a run, except the first."""
     periodic = excitation(run.scenario)
     cycles = min(
@@ -160,7 +160,7 @@ def judged(case: PostureCase, run: Trajectory) -> PostureResult:
     )
     status = status_of(run)
     is_measurable = status.ending == COMPLETE and cycles >= CYCLES_MIN
-    angles, path = _answers(run, periodic, cycles) if is_measurable else ({}, None)
+    angles, path = _analyse_angles(run, periodic, cycles) if is_measurable else ({}, None)
     return PostureResult(
         case,
         periodic,
@@ -175,18 +175,20 @@ def judged(case: PostureCase, run: Trajectory) -> PostureResult:
     )
 
 
-def _answers(run: Trajectory, periodic: Excitation, cycles: int) -> tuple[dict[str, Answer], float]:
+def _analyse_angles(
+    run: Trajectory, periodic: Excitation, cycles: int
+) -> tuple[dict[str, AngleResult], float]:
     per_cycle = periodic.ticks_per_cycle
     ticks = slice(periodic.first_tick, periodic.first_tick + cycles * per_cycle)
     orientations_rad = run.orientations_rad[ticks]
-    positions_m = as_it_was(run, np.arange(ticks.start, ticks.stop), orientations_rad, com_m)
+    positions_m = measure_body(run, np.arange(ticks.start, ticks.stop), orientations_rad, com_m)
     angles_deg = {
         BODY_SWAY: np.degrees(np.arctan2(*positions_m.T)),
         TRUNK: np.degrees(orientations_rad[:, run.scenario.structure.trunk]),
     }
-    stimulus = periodic.motion.of(run)[ticks]
+    stimulus = periodic.motion.positions(run)[ticks]
     results = {
-        name: Answer(
+        name: AngleResult(
             frequency_response(
                 stimulus,
                 angle_deg,
@@ -235,7 +237,7 @@ def _response_rows(result: PostureResult) -> Iterator[dict[str, Any]]:
         response = angle_result.response
         for band, frequency_hz in enumerate(response.frequencies_hz):
             yield {
-                **_which(result),
+                **_identifying_columns(result),
                 "angle": angle,
                 "frequency_hz": round(float(frequency_hz), 6),
                 "gain": float(response.gain[band]),
@@ -247,7 +249,7 @@ def _response_rows(result: PostureResult) -> Iterator[dict[str, Any]]:
 
 
 def _sway_row(result: PostureResult, likeness: HumanLikeness) -> dict[str, Any]:
-    row = {**_which(result), "cycles": result.cycles, "ending": result.ending}
+    row = {**_identifying_columns(result), "cycles": result.cycles, "ending": result.ending}
     row["ended_s"] = result.ended_s
     for angle in (BODY_SWAY, TRUNK):
         angle_result = result.angles.get(angle)
@@ -258,7 +260,7 @@ def _sway_row(result: PostureResult, likeness: HumanLikeness) -> dict[str, Any]:
     return {**row, "state_sha256": result.state_sha256, **result.status._asdict()}
 
 
-def _which(result: PostureResult) -> dict[str, Any]:
+def _identifying_columns(result: PostureResult) -> dict[str, Any]:
     """Return the columns that identify a run and its stimulus."""
     periodic = result.excitation
     return {

@@ -11,8 +11,8 @@ import numpy as np
 
 from decmesh.tabular.columns import Floats
 
-SETTLED = 0.02
-RISEN, HALF_WAY = 0.9, 0.5
+SETTLING_BAND = 0.02
+RISE_LEVEL, DELAY_LEVEL = 0.9, 0.5
 
 
 class StepResponse(NamedTuple):
@@ -41,13 +41,13 @@ def step_response(times_s: Floats, output: Floats) -> StepResponse:
     """Compute the indices of an output, (S,), whose final value is positive."""
     end = float(output[-1])
     assert end > 0.0, "the caller turns it round"
-    outside = np.flatnonzero(np.abs(output - end) > SETTLED * end)
+    outside = np.flatnonzero(np.abs(output - end) > SETTLING_BAND * end)
     settled = min(int(outside[-1]) + 1, len(output) - 1) if len(outside) else 0
     peak = int(np.argmax(output))
     return StepResponse(
         float(times_s[settled]),
-        passing_s(times_s, output, RISEN * end),
-        passing_s(times_s, output, HALF_WAY * end),
+        crossing_time_s(times_s, output, RISE_LEVEL * end),
+        crossing_time_s(times_s, output, DELAY_LEVEL * end),
         float(times_s[peak]),
         float(output[peak]),
         float(output[peak:].min()),
@@ -55,7 +55,7 @@ def step_response(times_s: Floats, output: Floats) -> StepResponse:
     )
 
 
-def passing_s(times_s: Floats, output: Floats, level: float) -> float:
+def crossing_time_s(times_s: Floats, output: Floats, level: float) -> float:
     """Return the time at which an output first exceeds a level, interpolated linearly."""
     above = int(np.argmax(output > level))
     if above == 0:

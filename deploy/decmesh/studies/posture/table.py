@@ -10,9 +10,9 @@ from decmesh.studies.posture.excitation import TILT, TRANSLATION
 from decmesh.studies.posture.humans import HumanGroup
 from decmesh.studies.posture.means import (
     GAIN_MIN,
-    MeanAnswer,
+    MeanAngleResult,
     PostureMean,
-    humans_beside,
+    reference_group,
 )
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 from decmesh.studies.tables import titled_table
@@ -24,8 +24,8 @@ the mean. p-p, power: peak-to-peak and mean-square ratios of sway to stimulus.
 path: mean speed of the centre of mass. D: distance from the mean human tilt
 response (humans score 1.8 +- 0.9). -: unavailable or negligible response.
 """
-NOT_KNOWN = "-"
-SIGNS = {TILT: "°", TRANSLATION: " cm"}
+NO_VALUE = "-"
+UNIT_SUFFIXES = {TILT: "°", TRANSLATION: " cm"}
 
 
 def posture_tables(means: Sequence[PostureMean]) -> Iterator[Table | str]:
@@ -71,14 +71,14 @@ def describe(mean: PostureMean) -> str:
     """Describe the stimulus, such as `tilt: PRTS, 1° peak to peak, 2 cycles of 20 s`."""
     motion, cycle = mean.excitation.motion, mean.excitation.cycle
     kind = "PRTS" if isinstance(motion.stimulus, Prts) else "sines"
-    size = f"{motion.size:g}{SIGNS[motion.axis]} peak to peak"
+    size = f"{motion.size:g}{UNIT_SUFFIXES[motion.axis]} peak to peak"
     cycles = "1 cycle" if mean.cycles == 1 else f"{mean.cycles} cycles"
     return f"{Path(mean.scenario).stem}: {kind}, {size}, {cycles} of {cycle.duration_s:g} s"
 
 
 def _response_table(angle: str, bodies: Sequence[PostureMean]) -> Table:
     measured = [body for body in bodies if angle in body.angles]
-    group = humans_beside(angle, bodies[0].excitation)
+    group = reference_group(angle, bodies[0].excitation)
     headings = ["Hz"]
     for body in measured:
         headings += [f"{body.body}{_mark(body)}\ngain", "\nphase", "\ncoh"]
@@ -90,12 +90,12 @@ def _response_table(angle: str, bodies: Sequence[PostureMean]) -> Table:
     return table
 
 
-def _cells(result: MeanAnswer, band: int) -> Iterator[str]:
+def _cells(result: MeanAngleResult, band: int) -> Iterator[str]:
     response = result.response
     yield f"{response.gain[band]:.2f}"
     responds = response.gain[band] >= GAIN_MIN
-    yield f"{response.phase_deg[band]:.0f}°" if responds else NOT_KNOWN
-    yield f"{response.coherence[band]:.2f}" if responds else NOT_KNOWN
+    yield f"{response.phase_deg[band]:.0f}°" if responds else NO_VALUE
+    yield f"{response.coherence[band]:.2f}" if responds else NO_VALUE
 
 
 def _human_cells(group: HumanGroup | None, band: int) -> Iterator[str]:
@@ -116,7 +116,7 @@ def _sway_cells(mean: PostureMean, *, falls: bool) -> Iterator[str]:
         mean.path_mm_s,
         mean.score,
     ):
-        yield NOT_KNOWN if value is None else f"{value:.2f}{_mark(mean)}"
+        yield NO_VALUE if value is None else f"{value:.2f}{_mark(mean)}"
     if falls:
         yield rate_text(fall_rate(mean.fell, mean.runs - mean.failed))
     yield f"{mean.fell}/{mean.runs}" + (f"\n{mean.failed} failed" if mean.failed else "")

@@ -57,16 +57,16 @@ class VariedKey(NamedTuple):
     values: ValueRange | tuple[str, ...]
 
 
-Together = Sequence[VariedKey]
+KeyGroup = Sequence[VariedKey]
 """The keys of one `--vary` option, which change together."""
 
 
-def read(text: str) -> list[VariedKey]:
+def parse_vary(text: str) -> list[VariedKey]:
     """Parse one `--vary` option, which may have several keys. Raises `DesignError`."""
-    return [_varied(part) for part in _split(text.strip(), _BEFORE_KEY)]
+    return [_parse_key(part) for part in _split(text.strip(), _BEFORE_KEY)]
 
 
-def step_warnings(given: Sequence[Together]) -> Iterator[str]:
+def step_warnings(given: Sequence[KeyGroup]) -> Iterator[str]:
     """Describe each range whose step is so large that it has only one value."""
     for key, values in chain(*given):
         if isinstance(values, ValueRange) and len(values.steps) == 1:
@@ -77,7 +77,7 @@ def step_warnings(given: Sequence[Together]) -> Iterator[str]:
             )
 
 
-def seed_key(given: Sequence[Together]) -> str | None:
+def seed_key(given: Sequence[KeyGroup]) -> str | None:
     """Return the varied key that sets the seed, if any: `run.seed`, or a `run` table with it."""
     for key, values in chain(*given):
         tables = (
@@ -106,7 +106,7 @@ def cell_of(text: str) -> str | float:
     return value if number or integer or isinstance(value, str) else text
 
 
-def constructor_settings(given: Sequence[Together], settings: Sequence[str]) -> list[str]:
+def constructor_settings(given: Sequence[KeyGroup], settings: Sequence[str]) -> list[str]:
     """Return the first value of each varied `params` key, and of the keys that select a class.
 
     A class and its parameters are valid only together, so the base scenario is checked with them.
@@ -126,7 +126,7 @@ def constructor_settings(given: Sequence[Together], settings: Sequence[str]) -> 
 
 
 def points(
-    given: Sequence[Together],
+    given: Sequence[KeyGroup],
     samples: int | None = None,
     sampling: Sampling = "latin",
     seed: int = 1,
@@ -137,7 +137,7 @@ def points(
 
     Raises `DesignError`.
     """
-    _insist_on_once(given)
+    _check_unique_keys(given)
     grid = given
     if samples is not None:
         grid = [
@@ -146,13 +146,13 @@ def points(
         ]
     lengths = [len(_values(keys[0])) for keys in grid if keys]
     check_run_count(prod(lengths) * (samples or 1) * runs_per_point)
-    parts = [_in_step(keys) for keys in grid if keys]
+    parts = [_zip_keys(keys) for keys in grid if keys]
     if samples is not None:
         parts.insert(0, _samples(ranges_of(given), samples, sampling, seed))
     return [{key: value for part in row for key, value in part.items()} for row in product(*parts)]
 
 
-def ranges_of(given: Sequence[Together]) -> dict[str, ValueRange]:
+def ranges_of(given: Sequence[KeyGroup]) -> dict[str, ValueRange]:
     """Return all ranges by key. Raises `DesignError` if there is none."""
     ranges = {
         varied.key: varied.values
@@ -164,9 +164,9 @@ def ranges_of(given: Sequence[Together]) -> dict[str, ValueRange]:
     return ranges
 
 
-def searched(given: Sequence[Together]) -> dict[str, ValueRange]:
+def search_ranges(given: Sequence[KeyGroup]) -> dict[str, ValueRange]:
     """Return the ranges to optimise over. Raises `DesignError` if a key has a list instead."""
-    _insist_on_once(given)
+    _check_unique_keys(given)
     ranges = ranges_of(given)
     if lists := [varied.key for varied in chain(*given) if varied.key not in ranges]:
         raise DesignError(
@@ -175,7 +175,7 @@ def searched(given: Sequence[Together]) -> dict[str, ValueRange]:
     return ranges
 
 
-def axes(given: Sequence[Together], *, in_samples: bool) -> list[str]:
+def axes(given: Sequence[KeyGroup], *, in_samples: bool) -> list[str]:
     """Return the keys by which to group and plot runs; one represents all that change together."""
     axis_keys = []
     for keys in given:
@@ -185,7 +185,7 @@ def axes(given: Sequence[Together], *, in_samples: bool) -> list[str]:
     return axis_keys
 
 
-def _insist_on_once(given: Sequence[Together]) -> None:
+def _check_unique_keys(given: Sequence[KeyGroup]) -> None:
     keys = [varied.key for varied in chain(*given)]
     if repeated := [key for key in keys if keys.count(key) > 1]:
         raise DesignError(f"{repeated[0]} is given twice; vary each key only once")
@@ -204,17 +204,17 @@ def _split(text: str, separator: str) -> list[str]:
     return [*parts, text[start:]]
 
 
-def _varied(text: str) -> VariedKey:
+def _parse_key(text: str) -> VariedKey:
     key, separator, values = (part.strip() for part in text.partition("="))
     if not separator or not values.strip(", "):
         raise DesignError(f"{text!r}: expected KEY=VALUES, such as link.loss=0,0.1,0.3")
     match = _RANGE.fullmatch(values)
     if match is None:
         return VariedKey(key, tuple(filter(None, map(str.strip, _split(values, ",")))))
-    return VariedKey(key, _range(text, *match.groups()))
+    return VariedKey(key, _parse_range(text, *match.groups()))
 
 
-def _range(
+def _parse_range(
     text: str, first: str, last: str, geometric: str | None, step_text: str | None
 ) -> ValueRange:
     if not all(isfinite(float(number)) for number in (first, last, step_text or 0)):
@@ -250,7 +250,7 @@ def _values(varied: VariedKey) -> tuple[str, ...]:
     return values.steps
 
 
-def _in_step(keys: Together) -> list[Point]:
+def _zip_keys(keys: KeyGroup) -> list[Point]:
     """Zip the values of keys that change together into points."""
     columns = {varied.key: _values(varied) for varied in keys}
     counts = {key: len(values) for key, values in columns.items()}

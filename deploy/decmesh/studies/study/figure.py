@@ -20,7 +20,7 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, NullFormatter
 from matplotlib.transforms import ScaledTranslation
 
-from decmesh.plots.drawing import INK, board_colour, labelled_rows, series_look
+from decmesh.plots.drawing import INK, board_colour, labelled_rows, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.plots.text_size import drawable
@@ -34,16 +34,16 @@ from plant_server.session.record import FELL
 PANEL_IN = 1.95
 COLUMNS_MAX = 4
 """The largest number of keys that are plotted. Further keys appear only in the data files."""
-LOG_FROM = 20.0
+LOG_RATIO_MIN = 20.0
 """Positive values that span at least this ratio get a logarithmic axis."""
-ALIKE_MAX = 6
+DISTINCT_STYLES_MAX = 6
 """More lines than this are coloured along a gradient."""
 LABELS_MAX = 8
 FALLS = "fell"
 """The measure whose panel shows the fall rate."""
 BINS, BIN_RUNS_MIN = 6, 5
 """For the fall rate, sampled runs are pooled: the most bins, and the fewest runs per bin."""
-ASIDE_PT = 2.5
+OFFSET_PT = 2.5
 """Horizontal offset between the fall rates of several lines, whose intervals would overlap."""
 NOTE_IN = 0.2
 NO_VALUE = "_nolegend_"
@@ -78,7 +78,7 @@ class KeyScale(NamedTuple):
             axes.set_xticks(
                 range(len(self.values)), [drawable(str(value)) for value in self.values]
             )
-        elif min(self.values) > 0 and max(self.values) >= LOG_FROM * min(self.values):
+        elif min(self.values) > 0 and max(self.values) >= LOG_RATIO_MIN * min(self.values):
             axes.set_xscale("log")
             axes.xaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))
             axes.xaxis.set_minor_formatter(NullFormatter())
@@ -90,28 +90,30 @@ def study_figure(
     measured: Sequence[str],
     stem: Path,
     *,
-    drawn: bool,
+    sampled: bool,
 ) -> list[Path]:
     """Draw all panels and return the files written. Raises OSError.
 
     `sampled` indicates that the values were sampled instead of forming a grid.
     """
     with style.context(["default", STYLE]):
-        return save_figure(study_drawing(rows, keys, measured, drawn=drawn), stem)
+        return save_figure(study_drawing(rows, keys, measured, sampled=sampled), stem)
 
 
 def study_drawing(
-    rows: Sequence[dict[str, Any]], keys: Sequence[str], measured: Sequence[str], *, drawn: bool
+    rows: Sequence[dict[str, Any]], keys: Sequence[str], measured: Sequence[str], *, sampled: bool
 ) -> Figure:
     """Draw all panels. The caller must have activated the plot style."""
     if FALLS not in measured and any(row["ending"] == FELL for row in rows):
         measured = [*measured, FALLS]
     scales = [KeyScale(key, list(dict.fromkeys(row[key] for row in rows))) for key in keys]
-    lines = not drawn and len(keys) <= 2  # noqa: PLR2004 - one key for the axis, one for the lines
-    return _of_lines(rows, scales, measured) if lines else _of_dots(rows, scales, measured)
+    lines = not sampled and len(keys) <= 2  # noqa: PLR2004 - one key for the axis, one for the lines
+    return (
+        _line_figure(rows, scales, measured) if lines else _scatter_figure(rows, scales, measured)
+    )
 
 
-def _of_lines(
+def _line_figure(
     rows: Sequence[dict[str, Any]], scales: Sequence[KeyScale], measured: Sequence[str]
 ) -> Figure:
     """Plot against the key with the most values, with a line for each value of the other key."""
@@ -122,11 +124,11 @@ def _of_lines(
     for axes, name in zip(panels, measured, strict=False):
         for order, value in enumerate(series.values if series else [None]):
             line_rows = [row for row in rows if series is None or row[series.key] == value]
-            line_style = _look(order, count)
+            line_style = _line_style(order, count)
             label = f"{series.key} = {value}" if series and _has_label(order, series) else None
             groups = grouped(line_rows, [x.key], [name])
             if name == FALLS:
-                offset_pt = min(ASIDE_PT, 6 * ASIDE_PT / count) * (order - (count - 1) / 2)
+                offset_pt = min(OFFSET_PT, 6 * OFFSET_PT / count) * (order - (count - 1) / 2)
                 _fall_line(axes, x, groups, offset_pt, label=label, **line_style)
             else:
                 _line(axes, x, groups, name, label=label, **line_style)
@@ -188,7 +190,7 @@ def _line(
     _crosses(axes, [place for place, spread in zip(places, spreads, strict=True) if not spread])
 
 
-def _of_dots(
+def _scatter_figure(
     rows: Sequence[dict[str, Any]], scales: Sequence[KeyScale], measured: Sequence[str]
 ) -> Figure:
     """Draw a row of panels for each measure and a column for each key."""
@@ -209,7 +211,7 @@ def _of_dots(
 
 def _dots(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]], name: str) -> None:
     defined = [row for row in rows if is_valid(row) and row.get(name) is not None]
-    dots: dict[str, Any] = {**_look(0, 1), "linestyle": "none", "markersize": 2.0}
+    dots: dict[str, Any] = {**_line_style(0, 1), "linestyle": "none", "markersize": 2.0}
     axes.plot([x.at(row[x.key]) for row in defined], [row[name] for row in defined], **dots)
     for row in defined:
         bound = LOWER_BOUND if is_lower_bound(row, name) else ""
@@ -239,7 +241,7 @@ def _binned_fall_rates(axes: Axes, x: KeyScale, rows: Sequence[dict[str, Any]]) 
         )
         for bin_places in bins
     ]
-    draw_fall_rates(axes, rates, **_look(0, 1))
+    draw_fall_rates(axes, rates, **_line_style(0, 1))
     axes.update_datalim([(place, 0.0) for place in places])
     _crosses(axes, [x.at(row[x.key]) for row in rows if not is_valid(row)])
 
@@ -268,9 +270,9 @@ def _crosses(axes: Axes, places: Sequence[float]) -> None:
         axes.plot(places, [0.0] * len(places), "x", transform=foot, label=NO_VALUE, **line_style)
 
 
-def _look(order: int, count: int) -> dict[str, Any]:
-    line_style = series_look(order)
-    if count > ALIKE_MAX:
+def _line_style(order: int, count: int) -> dict[str, Any]:
+    line_style = series_style(order)
+    if count > DISTINCT_STYLES_MAX:
         line_style |= {"color": board_colour(order, count), "linestyle": "-", "marker": "."}
     return {**line_style, "markersize": 3.4}
 

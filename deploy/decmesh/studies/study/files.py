@@ -7,7 +7,7 @@ from typing import Any
 
 from decmesh.atomic_file import atomic_text
 from decmesh.recording.table_files import Column, sparse, write_tables
-from decmesh.scenario.reading import tree_of, written
+from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.scenario.writing import scenario_text
 from decmesh.studies.study.run import SUMMARY, Study
 
@@ -18,7 +18,7 @@ def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
     """Write a runnable scenario with some values changed. Raises OSError."""
     tables = tree_of(source, settings)
     with atomic_text(file) as output:
-        output.write(scenario_text(tables, written(source).path, file.parent))
+        output.write(scenario_text(tables, read_scenario(source).path, file.parent))
 
 
 def write_rows(study: Study) -> list[Path]:

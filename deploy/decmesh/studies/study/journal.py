@@ -59,7 +59,7 @@ class Journal:
         """Load the journal, skipping truncated or damaged lines."""
         self.folder = folder
         self._path = folder / JOURNAL
-        self._known: dict[str, Entry] = {}
+        self._entries: dict[str, Entry] = {}
         with writing(self._path):
             lines = self._path.read_bytes().split(b"\n")
             for line in lines:
@@ -73,7 +73,7 @@ class Journal:
         if isinstance(entry, dict) and isinstance(writer := entry.pop(WRITER, {}), dict):
             _check_format(self._path, writer)
             if isinstance(key := entry.pop(DIGEST, None), str):
-                self._known[key] = entry
+                self._entries[key] = entry
 
     def __enter__(self) -> Self:
         return self
@@ -83,15 +83,15 @@ class Journal:
             self._file.close()
 
     def __len__(self) -> int:
-        return len(self._known)
+        return len(self._entries)
 
     def find(self, key: str) -> Entry | None:
         """Return the latest entry with this key."""
-        return self._known.get(key)
+        return self._entries.get(key)
 
     def write(self, key: str, entry: Entry) -> None:
         """Append an entry and flush it."""
-        self._known[key] = entry
+        self._entries[key] = entry
         writer = {"decmesh": RELEASE, "format": FORMAT}
         with writing(self._path):
             self._file.write(json.dumps({DIGEST: key, **entry, WRITER: writer}) + "\n")

@@ -160,7 +160,7 @@ class FurtherMeasures(NamedTuple):
     """RMS of the largest segment angle difference from the same run without faults."""
 
 
-def names_for(scenario: Scenario) -> list[str]:
+def measure_names(scenario: Scenario) -> list[str]:
     """Return the names of all measures of a scenario's runs."""
     upright_rad = np.zeros((1, len(scenario.boards)))
     variables = [variable.name for variable in variables_of(scenario, upright_rad)]
@@ -192,8 +192,8 @@ def measures(run: Trajectory) -> RunMeasures:
     ]
     return RunMeasures(
         overshoot_deg=max(overshoots_deg, default=None),
-        rise_s=_last(indices, "rise_s"),
-        settling_band_s=_last(indices, "settling_band_s"),
+        rise_s=_longest_time_s(indices, "rise_s"),
+        settling_band_s=_longest_time_s(indices, "settling_band_s"),
         energy_j=work.positive,
         energy_absolute_j=work.absolute,
         energy_net_j=work.net,
@@ -206,9 +206,9 @@ def measures(run: Trajectory) -> RunMeasures:
         agreed=(epochs - counts.rounds_to_agreement[NEVER]) / epochs if counts and epochs else None,
         several_enabled=counts.enabled_2_or_more / epochs if counts and epochs else None,
         none_enabled=counts.enabled_0 / epochs if counts and epochs else None,
-        holding=_share(run, State.HOLDING),
-        extrapolating=_share(run, State.EXTRAPOLATING),
-        reckoning=_share(run, State.RECKONING),
+        holding=_state_fraction(run, State.HOLDING),
+        extrapolating=_state_fraction(run, State.EXTRAPOLATING),
+        reckoning=_state_fraction(run, State.RECKONING),
     )
 
 
@@ -270,7 +270,7 @@ def further_measures(run: Trajectory) -> FurtherMeasures:
     return FurtherMeasures(_rms_deg(_farthest_rad(actual_rad[:common] - baseline_rad[:common])))
 
 
-def of_variables(run: Trajectory) -> dict[str, float | None]:
+def variable_measures(run: Trajectory) -> dict[str, float | None]:
     """Return the indices of each controlled variable, such as `TS_overshoot_deg`."""
     return {
         f"{name}_{index}": value
@@ -285,7 +285,7 @@ def _orientations_rad(written: bytes) -> Floats:
     return samples(trajectory(scenario, *run_twin(scenario))).orientations_rad
 
 
-def _last(indices: Sequence[Indices], index: str) -> float | None:
+def _longest_time_s(indices: Sequence[Indices], index: str) -> float | None:
     times_s = [getattr(variable, index) for variable in indices]
     return None if None in times_s else max(times_s)
 
@@ -306,6 +306,6 @@ def _rms_deg(values_rad: Floats) -> float:
     return float(np.degrees(np.sqrt(np.mean(values_rad**2))))
 
 
-def _share(run: Trajectory, state: State) -> float:
+def _state_fraction(run: Trajectory, state: State) -> float:
     """Return the fraction of all board ticks that were spent in a state."""
     return float(np.mean(run.state == state))

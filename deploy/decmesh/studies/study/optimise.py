@@ -20,7 +20,7 @@ from decmesh.studies.study.design import Point, ValueRange
 from decmesh.studies.study.run import Row
 from plant_server.session.record import COMPLETE
 
-GENERATION = 5
+CANDIDATES_PER_KEY = 5
 """Candidates per generation, for each varied key."""
 NEVER, FELL, FAILED = 1e6, 2e6, 3e6
 """Upper bounds on the cost of a run that is disqualified, falls or fails."""
@@ -30,14 +30,14 @@ RunAll = Callable[[list[Point]], list[Row]]
 """A function that runs points with all their seeds, and returns the rows in the same order."""
 
 
-def least(
+def minimise(
     measure: str, ranges: dict[str, ValueRange], run_all: RunAll, *, candidates: int, seed: int
 ) -> tuple[Point, float]:
     """Return the point that minimises a measure, and its cost, using about `candidates` points.
 
     `run_all` may be called with the same point twice.
     """
-    size = max(GENERATION, min(GENERATION * len(ranges), candidates))
+    size = max(CANDIDATES_PER_KEY, min(CANDIDATES_PER_KEY * len(ranges), candidates))
 
     def points(population: Iterable[Sequence[float]]) -> list[Point]:
         return [

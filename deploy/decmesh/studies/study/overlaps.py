@@ -16,17 +16,17 @@ from functools import lru_cache
 from typing import Any
 
 from decmesh.scenario.load import load
-from decmesh.scenario.reading import written
+from decmesh.scenario.reading import read_scenario
 from decmesh.scenario.settings import (
     ALL_LINKS,
-    EVERY,
     LINK,
     NAMED_BY,
-    change,
+    WILDCARD,
+    apply_setting,
     protocol_key,
     value_of,
 )
-from decmesh.studies.study.design import DesignError, Point, Together, ValueRange, VariedKey
+from decmesh.studies.study.design import DesignError, KeyGroup, Point, ValueRange, VariedKey
 from module_agent.firmware.config import Source
 from protocol.robot.scenario import ScenarioError
 
@@ -45,11 +45,11 @@ class SettingOrder:
         self._settings = list(settings)
         self._tree: dict[str, Any] = {}
         with suppress(ScenarioError, RecursionError):  # Loading a run reports the error.
-            self._tree = written(source).tree
+            self._tree = read_scenario(source).tree
             for setting in settings:
-                list(change(self._tree, setting))
+                list(apply_setting(self._tree, setting))
 
-    def of(self, point: Point) -> list[str]:
+    def for_point(self, point: Point) -> list[str]:
         """Return the common settings and those of a point, to be applied from first to last."""
         ordered = list(self._settings)
         for key, value in point.items():
@@ -86,11 +86,17 @@ class SettingOrder:
         if key == "election" and isinstance(value := value_of(text), str):
             key = f"election.{protocol_key(value)}"
         first, *inner = key.split(".")
-        parts = [None if name == EVERY else frozenset[object]({name}) for name in (first, *inner)]
+        parts = [
+            None if name == WILDCARD else frozenset[object]({name}) for name in (first, *inner)
+        ]
         if first == LINK and inner and not inner[0].lstrip("-").isdecimal():
-            name = inner[0] if len(inner) > 1 else EVERY
+            name = inner[0] if len(inner) > 1 else WILDCARD
             joints = frozenset(name.replace("_", "-").split("-"))
-            return parts[0], None if name in (EVERY, ALL_LINKS) else frozenset({joints}), parts[-1]
+            return (
+                parts[0],
+                None if name in (WILDCARD, ALL_LINKS) else frozenset({joints}),
+                parts[-1],
+            )
         if first in NAMED_BY and inner:
             parts[1] = self._entries(first, inner[0]) or parts[1]
         return tuple(parts)
@@ -103,7 +109,7 @@ class SettingOrder:
         return frozenset(
             i
             for i, entry in enumerate(entries)
-            if name in (EVERY, str(i), str(i - len(entries)))
+            if name in (WILDCARD, str(i), str(i - len(entries)))
             or (isinstance(entry, dict) and entry.get(NAMED_BY[table]) == name)
         )
 
@@ -138,7 +144,7 @@ def replaced_settings(
             yield f"warning: --set {setting} is overridden, because this study sets the key itself"
 
 
-def overlap_warnings(source: str, settings: Sequence[str], given: Sequence[Together]) -> list[str]:
+def overlap_warnings(source: str, settings: Sequence[str], given: Sequence[KeyGroup]) -> list[str]:
     """Apply rule 2 and return its warnings. Raises `DesignError`."""
     check = _EffectCheck(source, settings, given)
     return [*check.varied_keys(), *check.settings()]
@@ -147,7 +153,7 @@ def overlap_warnings(source: str, settings: Sequence[str], given: Sequence[Toget
 class _EffectCheck:
     """A check that finds keys without effect by resolving the scenario at a few points."""
 
-    def __init__(self, source: str, settings: Sequence[str], given: Sequence[Together]) -> None:
+    def __init__(self, source: str, settings: Sequence[str], given: Sequence[KeyGroup]) -> None:
         self._source, self._settings = source, tuple(settings)
         self._order = SettingOrder(source, settings)
         self._probes = {varied.key: _probes(varied) for keys in given for varied in keys}
@@ -227,7 +233,7 @@ class _EffectCheck:
         self, settings: tuple[str, ...], point: tuple[tuple[str, str], ...]
     ) -> bytes | None:
         """Return the digest of a run, or None if its scenario is invalid."""
-        ordered = SettingOrder(self._source, settings).of(dict(point))
+        ordered = SettingOrder(self._source, settings).for_point(dict(point))
         try:
             return load(self._source, ordered, self._may_import).digest
         except ScenarioError:

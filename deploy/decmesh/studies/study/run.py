@@ -33,8 +33,8 @@ from decmesh.studies.study.measures import (
     latency_measures,
     mcu_measures,
     measures,
-    of_variables,
     outcome_measures,
+    variable_measures,
 )
 from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.studies.sweep import Experiment, Sweep, journal_key
@@ -102,7 +102,7 @@ class Study:
         self._settings = list(settings)
         self._order = SettingOrder(source, settings)
         self._sweep = sweep
-        self._piece = partial(
+        self._make_task = partial(
             StudyTask,
             further=further,
             summarise=summarise,
@@ -143,10 +143,10 @@ class Study:
                     scenario = load(self._source, self.settings_of(point), self._may_import)
                     check_emulation(scenario)
                 except ScenarioError as error:
-                    keep(number, failure(str(error)))
+                    keep(number, failure_row(str(error)))
                     continue
                 self._report_notes(scenario)
-                yield self._piece(number, scenario)
+                yield self._make_task(number, scenario)
 
         self._sweep.run(
             tasks(), lambda task, row: keep(task.number, row, task.scenario.digest.hex())
@@ -160,7 +160,7 @@ class Study:
 
     def settings_of(self, point: Point) -> list[str]:
         """Return the `--set` options that turn the scenario into the run of a point."""
-        return self._order.of(point)
+        return self._order.for_point(point)
 
     def _report_notes(self, scenario: Scenario) -> None:
         for note in stimulus_notes(scenario):
@@ -176,7 +176,7 @@ class Study:
         return new
 
 
-def play(task: StudyTask) -> Row:
+def run_task(task: StudyTask) -> Row:
     """Run a scenario in-process and measure it."""
     try:
         run = simulated(task.scenario)
@@ -186,24 +186,24 @@ def play(task: StudyTask) -> Row:
             | latency_measures(run)
             | mcu_measures(run)
             | bus_measures(run)
-            | of_variables(run)
+            | variable_measures(run)
         )
         if task.further:
             result |= further_measures(run)._asdict()
         if task.summarise:
             result[SUMMARY] = summary(run, mode="twin")
     except Exception as error:  # noqa: BLE001 - one failed run must not stop the others
-        return failure(f"{type(error).__name__}: {error}")
+        return failure_row(f"{type(error).__name__}: {error}")
     numbers = {
         name: None if isinstance(value, float) and not isfinite(value) else value
         for name, value in result.items()
     }
     ended = {"ending": status.ending, **outcome_measures(run)._asdict()}
     row = {**ended, **numbers, "state_sha256": run.state_sha256, "verdicts": status.verdicts}
-    return row if status.failure is None else row | failure(status.failure)
+    return row if status.failure is None else row | failure_row(status.failure)
 
 
-def failure(reason: str) -> Row:
+def failure_row(reason: str) -> Row:
     """Return the row of a failed run."""
     return {"ending": FAILED, "failure": " ".join(reason.split())}
 
@@ -231,10 +231,10 @@ def _decode(task: StudyTask, entry: Entry) -> Row:
 
 
 SCENARIO_RUNS = Experiment[StudyTask, Row](
-    task=play,
+    task=run_task,
     scenario=attrgetter("scenario"),
     key=lambda task: journal_key(task.scenario),
     encode=_encode,
     decode=_decode,
-    lost=lambda _task, error: failure(str(error)),
+    lost=lambda _task, error: failure_row(str(error)),
 )

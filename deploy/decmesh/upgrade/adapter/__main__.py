@@ -19,7 +19,7 @@ from decmesh.upgrade.adapter.scenario import check_supported, old_scenario
 from module_agent.firmware.config import BoardConfig, board_config
 from protocol.process.credentials import with_credentials
 from protocol.process.exit_codes import ExitCode
-from protocol.process.os_errors import run_at_edge
+from protocol.process.os_errors import run_main
 from protocol.process.scenario_loader import is_resolved, load
 from protocol.process.stop_signals import StoppedError, ignore_signals, stop_on_signals
 from protocol.process.streams import one_line
@@ -89,7 +89,7 @@ def _serve(arguments: argparse.Namespace, scenario: Scenario, stack: ExitStack) 
     redirections = {
         arguments.scenario: str(file),
         rig.endpoint(0): private.endpoint(0),
-        rig.address(1 + config.index).own_endpoint: private.endpoint(1 + config.index),
+        rig.address(1 + config.index).listen_endpoint: private.endpoint(1 + config.index),
     }
     board = _start(arguments.program, redirections)
     stack.callback(_terminate, board)
@@ -154,4 +154,4 @@ def _arguments() -> argparse.Namespace:
 
 
 if __name__ == "__main__":
-    run_at_edge(main)
+    run_main(main)

@@ -90,7 +90,7 @@ class Bridge:
             lambda frame: self._links[link].put(self._translation.incoming_link(link, frame))
         )
 
-    def forget(self) -> None:
+    def clear(self) -> None:
         """Discard the output kept for retransmission."""
         self._translation.recent.clear()
 
@@ -112,7 +112,7 @@ class Bridge:
 
     def _queued(self, handler: Callable[[Any], None]) -> "zenoh.handlers.Callback[Any]":
         return zenoh.handlers.Callback(
-            lambda content: self.events.leave(handler, (handler, content), most=PENDING_MAX),
+            lambda content: self.events.put_event(handler, (handler, content), limit=PENDING_MAX),
             indirect=False,
         )
 
@@ -131,7 +131,7 @@ class Bridge:
             return  # The board retries; by then its subscriptions have arrived.
         self._request, self._query = request, query
         if request.incarnation == 0:
-            self.forget()
+            self.clear()
         if self._network is None or self._network.boot != request.boot:
             self.close()
             with restarted_when_stuck():
@@ -146,7 +146,7 @@ class Bridge:
         assert self._request is not None
         links_up = sum(up << link for link, up in enumerate(self._joined.links_up()))
         request = self._request._replace(links_up=self._request.links_up & links_up)
-        self._joined.ask(encode_enrolment(request), ENROLMENT_TIMEOUT_S)
+        self._joined.request_enrolment(encode_enrolment(request), ENROLMENT_TIMEOUT_S)
 
     def _on_reply(self, reply: zenoh.Reply) -> None:
         if reply.ok is None or self._query is None or self._request is None:
@@ -162,8 +162,8 @@ class Bridge:
         if self._translation.recent:
             *earlier, last = self._translation.recent
             for actuation in earlier:
-                self._joined.say_to_neighbours(actuation.links)
-            self._joined.say(last)
+                self._joined.send_to_neighbours(actuation.links)
+            self._joined.send(last)
 
     def _on_plant(self, token: zenoh.Sample) -> None:
         if token.kind == zenoh.SampleKind.DELETE:
@@ -176,7 +176,7 @@ class Bridge:
         self._end.put(translation.downgrade_end(sample.payload.to_bytes()))
 
     def _on_torque(self, payload: bytes) -> None:
-        self._joined.say(self._translation.complete_tick(payload))
+        self._joined.send(self._translation.complete_tick(payload))
 
     def _on_stall(self, payload: bytes) -> None:
         self._joined.report_stall(wire1.upgrade_version(StallReport, payload))

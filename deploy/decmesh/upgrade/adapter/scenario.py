@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from protocol.robot.canonical_json import canonical_json
-from protocol.robot.scenario import Scenario, ScenarioError, meaning
+from protocol.robot.scenario import Scenario, ScenarioError, digest_input
 from protocol.wire.wiring import Rig
 
 _KEYS = {
@@ -39,7 +39,7 @@ def check_supported(scenario: Scenario) -> None:
     """Raise `ScenarioError` for the first feature that 02fa7b8 could not express."""
     if scenario.rig.transport == "datagram":
         raise ScenarioError('a wire-1 board does not support rig.transport = "datagram"; remove it')
-    values = json.loads(meaning(scenario))
+    values = json.loads(digest_input(scenario))
     kinds = (event.command.__struct_config__.tag for event in scenario.events)
     events = (f"the event {kind}" for kind in kinds if kind not in _EVENTS)
     for feature in (*events, *_later_keys(values, "", "")):
@@ -55,7 +55,7 @@ def check_supported(scenario: Scenario) -> None:
 def old_scenario(scenario: Scenario, rig: Rig) -> bytes:
     """Return the JSON for a wire-1 board that connects to `rig`."""
     address = {"name": rig.name, "host": rig.host, "base_port": rig.base_port}
-    values = json.loads(meaning(scenario))
+    values = json.loads(digest_input(scenario))
     return canonical_json({**values, "rig": {**address, "sources": scenario.rig.sources}})
 
 

@@ -5,7 +5,13 @@ from pathlib import Path
 
 import pytest
 
-from decmesh.bodies.anthropometry.bodies import JOINTS, BodyError, body, scenario, source_for
+from decmesh.bodies.anthropometry.bodies import (
+    JOINTS,
+    BodyError,
+    body_segments,
+    scenario,
+    source_for,
+)
 from decmesh.bodies.anthropometry.segments import TABLES
 from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
@@ -16,10 +22,12 @@ from protocol.robot.scenario import Scenario
 CHAINS = (("ankle",), ("ankle", "hip"), ("ankle", "knee", "hip"), JOINTS)
 
 
-def loaded(folder: Path, joints: Sequence[str]) -> Scenario:
+def load_body(folder: Path, joints: Sequence[str]) -> Scenario:
     """Return a 2 s scenario for a body of 80 kg and 1.80 m."""
     source = source_for(joints)
-    text = scenario(body(80.0, 1.8, joints, source), mass_kg=80.0, stature_m=1.8, source=source)
+    text = scenario(
+        body_segments(80.0, 1.8, joints, source), mass_kg=80.0, stature_m=1.8, source=source
+    )
     path = folder / "body.toml"
     path.write_text(text, encoding="utf-8")
     return load(str(path), ["run.duration_s=2"])
@@ -28,7 +36,7 @@ def loaded(folder: Path, joints: Sequence[str]) -> Scenario:
 @pytest.mark.parametrize("joints", CHAINS)
 def test_ankle_carries_all_mass_except_the_feet(joints: Sequence[str]) -> None:
     source = source_for(joints)
-    segments = body(80.0, 1.8, joints, source)
+    segments = body_segments(80.0, 1.8, joints, source)
     carried_kg = 80.0 * (1.0 - TABLES[source].foot)
     assert sum(segment.mass_kg for segment in segments) == pytest.approx(carried_kg)
 
@@ -36,7 +44,7 @@ def test_ankle_carries_all_mass_except_the_feet(joints: Sequence[str]) -> None:
 @pytest.mark.parametrize("joints", CHAINS[:3])
 def test_omitting_a_joint_preserves_the_moments_of_a_straight_body(joints: Sequence[str]) -> None:
     """Height and the first and second moments about the ankle match the table's segments."""
-    segments = body(80.0, 1.8, joints, "winter")
+    segments = body_segments(80.0, 1.8, joints, "winter")
     height = first = second = 0.0
     for segment in segments:
         com = height + segment.com_m
@@ -53,7 +61,7 @@ def test_omitting_a_joint_preserves_the_moments_of_a_straight_body(joints: Seque
 def test_body_is_stable_and_stands_up_with_automatic_gains(
     joints: Sequence[str], tmp_path: Path
 ) -> None:
-    resolved = loaded(tmp_path, joints)
+    resolved = load_body(tmp_path, joints)
     assert {board.servo.heard for board in resolved.boards} == {"gains"}
     assert stability(resolved).stable
     records, outcome = run_twin(resolved)
@@ -72,4 +80,4 @@ def test_body_is_stable_and_stands_up_with_automatic_gains(
 )
 def test_invalid_body_is_rejected(joints: Sequence[str], table: str, error: str) -> None:
     with pytest.raises(BodyError, match=error):
-        body(80.0, 1.8, joints, table)  # type: ignore[arg-type]
+        body_segments(80.0, 1.8, joints, table)  # type: ignore[arg-type]

@@ -4,10 +4,10 @@ import pytest
 
 from decmesh.bodies.anthropometry.segments import TABLES, BodyTable, SegmentProportions, lumped
 
-ALL = pytest.mark.parametrize("table", TABLES.values(), ids=TABLES)
+ALL_TABLES = pytest.mark.parametrize("table", TABLES.values(), ids=TABLES)
 
 
-@ALL
+@ALL_TABLES
 def test_segment_masses_add_up_to_the_body_mass(table: BodyTable) -> None:
     parts = [table.shank, table.thigh, table.trunk, *([table.head] if table.head else [])]
     assert table.foot + sum(part.mass for part in parts) == pytest.approx(1.0, abs=1e-12)
@@ -28,7 +28,7 @@ def test_de_leva_lengths_are_fractions_of_the_stature() -> None:
     assert [1741.0 * part.length for part in parts] == pytest.approx([422.2, 434.0, 603.3, 242.9])
 
 
-@ALL
+@ALL_TABLES
 def test_centres_of_mass_lie_on_their_segments(table: BodyTable) -> None:
     for part in (table.shank, table.thigh, table.trunk, table.head):
         if part is not None:

@@ -22,7 +22,7 @@ SOLE = np.array([0.04, 0.0, -0.05])
 UPRIGHT = Rotation.identity()
 
 
-def words(values):
+def vec(values):
     return " ".join(repr(float(value)) for value in values)
 
 
@@ -38,19 +38,19 @@ def limbs(rng):
 
 def mjcf(rot=UPRIGHT, pos=(0, 0, 1), rng=None):
     """Return the biped as MuJoCo XML, with the root body rotated and translated."""
-    moments = f'diaginertia="{words(MOMENTS.diagonal())}"'
+    moments = f'diaginertia="{vec(MOMENTS.diagonal())}"'
     bodies = motors = ""
     for limb in limbs(rng):
         for name, origin, axis, stops, mass_kg, com in limb:
-            bodies += f"""<body name="{name}" pos="{words(origin)}">
-            <joint name="{name}" axis="{words(axis)}" range="{words(stops)}"/>
-            <inertial pos="{words(com)}" mass="{mass_kg}" {moments}/>"""
+            bodies += f"""<body name="{name}" pos="{vec(origin)}">
+            <joint name="{name}" axis="{vec(axis)}" range="{vec(stops)}"/>
+            <inertial pos="{vec(com)}" mass="{mass_kg}" {moments}/>"""
             if name.startswith("ankle"):
-                bodies += f'<geom type="box" pos="{words(SOLE)}" size="0.11 0.04 0.01"/>'
+                bodies += f'<geom type="box" pos="{vec(SOLE)}" size="0.11 0.04 0.01"/>'
             motors += f'<motor joint="{name}" gear="50" ctrlrange="-2 2"/>'
         bodies += "</body>" * len(limb)
     return f"""<mujoco><compiler angle="radian"/><worldbody>
-    <body name="trunk" pos="{words(pos)}" quat="{words(np.roll(rot.as_quat(), 1))}"><freejoint/>
+    <body name="trunk" pos="{vec(pos)}" quat="{vec(np.roll(rot.as_quat(), 1))}"><freejoint/>
     <inertial pos="0 0 0.25" mass="20" {moments}/>{bodies}</body>
     </worldbody><actuator>{motors}</actuator></mujoco>"""
 
@@ -65,8 +65,8 @@ def urdf(rot=UPRIGHT, pos=(0, 0, 0), rng=None):
                 link(name, mass_kg, rot.apply(com), rot),
                 f"""<joint name="{name}" type="revolute">
                 <parent link="{parent}"/><child link="{name}"/>
-                <origin xyz="{words(rot.apply(origin) + offset)}"/>
-                <axis xyz="{words(rot.apply(axis))}"/>
+                <origin xyz="{vec(rot.apply(origin) + offset)}"/>
+                <axis xyz="{vec(rot.apply(axis))}"/>
                 <limit lower="{low}" upper="{high}" effort="100" velocity="5"/></joint>""",
             ]
             parent, offset = name, np.zeros(3)
@@ -80,7 +80,7 @@ def link(name, mass_kg, com, rot=UPRIGHT):
         f'i{"xyz"[i]}{"xyz"[j]}="{tensor[i, j]:.17g}"' for i in range(3) for j in range(i, 3)
     )
     rpy = rot.as_euler("xyz", suppress_warnings=True)
-    sole = f"""<collision><origin xyz="{words(rot.apply(SOLE))}" rpy="{words(rpy)}"/>
+    sole = f"""<collision><origin xyz="{vec(rot.apply(SOLE))}" rpy="{vec(rpy)}"/>
     <geometry><box size="0.22 0.08 0.02"/></geometry></collision>"""
-    return f"""<link name="{name}"><inertial><origin xyz="{words(com)}"/><mass value="{mass_kg}"/>
+    return f"""<link name="{name}"><inertial><origin xyz="{vec(com)}"/><mass value="{mass_kg}"/>
     <inertia {moments}/></inertial>{sole if name.startswith("ankle") else ""}</link>"""

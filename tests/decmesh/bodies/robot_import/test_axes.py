@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from decmesh.bodies.robot_import.choice import guessed
+from decmesh.bodies.robot_import.choice import detect_chain
 from decmesh.bodies.robot_import.model import RobotError, read
 from tests.decmesh.bodies.robot_import.bipeds import MASSES_KG, mjcf, urdf
 from tests.decmesh.bodies.robot_import.models import text_of
@@ -12,32 +12,35 @@ from tests.decmesh.bodies.robot_import.models import text_of
 RIGHT_ANGLES = Rotation.create_group("O")
 
 
-def facts(text, *axes, **options):
+def chain_parameters(text, *axes, **options):
     """Return the joints' names, and all numbers that a scenario is made from."""
-    chain, conflicts = guessed(read(text, *axes, **options))
+    chain, conflicts = detect_chain(read(text, *axes, **options))
     assert not conflicts
-    ankle = np.array(chain.links[0].joints[0].place)
+    ankle = np.array(chain.segments[0].joints[0].place)
     sole = np.array([point for body in chain.feet for point in body.contacts]) - ankle
     numbers = [*sole.min(axis=0), *sole.max(axis=0)]
-    for segment in chain.links:
+    for segment in chain.segments:
         numbers += [segment.mass_kg, segment.length_m, segment.com_m, segment.com_forward_m]
         numbers += [segment.inertia_kg_m2, segment.torque_limit_nm, *segment.stops_rad]
         numbers += list(segment.joints[0].place - ankle)
-    return [[joint.name for joint in segment.joints] for segment in chain.links], numbers
+    return [[joint.name for joint in segment.joints] for segment in chain.segments], numbers
 
 
 def assert_same(text, reference):
-    (names, numbers), (expected_names, expected) = facts(text), facts(reference)
+    (names, numbers), (expected_names, expected) = (
+        chain_parameters(text),
+        chain_parameters(reference),
+    )
     assert names == expected_names
     assert numbers == pytest.approx(expected, abs=1e-6)
 
 
 def test_both_formats_give_ankle_knee_and_hip():
-    chain, _ = guessed(read(urdf()))
-    assert [segment.joints[0].name for segment in chain.links] == ["ankle_b", "knee_b", "hip_b"]
-    assert [segment.mass_kg for segment in chain.links] == pytest.approx(MASSES_KG)
-    assert chain.links[1].stops_rad == pytest.approx((-2.0, 0.1))
-    assert facts(urdf())[1][:4] == pytest.approx([-0.07, -0.06, 0.15, -0.04])
+    chain, _ = detect_chain(read(urdf()))
+    assert [segment.joints[0].name for segment in chain.segments] == ["ankle_b", "knee_b", "hip_b"]
+    assert [segment.mass_kg for segment in chain.segments] == pytest.approx(MASSES_KG)
+    assert chain.segments[1].stops_rad == pytest.approx((-2.0, 0.1))
+    assert chain_parameters(urdf())[1][:4] == pytest.approx([-0.07, -0.06, 0.15, -0.04])
     assert_same(mjcf(), urdf())
 
 
@@ -58,8 +61,10 @@ def test_import_is_independent_of_axis_convention_and_heading(seed):
 def test_the_options_override_detection():
     y_up = urdf(Rotation.from_euler("x", -90, degrees=True))
     assert "up is y" in read(y_up).orientation
-    assert facts(y_up, "x", up="y")[1] == pytest.approx(facts(urdf())[1], abs=1e-6)
-    assert facts(urdf(), "-x")[1][:4] == pytest.approx([-0.15, -0.06, 0.07, -0.04])
+    assert chain_parameters(y_up, "x", up="y")[1] == pytest.approx(
+        chain_parameters(urdf())[1], abs=1e-6
+    )
+    assert chain_parameters(urdf(), "-x")[1][:4] == pytest.approx([-0.15, -0.06, 0.07, -0.04])
     with pytest.raises(RobotError, match=r"--forward y .*--up"):
         read(y_up, "y")
 

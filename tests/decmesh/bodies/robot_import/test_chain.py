@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 from decmesh.bodies.robot_import.chain import SagittalChain
-from decmesh.bodies.robot_import.choice import guessed, named
-from decmesh.bodies.robot_import.diagnostics import remarks
+from decmesh.bodies.robot_import.choice import detect_chain, named_chain
+from decmesh.bodies.robot_import.diagnostics import import_notes
 from decmesh.bodies.robot_import.model import RobotError, read
 from tests.decmesh.bodies.robot_import.models import HOPPER, HUMANOID, JVRC, WALKER, text_of
 
@@ -30,7 +30,7 @@ def moments(chain: SagittalChain, fractions: list[float]) -> list[float]:
     """
     forward_m = up_m = leans_rad = 0.0
     mass_kg, ahead_kg_m, up_kg_m, inertia_kg_m2 = 0.0, 0.0, 0.0, 0.0
-    for segment, fraction in zip(chain.links, fractions, strict=True):
+    for segment, fraction in zip(chain.segments, fractions, strict=True):
         assert segment.stops_rad is not None
         low_rad, high_rad = segment.stops_rad
         leans_rad += low_rad + fraction * (high_rad - low_rad)
@@ -52,7 +52,7 @@ def moments_by_mujoco(text: str, chain: SagittalChain, fractions: list[float]) -
     foot = model.body(chain.feet[0].name).id
     mujoco.mj_kinematics(model, data)
     flat = data.xmat[foot].reshape(3, 3).copy()
-    for segment, fraction in zip(chain.links, fractions, strict=True):
+    for segment, fraction in zip(chain.segments, fractions, strict=True):
         for model_joint in segment.joints:
             joint = model.joint(model_joint.name)
             # These joints move the bodies below them, so their sign is opposite to the chain's.
@@ -65,7 +65,7 @@ def moments_by_mujoco(text: str, chain: SagittalChain, fractions: list[float]) -
     for body in range(model.nbody):
         if model.body(body).name in feet:
             continue
-        ankle_m = data.xanchor[model.joint(chain.links[0].joints[0].name).id]
+        ankle_m = data.xanchor[model.joint(chain.segments[0].joints[0].name).id]
         ahead_m, _, up_m = rotation.T @ (data.xipos[body] - ankle_m)
         across = data.ximat[body].reshape(3, 3)[1]
         central_kg_m2 = across @ (model.body_inertia[body] * across)
@@ -81,7 +81,7 @@ def test_a_bent_chain_has_the_moments_that_mujoco_finds(
     name: str, fractions: tuple[float, ...]
 ) -> None:
     text = text_of(name)
-    chain, conflicts = guessed(read(text))
+    chain, conflicts = detect_chain(read(text))
     assert not conflicts
     expected = moments_by_mujoco(text, chain, list(fractions))
     assert moments(chain, list(fractions)) == pytest.approx(expected, abs=1e-9)
@@ -89,18 +89,18 @@ def test_a_bent_chain_has_the_moments_that_mujoco_finds(
 
 def test_legs_are_merged_with_their_combined_torque_limit() -> None:
     model = read(text_of(JVRC))
-    chain, _ = guessed(model)
-    names = [[joint.name for joint in segment.joints] for segment in chain.links]
+    chain, _ = detect_chain(model)
+    names = [[joint.name for joint in segment.joints] for segment in chain.segments]
     legs = [["R_ANKLE_P", "L_ANKLE_P"], ["R_KNEE", "L_KNEE"], ["R_HIP_P", "L_HIP_P"]]
     assert names == [*legs, ["WAIST_P"], ["NECK_P"]]
-    assert [segment.torque_limit_nm for segment in chain.links] == [200.0] * 3 + [100.0] * 2
-    parts = [*chain.feet, *(body for segment in chain.links for body in segment.bodies)]
+    assert [segment.torque_limit_nm for segment in chain.segments] == [200.0] * 3 + [100.0] * 2
+    parts = [*chain.feet, *(body for segment in chain.segments for body in segment.bodies)]
     assert sum(body.mass_kg for body in parts) == pytest.approx(62.4)
 
 
 def test_notes_name_the_parts_outside_the_chain() -> None:
     model = read(text_of(HUMANOID))
-    notes = "\n".join(remarks(model, named(model, ["right_knee", "right_hip_y"])))
+    notes = "\n".join(import_notes(model, named_chain(model, ["right_knee", "right_hip_y"])))
     assert "standing on the ground: left_foot, left_shin, right_foot, right_shin\n" in notes
     assert "fixed): root\n" in notes
     assert "sagittal plane): abdomen_z, abdomen_x, right_hip_x" in notes
@@ -109,8 +109,8 @@ def test_notes_name_the_parts_outside_the_chain() -> None:
 
 def test_import_does_not_need_mesh_files() -> None:
     """Missing meshes do not matter if the masses are given."""
-    chain, _ = guessed(read(POLE))
-    (segment,) = chain.links
+    chain, _ = detect_chain(read(POLE))
+    (segment,) = chain.segments
     assert (segment.mass_kg, segment.com_m, segment.inertia_kg_m2) == pytest.approx((2.0, 0.5, 0.1))
     assert segment.stops_rad == pytest.approx((-1.0, 0.5))
     assert segment.torque_limit_nm == pytest.approx(33.0)
@@ -128,4 +128,4 @@ def test_import_does_not_need_mesh_files() -> None:
 )
 def test_invalid_joint_selection_is_rejected(names: str, error: str) -> None:
     with pytest.raises(RobotError, match=error):
-        named(read(text_of(HOPPER)), names.split(","))
+        named_chain(read(text_of(HOPPER)), names.split(","))

@@ -5,8 +5,8 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from decmesh.bodies.robot_import.comparison import compared, stance_of
-from decmesh.bodies.robot_import.conversion import converted
+from decmesh.bodies.robot_import.comparison import compare_totals, stance_of
+from decmesh.bodies.robot_import.conversion import convert
 from decmesh.bodies.robot_import.model import read
 from decmesh.cli.application import app
 from tests.decmesh.bodies.robot_import.bipeds import urdf
@@ -16,13 +16,13 @@ HEIGHT_M = (5 * 0.21 + 8 * 0.6 + 1 * 0.78 + 20 * 1.03 + 4 * 1.13 + 2 * 0.83) / 4
 
 def test_a_crouch_and_a_lost_mass_are_warnings():
     model = read(urdf().replace('lower="-0.1"', 'lower="0.7"'))
-    result = converted(model, "biped.urdf", delay_ms=5.0)
+    result = convert(model, "biped.urdf", delay_ms=5.0)
     (warning,) = result.warnings
     assert "CoM height" in warning
     assert result.comparison.result.com_height_m < 0.97 * HEIGHT_M
     lighter = stance_of(result.text.replace("mass_kg = 26.0", "mass_kg = 25.0"))
     assert "40 kg in the source, 39 kg" in " ".join(
-        compared(model, result.robot.chain, lighter).warnings()
+        compare_totals(model, result.robot.chain, lighter).warnings()
     )
 
 

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from decmesh.bodies.robot_import.choice import guessed
-from decmesh.bodies.robot_import.diagnostics import remarks, warnings
+from decmesh.bodies.robot_import.choice import detect_chain
+from decmesh.bodies.robot_import.diagnostics import import_notes, import_warnings
 from decmesh.bodies.robot_import.model import RobotError, read
 from tests.decmesh.bodies.robot_import.bipeds import MASSES_KG, link, mjcf, urdf
 from tests.decmesh.bodies.robot_import.models import HUMANOID, text_of
@@ -28,12 +28,12 @@ def with_part(part):
 
 def imported(text, **options):
     model = read(text, **options)
-    chain, _ = guessed(model)
-    return chain, "\n".join(remarks(model, chain)), "\n".join(warnings(model, chain))
+    chain, _ = detect_chain(model)
+    return chain, "\n".join(import_notes(model, chain)), "\n".join(import_warnings(model, chain))
 
 
 def masses(chain):
-    return pytest.approx([segment.mass_kg for segment in chain.links])
+    return pytest.approx([segment.mass_kg for segment in chain.segments])
 
 
 @pytest.mark.parametrize("text", [urdf(), mjcf()], ids=["urdf", "mjcf"])
@@ -52,7 +52,7 @@ def test_a_repair_keeps_the_pitch_moment(izz, is_slight):
     part = link("extra", 1.0, (0, 0, 0.3))
     valid, *_ = imported(with_part(part))
     chain, notes, warning_text = imported(with_part(edited(part, 'izz="0.02"', f'izz="{izz}"')))
-    assert chain.links[2].inertia_kg_m2 == pytest.approx(valid.links[2].inertia_kg_m2)
+    assert chain.segments[2].inertia_kg_m2 == pytest.approx(valid.segments[2].inertia_kg_m2)
     assert ("extra (triangle" in notes, "extra (triangle" in warning_text) == (
         is_slight,
         not is_slight,
@@ -121,7 +121,7 @@ def test_legs_without_ankles_are_a_warning():
 )
 def test_a_joint_without_a_motor_gets_no_torque(text):
     chain, _, warning_text = imported(text)
-    assert [segment.torque_limit_nm for segment in chain.links] == pytest.approx(
+    assert [segment.torque_limit_nm for segment in chain.segments] == pytest.approx(
         [0, 200, 200], abs=1e-5
     )
     assert re.search("without a motor.*ankle_b, ankle_a", warning_text)
@@ -132,7 +132,7 @@ def test_wide_or_equal_limits_give_no_end_stops(limits, tmp_path, monkeypatch, c
     monkeypatch.chdir(tmp_path)
     new = 'lower="{}" upper="{}"'.format(*limits.split())
     chain, notes, _ = imported(edited(urdf(), 'lower="-0.1" upper="2.0"', new))
-    assert chain.links[1].stops_rad is None
+    assert chain.segments[1].stops_rad is None
     assert re.search("limits.*knee_b", notes)
     assert not list(tmp_path.iterdir())
     assert capfd.readouterr() == ("", "")
@@ -168,7 +168,7 @@ def test_an_unattached_link_is_a_warning():
 
 def test_a_negative_effort_means_no_torque_limit():
     chain, *_ = imported(edited(urdf(), 'upper="0.6" effort="100"', 'upper="0.6" effort="-1"'))
-    assert [segment.torque_limit_nm for segment in chain.links] == [None, 200.0, 200.0]
+    assert [segment.torque_limit_nm for segment in chain.segments] == [None, 200.0, 200.0]
 
 
 @pytest.mark.parametrize(

@@ -5,12 +5,12 @@ from math import radians
 
 import pytest
 
-from decmesh.bodies.robot_import.choice import guessed
-from decmesh.bodies.robot_import.conversion import converted
-from decmesh.bodies.robot_import.diagnostics import remarks
+from decmesh.bodies.robot_import.choice import detect_chain
+from decmesh.bodies.robot_import.conversion import convert
+from decmesh.bodies.robot_import.diagnostics import import_notes
 from decmesh.bodies.robot_import.model import RobotError, read
 from decmesh.bodies.robot_import.passive import Passive
-from decmesh.bodies.robot_import.scenario import standing
+from decmesh.bodies.robot_import.scenario import standing_robot
 from decmesh.scenario.load import load
 from tests.decmesh.bodies.robot_import.bipeds import mjcf, urdf
 from tests.decmesh.bodies.robot_import.test_fidelity import KNEE_LIMIT, edited
@@ -24,7 +24,7 @@ def with_knees(first, second):
 
 
 def knee(text):
-    return guessed(read(text))[0].links[1]
+    return detect_chain(read(text))[0].segments[1]
 
 
 @pytest.mark.parametrize(
@@ -55,34 +55,34 @@ def test_disabled_elements_are_not_imported():
 
 def test_a_negative_damper_is_reported_and_ignored():
     model = read(with_knees(f'{KNEE} damping="-1"', KNEE))
-    chain, _ = guessed(model)
-    assert chain.links[1].passive == Passive()
-    assert any("negative" in note and "knee_a" in note for note in remarks(model, chain))
+    chain, _ = detect_chain(model)
+    assert chain.segments[1].passive == Passive()
+    assert any("negative" in note and "knee_a" in note for note in import_notes(model, chain))
 
 
 def test_a_rest_angle_in_the_wrong_unit_is_rejected():
-    chain, _ = guessed(read(with_knees(*[f'{KNEE} stiffness="3" springref="45"'] * 2)))
+    chain, _ = detect_chain(read(with_knees(*[f'{KNEE} stiffness="3" springref="45"'] * 2)))
     with pytest.raises(RobotError, match="springref"):
-        standing(chain)
+        standing_robot(chain)
 
 
 def test_a_damper_that_no_step_can_integrate_is_rejected():
-    chain, _ = guessed(read(with_knees(*[f'{KNEE} damping="1e7"'] * 2)))
+    chain, _ = detect_chain(read(with_knees(*[f'{KNEE} damping="1e7"'] * 2)))
     with pytest.raises(RobotError, match=r"damping.*knee.*--joints"):
-        standing(chain)
+        standing_robot(chain)
 
 
 @pytest.mark.parametrize(("springref", "leans"), [(0.2, True), (-0.2, False)])
 def test_the_reference_leans_against_a_spring_that_pulls_towards_the_heel(springref, leans):
     ankle = 'range="-0.9 0.6"'
     text = edited(mjcf(), ankle, f'{ankle} stiffness="10" springref="{springref}"')
-    board = tomllib.loads(converted(read(text), "biped.xml").text)["board"][0]
+    board = tomllib.loads(convert(read(text), "biped.xml").text)["board"][0]
     assert board["reference_deg"] == (pytest.approx(0.7, abs=0.2) if leans else 0.0)
 
 
 def test_scenario_has_summed_coefficients_and_enough_substeps(tmp_path):
     text = edited(urdf(), KNEE_LIMIT, KNEE_LIMIT + '<dynamics damping="300" friction="1.5"/>')
-    written = converted(read(text), "biped.urdf").text
+    written = convert(read(text), "biped.urdf").text
     tables = [board.get("passive") for board in tomllib.loads(written)["board"]]
     assert tables == [None, {"damping_nm_s_rad": 600.0, "friction_nm": 3.0}, None]
     (path := tmp_path / "biped.toml").write_text(written, encoding="utf-8")
@@ -93,5 +93,5 @@ def test_scenario_has_summed_coefficients_and_enough_substeps(tmp_path):
 
 def test_the_rest_angle_is_written_in_degrees():
     text = with_knees(*[f'{KNEE} stiffness="3" springref="{radians(20.0)}"'] * 2)
-    board = tomllib.loads(converted(read(text), "biped.xml").text)["board"][1]
+    board = tomllib.loads(convert(read(text), "biped.xml").text)["board"][1]
     assert board["passive"] == {"stiffness_nm_rad": 6.0, "rest_deg": -20.0}

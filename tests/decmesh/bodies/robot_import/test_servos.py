@@ -6,14 +6,14 @@ import tomllib
 import pytest
 from typer.testing import CliRunner
 
-from decmesh.bodies.robot_import.choice import named
+from decmesh.bodies.robot_import.choice import named_chain
 from decmesh.bodies.robot_import.model import RobotError, read
-from decmesh.bodies.robot_import.scenario import scenario, simplifications, standing
+from decmesh.bodies.robot_import.scenario import scenario, simplifications, standing_robot
 from decmesh.cli.application import app
 from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.damping import growth_at_margin_per_s
-from decmesh.studies.standing import standing as verdict_on
+from decmesh.studies.standing import verify_standing as verdict_on
 
 TALL = [(6, 0.4), (12, 0.4), (45, 0.7)]
 """Mass and length of each segment, from the ground up."""
@@ -40,7 +40,9 @@ def mjcf(segments, stops_deg=None, limits_nm=None, top_forward_m=0.0):
 
 
 def chain(segments, **changes):
-    return named(read(mjcf(segments, **changes), "x"), [f"j{i}" for i in range(len(segments))])
+    return named_chain(
+        read(mjcf(segments, **changes), "x"), [f"j{i}" for i in range(len(segments))]
+    )
 
 
 def loaded(robot, folder):
@@ -57,7 +59,7 @@ def assert_stands_within_limits(resolved):
 
 @pytest.mark.parametrize(("segments", "delay_ms"), [(TALL, 10), (LIGHT_LEGS, 4), (LONG_SPINE, 4)])
 def test_the_delay_suits_the_body(segments, delay_ms, tmp_path):
-    robot = standing(chain(segments))
+    robot = standing_robot(chain(segments))
     resolved = loaded(robot, tmp_path)
     assert robot.delay_ms == delay_ms
     for board in resolved.boards:
@@ -69,7 +71,7 @@ def test_the_delay_suits_the_body(segments, delay_ms, tmp_path):
 
 @pytest.mark.parametrize(("delay_ms", "tick_ms"), [(3, 1), (2.5, 0.5), (1, 0.5), (0.3, 0.1)])
 def test_a_given_delay_is_kept_and_gets_a_matching_tick(delay_ms, tick_ms, tmp_path):
-    resolved = loaded(standing(chain(LIGHT_LEGS), delay_ms), tmp_path)
+    resolved = loaded(standing_robot(chain(LIGHT_LEGS), delay_ms), tmp_path)
     assert resolved.run.tick_s == pytest.approx(tick_ms / 1e3)
     assert {board.lumped_delay_ticks for board in resolved.boards} == {round(delay_ms / tick_ms)}
 
@@ -77,21 +79,21 @@ def test_a_given_delay_is_kept_and_gets_a_matching_tick(delay_ms, tick_ms, tmp_p
 @pytest.mark.parametrize("delay_ms", [0, 0.1, 3.14, 1e6])
 def test_an_impossible_delay_is_rejected(delay_ms):
     with pytest.raises(RobotError, match="--delay"):
-        standing(chain(LIGHT_LEGS), delay_ms)
+        standing_robot(chain(LIGHT_LEGS), delay_ms)
 
 
 def test_a_body_without_stable_gains_gets_advice_that_works():
     segments = [(2e-3, 0.3), (1e-3, 0.3), (20, 0.5)]
-    robot = standing(chain(segments))
+    robot = standing_robot(chain(segments))
     names = robot.notes[-1].split("--joints ")[1].split(",")
-    assert len(standing(named(read(mjcf(segments), "x"), names)).notes) == 1
+    assert len(standing_robot(named_chain(read(mjcf(segments), "x"), names)).notes) == 1
 
 
 @pytest.mark.parametrize("knee_deg", [(-150, 0), (-120, -40)])
 def test_stops_are_kept_and_the_posture_is_clear_of_them(knee_deg, tmp_path):
     low_deg, high_deg = knee_deg
     body = chain(TALL, stops_deg={1: f"{low_deg} {high_deg}"})
-    robot = standing(body)
+    robot = standing_robot(body)
     knee = tomllib.loads(scenario(robot, "column.xml", []))["board"][1]
     assert knee["stops"] == {"low_deg": low_deg, "high_deg": high_deg}
     assert knee["reference_deg"] == high_deg - 5
@@ -100,16 +102,16 @@ def test_stops_are_kept_and_the_posture_is_clear_of_them(knee_deg, tmp_path):
 
 
 def test_the_verdict_names_a_joint_that_reaches_its_stop(tmp_path):
-    resolved = loaded(standing(chain(TALL, stops_deg={1: "-2 0"})), tmp_path)
+    resolved = loaded(standing_robot(chain(TALL, stops_deg={1: "-2 0"})), tmp_path)
     assert any("end stop" in note and "j1" in note for note in verdict_on(resolved, 1.0).notes)
 
 
 def test_a_weak_ankle_starts_from_a_smaller_lean(tmp_path):
-    assert_stands_within_limits(loaded(standing(chain(TALL, limits_nm={0: 12})), tmp_path))
+    assert_stands_within_limits(loaded(standing_robot(chain(TALL, limits_nm={0: 12})), tmp_path))
 
 
 def test_a_motor_that_cannot_hold_the_posture_is_reported(tmp_path):
-    robot = standing(chain(TALL, limits_nm={2: 5}, top_forward_m=0.1))
+    robot = standing_robot(chain(TALL, limits_nm={2: 5}, top_forward_m=0.1))
     assert all(fact in robot.notes[-1] for fact in ("j2", "5 N m", "torque_limit_nm"))
     verdict = verdict_on(loaded(robot, tmp_path), 1.5)
     assert any("torque limit" in note and "j2" in note for note in verdict.notes)

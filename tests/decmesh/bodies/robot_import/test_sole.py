@@ -4,9 +4,9 @@ import tomllib
 
 import pytest
 
-from decmesh.bodies.robot_import.choice import guessed
+from decmesh.bodies.robot_import.choice import detect_chain
 from decmesh.bodies.robot_import.model import read
-from decmesh.bodies.robot_import.scenario import scenario, standing
+from decmesh.bodies.robot_import.scenario import scenario, standing_robot
 from protocol.robot.sole import sole_for_height
 
 PENDULUM = """
@@ -40,22 +40,24 @@ PLAUSIBLE = (sole_for_height(1.0).ahead_m, sole_for_height(1.0).behind_m)
 )
 def test_sole_is_derived_from_the_lowest_contact_points(shapes, forward, expected_m):
     axis = "1 0 0" if forward == "y" else "0 1 0"
-    robot = standing(guessed(read(PENDULUM.format(shapes=shapes, axis=axis), forward))[0])
+    robot = standing_robot(
+        detect_chain(read(PENDULUM.format(shapes=shapes, axis=axis), forward))[0]
+    )
     foot = tomllib.loads(scenario(robot, "pendulum.xml", []))["board"][0]["foot"]
     assert (foot["ahead_m"], foot["behind_m"]) == pytest.approx(expected_m)
-    assert ("assumed" in robot.sole.remark) == (expected_m == PLAUSIBLE)
+    assert ("assumed" in robot.sole.note) == (expected_m == PLAUSIBLE)
 
 
 @pytest.mark.parametrize("toes_down_deg", [-20, 10, 45])
 def test_a_pitched_foot_is_laid_flat_and_its_stops_are_shifted(toes_down_deg):
     shapes = f'<frame euler="0 {toes_down_deg} 0">{BOX}</frame>'
     text = PENDULUM.format(shapes=shapes, axis='0 1 0" range="-60 70')
-    robot = standing(guessed(read(text, "x"))[0])
+    robot = standing_robot(detect_chain(read(text, "x"))[0])
     board = tomllib.loads(scenario(robot, "pendulum.xml", []))["board"][0]
     assert board["foot"] == pytest.approx({"ahead_m": 0.17, "behind_m": 0.07})
     stops_deg = {"low_deg": -60 - toes_down_deg, "high_deg": 70 - toes_down_deg}
     assert board["stops"] == pytest.approx(stops_deg, abs=0.01)
-    assert f"{abs(toes_down_deg)}.0°" in robot.sole.remark
+    assert f"{abs(toes_down_deg)}.0°" in robot.sole.note
 
 
 def test_a_leaning_shin_is_not_taken_for_a_foot():
@@ -66,6 +68,6 @@ def test_a_leaning_shin_is_not_taken_for_a_foot():
         'diaginertia="1 1 1"/><body pos="0 0 1.5"><joint name="hip" axis="0 1 0"/>'
         '<inertial pos="0 0 0.3" mass="10" diaginertia="1 1 1"/></body>',
     )
-    robot = standing(guessed(read(text, "x"))[0])
+    robot = standing_robot(detect_chain(read(text, "x"))[0])
     assert len(robot.joints) == 2
-    assert "assumed" in robot.sole.remark
+    assert "assumed" in robot.sole.note

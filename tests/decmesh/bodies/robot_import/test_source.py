@@ -2,7 +2,7 @@
 
 import pytest
 
-from decmesh.bodies.robot_import.macros import expanded
+from decmesh.bodies.robot_import.macros import expand_xacro
 from decmesh.bodies.robot_import.model import RobotError, read
 from decmesh.bodies.robot_import.scenario import _names
 from decmesh.bodies.robot_import.source import file_text
@@ -84,6 +84,6 @@ def test_xacro_finds_packages_and_takes_arguments(tmp_path):
     use = '<xacro:include filename="$(find parts)/battery.xacro"/><xacro:battery kg="$(arg kg)"/>'
     path = tmp_path / "biped.xacro"
     path.write_text(urdf().replace("<robot ", NAMESPACE).replace("</robot>", use + "</robot>"))
-    assert mass_kg(expanded(path, ["kg:=4"])) == 50.0
+    assert mass_kg(expand_xacro(path, ["kg:=4"])) == 50.0
     with pytest.raises(RobotError, match=r"kg.*--xacro-arg"):
-        expanded(path)
+        expand_xacro(path)

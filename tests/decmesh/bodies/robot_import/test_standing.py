@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from decmesh.bodies.robot_import.choice import guessed
+from decmesh.bodies.robot_import.choice import detect_chain
 from decmesh.bodies.robot_import.model import read
-from decmesh.bodies.robot_import.scenario import scenario, standing
+from decmesh.bodies.robot_import.scenario import scenario, standing_robot
 from decmesh.cli.application import app
 from decmesh.cli.import_robot import import_robot
 from decmesh.failure import FailedError
@@ -30,9 +30,9 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("name", [HOPPER, WALKER, HUMANOID, JVRC])
 def test_imported_robot_stands_up(name: str, tmp_path: Path) -> None:
-    chain, _ = guessed(read(text_of(name)))
+    chain, _ = detect_chain(read(text_of(name)))
     path = tmp_path / "robot.toml"
-    path.write_text(scenario(standing(chain), name, []), encoding="utf-8")
+    path.write_text(scenario(standing_robot(chain), name, []), encoding="utf-8")
     # The humanoid's hip spring is preloaded by 8 N m, which the integral must first take up.
     resolved = load(str(path), ["run.duration_s=25"] if name == HUMANOID else [])
     assert {board.servo.heard for board in resolved.boards} == {"gains"}

@@ -7,28 +7,28 @@ import pytest
 import typer
 
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.control.stimuli import stimulus_typed
+from decmesh.cli.control.stimuli import parse_stimulus
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines
 
 
 def test_arguments_set_the_keys_of_the_stimulus() -> None:
     keys = ["states=242", "cycles=3", "seed=5"]
-    assert stimulus_typed("prts", keys, 0.02, None, unit="rad") == (
+    assert parse_stimulus("prts", keys, 0.02, None, unit="rad") == (
         0.02,
         Prts(242, 0.25, 3, 0.01, 5),
     )
-    stimulus = stimulus_typed(
+    stimulus = parse_stimulus(
         "sines", ["frequencies_hz=[0.5, 1]", "length_s=9"], 0.1, None, unit="m"
     )
     assert stimulus == (0.1, Sines((0.5, 1.0), (), 9.0, 1.0, 0))
 
 
 def test_a_velocity_determines_the_duration_or_the_amplitude() -> None:
-    stimulus = stimulus_typed("ramp", ["hold_s=1"], 0.1, 0.05, unit="m")
+    stimulus = parse_stimulus("ramp", ["hold_s=1"], 0.1, 0.05, unit="m")
     assert stimulus == (0.1, Ramp(2.0, 0.01, 1.0))
-    stimulus = stimulus_typed("raised-cosine", None, -0.1, 0.05, unit="m")
+    stimulus = parse_stimulus("raised-cosine", None, -0.1, 0.05, unit="m")
     assert stimulus == (-0.1, RaisedCosine(4.0, None))
-    size, _ = stimulus_typed("prts", None, None, radians(0.4444), unit="rad")
+    size, _ = parse_stimulus("prts", None, None, radians(0.4444), unit="rad")
     assert size == pytest.approx(radians(1.0), rel=1e-3)
 
 
@@ -37,7 +37,7 @@ def test_a_stimulus_file_is_found_in_the_working_folder(
 ) -> None:
     (tmp_path / "mine.csv").write_text("time_s,way_mm\n0,0\n0.1,5\n", encoding="utf-8")
     monkeypatch.chdir(tmp_path)
-    size, stimulus = stimulus_typed("file", ["file=mine.csv"], None, None, unit="m")
+    size, stimulus = parse_stimulus("file", ["file=mine.csv"], None, None, unit="m")
     assert size == pytest.approx(0.005)
     assert isinstance(stimulus, Points)
 
@@ -55,7 +55,7 @@ def test_a_stimulus_file_is_found_in_the_working_folder(
 )
 def test_an_error_names_its_key(kind: str, keys: list[str], line: str) -> None:
     with pytest.raises(typer.BadParameter) as caught:
-        stimulus_typed(kind, keys, 0.1, None, unit="m")
+        parse_stimulus(kind, keys, 0.1, None, unit="m")
     assert str(caught.value).startswith(line)
 
 

@@ -20,7 +20,7 @@ from decmesh.recording.mcap.reader import METADATA
 from plant_server.session.record import FELL, UndrivenJoint
 from plant_server.spool.spool import Spool
 from protocol.robot.events import EnergyLoss, MidwayDeparture
-from protocol.robot.named_events import event_from
+from protocol.robot.named_events import event_from_fields
 from protocol.robot.sensors import Readings
 from protocol.robot.structure import in_line
 from protocol.version import RELEASE
@@ -35,12 +35,12 @@ from protocol.wire.frames import (
     seal,
 )
 from tests.commands import decmesh
-from tests.decmesh.spools import SHORT, by_the_wall, opened_ns, spool, timed
+from tests.decmesh.spools import SHORT, opened_ns, realtime_spool, spool, timed
 from tests.recorded import logical_sha256, read_spool_of, write_mcap
 
 pytestmark = pytest.mark.slow
 
-Found = dict[str, list[tuple[int, dict[str, Any]]]]
+MessagesByTopic = dict[str, list[tuple[int, dict[str, Any]]]]
 """Log time and body of each message, by topic."""
 
 
@@ -57,19 +57,19 @@ def assert_same(restored: Spool, records: Spool) -> None:
         assert repr(actual) == repr(expected), name
 
 
-def contents(path: Path) -> Found:
+def contents(path: Path) -> MessagesByTopic:
     """Read a file with the library's reader, validating the checksums."""
-    by_topic: Found = {}
+    by_topic: MessagesByTopic = {}
     with path.open("rb") as file:
         for _, channel, message in make_reader(file, validate_crcs=True).iter_messages():
             assert channel.message_encoding == "json"
-            body = json.loads(message.data, parse_constant=_refuse)
+            body = json.loads(message.data, parse_constant=_reject_constant)
             assert message.publish_time == message.log_time, "all messages use one time base"
             by_topic.setdefault(channel.topic, []).append((message.log_time, body))
     return by_topic
 
 
-def _refuse(constant: str) -> None:
+def _reject_constant(constant: str) -> None:
     raise AssertionError(f"{constant} is not valid JSON")
 
 
@@ -90,7 +90,7 @@ def test_s20_runs_with_the_same_facts_give_identical_files(tmp_path: Path) -> No
     assert written(spool(), first).read_bytes() == written(spool(), second).read_bytes()
 
 
-def odd(records: Spool) -> Spool:
+def with_edge_cases(records: Spool) -> Spool:
     """Add non-finite states, and a torque frame whose integers are encoded non-canonically."""
     ticks = list(records.ticks)
     last = ticks[-1]
@@ -119,7 +119,7 @@ def _long(value: float) -> bytes:
 
 
 def test_round_trip_keeps_non_finite_values_and_non_canonical_frames(tmp_path: Path) -> None:
-    records = odd(spool())
+    records = with_edge_cases(spool())
     path = written(records, tmp_path)
     assert_same(read_spool_of(path), records)
     body = contents(path)["/plant/tick"][-1][1]
@@ -162,14 +162,14 @@ def test_metadata_describe_the_recording(tmp_path: Path) -> None:
 KINDS = {"array": list, "boolean": bool, "integer": int, "number": float, "object": dict}
 
 
-def misfit(value: Any, schema: dict[str, Any]) -> str | None:
+def type_mismatch(value: Any, schema: dict[str, Any]) -> str | None:
     """Return the expected type or values if a value violates its schema, otherwise None."""
     if "oneOf" in schema:
         constants = [option["const"] for option in schema["oneOf"]]
         return None if value in constants else f"one of {constants}"
     if schema["type"] == ["number", "string"]:
         spelled = isinstance(value, str) and re.search(schema["pattern"], value)
-        return None if spelled else misfit(value, {"type": "number"})
+        return None if spelled else type_mismatch(value, {"type": "number"})
     allowed: tuple[type, ...] = (KINDS.get(schema["type"], str),)
     if schema["type"] == "number":
         allowed = (float, int)
@@ -180,7 +180,7 @@ def problems(value: Any, schema: dict[str, Any], location: str) -> Iterator[str]
     """Yield the violations of a JSON schema. A field that it does not list is one too."""
     for part in schema.get("allOf", ()):
         yield from problems(value, part, location)
-    if (expected := misfit(value, schema)) is not None:
+    if (expected := type_mismatch(value, schema)) is not None:
         yield f"{location} is {value!r}, not {expected}"
     elif isinstance(value, list):
         for i, item in enumerate(value):
@@ -203,7 +203,7 @@ def sensors_off() -> Spool:
 
 @pytest.mark.parametrize(
     "make_spool",
-    [lambda: timed(spool("storm")), lambda: odd(spool()), by_the_wall, sensors_off],
+    [lambda: timed(spool("storm")), lambda: with_edge_cases(spool()), realtime_spool, sensors_off],
     ids=["storm", "odd", "realtime", "sensors-off"],
 )
 def test_every_message_matches_its_schema(tmp_path: Path, make_spool: Callable[[], Spool]) -> None:
@@ -215,7 +215,7 @@ def test_every_message_matches_its_schema(tmp_path: Path, make_spool: Callable[[
     assert summary is not None
     schemas = {number: json.loads(schema.data) for number, schema in summary.schemas.items()}
     assert {channel.topic for channel in summary.channels.values()} == set(
-        channels(["ankle", "knee", "hip"], in_line(3).near, in_realtime=records.in_realtime)
+        channels(["ankle", "knee", "hip"], in_line(3).adjacency, in_realtime=records.in_realtime)
     )
     wrong = [
         problem
@@ -252,7 +252,9 @@ def test_every_field_is_described() -> None:
     described = [
         field
         for in_realtime in (False, True)
-        for kind in channels(["knee", "hip"], in_line(2).near, in_realtime=in_realtime).values()
+        for kind in channels(
+            ["knee", "hip"], in_line(2).adjacency, in_realtime=in_realtime
+        ).values()
         for field in descriptions(kind.schema(["knee", "hip"]), kind.name)
     ]
     assert len(described) > 160
@@ -260,36 +262,44 @@ def test_every_field_is_described() -> None:
 
 
 @cache
-def storm() -> Spool:
+def faulty_spool() -> Spool:
     return timed(spool("storm"))
 
 
 @pytest.fixture(scope="module")
-def found(tmp_path_factory: pytest.TempPathFactory) -> Found:
-    return contents(written(storm(), tmp_path_factory.mktemp("storm")))
+def stored_messages(tmp_path_factory: pytest.TempPathFactory) -> MessagesByTopic:
+    return contents(written(faulty_spool(), tmp_path_factory.mktemp("storm")))
 
 
-def test_every_tick_of_plant_and_boards_is_logged_at_its_time(found: Found) -> None:
+def test_every_tick_of_plant_and_boards_is_logged_at_its_time(
+    stored_messages: MessagesByTopic,
+) -> None:
     """The log time is simulated time; wall times are inside the messages."""
-    ticks = [record.tick for record in storm().ticks]
-    assert [at_ns for at_ns, _ in found["/plant/tick"]] == [10**12 + t * 10**6 for t in ticks]
-    closed_ns = [body["closed_ns"] for _, body in found["/timing"]]
+    ticks = [record.tick for record in faulty_spool().ticks]
+    assert [at_ns for at_ns, _ in stored_messages["/plant/tick"]] == [
+        10**12 + t * 10**6 for t in ticks
+    ]
+    closed_ns = [body["closed_ns"] for _, body in stored_messages["/timing"]]
     assert closed_ns == [opened_ns(t) + 600_000 for t in ticks]
     for board, joint in enumerate(("ankle", "knee", "hip")):
-        present_ticks = [record.tick for record in storm().ticks if record.answers[board]]
+        present_ticks = [record.tick for record in faulty_spool().ticks if record.answers[board]]
         for topic in (f"/{joint}/observation", f"/{joint}/torque"):
-            assert [body["tick"] for *_, body in found[topic]] == present_ticks
-        assert {log_ns - 10**12 - body["tick"] * 10**6 for log_ns, body in found[topic]} == {0}
+            assert [body["tick"] for *_, body in stored_messages[topic]] == present_ticks
+        assert {
+            log_ns - 10**12 - body["tick"] * 10**6 for log_ns, body in stored_messages[topic]
+        } == {0}
 
 
-def test_observations_and_link_frames_are_those_of_the_run(found: Found) -> None:
+def test_observations_and_link_frames_are_those_of_the_run(
+    stored_messages: MessagesByTopic,
+) -> None:
     """Link frames are checked against the receipt's CRC-32, observations against the plant tick."""
-    for *_, body in found["/knee/link/hip"]:
+    for *_, body in stored_messages["/knee/link/hip"]:
         frame = {name: body[name] for name in LinkFrame._fields[:23] if name != "heard_tick"}
         payload = encode(LinkFrame(**frame, heard_tick=body["echo_tick"]))
         assert int.from_bytes(payload[-4:], "little") == body["sent_crc"]
-    angles = {body["tick"]: body["angles_rad"] for *_, body in found["/plant/tick"]}
-    for *_, body in found["/knee/observation"]:
+    angles = {body["tick"]: body["angles_rad"] for *_, body in stored_messages["/plant/tick"]}
+    for *_, body in stored_messages["/knee/observation"]:
         assert body["joint_rad"] == angles[body["tick"]]["knee"]
         names = {*Observation._fields, *Readings._fields, "command_hex"}
         assert set(body) == names - {"command", "readings"}
@@ -319,10 +329,10 @@ def test_payload_and_silence_are_stored(
     assert key not in bodies[0]
 
 
-def test_delivery_statuses_are_stored_by_name(found: Found) -> None:
-    statuses = Counter(body["fate"] for *_, body in found["/knee/link/hip"])
+def test_delivery_statuses_are_stored_by_name(stored_messages: MessagesByTopic) -> None:
+    statuses = Counter(body["fate"] for *_, body in stored_messages["/knee/link/hip"])
     assert set(statuses) == {"heard", "late", "lost", "corrupt", "cut", "nobody", "pending"}
-    for *_, body in found["/knee/link/hip"]:
+    for *_, body in stored_messages["/knee/link/hip"]:
         if body["fate"] == "heard":
             assert body["heard_tick"] == body["tick"] + 1
         elif body["fate"] == "late":
@@ -331,26 +341,27 @@ def test_delivery_statuses_are_stored_by_name(found: Found) -> None:
             assert body["heard_tick"] == -(2**31)
 
 
-def test_every_epoch_and_event_is_stored(found: Found) -> None:
-    assert [body["epoch"] for *_, body in found["/epoch"]] == list(range(5))
-    first = found["/epoch"][0][1]
+def test_every_epoch_and_event_is_stored(stored_messages: MessagesByTopic) -> None:
+    assert [body["epoch"] for *_, body in stored_messages["/epoch"]] == list(range(5))
+    first = stored_messages["/epoch"][0][1]
     assert (first["began_tick"], first["members"]) == (0, ["ankle", "knee", "hip"])
     assert list(first["w_rad"]) == list(first["y"]) == first["members"]
     assert max(first["w_rad"].values()) == first["w_rad"]["hip"] > 0.5
-    events = [event for record in storm().ticks for event in record.events]
+    events = [event for record in faulty_spool().ticks for event in record.events]
     assert [
-        event_from(body["what"], body, storm().scenario) for *_, body in found["/event"]
+        event_from_fields(body["what"], body, faulty_spool().scenario)
+        for *_, body in stored_messages["/event"]
     ] == events
-    admitted = next(body for *_, body in found["/event"] if body["what"] == "admitted")
+    admitted = next(body for *_, body in stored_messages["/event"] if body["what"] == "admitted")
     assert admitted["board"] == "ankle"
     assert {"admitted", "link", "push", "unplug", "gone", "plug", "sides"} <= {
-        body["what"] for *_, body in found["/event"]
+        body["what"] for *_, body in stored_messages["/event"]
     }
 
 
 def test_ten_seconds_take_less_than_30_mb(tmp_path: Path) -> None:
-    size = written(storm(), tmp_path).stat().st_size
-    assert size < 30e6 / 10_000 * len(storm().ticks) / 2, "with room to spare"
+    size = written(faulty_spool(), tmp_path).stat().st_size
+    assert size < 30e6 / 10_000 * len(faulty_spool().ticks) / 2, "with room to spare"
 
 
 def test_interrupted_write_leaves_no_file(tmp_path: Path) -> None:

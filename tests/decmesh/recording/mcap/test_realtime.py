@@ -18,16 +18,16 @@ from plant_server.spool.spool import PLANT, Spool, SpoolWriter, read_spool
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.frames import KINDS, VERSION, seal
 from protocol.wire.trace import Trace
-from protocol.wire.trace_differences import decode_account
-from tests.decmesh.cli.test_recordings import drop_chunks, tampered, typed
+from protocol.wire.trace_differences import decode_trace_message
+from tests.decmesh.cli.test_recordings import invoke, truncate, write_tampered
 from tests.decmesh.recording.mcap.test_file import assert_same, contents, written
-from tests.decmesh.spools import by_the_wall
+from tests.decmesh.spools import realtime_spool
 from tests.recorded import (
+    loop_iterations,
     read_spool_of,
     realtime_times,
     recorded_trajectory,
     replay,
-    turns,
     write_mcap,
 )
 
@@ -45,7 +45,7 @@ def spooled(records: Spool, folder: Path) -> Path:
                 len(records.realtime) * i // len(records.ticks),
                 len(records.realtime) * (i + 1) // len(records.ticks),
             ):
-                writer.keep_realtime(*next(traces))
+                writer.add_realtime(*next(traces))
         writer.close(records.outcome)
     return path
 
@@ -58,11 +58,11 @@ def wide(value: Any) -> bytes:
     return head + b"".join(map(wide, value))
 
 
-def foreign(records: Spool) -> Spool:
+def non_canonical(records: Spool) -> Spool:
     """Re-encode the traces with nine-byte integers and one iteration per frame."""
     traces = []
     for board, payload in records.realtime:
-        trace = None if board == PLANT else decode_account(payload)
+        trace = None if board == PLANT else decode_trace_message(payload)
         if not isinstance(trace, Trace):
             traces.append((board, payload))
             continue
@@ -74,18 +74,18 @@ def foreign(records: Spool) -> Spool:
 
 
 @pytest.mark.parametrize(
-    "records", [by_the_wall(), foreign(by_the_wall())], ids=["built-in", "external"]
+    "records", [realtime_spool(), non_canonical(realtime_spool())], ids=["built-in", "external"]
 )
 def test_round_trip_restores_the_spool_byte_for_byte(tmp_path: Path, records: Spool) -> None:
     restored = read_spool_of(written(records, tmp_path))
     assert_same(restored, records)
-    assert replay(restored) == replay(by_the_wall())
+    assert replay(restored) == replay(realtime_spool())
     assert replay(restored).differences == ()
 
 
 def test_replay_with_missing_traces_reports_how_much_was_verified(tmp_path: Path) -> None:
     """One of the last traces is missing, so nothing differs but the replay is incomplete."""
-    records = by_the_wall()
+    records = realtime_spool()
     traces = list(records.realtime)
     last = max(i for i, (board, _) in enumerate(traces) if board != PLANT)
     del traces[last - 6]
@@ -93,15 +93,15 @@ def test_replay_with_missing_traces_reports_how_much_was_verified(tmp_path: Path
     path = tmp_path / "run.mcap"
     write_mcap(cut, path)
     result = replay(cut)
-    assert result.unplayed > 0
+    assert result.unreplayed > 0
     assert result.differences == ()
-    done = typed("replay", path)
+    done = invoke("replay", path)
     assert done.exit_code == ExitCode.PARTLY_PROVED
-    coverage = f"{result.periods} of {result.periods + result.unplayed} loop iterations"
+    coverage = f"{result.periods} of {result.periods + result.unreplayed} loop iterations"
     assert done.stdout.startswith("partly verified, no mismatch: ")
     assert coverage in done.stdout
-    facts = json.loads(typed("replay", path, "--json").stdout)
-    assert (facts["identical"], facts["unplayed_turns"]) == (False, result.unplayed)
+    facts = json.loads(invoke("replay", path, "--json").stdout)
+    assert (facts["identical"], facts["unplayed_turns"]) == (False, result.unreplayed)
 
 
 @pytest.mark.parametrize("share", [0.1, 0.4, 0.7, 0.99])
@@ -109,15 +109,15 @@ def test_intact_part_of_a_truncated_spool_is_recovered_unchanged(
     tmp_path: Path, share: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(spools, "CHUNK_BYTES", 4000)
-    path = spooled(by_the_wall(), tmp_path)
-    drop_chunks(path, share)
+    path = spooled(realtime_spool(), tmp_path)
+    truncate(path, share)
     records = read_spool(path)
-    assert 0 < len(records.realtime) < len(by_the_wall().realtime)
-    typed("recover", tmp_path)
+    assert 0 < len(records.realtime) < len(realtime_spool().realtime)
+    invoke("recover", tmp_path)
     restored = read_spool_of(tmp_path / "run.mcap")
     assert_same(restored, records)
     assert not restored.complete
-    done, whole = typed("replay", tmp_path), replay(records).unplayed == 0
+    done, whole = invoke("replay", tmp_path), replay(records).unreplayed == 0
     assert done.exit_code == (ExitCode.OK if whole else ExitCode.PARTLY_PROVED)
     ticks = records.ticks[-1].tick + 1
     start = "identical" if whole else "partly verified, no mismatch"
@@ -128,17 +128,17 @@ def test_intact_part_of_a_truncated_spool_is_recovered_unchanged(
 def test_truncated_file_keeps_only_iterations_of_its_remaining_ticks(
     tmp_path: Path, share: float
 ) -> None:
-    path = written(by_the_wall(), tmp_path)
+    path = written(realtime_spool(), tmp_path)
     path.write_bytes(path.read_bytes()[: int(share * path.stat().st_size)])
     with pytest.raises(UnreadableError, match="corrupt or truncated"):
         read_spool_of(path)
-    typed("recover", path)
+    invoke("recover", path)
     restored = read_spool_of(tmp_path / "run.recovered.mcap")
-    assert restored.ticks == by_the_wall().ticks[: len(restored.ticks)]
-    assert restored.realtime == by_the_wall().realtime[: len(restored.realtime)]
+    assert restored.ticks == realtime_spool().ticks[: len(restored.ticks)]
+    assert restored.realtime == realtime_spool().realtime[: len(restored.realtime)]
     assert all(
         iteration.seen_tick <= restored.ticks[-1].tick
-        for board in turns(restored)
+        for board in loop_iterations(restored)
         for incarnation in board
         for iteration in incarnation
     )
@@ -146,19 +146,21 @@ def test_truncated_file_keeps_only_iterations_of_its_remaining_ticks(
 
 
 @pytest.fixture(scope="module")
-def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def run_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the folder of a complete run."""
     folder = tmp_path_factory.mktemp("run")
-    records = by_the_wall()
+    records = realtime_spool()
     write_mcap(records, folder / "run.mcap")
     return folder
 
 
-def test_every_iteration_is_stored_with_its_times(whole: Path) -> None:
-    by_topic = contents(whole / "run.mcap")
+def test_every_iteration_is_stored_with_its_times(run_folder: Path) -> None:
+    by_topic = contents(run_folder / "run.mcap")
     for board, joint in enumerate(("ankle", "knee", "hip")):
         iterations = [
-            iteration for incarnation in turns(by_the_wall())[board] for iteration in incarnation
+            iteration
+            for incarnation in loop_iterations(realtime_spool())[board]
+            for iteration in incarnation
         ]
         messages = by_topic[f"/{joint}/turn"]
         assert [body["slot"] for *_, body in messages] == [
@@ -172,14 +174,14 @@ def test_every_iteration_is_stored_with_its_times(whole: Path) -> None:
             assert (body["woke_us"], body["busy_us"]) == (iteration.woke_us, iteration.busy_us)
     assert {body["sender"] for *_, body in by_topic["/knee/heard"]} == {2}
     (pace,) = by_topic["/plant/pace"]
-    assert pace[1] == dict(by_the_wall().realtime)[PLANT]
+    assert pace[1] == dict(realtime_spool().realtime)[PLANT]
 
 
-def test_torques_are_those_in_force_and_observations_those_that_were_used(whole: Path) -> None:
-    by_topic = contents(whole / "run.mcap")
+def test_torques_are_those_in_force_and_observations_those_that_were_used(run_folder: Path) -> None:
+    by_topic = contents(run_folder / "run.mcap")
     angles = {body["tick"]: body["angles_rad"] for *_, body in by_topic["/plant/tick"]}
     for board, joint in enumerate(("ankle", "knee", "hip")):
-        present_ticks = [record.tick for record in by_the_wall().ticks if record.answers[board]]
+        present_ticks = [record.tick for record in realtime_spool().ticks if record.answers[board]]
         assert [
             log_ns // 10**6 - 10**6 for log_ns, *_ in by_topic[f"/{joint}/torque"]
         ] == present_ticks
@@ -188,7 +190,9 @@ def test_torques_are_those_in_force_and_observations_those_that_were_used(whole:
         }
         assert observed == {tick: angles[tick][joint] for tick in observed}
         iterations = [
-            iteration for incarnation in turns(by_the_wall())[board] for iteration in incarnation
+            iteration
+            for incarnation in loop_iterations(realtime_spool())[board]
+            for iteration in incarnation
         ]
         assert {iteration.seen_tick for iteration in iterations} <= set(observed)
     assert len(by_topic["/epoch"]) == 4
@@ -204,23 +208,31 @@ def test_torques_are_those_in_force_and_observations_those_that_were_used(whole:
     ],
 )
 def test_a_tampered_value_is_detected(
-    tmp_path: Path, whole: Path, topic: str, tick: int, change: dict[str, object], expected: str
+    tmp_path: Path,
+    run_folder: Path,
+    topic: str,
+    tick: int,
+    change: dict[str, object],
+    expected: str,
 ) -> None:
     path = tmp_path / "run.mcap"
-    tampered(whole / "run.mcap", path, topic, tick, lambda body: {**body, **change})
-    done = typed("replay", path)
+    write_tampered(run_folder / "run.mcap", path, topic, tick, lambda body: {**body, **change})
+    done = invoke("replay", path)
     assert done.exit_code == ExitCode.FAILED
     assert done.stdout.startswith(expected)
-    assert json.loads(typed("replay", path, "--json").stdout)["differences"]
+    assert json.loads(invoke("replay", path, "--json").stdout)["differences"]
 
 
-def test_a_file_is_replayed_like_its_spool(tmp_path: Path, whole: Path) -> None:
-    assert typed("replay", whole).output == typed("replay", spooled(by_the_wall(), tmp_path)).output
+def test_a_file_is_replayed_like_its_spool(tmp_path: Path, run_folder: Path) -> None:
+    assert (
+        invoke("replay", run_folder).output
+        == invoke("replay", spooled(realtime_spool(), tmp_path)).output
+    )
 
 
-def test_file_and_spool_give_the_same_timing_and_elections(whole: Path) -> None:
-    recording = read_recording(whole)
-    times, run = realtime_times(by_the_wall()), recorded_trajectory(by_the_wall())
+def test_file_and_spool_give_the_same_timing_and_elections(run_folder: Path) -> None:
+    recording = read_recording(run_folder)
+    times, run = realtime_times(realtime_spool()), recorded_trajectory(realtime_spool())
     assert times is not None
     assert recording.realtime is not None
     assert realtime_summary(recording.realtime, run.joints) == realtime_summary(times, run.joints)

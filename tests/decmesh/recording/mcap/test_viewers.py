@@ -18,11 +18,17 @@ from decmesh.recording.mcap.channels import channels
 from decmesh.recording.mcap.log_time import log_time_ns
 from decmesh.recording.mcap.viewers import EARTH, SUPPORT
 from decmesh.recording.posture import joint_positions_m
-from decmesh.report.sections.event_timeline import happenings
+from decmesh.report.sections.event_timeline import event_entries
 from plant_server.spool.spool import Spool
 from protocol.robot.structure import in_line
-from tests.decmesh.recording.mcap.test_file import Found, contents, odd, problems, written
-from tests.decmesh.spools import by_the_wall, spool, timed
+from tests.decmesh.recording.mcap.test_file import (
+    MessagesByTopic,
+    contents,
+    problems,
+    with_edge_cases,
+    written,
+)
+from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import recorded_trajectory
 
 pytestmark = pytest.mark.slow
@@ -52,18 +58,18 @@ def recorded(*name: str) -> Spool:
 @pytest.fixture(
     scope="module", params=[("two-arms",), TILTED, ("storm",)], ids=lambda case: case[0]
 )
-def of(request: pytest.FixtureRequest) -> Spool:
+def records(request: pytest.FixtureRequest) -> Spool:
     return recorded(*request.param)
 
 
 @pytest.fixture
-def found(of: Spool, tmp_path: Path) -> Found:
-    return contents(written(of, tmp_path))
+def stored_messages(records: Spool, tmp_path: Path) -> MessagesByTopic:
+    return contents(written(records, tmp_path))
 
 
 @pytest.mark.parametrize(
     "make_spool",
-    [lambda: recorded("storm"), lambda: odd(spool()), by_the_wall],
+    [lambda: recorded("storm"), lambda: with_edge_cases(spool()), realtime_spool],
     ids=["storm", "odd", "realtime"],
 )
 def test_messages_match_the_published_schemas(tmp_path: Path, make_spool: Any) -> None:
@@ -99,7 +105,7 @@ def types(schema: dict[str, Any], location: str) -> Iterator[tuple[str, str | No
 
 
 def test_stored_schemas_are_subsets_of_the_published_ones() -> None:
-    for kind in channels(["knee", "hip"], in_line(2).near).values():
+    for kind in channels(["knee", "hip"], in_line(2).adjacency).values():
         if kind.name in PUBLISHED:
             published = set(types(PUBLISHED[kind.name], kind.name))
             assert set(types(kind.schema(["knee", "hip"]), kind.name)) <= published
@@ -117,11 +123,13 @@ def test_every_schema_uses_only_constructs_that_viewers_accept() -> None:
             check(schema["items"], f"{location}[]")
 
     for in_realtime in (False, True):
-        for topic, kind in channels(["a", "b"], in_line(2).near, in_realtime=in_realtime).items():
+        for topic, kind in channels(
+            ["a", "b"], in_line(2).adjacency, in_realtime=in_realtime
+        ).items():
             check(kind.schema(["a", "b"]), topic)
 
 
-def placed(transforms: list[dict[str, Any]]) -> dict[str, np.ndarray[Any, Any]]:
+def frame_poses(transforms: list[dict[str, Any]]) -> dict[str, np.ndarray[Any, Any]]:
     """Return the earth-fixed pose of each frame, (4, 4), as the schema defines transforms."""
     poses = {EARTH: np.eye(4)}
     for transform in transforms:
@@ -137,14 +145,18 @@ def placed(transforms: list[dict[str, Any]]) -> dict[str, np.ndarray[Any, Any]]:
     return poses
 
 
-def test_transforms_match_the_segment_poses(of: Spool, found: Found) -> None:
+def test_transforms_match_the_segment_poses(
+    records: Spool, stored_messages: MessagesByTopic
+) -> None:
     """Poses are logged at 100 Hz, also for a moving support and a branching body."""
-    run = recorded_trajectory(of)
+    run = recorded_trajectory(records)
     joints_m = joint_positions_m(run.scenario.boards, run.orientations_rad)
-    shown = [tick for tick in (record.tick for record in of.ticks) if tick % 10 == 0]
-    assert [at_ns for at_ns, _ in found["/tf"]] == [log_time_ns(tick, 0.001) for tick in shown]
-    for tick, (_, body) in zip(shown, found["/tf"], strict=True):
-        frames = placed(body["transforms"])
+    shown = [tick for tick in (record.tick for record in records.ticks) if tick % 10 == 0]
+    assert [at_ns for at_ns, _ in stored_messages["/tf"]] == [
+        log_time_ns(tick, 0.001) for tick in shown
+    ]
+    for tick, (_, body) in zip(shown, stored_messages["/tf"], strict=True):
+        frames = frame_poses(body["transforms"])
         forward_m = 0.0 if run.support is None else run.support[max(tick, 0), 2]
         assert frames[SUPPORT][:3, 3] == pytest.approx([forward_m, 0.0, 0.0])
         names = run.scenario.link_names
@@ -157,41 +169,53 @@ def test_transforms_match_the_segment_poses(of: Spool, found: Found) -> None:
             assert frames[name][:3, 2] == pytest.approx([np.sin(lean_rad), 0.0, np.cos(lean_rad)])
 
 
-def test_joint_states_are_those_of_the_plant(found: Found) -> None:
-    ticks = dict(found["/plant/tick"])
-    for at_ns, body in found["/joint_states"]:
+def test_joint_states_are_those_of_the_plant(stored_messages: MessagesByTopic) -> None:
+    ticks = dict(stored_messages["/plant/tick"])
+    for at_ns, body in stored_messages["/joint_states"]:
         for name, field in (
             ("position", "angles_rad"), ("velocity", "rates_rad_s"), ("effort", "torques_nm"),
         ):  # fmt: skip
             assert {joint["name"]: joint[name] for joint in body["joints"]} == ticks[at_ns][field]
 
 
-def test_a_halo_marks_each_enabled_board(of: Spool, found: Found) -> None:
+def test_a_halo_marks_each_enabled_board(records: Spool, stored_messages: MessagesByTopic) -> None:
     """Each scene is complete, so playback can start at any time."""
-    scenes = dict(found["/scene"])
-    latest = found["/scene"][0][1]
-    names = of.scenario.link_names
-    for at_ns, body in found["/plant/tick"]:
+    scenes = dict(stored_messages["/scene"])
+    latest = stored_messages["/scene"][0][1]
+    names = records.scenario.link_names
+    for at_ns, body in stored_messages["/plant/tick"]:
         if body["tick"] % 10:
             continue
         latest = scenes.get(at_ns, latest)
         haloed = {entity["id"] for entity in latest["entities"] if len(entity["spheres"]) > 1}
         enabled = {
             name
-            for joint, name in zip(of.scenario.joints, names, strict=True)
-            if dict(found[f"/{joint}/torque"]).get(at_ns, {}).get("enabled")
+            for joint, name in zip(records.scenario.joints, names, strict=True)
+            if dict(stored_messages[f"/{joint}/torque"]).get(at_ns, {}).get("enabled")
         }
         assert haloed == enabled
         assert [entity["id"] for entity in latest["entities"]] == [SUPPORT, *names]
 
 
-def test_log_has_the_same_events_as_the_report(of: Spool, found: Found) -> None:
+def test_log_has_the_same_events_as_the_report(
+    records: Spool, stored_messages: MessagesByTopic
+) -> None:
     logged = [
-        body["message"] for _, body in found["/log"] if not body["message"].startswith("epoch")
+        body["message"]
+        for _, body in stored_messages["/log"]
+        if not body["message"].startswith("epoch")
     ]
-    assert sorted(logged) == sorted(entry.words for entry in happenings(recorded_trajectory(of)))
-    failed = [body["epoch"] for _, body in found["/epoch"] if sum(body["y"].values()) != 1]
-    warned = [body["message"] for _, body in found["/log"] if body["message"].startswith("epoch")]
+    assert sorted(logged) == sorted(
+        entry.text for entry in event_entries(recorded_trajectory(records))
+    )
+    failed = [
+        body["epoch"] for _, body in stored_messages["/epoch"] if sum(body["y"].values()) != 1
+    ]
+    warned = [
+        body["message"]
+        for _, body in stored_messages["/log"]
+        if body["message"].startswith("epoch")
+    ]
     assert [int(text.split()[1].rstrip(":")) for text in warned] == failed
 
 

@@ -12,10 +12,10 @@ from matplotlib.figure import Figure
 from matplotlib.text import Text
 from matplotlib.transforms import Bbox
 
-from decmesh.plots.figures import STYLE, stacked
+from decmesh.plots.figures import STYLE, stacked_figure
 from decmesh.recording.arrays import Recording
 from decmesh.report.compose import compose
-from decmesh.report.runs import look_at
+from decmesh.report.runs import analyse_recording
 from decmesh.scenario.load import load
 from tests.decmesh.recordings import chain, long_names, read_back, recording, run
 from tests.decmesh.spools import SHORT
@@ -23,38 +23,49 @@ from tests.realtime.robot import MS, Host, RealtimeRobot
 
 pytestmark = pytest.mark.slow
 
-TOUCH_PIXELS = 1.0
+TOLERANCE_PIXELS = 1.0
 """At 300 dpi, a smaller overlap is a rounding error."""
-Makes = dict[str, Callable[[], Figure]]
+FigureFactories = dict[str, Callable[[], Figure]]
 
 
-def makes(*recordings: Recording) -> Makes:
+def figure_factories(*recordings: Recording) -> FigureFactories:
     """Return the function that draws each picture of a report, by name."""
     runs = [
-        look_at(recorded, f"run {number}", number) for number, recorded in enumerate(recordings, 1)
+        analyse_recording(recorded, f"run {number}", number)
+        for number, recorded in enumerate(recordings, 1)
     ]
     _page, pictures = compose(runs)
-    return {image.name: make for image, make in zip(pictures.images, pictures.makes, strict=True)}
+    return {
+        image.name: make for image, make in zip(pictures.images, pictures.factories, strict=True)
+    }
 
 
-def by_the_wall(name: str) -> Recording:
+def realtime_recording(name: str) -> Recording:
     scenario = load(name, ["run.mode=realtime", *SHORT["storm"]])
     return read_back(RealtimeRobot(scenario, Host(busy=0.05, busy_ns=12 * MS)).spool())
 
 
 @pytest.fixture(scope="module")
-def drawn(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Figure]:
+def drawn_figures(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Figure]:
     """All figures of a lockstep run, a realtime run and a chain of eleven boards."""
     name = long_names(tmp_path_factory.mktemp("names"))
     folder = tmp_path_factory.mktemp("chain")
     factories = {
-        **makes(recording(run(name, *SHORT["storm"]))),
-        **{f"realtime {key}": make for key, make in makes(by_the_wall(name)).items()},
-        **{f"chain {key}": make for key, make in makes(recording(chain(folder, 11, 2.0))).items()},
-        "paper motion": lambda: stacked([("", run("paper", "run.duration_s=2"))], strip=True),
-        "short foot": makes(recording(run("short-foot", "event.0.at_s=0.2", "run.duration_s=1")))[
-            "foot"
-        ],
+        **figure_factories(recording(run(name, *SHORT["storm"]))),
+        **{
+            f"realtime {key}": make
+            for key, make in figure_factories(realtime_recording(name)).items()
+        },
+        **{
+            f"chain {key}": make
+            for key, make in figure_factories(recording(chain(folder, 11, 2.0))).items()
+        },
+        "paper motion": lambda: stacked_figure(
+            [("", run("paper", "run.duration_s=2"))], strip=True
+        ),
+        "short foot": figure_factories(
+            recording(run("short-foot", "event.0.at_s=0.2", "run.duration_s=1"))
+        )["foot"],
     }
     with style.context(["default", STYLE]):
         figures = {key: make() for key, make in factories.items()}
@@ -63,16 +74,16 @@ def drawn(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Figure]:
     return figures
 
 
-def shown(figure: Figure) -> Iterator[tuple[str, Bbox]]:
+def visible_texts(figure: Figure) -> Iterator[tuple[str, Bbox]]:
     """Yield each visible text of a figure with its bounding box."""
-    hidden = _beyond(figure)
+    hidden = _hidden_tick_labels(figure)
     for text in figure.findobj(Text):
         assert isinstance(text, Text)
         if text.get_visible() and text.get_text().strip() and text not in hidden:
             yield text.get_text(), text.get_window_extent()
 
 
-def _beyond(figure: Figure) -> set[Text]:
+def _hidden_tick_labels(figure: Figure) -> set[Text]:
     """Return the tick labels outside the axis limits, which exist but are not drawn."""
     axes = [axis for panel in figure.axes for axis in (panel.xaxis, panel.yaxis)]
     all_ticks = {tick for axis in axes for tick in (*axis.majorTicks, *axis.minorTicks)}
@@ -80,18 +91,18 @@ def _beyond(figure: Figure) -> set[Text]:
     return {label for tick in all_ticks - drawn_ticks for label in (tick.label1, tick.label2)}
 
 
-def test_every_text_is_within_its_figure(drawn: dict[str, Figure]) -> None:
-    assert len(drawn) > 20
-    for name, figure in drawn.items():
+def test_every_text_is_within_its_figure(drawn_figures: dict[str, Figure]) -> None:
+    assert len(drawn_figures) > 20
+    for name, figure in drawn_figures.items():
         width, height = figure.get_size_inches() * figure.dpi
-        for text, box in shown(figure):
+        for text, box in visible_texts(figure):
             corners = (round(box.x0), round(box.y0), round(box.x1), round(box.y1))
-            assert box.x0 >= -TOUCH_PIXELS, f"{name}: {text!r} is cut on the left, {corners}"
-            assert box.x1 <= width + TOUCH_PIXELS, (
+            assert box.x0 >= -TOLERANCE_PIXELS, f"{name}: {text!r} is cut on the left, {corners}"
+            assert box.x1 <= width + TOLERANCE_PIXELS, (
                 f"{name}: {text!r} is cut on the right, {corners}"
             )
-            assert box.y0 >= -TOUCH_PIXELS, f"{name}: {text!r} is cut below, {corners}"
-            assert box.y1 <= height + TOUCH_PIXELS, f"{name}: {text!r} is cut above, {corners}"
+            assert box.y0 >= -TOLERANCE_PIXELS, f"{name}: {text!r} is cut below, {corners}"
+            assert box.y1 <= height + TOLERANCE_PIXELS, f"{name}: {text!r} is cut above, {corners}"
 
 
 def curves(axes: Axes) -> Iterator[np.ndarray]:
@@ -107,9 +118,9 @@ def curves(axes: Axes) -> Iterator[np.ndarray]:
         yield dots.get_offset_transform().transform(np.ma.filled(dots.get_offsets(), np.nan))
 
 
-def test_no_legend_hides_a_curve(drawn: dict[str, Figure]) -> None:
+def test_no_legend_hides_a_curve(drawn_figures: dict[str, Figure]) -> None:
     legends = 0
-    for name, figure in drawn.items():
+    for name, figure in drawn_figures.items():
         axes_legends = [(axes.get_legend(), [axes]) for axes in figure.axes if axes.get_legend()]
         for legend, panels in [
             *axes_legends,
@@ -120,17 +131,19 @@ def test_no_legend_hides_a_curve(drawn: dict[str, Figure]) -> None:
             box = legend.get_window_extent()
             for axes in panels:
                 for points in curves(axes):
-                    hidden = box.contains(*points.T) if len(points) == 1 else _any(box, points)
+                    hidden = (
+                        box.contains(*points.T) if len(points) == 1 else _contains_any(box, points)
+                    )
                     assert not hidden, f"{name}: the legend hides a curve"
     assert legends > 10
 
 
-def _any(box: Bbox, points: np.ndarray) -> bool:
+def _contains_any(box: Bbox, points: np.ndarray) -> bool:
     return bool(box.count_contains(points))
 
 
-def test_row_labels_do_not_overlap_their_axes(drawn: dict[str, Figure]) -> None:
-    for name, figure in drawn.items():
+def test_row_labels_do_not_overlap_their_axes(drawn_figures: dict[str, Figure]) -> None:
+    for name, figure in drawn_figures.items():
         for axes in figure.axes:
             left = axes.get_window_extent().x0
             for label in axes.get_yticklabels():
@@ -138,8 +151,8 @@ def test_row_labels_do_not_overlap_their_axes(drawn: dict[str, Figure]) -> None:
                     assert label.get_window_extent().x1 <= left, f"{name}: {label.get_text()}"
 
 
-def test_deadline_chart_has_a_colour_bar(drawn: dict[str, Figure]) -> None:
-    texts = [text for text, _box in shown(drawn["realtime deadlines"])]
+def test_deadline_chart_has_a_colour_bar(drawn_figures: dict[str, Figure]) -> None:
+    texts = [text for text, _box in visible_texts(drawn_figures["realtime deadlines"])]
     assert {"missed", "0 %", "1 %", "10 %", "100 %"} <= set(texts)
 
 
@@ -148,7 +161,7 @@ def test_left_margin_grows_only_for_long_names(letters: int, tmp_path: Path) -> 
     name = "paper" if letters == 1 else long_names(tmp_path)
     settings = ["run.duration_s=0.5"] if letters == 1 else SHORT["storm"]
     with style.context(["default", STYLE]):
-        first, *_ = stacked([("", run(name, *settings))], strip=True).axes
+        first, *_ = stacked_figure([("", run(name, *settings))], strip=True).axes
     position = first.get_position()
     assert (position.x0 * 7.16 == pytest.approx(0.62)) == (letters == 1)
     assert position.x1 * 7.16 == pytest.approx(0.62 + 2.86)

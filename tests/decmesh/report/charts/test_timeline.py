@@ -6,14 +6,14 @@ from matplotlib.figure import Figure
 from decmesh.report.charts.timeline import draw_timeline
 from decmesh.report.sections.event_timeline import Span, SpanKind
 
-AWAY, SYNCING, FAULT = (
-    str(SpanKind.AWAY),
+ABSENT, SYNCING, FAULT = (
+    str(SpanKind.ABSENT),
     str(SpanKind.SYNCING),
     "fault 1: controller raised",
 )
 
 
-def written(*spans: Span) -> list[str]:
+def drawn_labels(*spans: Span) -> list[str]:
     """Return the labels drawn for ten seconds on six inches, where a character spans 80 ticks."""
     axes = Figure().add_subplot()
     draw_timeline(axes, spans, 0.001, (0.0, 10.0), 6.0)
@@ -23,21 +23,21 @@ def written(*spans: Span) -> list[str]:
 @pytest.mark.parametrize(
     ("absent_until", "syncing_until", "labels"),
     [
-        (4500, 4510, [AWAY]),
-        (7000, 7010, [AWAY]),
+        (4500, 4510, [ABSENT]),
+        (7000, 7010, [ABSENT]),
         (4500, 8000, [SYNCING]),
-        (7000, 9900, [AWAY, SYNCING]),
+        (7000, 9900, [ABSENT, SYNCING]),
     ],
 )
 def test_absence_is_not_labelled_as_syncing(
     absent_until: int, syncing_until: int, labels: list[str]
 ) -> None:
-    absent = Span("hip", 4000, absent_until, SpanKind.AWAY, AWAY)
+    absent = Span("hip", 4000, absent_until, SpanKind.ABSENT, ABSENT)
     assert (
-        written(absent, Span("hip", absent_until, syncing_until, SpanKind.SYNCING, SYNCING))
+        drawn_labels(absent, Span("hip", absent_until, syncing_until, SpanKind.SYNCING, SYNCING))
         == labels
     )
 
 
 def test_short_fault_is_labelled_after_its_span() -> None:
-    assert written(Span("hip", 100, 110, SpanKind.FAULT, FAULT)) == [FAULT]
+    assert drawn_labels(Span("hip", 100, 110, SpanKind.FAULT, FAULT)) == [FAULT]

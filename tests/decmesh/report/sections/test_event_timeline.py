@@ -4,7 +4,7 @@ from itertools import pairwise
 import pytest
 
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.sections.event_timeline import Span, SpanKind, happenings, timeline
+from decmesh.report.sections.event_timeline import Span, SpanKind, event_entries, timeline
 from protocol.robot.body_changes import Load, Refit, Swap
 from protocol.robot.events import (
     Admission,
@@ -74,7 +74,7 @@ def test_fault_on_all_links_uses_one_lane() -> None:
 def test_unplugged_board_gives_absent_syncing_and_partition_spans() -> None:
     by_lane = lanes(run("knee-out"))
     absent, syncing = by_lane["knee"]
-    assert (absent.kind, absent.first_tick, absent.end_tick) == (SpanKind.AWAY, 2000, 4000)
+    assert (absent.kind, absent.first_tick, absent.end_tick) == (SpanKind.ABSENT, 2000, 4000)
     assert (syncing.kind, syncing.first_tick) == (SpanKind.SYNCING, 4000)
     (partitioned,) = by_lane["partitioned"]
     assert (partitioned.first_tick, partitioned.end_tick, partitioned.label) == (
@@ -105,15 +105,19 @@ def test_board_fault_span_is_labelled_with_its_code() -> None:
 
 
 def test_initial_faults_are_listed_before_all_events() -> None:
-    assert happenings(run("lossy")) == [(0, "all links, from the start: loss 0.2", False)]
-    first, second, *_ = happenings(run("storm"))
-    assert first.words.startswith("all links, from the start: loss 0.1, ")
+    assert event_entries(run("lossy")) == [(0, "all links, from the start: loss 0.2", False)]
+    first, second, *_ = event_entries(run("storm"))
+    assert first.text.startswith("all links, from the start: loss 0.1, ")
     assert second == (800, "knee-hip: cut", False)
 
 
 def test_early_termination_is_listed_last() -> None:
     trajectory = run("paper", "run.duration_s=0.5")
-    assert happenings(replace(trajectory, ending="fell"))[-1] == (500, "the run ended: fell", True)
+    assert event_entries(replace(trajectory, ending="fell"))[-1] == (
+        500,
+        "the run ended: fell",
+        True,
+    )
 
 
 def test_healing_ends_all_link_fault_spans() -> None:
@@ -192,11 +196,11 @@ def test_sensor_fault_lasts_until_it_expires_or_is_replaced() -> None:
 )
 def test_every_event_has_a_description(event: Event, text: str) -> None:
     trajectory = run("paper", "run.duration_s=0.5")
-    (entry,) = happenings(replace(trajectory, events=[(7, event)]))
+    (entry,) = event_entries(replace(trajectory, events=[(7, event)]))
     assert entry[:2] == (7, text)
 
 
 def test_initial_admissions_are_not_listed() -> None:
     trajectory = run("paper", "run.duration_s=0.5")
     assert trajectory.events
-    assert happenings(trajectory) == []
+    assert event_entries(trajectory) == []

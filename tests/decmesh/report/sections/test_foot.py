@@ -6,7 +6,7 @@ import pytest
 from decmesh.metrics.foot_margin import foot_margin
 from decmesh.report.page import Figure, PageTable
 from decmesh.report.pictures import Pictures
-from decmesh.report.runs import ReportedRun, look_at
+from decmesh.report.runs import ReportedRun, analyse_recording
 from decmesh.report.sections.foot import draw_foot, foot
 from tests.decmesh.recordings import recording, run
 
@@ -16,7 +16,7 @@ HEEL = "board.0.foot={ahead_m=0.2, behind_m=0.005}"
 
 @pytest.fixture(scope="module")
 def tipping() -> ReportedRun:
-    return look_at(recording(run("paper", "run.duration_s=1", HEEL)), "tipping")
+    return analyse_recording(recording(run("paper", "run.duration_s=1", HEEL)), "tipping")
 
 
 def test_the_pressure_is_drawn_within_the_sole(tipping: ReportedRun) -> None:
@@ -39,7 +39,7 @@ def test_margin_matches_the_summary(tipping: ReportedRun) -> None:
 
 
 def test_run_without_a_foot_is_omitted(tipping: ReportedRun) -> None:
-    footless = look_at(recording(run("paper", "run.duration_s=0.3")), "bare", 2)
+    footless = analyse_recording(recording(run("paper", "run.duration_s=0.3")), "bare", 2)
     assert foot([footless], Pictures(several=False)) == []
     _, table = foot([tipping, footless], Pictures(several=True))
     assert isinstance(table, PageTable)

@@ -8,7 +8,7 @@ import pytest
 from decmesh.recording.arrays import Recording
 from decmesh.report.compose import compose
 from decmesh.report.page import Figure, Page, PageTable
-from decmesh.report.runs import look_at
+from decmesh.report.runs import analyse_recording
 from decmesh.report.sections.run_table import NO_BARRIER
 from decmesh.scenario.load import load
 from plant_server.spool.spool import Spool
@@ -29,7 +29,7 @@ def spool(*settings: str) -> Spool:
 
 
 @cache
-def by_the_wall(*settings: str) -> Recording:
+def realtime_recording(*settings: str) -> Recording:
     return read_back(spool(*settings))
 
 
@@ -39,7 +39,7 @@ def blocks(page: Page) -> dict[str, Figure | PageTable]:
 
 
 def test_realtime_section_replaces_the_lockstep_sections() -> None:
-    page = page_of(by_the_wall(), drawn=True)
+    page = page_of(realtime_recording(), drawn=True)
     anchors = [section.anchor for section in page.sections]
     assert anchors == ["motion", "elections", "realtime", "happenings", "glance"]
     assert {
@@ -54,16 +54,18 @@ def test_realtime_section_replaces_the_lockstep_sections() -> None:
         "Elections and consensus latency (ms)",
     } <= set(blocks(page))
     assert page.html()
-    assert not look_at(by_the_wall(), "run").happened, "the run has no faults or commands"
+    assert not analyse_recording(realtime_recording(), "run").spans, (
+        "the run has no faults or commands"
+    )
 
 
 def test_every_block_has_a_caption() -> None:
-    for block in blocks(page_of(by_the_wall())).values():
+    for block in blocks(page_of(realtime_recording())).values():
         assert block.reading.endswith(".")
 
 
 def test_tables_match_the_summary() -> None:
-    reported = look_at(by_the_wall(), "run")
+    reported = analyse_recording(realtime_recording(), "run")
     page = blocks(compose([reported])[0])
     deadlines, ages = page["Deadlines"], page["Data age (ms)"]
     assert isinstance(deadlines, PageTable)
@@ -85,7 +87,7 @@ def test_tables_match_the_summary() -> None:
 
 
 def test_comparison_with_a_lockstep_run_notes_the_inapplicable_sections() -> None:
-    page = page_of(by_the_wall(), recording(run("paper", "run.duration_s=0.3")))
+    page = page_of(realtime_recording(), recording(run("paper", "run.duration_s=0.3")))
     html = page.html()
     assert html.count(f"run 1: {NO_BARRIER}") == 3
     assert html.count("run 2: This run used lockstep") == 1
@@ -95,7 +97,7 @@ def test_comparison_with_a_lockstep_run_notes_the_inapplicable_sections() -> Non
 
 
 def test_election_table_is_omitted_without_elections() -> None:
-    page = page_of(by_the_wall("election.enabled=false"))
+    page = page_of(realtime_recording("election.enabled=false"))
     assert "Elections and consensus latency (ms)" not in blocks(page)
     assert "Deadlines" in blocks(page)
 

@@ -5,7 +5,7 @@ import pytest
 from decmesh.metrics.summary import summary
 from decmesh.studies.consensus.comparison import with_variants
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
-from decmesh.studies.consensus.network import EpochBatch, pieces, play
+from decmesh.studies.consensus.network import EpochBatch, run_batch, split_into_batches
 from decmesh.studies.consensus.rule_network import RuleNetwork
 from decmesh.studies.consensus.run import grid, rows
 from decmesh.studies.consensus.variants import (
@@ -14,7 +14,7 @@ from decmesh.studies.consensus.variants import (
     parse_delays,
     parse_protocols,
 )
-from decmesh.studies.consensus.wireless_cases import air, air_grid
+from decmesh.studies.consensus.wireless_cases import wireless_channel, wireless_grid
 from tests.commands import decmesh
 from tests.decmesh import recordings
 
@@ -46,7 +46,7 @@ def case(
 
 def row(*arguments, **options):
     single = case(*arguments, **options)
-    return next(rows([single], map(play, pieces([single]))))
+    return next(rows([single], map(run_batch, split_into_batches([single]))))
 
 
 @pytest.fixture
@@ -60,7 +60,7 @@ def switching(tmp_path):
 def test_arrays_and_firmware_give_the_same_row(graph, delay, bus, switching):
     network_case = case(graph or switching, 9, 0.3, delay=delay, bus=bus)
     network = RuleNetwork(network_case)
-    by_arrays = play(EpochBatch(network_case, 0, 20))
+    by_arrays = run_batch(EpochBatch(network_case, 0, 20))
     by_boards = [network.run_epoch(number) for number in range(20)]
     assert [epoch[:3] for epoch in by_boards] == [epoch[:3] for epoch in by_arrays.epochs]
     (result,) = rows([network_case], [by_arrays])
@@ -117,8 +117,10 @@ def test_a_round_lasts_until_its_last_frame_has_arrived(bus, round_ms):
 
 def test_wireless_elections_count_broadcasts():
     """All three boards send in the first round; at least the winner sends in the second."""
-    cases = air_grid(air(0.5, 0.0), [2], boards=[3], losses=[0.0], rounds=2, epochs=20, seed=1)
-    _, result = rows(cases, map(play, pieces(cases)))
+    cases = wireless_grid(
+        wireless_channel(0.5, 0.0), [2], boards=[3], losses=[0.0], rounds=2, epochs=20, seed=1
+    )
+    _, result = rows(cases, map(run_batch, split_into_batches(cases)))
     assert 4 <= result.messages_per_election <= 5
     assert result.bytes_per_election is None
 

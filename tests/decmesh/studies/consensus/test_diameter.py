@@ -7,7 +7,12 @@ from hypothesis import strategies as st
 from scipy.stats import binom
 
 from decmesh.studies.consensus import diameter
-from decmesh.studies.consensus.diameter import UNSEEN, rounds_needed, rounds_to_watch, unheard
+from decmesh.studies.consensus.diameter import (
+    MISS_PROBABILITY_MAX,
+    find_unreachable,
+    rounds_needed,
+    rounds_to_observe,
+)
 from decmesh.studies.consensus.graphs import GRAPHS, Arc, Topology, arc_table
 from decmesh.tabular.columns import Floats
 
@@ -19,11 +24,11 @@ def tropical_rounds(topology: Topology) -> int | None:
     table = arc_table(topology)
     product: Floats = np.full((topology.boards, topology.boards), -np.inf)
     np.fill_diagonal(product, 0.0)
-    for rounds in range(1, topology.boards * len(table.there) + 1):
+    for rounds in range(1, topology.boards * len(table.present) + 1):
         present = table.in_round(rounds)
         matrix = np.full_like(product, -np.inf)
         np.fill_diagonal(matrix, 0.0)
-        matrix[table.listeners[present], table.speakers[present]] = 0.0
+        matrix[table.receivers[present], table.senders[present]] = 0.0
         product = (matrix[:, :, None] + product[None, :, :]).max(axis=1)
         if np.isfinite(product).all():
             return rounds
@@ -35,7 +40,7 @@ def tropical_rounds(topology: Topology) -> int | None:
 def test_diameter_matches_the_max_plus_product(graph: str, boards: int) -> None:
     topology = Topology(graph, boards, 3)
     assert rounds_needed(topology) == tropical_rounds(topology)
-    assert unheard(topology) is None
+    assert find_unreachable(topology) is None
 
 
 @st.composite
@@ -54,7 +59,7 @@ def test_diameter_matches_the_max_plus_product_for_directed_scheduled_arcs(
     topology: Topology,
 ) -> None:
     """If the product never becomes finite, a source and its unreachable boards are reported."""
-    missing = unheard(topology)
+    missing = find_unreachable(topology)
     needed = tropical_rounds(topology)
     if missing is None:
         assert rounds_needed(topology) == needed
@@ -88,7 +93,7 @@ def test_an_epoch_is_observed_until_agreement_is_almost_certain(boards: int, los
     for graph in ("line", "tree"):
         topology = Topology(graph, boards)
         hops = rounds_needed(topology)
-        rounds = rounds_to_watch(topology, loss)
+        rounds = rounds_to_observe(topology, loss)
         assert rounds >= hops
-        assert boards * binom.cdf(hops - 1, rounds, 1.0 - loss) <= UNSEEN
-        assert rounds_to_watch(topology, 0.0) == hops
+        assert boards * binom.cdf(hops - 1, rounds, 1.0 - loss) <= MISS_PROBABILITY_MAX
+        assert rounds_to_observe(topology, 0.0) == hops

@@ -13,12 +13,10 @@ SIZES = (2, 3, 4, 7, 20, 61)
 RANDOM = ("random", "small-world")
 
 
-def near(graph: str, boards: int, seed: int) -> tuple[tuple[int, ...], ...]:
+def adjacency(graph: str, boards: int, seed: int) -> tuple[tuple[int, ...], ...]:
     """Return the senders from which each board receives."""
     table = arc_table(Topology(graph, boards, seed))
-    return tuple(
-        tuple(table.speakers[table.listeners == board].tolist()) for board in range(boards)
-    )
+    return tuple(tuple(table.senders[table.receivers == board].tolist()) for board in range(boards))
 
 
 def test_vectorised_draws_match_the_scalar_hash() -> None:
@@ -40,7 +38,7 @@ def test_vectorised_draws_match_the_scalar_hash() -> None:
 @pytest.mark.parametrize("boards", SIZES)
 def test_graphs_are_bidirectional_and_connected(graph: str, boards: int) -> None:
     table = arc_table(Topology(graph, boards, 3))
-    arcs = csr_array((np.ones(len(table.speakers)), (table.speakers, table.listeners)))
+    arcs = csr_array((np.ones(len(table.senders)), (table.senders, table.receivers)))
     assert arcs.shape == (boards, boards)
     assert arcs.max() == 1.0, "no duplicate arcs"
     assert arcs.diagonal().sum() == 0.0, "no self-loops"
@@ -49,16 +47,16 @@ def test_graphs_are_bidirectional_and_connected(graph: str, boards: int) -> None
 
 
 def test_each_family_has_its_defining_links() -> None:
-    assert near("line", 4, 1) == ((1,), (0, 2), (1, 3), (2,))
-    assert near("ring", 4, 1) == ((1, 3), (0, 2), (1, 3), (0, 2))
-    assert near("tree", 6, 1) == ((1, 2), (0, 3, 4), (0, 5), (1,), (1,), (2,))
-    small_world = near("small-world", 40, 1)
+    assert adjacency("line", 4, 1) == ((1,), (0, 2), (1, 3), (2,))
+    assert adjacency("ring", 4, 1) == ((1, 3), (0, 2), (1, 3), (0, 2))
+    assert adjacency("tree", 6, 1) == ((1, 2), (0, 3, 4), (0, 5), (1,), (1,), (2,))
+    small_world = adjacency("small-world", 40, 1)
     assert all({(i + n) % 40 for n in (-2, -1, 1, 2)} <= {*small_world[i]} for i in range(40))
 
 
 def test_only_random_families_depend_on_the_seed() -> None:
     for graph in GRAPHS:
-        drawn = {near(graph, 30, seed) for seed in range(5)}
+        drawn = {adjacency(graph, 30, seed) for seed in range(5)}
         assert len(drawn) == (5 if graph in RANDOM else 1)
 
 
@@ -69,6 +67,6 @@ def test_random_networks_have_the_expected_number_of_links(
     graph: str, minimum: int, mean: int
 ) -> None:
     """Some random links are duplicates or self-loops, and are dropped."""
-    links = [len(arc_table(Topology(graph, 50, seed)).speakers) / 2 for seed in range(40)]
+    links = [len(arc_table(Topology(graph, 50, seed)).senders) / 2 for seed in range(40)]
     assert min(links) >= minimum
     assert abs(np.mean(links) - mean) < 3

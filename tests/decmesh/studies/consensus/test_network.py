@@ -5,15 +5,20 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
-from decmesh.studies.consensus.diameter import rounds_needed, rounds_to_watch, unheard
+from decmesh.studies.consensus.diameter import find_unreachable, rounds_needed, rounds_to_observe
 from decmesh.studies.consensus.flood import Flood
 from decmesh.studies.consensus.graphs import GRAPHS, Arc, Topology, arc_table
-from decmesh.studies.consensus.network import EpochBatch, elector_configs, pieces, play
+from decmesh.studies.consensus.network import (
+    EpochBatch,
+    elector_configs,
+    run_batch,
+    split_into_batches,
+)
 from decmesh.studies.consensus.run import by_case, grid
 from decmesh.studies.consensus.theory import (
     PLACES,
-    applies,
-    beside,
+    compare_with_theory,
+    theory_applies,
 )
 from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate, Round
@@ -40,11 +45,11 @@ def with_frames(network_case: ConsensusCase) -> list[Epoch]:
     boards = [Elector(config, run_id=0x8000_0001) for config in elector_configs(network_case)]
     epochs = []
     for tick in range(network_case.epochs * network_case.period_ticks):
-        assert all(board.missing() is None for board in boards)
+        assert all(board.missing_link() is None for board in boards)
         for sender, payloads in [(board, board.tick()) for board in boards]:
             for other, payload in zip(sender.config.neighbours, payloads, strict=True):
                 link = boards[other].config.neighbours.index(sender.config.index)
-                boards[other].hear(link, payload)
+                boards[other].receive(link, payload)
         ballots = [ballot for board in boards if (ballot := board.ballot()) is not None]
         if ballots:
             largest = max((ballot.urgency, board) for board, ballot in enumerate(ballots))
@@ -69,7 +74,7 @@ def test_vectorised_epochs_match_boards_that_exchange_frames(
 ) -> None:
     """Simulating only the active arcs, without frames, gives the same epochs."""
     network_case = case(graph, boards, loss, rounds=rounds)
-    assert play(EpochBatch(network_case, 0, EPOCHS)).epochs == with_frames(network_case)
+    assert run_batch(EpochBatch(network_case, 0, EPOCHS)).epochs == with_frames(network_case)
 
 
 @st.composite
@@ -88,12 +93,12 @@ def test_vectorised_epochs_match_boards_on_directed_scheduled_arcs(
     topology: Topology, loss: float
 ) -> None:
     """An absent arc is a cut link for the boards. Without loss, all agree within the diameter."""
-    if unheard(topology) is not None:
+    if find_unreachable(topology) is not None:
         return
     needed = rounds_needed(topology)
-    observed = rounds_to_watch(topology, loss)
+    observed = rounds_to_observe(topology, loss)
     network_case = ConsensusCase(topology, loss, needed, EPOCHS, 5, needed, observed)
-    epochs = play(EpochBatch(network_case, 0, EPOCHS)).epochs
+    epochs = run_batch(EpochBatch(network_case, 0, EPOCHS)).epochs
     assert epochs == with_frames(network_case)
     if loss == 0.0:
         assert all(epoch.agreed_round and epoch.agreed_round <= needed for epoch in epochs)
@@ -117,8 +122,12 @@ def test_vectorised_state_matches_the_firmware_after_every_round(graph: str, boa
     rules = [MaxConsensus(config) for config in elector_configs(network_case)]
     faults = PERFECT._replace(loss=0.3)
     links = [
-        (sender, receiver, LinkModel(seed=9, sender=sender, receiver=receiver, standing=faults))
-        for sender, receiver in zip(table.speakers.tolist(), table.listeners.tolist(), strict=True)
+        (
+            sender,
+            receiver,
+            LinkModel(seed=9, sender=sender, receiver=receiver, initial_faults=faults),
+        )
+        for sender, receiver in zip(table.senders.tolist(), table.receivers.tolist(), strict=True)
     ]
     first_tick = number * network_case.period_ticks
     inboxes: list[list[Candidate]] = [[] for _ in rules]
@@ -127,24 +136,24 @@ def test_vectorised_state_matches_the_firmware_after_every_round(graph: str, boa
     )
     for round_ in range(12):
         if round_:
-            flood.play()
+            flood.step()
             sent = [board.best for board in rules]
             inboxes = [[] for _ in rules]
             for sender, receiver, model in links:
-                if model.fate(first_tick + round_ - 1).late_ticks:
+                if model.delivery(first_tick + round_ - 1).late_ticks:
                     inboxes[receiver].append(sent[sender])
         for board, inbox in zip(rules, inboxes, strict=True):
             board_urgency = urgency(network_case.seed, board.board, number) if round_ == 0 else 0.0
             current = Round(0, 0, round_, False, board_urgency, inbox, True, False)
             board.vote(current)
-        ranks = flood.known.reshape(-1, boards)[number - 1]
+        ranks = flood.best.reshape(-1, boards)[number - 1]
         assert [ranked[rank] for rank in ranks] == [board.best for board in rules]
 
 
 @pytest.mark.parametrize("graph", GRAPHS)
 def test_without_loss_all_agree_within_the_diameter_and_enable_one(graph: str) -> None:
     network_case = case(graph, 30, 0.0, epochs=50)
-    epochs = play(EpochBatch(network_case, 0, 50)).epochs
+    epochs = run_batch(EpochBatch(network_case, 0, 50)).epochs
     assert {epoch.enabled for epoch in epochs} == {1}
     rounds = [epoch.agreed_round or 0 for epoch in epochs]
     assert 0 < max(rounds) <= network_case.diameter
@@ -152,38 +161,38 @@ def test_without_loss_all_agree_within_the_diameter_and_enable_one(graph: str) -
 
 def test_fewer_rounds_than_the_diameter_enable_several() -> None:
     network_case = case("line", 20, 0.0, rounds=3, epochs=50)
-    epochs = play(EpochBatch(network_case, 0, 50)).epochs
+    epochs = run_batch(EpochBatch(network_case, 0, 50)).epochs
     assert max(epoch.enabled for epoch in epochs) > 1
     assert {epoch.agreed_round for epoch in epochs} == {
         epoch.agreed_round
-        for epoch in play(EpochBatch(case("line", 20, 0.0, epochs=50), 0, 50)).epochs
+        for epoch in run_batch(EpochBatch(case("line", 20, 0.0, epochs=50), 0, 50)).epochs
     }
 
 
 def test_an_epoch_is_independent_of_its_batch() -> None:
     network_case = case("random", 12, 0.3, epochs=20)
-    whole = play(EpochBatch(network_case, 0, 20)).epochs
-    assert play(EpochBatch(network_case, 7, 5)).epochs == whole[7:12]
+    whole = run_batch(EpochBatch(network_case, 0, 20)).epochs
+    assert run_batch(EpochBatch(network_case, 7, 5)).epochs == whole[7:12]
 
 
 def test_batches_cover_every_epoch_of_every_case_once() -> None:
     cases = grid(graphs=["tree"], boards=[3, 50_000], losses=[0.0], rounds=None, epochs=9, seed=1)
     covered = [
         (batch.case, n)
-        for batch in pieces(cases)
+        for batch in split_into_batches(cases)
         for n in range(batch.first, batch.first + batch.epochs)
     ]
     assert sorted(covered) == sorted((network_case, n) for network_case in cases for n in range(9))
-    assert len(pieces(cases)) > 2, "large cases are split"
+    assert len(split_into_batches(cases)) > 2, "large cases are split"
 
 
 @pytest.mark.parametrize("loss", [0.1, 0.2, 0.5])
 def test_the_line_of_three_matches_the_closed_forms(loss: float) -> None:
     """Every placement is checked with a 99.9 % interval; at 95 %, some would fail by chance."""
     network_case = case("line", 3, loss, epochs=6000)
-    assert applies(network_case)
-    (epochs,) = by_case([network_case], [play(EpochBatch(network_case, 0, 6000))]).values()
-    comparisons = list(beside(network_case, epochs))
+    assert theory_applies(network_case)
+    (epochs,) = by_case([network_case], [run_batch(EpochBatch(network_case, 0, 6000))]).values()
+    comparisons = list(compare_with_theory(network_case, epochs))
     assert [row.place for row in comparisons] == list(PLACES)
     assert sum(row.epochs for row in comparisons) == 6000
     for row in comparisons:
@@ -192,7 +201,7 @@ def test_the_line_of_three_matches_the_closed_forms(loss: float) -> None:
 
 
 def test_theory_applies_only_to_a_lossy_line_of_three_with_two_rounds() -> None:
-    assert not applies(case("line", 3, 0.0))
-    assert not applies(case("line", 3, 0.1, rounds=3))
-    assert not applies(case("line", 4, 0.1, rounds=2))
-    assert not applies(case("ring", 3, 0.1, rounds=2))
+    assert not theory_applies(case("line", 3, 0.0))
+    assert not theory_applies(case("line", 3, 0.1, rounds=3))
+    assert not theory_applies(case("line", 4, 0.1, rounds=2))
+    assert not theory_applies(case("ring", 3, 0.1, rounds=2))

@@ -11,9 +11,9 @@ from rich.console import Console
 
 from decmesh.studies.consensus.case import Epoch
 from decmesh.studies.consensus.figure import consensus_figure
-from decmesh.studies.consensus.network import BatchResult, EpochBatch, pieces, play
+from decmesh.studies.consensus.network import BatchResult, EpochBatch, run_batch, split_into_batches
 from decmesh.studies.consensus.processes import boards_max
-from decmesh.studies.consensus.run import ConsensusRow, grid, rows, spread, write_csv
+from decmesh.studies.consensus.run import ConsensusRow, grid, quantiles_of, rows, write_csv
 from decmesh.studies.consensus.table import rounds_table, wall_table
 from tests.commands import decmesh
 
@@ -25,8 +25,8 @@ CASES = grid(
 
 
 @pytest.fixture(scope="module")
-def found() -> list[ConsensusRow]:
-    return list(rows(CASES, map(play, pieces(CASES))))
+def summaries() -> list[ConsensusRow]:
+    return list(rows(CASES, map(run_batch, split_into_batches(CASES))))
 
 
 def measure(*arguments: str) -> subprocess.CompletedProcess[str]:
@@ -64,10 +64,10 @@ def test_invalid_grid_is_rejected(
 
 
 def test_percentiles_use_the_nearest_rank_and_sort_none_last() -> None:
-    assert spread(range(1, 101)) == (50, 90, 99, 100)
-    assert spread([7]) == (7, 7, 7, 7)
-    assert spread([1, None, 2]) == (2, None, None, None)
-    assert spread([]) == (None, None, None, None)
+    assert quantiles_of(range(1, 101)) == (50, 90, 99, 100)
+    assert quantiles_of([7]) == (7, 7, 7, 7)
+    assert quantiles_of([1, None, 2]) == (2, None, None, None)
+    assert quantiles_of([]) == (None, None, None, None)
 
 
 def test_a_row_counts_its_epochs() -> None:
@@ -81,29 +81,29 @@ def test_a_row_counts_its_epochs() -> None:
     assert row.agreement_rounds == (2, None, None, None)
 
 
-def test_rows_follow_the_grid_regardless_of_completion_order(found: list[ConsensusRow]) -> None:
-    backwards = [play(batch) for batch in reversed(pieces(CASES))]
-    assert list(rows(CASES, backwards)) == found
+def test_rows_follow_the_grid_regardless_of_completion_order(summaries: list[ConsensusRow]) -> None:
+    backwards = [run_batch(batch) for batch in reversed(split_into_batches(CASES))]
+    assert list(rows(CASES, backwards)) == summaries
 
 
 def test_a_case_without_an_epoch_has_no_row() -> None:
-    results = [play(EpochBatch(CASES[3], 0, 2)), BatchResult(CASES[0], [])]
+    results = [run_batch(EpochBatch(CASES[3], 0, 2)), BatchResult(CASES[0], [])]
     assert [row.boards for row in rows(CASES, results)] == [6]
 
 
-def test_the_file_has_a_line_for_each_case(found: list[ConsensusRow], tmp_path: Path) -> None:
-    write_csv(found, tmp_path / "consensus.csv")
+def test_the_file_has_a_line_for_each_case(summaries: list[ConsensusRow], tmp_path: Path) -> None:
+    write_csv(summaries, tmp_path / "consensus.csv")
     with (tmp_path / "consensus.csv").open(encoding="utf-8", newline="") as file:
         lines = list(csv.DictReader(file))
-    assert len(lines) == len(found) == 8
-    for line, row in zip(lines, found, strict=True):
+    assert len(lines) == len(summaries) == 8
+    for line, row in zip(lines, summaries, strict=True):
         assert (line["graph"], int(line["boards"])) == (row.graph, row.boards)
         assert int(line["agreement_rounds_p99"]) == row.agreement_rounds.p99
         assert int(line["enabled_1"]) == row.enabled_1
         assert line["wall_ms_p50"] == "", "an in-process run has no wall time"
 
 
-def shown(table: object) -> list[list[str]]:
+def rendered(table: object) -> list[list[str]]:
     console = Console(width=80)
     with console.capture() as capture:
         console.print(table)
@@ -111,15 +111,15 @@ def shown(table: object) -> list[list[str]]:
 
 
 def test_the_table_fits_a_terminal_and_has_the_numbers_of_the_file(
-    found: list[ConsensusRow],
+    summaries: list[ConsensusRow],
 ) -> None:
-    cells = [line for line in shown(rounds_table(found)) if {"0%", "30%"} & set(line)]
+    cells = [line for line in rendered(rounds_table(summaries)) if {"0%", "30%"} & set(line)]
     assert len(cells) == 8
-    for line, row in zip(cells, found, strict=True):
+    for line, row in zip(cells, summaries, strict=True):
         fractions = (row.agreed_in_diameter, row.agreed_in_rounds, *_enabled(row))
         assert line[-5:] == [f"{100.0 * fraction:.1f}" for fraction in fractions]
         assert line[-9:-5] == [f"{value:.0f}" for value in row.agreement_rounds if value]
-    assert not any("…" in cell for line in shown(rounds_table(found)) for cell in line)
+    assert not any("…" in cell for line in rendered(rounds_table(summaries)) for cell in line)
 
 
 def _enabled(row: ConsensusRow) -> Sequence[float]:
@@ -127,34 +127,38 @@ def _enabled(row: ConsensusRow) -> Sequence[float]:
     return [count / row.epochs for count in counts]
 
 
-def test_wall_time_gets_its_own_table_and_panels(found: list[ConsensusRow], tmp_path: Path) -> None:
-    timed = [row._replace(wall_ms=spread([1.25, 2.5, 20.0])) for row in found]
+def test_wall_time_gets_its_own_table_and_panels(
+    summaries: list[ConsensusRow], tmp_path: Path
+) -> None:
+    timed = [row._replace(wall_ms=quantiles_of([1.25, 2.5, 20.0])) for row in summaries]
     assert (
-        sum(line[-4:] == ["2.50", "20.00", "20.00", "20.00"] for line in shown(wall_table(timed)))
+        sum(
+            line[-4:] == ["2.50", "20.00", "20.00", "20.00"] for line in rendered(wall_table(timed))
+        )
         == 8
     )
     drawn = [
         consensus_figure(subset, tmp_path / name)[0]
-        for name, subset in (("a", found), ("b", timed))
+        for name, subset in (("a", summaries), ("b", timed))
     ]
     assert drawn[0].read_bytes() != drawn[1].read_bytes()
 
 
-def test_figure_is_deterministic(found: list[ConsensusRow], tmp_path: Path) -> None:
-    paths = [consensus_figure(found, tmp_path / name) for name in ("a", "b")]
+def test_figure_is_deterministic(summaries: list[ConsensusRow], tmp_path: Path) -> None:
+    paths = [consensus_figure(summaries, tmp_path / name) for name in ("a", "b")]
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
     for first, second in zip(*paths, strict=True):
         assert first.read_bytes() == second.read_bytes()
 
 
 def test_loss_is_the_x_axis_if_it_has_more_values_than_the_size(
-    found: list[ConsensusRow], tmp_path: Path
+    summaries: list[ConsensusRow], tmp_path: Path
 ) -> None:
-    size = found[0].boards
-    one_size = [row for row in found if row.boards == size]
+    size = summaries[0].boards
+    one_size = [row for row in summaries if row.boards == size]
     over_loss, over_boards = (
         consensus_figure(subset, tmp_path / name)[0].read_text(encoding="utf-8")
-        for name, subset in (("a", one_size), ("b", found))
+        for name, subset in (("a", one_size), ("b", summaries))
     )
     assert "<!-- Packet loss -->" in over_loss
     assert f"<!-- {size} boards -->" in over_loss

@@ -6,8 +6,8 @@ import pytest
 
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.graphs import Topology, arc_table
-from decmesh.studies.consensus.network import EpochBatch, play
-from decmesh.studies.consensus.wireless_cases import air, air_grid, reaches
+from decmesh.studies.consensus.network import EpochBatch, run_batch
+from decmesh.studies.consensus.wireless_cases import parse_ranges, wireless_channel, wireless_grid
 from decmesh.studies.consensus.wireless_flood import WirelessFlood
 from module_agent.firmware.elector import urgency
 from module_agent.firmware.link_model import LinkModel
@@ -33,26 +33,26 @@ def test_vectorised_state_matches_the_firmware_after_every_slot_pair(
     faults = PERFECT._replace(loss=0.2)
     incoming = [
         [
-            (other, LinkModel(seed=4, sender=other, receiver=board, standing=faults))
-            for other in table.speakers[table.listeners == board].tolist()
+            (other, LinkModel(seed=4, sender=other, receiver=board, initial_faults=faults))
+            for other in table.senders[table.receivers == board].tolist()
         ]
         for board in range(boards)
     ]
     for slot in range(1500, 1512):
-        sent = {index: board.known for index, board in enumerate(rules) if board.authorised}
+        sent = {index: board.estimate for index, board in enumerate(rules) if board.authorised}
         for board, antenna, links in zip(rules, antennas, incoming, strict=True):
-            senders = [other for other, link in links if link.fate(slot).late_ticks]
-            board.hear(antenna.receive(slot, [(o, sent[o]) for o in senders if o in sent]))
-        flood.play()
-        assert flood.known.reshape(-1, boards)[1].tolist() == [board.known for board in rules]
+            senders = [other for other, link in links if link.delivery(slot).late_ticks]
+            board.receive(antenna.receive(slot, [(o, sent[o]) for o in senders if o in sent]))
+        flood.step()
+        assert flood.best.reshape(-1, boards)[1].tolist() == [board.estimate for board in rules]
         assert flood.authorised.reshape(-1, boards)[1].tolist() == [b.authorised for b in rules]
         assert flood.enabled[1] == sum(board.enabled for board in rules)
 
 
 def cases(noise: float = 0.0, rounds: int | None = None) -> list[ConsensusCase]:
-    return air_grid(
-        air(0.1, noise),
-        reaches("1,4,all"),
+    return wireless_grid(
+        wireless_channel(0.1, noise),
+        parse_ranges("1,4,all"),
         boards=[3, 12],
         losses=[0.0, 0.3],
         rounds=rounds,
@@ -64,7 +64,7 @@ def cases(noise: float = 0.0, rounds: int | None = None) -> list[ConsensusCase]:
 def test_all_epochs_agree_and_the_slowest_takes_at_least_the_diameter() -> None:
     """The maximum advances by at most one wireless range per pair of slots."""
     for case in cases():
-        epochs = play(EpochBatch(case, 0, case.epochs)).epochs
+        epochs = run_batch(EpochBatch(case, 0, case.epochs)).epochs
         rounds = [epoch.agreed_round for epoch in epochs]
         assert all(rounds), case
         assert max(map(int, filter(None, rounds))) >= case.diameter
@@ -73,7 +73,7 @@ def test_all_epochs_agree_and_the_slowest_takes_at_least_the_diameter() -> None:
 def test_at_least_one_board_is_enabled_despite_noise() -> None:
     """With loss and noise, an election may have several winners, but never none."""
     for case in cases(noise=0.04, rounds=30):
-        epochs = play(EpochBatch(case, 0, case.epochs)).epochs
+        epochs = run_batch(EpochBatch(case, 0, case.epochs)).epochs
         assert min(epoch.enabled for epoch in epochs) >= 1
 
 
@@ -98,10 +98,10 @@ def test_wired_and_wireless_cases_have_the_same_number_of_rounds() -> None:
 )
 def test_invalid_channel_is_rejected(weakest: float, noise: float, error: str) -> None:
     with pytest.raises(ValueError, match=error):
-        air(weakest, noise)
+        wireless_channel(weakest, noise)
 
 
 @pytest.mark.parametrize("text", ["0", "near", "1,,2", "-1"])
 def test_invalid_range_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="--range"):
-        reaches(text)
+        parse_ranges(text)

@@ -36,7 +36,7 @@ def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
         return Study("paper", SHORT, Sweep(SCENARIO_RUNS, journal, pool)).run(points(VALUES, SHORT))
 
 
-def shown(rows: list[Row]) -> list[list[str]]:
+def rendered(rows: list[Row]) -> list[list[str]]:
     console = Console(width=80)
     with console.capture() as capture:
         console.print(te_table(rows))
@@ -83,7 +83,7 @@ def test_a_row_is_reproducible_as_a_single_run(rows: list[Row]) -> None:
 
 
 def test_the_table_fits_a_terminal(rows: list[Row]) -> None:
-    lines = [line for line in shown(rows) if line and line[0] in ("none", "0.02", "0.05", "0.1")]
+    lines = [line for line in rendered(rows) if line and line[0] in ("none", "0.02", "0.05", "0.1")]
     assert len(lines) == 4
     for line, row in zip(lines, rows, strict=True):
         overshoot_deg = row["TS_overshoot_deg"]
@@ -93,7 +93,7 @@ def test_the_table_fits_a_terminal(rows: list[Row]) -> None:
 
 def test_a_fall_is_marked_and_its_numbers_are_not_shown(rows: list[Row], tmp_path: Path) -> None:
     fell = [*rows[:-1], {**rows[-1], "ending": "fell"}]
-    last = next(line for line in shown(fell) if line and line[0] == "0.1")
+    last = next(line for line in rendered(fell) if line and line[0] == "0.1")
     assert last == ["0.1", *["-"] * 10, "fell"]
     standing, _ = te_figure(rows, 0.1, tmp_path / "a")
     fallen, _ = te_figure(fell, 0.1, tmp_path / "b")

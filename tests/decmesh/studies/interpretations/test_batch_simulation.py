@@ -8,15 +8,21 @@ from decmesh.metrics.indices import samples
 from decmesh.metrics.summary import summary
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
-from decmesh.studies.interpretations.batch_simulation import LOST_RAD, Bodies, simulate
-from decmesh.studies.interpretations.catalogue import KNOWN, SCENARIO, TextReading, Values, readings
+from decmesh.studies.interpretations.batch_simulation import FALLEN_RAD, Bodies, simulate
+from decmesh.studies.interpretations.catalogue import (
+    INITIAL_GUESSES,
+    SCENARIO,
+    Interpretation,
+    Values,
+    interpretations,
+)
 from decmesh.studies.interpretations.score import score
 from decmesh.studies.interpretations.search import scores
 from tests.decmesh import recordings
 
 pytestmark = pytest.mark.slow
 
-ODD = Values(2.3, -7.1, 21.4, 0.037, 0.43, 0.71)
+UNUSUAL = Values(2.3, -7.1, 21.4, 0.037, 0.43, 0.71)
 """An election every 37 ticks, with a large integral gain and little gravity compensation."""
 DURATION_S = 0.3
 
@@ -27,11 +33,11 @@ def twin(settings: list[str]) -> Trajectory:
 
 
 @pytest.mark.parametrize(
-    "interpretation", readings(), ids=lambda interpretation: interpretation.name
+    "interpretation", interpretations(), ids=lambda interpretation: interpretation.name
 )
-def test_batch_motion_matches_the_in_process_run(interpretation: TextReading) -> None:
+def test_batch_motion_matches_the_in_process_run(interpretation: Interpretation) -> None:
     """Bodies with and without elections both match to 1e-9 rad."""
-    pair = (KNOWN[0], "false"), (ODD, "true")
+    pair = (INITIAL_GUESSES[0], "false"), (UNUSUAL, "true")
     runs = [
         twin([*interpretation.settings, *values.settings, f"election.enabled={elects}"])
         for values, elects in pair
@@ -59,7 +65,7 @@ def test_a_falling_body_does_not_affect_the_others() -> None:
     falling = Values(40.0, 0.0, 40.0, 0.1, 0.0, 0.0)
     scenario = load(SCENARIO, ["board.0.servo.kp_nm_rad=0", "board.0.servo.kd_nm_s_rad=0"])
     bodies = Bodies(
-        np.radians([falling.posture_deg, KNOWN[0].posture_deg]).T,
+        np.radians([falling.posture_deg, INITIAL_GUESSES[0].posture_deg]).T,
         np.zeros(2),
         np.zeros(2),
         np.array([100, 100]),
@@ -70,7 +76,7 @@ def test_a_falling_body_does_not_affect_the_others() -> None:
         bodies.initial_rad[:, 1:], *(np.zeros(1),) * 2, np.array([100]), np.array([False])
     )
     alone = simulate(scenario, second, samples=300)
-    assert np.abs(both.orientations_rad[-1, :, 0]).max() >= LOST_RAD
+    assert np.abs(both.orientations_rad[-1, :, 0]).max() >= FALLEN_RAD
     assert np.array_equal(both.orientations_rad[:, :, 1:], alone.orientations_rad)
     assert next(scores(scenario, [falling], 3.0)).met == 0
 
@@ -79,7 +85,7 @@ def test_a_falling_body_does_not_affect_the_others() -> None:
 def test_batch_score_matches_that_of_in_process_summaries() -> None:
     settings = "election.enabled=false", "election.enabled=true"
     runs = [summary(recordings.run(SCENARIO, setting), mode="twin") for setting in settings]
-    expected, actual = score(*runs), next(scores(load(SCENARIO), KNOWN[:1], 10.0))
+    expected, actual = score(*runs), next(scores(load(SCENARIO), INITIAL_GUESSES[:1], 10.0))
     assert (expected.figures, expected.shape, expected.energies) == (8, 2, 0)
     assert actual[:3] == expected[:3]
     assert actual.cost == pytest.approx(expected.cost, abs=1e-3)

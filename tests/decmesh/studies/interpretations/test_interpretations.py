@@ -17,31 +17,38 @@ from decmesh.recording.posture import com_m
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.catalogue import (
     EQUATION,
-    KNOWN,
+    INITIAL_GUESSES,
     SCENARIO,
     Range,
     Values,
-    readings,
+    interpretations,
     sway_deg,
 )
-from decmesh.studies.interpretations.figure import readings_figure
+from decmesh.studies.interpretations.figure import interpretations_figure
 from decmesh.studies.interpretations.run import (
-    AS_SHIPPED,
-    ReadingResult,
+    BUILT_IN,
+    InterpretationResult,
     best,
     cases,
-    reading_names,
+    interpretation_names,
     write_csv,
 )
-from decmesh.studies.interpretations.score import ENERGIES, FIGURES, LOST, SHAPE, Score, score
+from decmesh.studies.interpretations.score import (
+    ENERGIES,
+    FALLEN_SCORE,
+    FIGURES,
+    SHAPE,
+    Score,
+    score,
+)
 from decmesh.studies.interpretations.search import SearchEffort
-from decmesh.studies.interpretations.table import readings_table
+from decmesh.studies.interpretations.table import interpretations_table
 from decmesh.text.table_ii import PAPER
 from tests.commands import decmesh
-from tests.decmesh.cli.test_recordings import typed
+from tests.decmesh.cli.test_recordings import invoke
 
-NAMES = [interpretation.name for interpretation in readings()]
-LITTLE = SearchEffort(6, 1)
+NAMES = [interpretation.name for interpretation in interpretations()]
+SMALL_SEARCH = SearchEffort(6, 1)
 
 
 def run(column: int, **path: float | None) -> dict[str, Any]:
@@ -66,21 +73,21 @@ def test_catalogue_has_seventeen_distinct_valid_interpretations() -> None:
     assert len(NAMES) == len(set(NAMES)) == 17
     assert (NAMES[0], NAMES[-1]) == (EQUATION, "no-integral")
     assert "space+error+empty+bent" in NAMES
-    for interpretation in readings():
+    for interpretation in interpretations():
         load(SCENARIO, list(interpretation.settings))
 
 
 def test_initial_guesses_lie_on_the_search_grid() -> None:
     """The search can thus start from the built-in scenario and the other initial guess."""
-    equation = readings()[0]
-    for values in KNOWN:
-        assert equation.at(equation.place(values)) == values
+    equation = interpretations()[0]
+    for values in INITIAL_GUESSES:
+        assert equation.at(equation.position(values)) == values
 
 
 def test_a_position_gives_a_posture_with_the_requested_body_sway() -> None:
     boards = load(SCENARIO).boards
     random = np.random.default_rng(3)
-    for interpretation in readings():
+    for interpretation in interpretations():
         position = random.uniform(size=6).tolist()
         values = interpretation.at(position)
         expected = interpretation.ranges.sway_deg.at(position[0])
@@ -96,10 +103,10 @@ def test_fractions_map_monotonically_onto_the_whole_range(search_range: Range) -
     values = [search_range.at(fraction) for fraction in np.linspace(0.0, 1.0, 101)]
     assert (values[0], values[-1]) == (search_range.low, search_range.high)
     assert values == sorted(values)
-    assert all(search_range.at(search_range.share(value)) == value for value in values)
+    assert all(search_range.at(search_range.fraction(value)) == value for value in values)
     assert (
-        search_range.share(search_range.low - 0.001),
-        search_range.share(search_range.high + 1.0),
+        search_range.fraction(search_range.low - 0.001),
+        search_range.fraction(search_range.high + 1.0),
     ) == (0.0, 1.0)
 
 
@@ -109,7 +116,7 @@ def test_values_are_written_as_settings() -> None:
     assert [degrees(board.initial_rad) for board in scenario.boards] == [-4.0, -9.0, 36.0]
     assert {board.servo.gravity_weight for board in scenario.boards} == {0.8}
     assert scenario.boards[1].servo.ki_nm_rad_s == 0.19 * 220.72
-    assert load(SCENARIO, KNOWN[0].settings).digest == load(SCENARIO).digest
+    assert load(SCENARIO, INITIAL_GUESSES[0].settings).digest == load(SCENARIO).digest
 
 
 def test_published_values_meet_all_criteria() -> None:
@@ -140,20 +147,20 @@ def test_cost_grows_with_distance_and_a_fall_costs_most() -> None:
         costs.append(score(original, run(1)).cost)
     assert costs == sorted(costs)
     assert len(set(costs)) == len(costs) - 1  # The last two both have the maximum cost.
-    assert score({**run(0), "ending": "fell"}, run(1)) == LOST
+    assert score({**run(0), "ending": "fell"}, run(1)) == FALLEN_SCORE
 
 
 def test_cases_are_the_built_in_scenario_and_the_named_interpretations() -> None:
-    chosen = cases(["empty", EQUATION, "empty"], LITTLE, 1)
-    assert [case.name for case in chosen] == [AS_SHIPPED, "empty", EQUATION]
-    assert [case.name for case in cases([], LITTLE, 1)] == [AS_SHIPPED, *NAMES]
+    chosen = cases(["empty", EQUATION, "empty"], SMALL_SEARCH, 1)
+    assert [case.name for case in chosen] == [BUILT_IN, "empty", EQUATION]
+    assert [case.name for case in cases([], SMALL_SEARCH, 1)] == [BUILT_IN, *NAMES]
     with pytest.raises(ValueError, match=r"'full'.*equation, space"):
-        cases(["full"], LITTLE, 1)
+        cases(["full"], SMALL_SEARCH, 1)
 
 
 def test_combined_interpretations_are_listed_only_on_request() -> None:
-    assert reading_names(combined=True) == NAMES
-    assert reading_names(combined=False) == [
+    assert interpretation_names(combined=True) == NAMES
+    assert interpretation_names(combined=False) == [
         "equation",
         "space",
         "error",
@@ -163,11 +170,15 @@ def test_combined_interpretations_are_listed_only_on_request() -> None:
     ]
 
 
-def result(name: str, *met: int, cost: float = 1.0, ending: str = "complete") -> ReadingResult:
+def result(
+    name: str, *met: int, cost: float = 1.0, ending: str = "complete"
+) -> InterpretationResult:
     original = {**run(0), "ending": ending}
     figures, shape, energies = met
     fit_score = Score(figures, shape, energies, cost)
-    return ReadingResult(name, KNOWN[0], KNOWN[0].settings, fit_score, original, run(1))
+    return InterpretationResult(
+        name, INITIAL_GUESSES[0], INITIAL_GUESSES[0].settings, fit_score, original, run(1)
+    )
 
 
 def test_best_fit_meets_most_criteria_and_ties_go_to_the_lower_cost() -> None:
@@ -178,13 +189,13 @@ def test_best_fit_meets_most_criteria_and_ties_go_to_the_lower_cost() -> None:
 
 @pytest.mark.slow
 def test_outputs_have_a_row_for_each_interpretation(tmp_path: Path) -> None:
-    chosen = cases(["space+error+empty+bent", EQUATION], LITTLE, 1)
+    chosen = cases(["space+error+empty+bent", EQUATION], SMALL_SEARCH, 1)
     names = [case.name for case in chosen]
     results = [result(name, 8, 2, 0) for name in names]
-    results[-1] = result(names[-1], *LOST[:3], ending="fell")
+    results[-1] = result(names[-1], *FALLEN_SCORE[:3], ending="fell")
     console = Console(width=80)
     with console.capture() as capture:
-        console.print(readings_table(results))
+        console.print(interpretations_table(results))
     lines = [line.split() for line in capture.get().splitlines()]
     assert [line[0] for line in lines if line and line[0] in names] == names
     assert lines[-1] == [EQUATION, "-4/-8/33", "0.1", "0.8", "0.2", "fell"]
@@ -195,7 +206,7 @@ def test_outputs_have_a_row_for_each_interpretation(tmp_path: Path) -> None:
     assert [row["reading"] for row in rows] == names
     assert rows[0]["distributed_KNEE_rise_s"] == "0.31"
     assert rows[0]["settings"].startswith("election.period_s=0.1 board.0.initial_deg=-4 ")
-    paths = [readings_figure(results, tmp_path / stem) for stem in "ab"]
+    paths = [interpretations_figure(results, tmp_path / stem) for stem in "ab"]
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
     for first, second in zip(*paths, strict=True):
         assert first.read_bytes() == second.read_bytes()
@@ -210,17 +221,20 @@ def test_command_finds_the_known_fit_and_writes_csv_and_figure(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The fit of the equation is no worse than its best initial guess."""
-    monkeypatch.setattr(studies, "QUICK", LITTLE)
+    monkeypatch.setattr(studies, "QUICK", SMALL_SEARCH)
     output = json.loads(
-        typed("study", "readings", "--only", EQUATION, "--out", tmp_path, "--json").stdout
+        invoke("study", "readings", "--only", EQUATION, "--out", tmp_path, "--json").stdout
     )
     assert output["complete"] is True
     built_in, fit = output["fits"]
-    assert (built_in["reading"], fit["reading"]) == (AS_SHIPPED, EQUATION)
+    assert (built_in["reading"], fit["reading"]) == (BUILT_IN, EQUATION)
     met = [built_in[f"{criterion}_met"] for criterion in ("figures", "path_measures", "energies")]
     assert met == [8, 2, 0]
     assert fit["figures_met"] >= 9
-    assert (fit["ki_per_s"], fit["trunk_deg"]) == (KNOWN[1].ki_per_s, KNOWN[1].posture_deg[2])
+    assert (fit["ki_per_s"], fit["trunk_deg"]) == (
+        INITIAL_GUESSES[1].ki_per_s,
+        INITIAL_GUESSES[1].posture_deg[2],
+    )
     assert [Path(path).name for path in output["files"]] == [
         "readings.csv", "readings.svg", "readings.png",
     ]  # fmt: skip

@@ -5,7 +5,7 @@ import pytest
 
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.batch_simulation import Bodies, simulate
-from decmesh.studies.interpretations.catalogue import SCENARIO, Values, readings
+from decmesh.studies.interpretations.catalogue import SCENARIO, Values, interpretations
 
 FAR_OFF = Values(6.0, -10.0, 14.0, 0.5, 1.0, 0.5)
 """Compared with `paper`, ankle and knee start farther from their references, and the trunk nearer.
@@ -14,7 +14,7 @@ FAR_OFF = Values(6.0, -10.0, 14.0, 0.5, 1.0, 0.5)
 
 def energies_j(name: str, values: Values) -> tuple[float, float]:
     """Return the positive work of the original and the distributed controller in 2 s."""
-    interpretation = next(entry for entry in readings() if entry.name == name)
+    interpretation = next(entry for entry in interpretations() if entry.name == name)
     bodies = Bodies(
         np.radians([values.posture_deg] * 2).T,
         np.full(2, values.gravity_weight),

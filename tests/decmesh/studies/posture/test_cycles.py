@@ -5,7 +5,7 @@ import pytest
 
 from decmesh.scenario.load import load
 from decmesh.studies.posture.cycles import common_cycle_s, cycle_of
-from decmesh.studies.posture.excitation import AskedMotion, excitation, settings_of
+from decmesh.studies.posture.excitation import MotionRequest, excitation, settings_of
 from decmesh.studies.posture.frequency_response import frequency_response
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.stimuli import Sines
@@ -64,7 +64,7 @@ def test_response_to_sines_has_the_gain_and_phase_of_each() -> None:
 
 
 def test_sines_replace_the_stimulus_of_a_scenario() -> None:
-    settings = settings_of("translation", (), AskedMotion(3, 1.0, (0.5, 0.1)))
+    settings = settings_of("translation", (), MotionRequest(3, 1.0, (0.5, 0.1)))
     scenario = load("translation", settings)
     periodic = excitation(scenario)
     assert periodic.motion.axis == "translation"
@@ -77,4 +77,4 @@ def test_sines_replace_the_stimulus_of_a_scenario() -> None:
 
 def test_sines_are_rejected_for_a_scenario_without_support_motion() -> None:
     with pytest.raises(ScenarioError, match="paper: no event tilts or translates"):
-        settings_of("paper", (), AskedMotion(3, sines_hz=(0.5,)))
+        settings_of("paper", (), MotionRequest(3, sines_hz=(0.5,)))

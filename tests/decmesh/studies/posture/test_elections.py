@@ -10,22 +10,22 @@ from rich.console import Console
 from decmesh.scenario.load import load
 from decmesh.studies.posture.elections import (
     SCENARIO,
+    compare_with_original,
     grid,
-    summed_up,
     write_csv,
 )
 from decmesh.studies.posture.elections_figure import elections_figure
 from decmesh.studies.posture.elections_table import elections_table
 from decmesh.studies.posture.excitation import excitation
 from decmesh.studies.posture.frequency_response import BANDS, FrequencyResponse, centres_hz
-from decmesh.studies.posture.run import BODY_SWAY, ORIGINAL, TRUNK, Answer, PostureResult
+from decmesh.studies.posture.run import BODY_SWAY, ORIGINAL, TRUNK, AngleResult, PostureResult
 from decmesh.studies.posture.sway import Sway
 from protocol.robot.scenario import ScenarioError
 
 PERIODS_S, LOSSES = (0.05, 0.1), (0.0, 0.2)
 
 
-def played() -> list[PostureResult]:
+def fake_results() -> list[PostureResult]:
     """Return fake results: elections double gain and sway, and with loss, seed 2 falls."""
     periodic = excitation(load(SCENARIO))
     results = []
@@ -36,7 +36,7 @@ def played() -> list[PostureResult]:
         response = FrequencyResponse(
             centres_hz(BANDS, 10.0), np.full(11, gain + 0j), np.full(11, 1.0 / gain)
         )
-        angle_result = Answer(response, Sway(gain, 1.0, 1.0, 1.0))
+        angle_result = AngleResult(response, Sway(gain, 1.0, 1.0, 1.0))
         fell = case.loss > 0.0 and case.seed == 2
         angles = {} if fell else {BODY_SWAY: angle_result, TRUNK: angle_result}
         results.append(PostureResult(case, periodic, 2, "complete", 36.0, angles, 1.0, "0" * 64))
@@ -61,7 +61,7 @@ def test_invalid_period_is_reported_before_any_run() -> None:
 
 
 def test_every_period_and_loss_is_compared_with_the_original() -> None:
-    rows = summed_up(reversed(played()))
+    rows = compare_with_original(reversed(fake_results()))
     assert [(row.angle, row.loss, row.period_s) for row in rows] == [
         (angle, loss, period_s)
         for angle in (BODY_SWAY, TRUNK)
@@ -76,12 +76,12 @@ def test_every_period_and_loss_is_compared_with_the_original() -> None:
 
 
 def test_comparison_is_empty_without_the_original() -> None:
-    assert summed_up(played()[1:]) == []
+    assert compare_with_original(fake_results()[1:]) == []
 
 
 @pytest.mark.slow
 def test_table_csv_and_figure_show_all_rows(tmp_path: Path) -> None:
-    rows = summed_up(played())
+    rows = compare_with_original(fake_results())
     console = Console(width=80)
     with console.capture() as capture:
         console.print(elections_table(rows))

@@ -14,7 +14,7 @@ from decmesh.studies.posture.frequency_response import (
     frequency_response,
 )
 from decmesh.tabular.columns import Floats
-from protocol.robot.stimuli import prts_places
+from protocol.robot.stimuli import prts_positions
 
 CENTRES_HZ = [0.05, 0.15, 0.30, 0.40, 0.55, 0.70, 0.90, 1.10, 1.35, 1.75, 2.20]
 RATE_HZ = 100
@@ -22,7 +22,7 @@ RATE_HZ = 100
 
 def prts(cycles: int, state_s: float = 0.25) -> Floats:
     """Return several cycles of the sampled 80-state sequence."""
-    positions = np.array(prts_places(80), dtype=float)
+    positions = np.array(prts_positions(80), dtype=float)
     per_state = round(state_s * RATE_HZ)
     cycle = np.interp(np.arange(80 * per_state) / per_state, np.arange(81), positions)
     return np.tile(cycle, cycles)

@@ -14,7 +14,7 @@ from scipy.optimize import brentq
 from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
-from decmesh.studies.posture.raised_cosine import StepResult, grid, judged, write_csv
+from decmesh.studies.posture.raised_cosine import StepResult, analyse_run, grid, write_csv
 from decmesh.studies.posture.raised_cosine_figure import raised_cosine_figures
 from decmesh.studies.posture.raised_cosine_table import raised_cosine_tables
 from decmesh.studies.posture.run import BODIES
@@ -36,7 +36,7 @@ def runs() -> dict[str, Trajectory]:
     return by_scenario
 
 
-def stiff(run: Trajectory, fraction: float) -> Trajectory:
+def rigid_body_run(run: Trajectory, fraction: float) -> Trajectory:
     """Return a run in which the body leans rigidly by a fraction of the support's tilt."""
     assert run.support is not None
     angles_rad = np.zeros_like(run.angles_rad)
@@ -44,9 +44,9 @@ def stiff(run: Trajectory, fraction: float) -> Trajectory:
     return dataclasses.replace(run, angles_rad=angles_rad)
 
 
-def judge(scenario: str, run: Trajectory) -> StepResult:
+def analyse(scenario: str, run: Trajectory) -> StepResult:
     case = grid([scenario], out_s=OUT_S, amplitude=1.0, settings=COARSE)[0]
-    return judged(case, run)
+    return analyse_run(case, run)
 
 
 @pytest.mark.slow
@@ -57,7 +57,7 @@ def test_rigid_body_has_the_indices_of_the_stimulus(
     runs: dict[str, Trajectory], scenario: str, fraction: float, end: float
 ) -> None:
     """The indices are those of the raised cosine, whose position is (a - sin a) / 2 pi."""
-    response = judge(scenario, stiff(runs[scenario], fraction)).response
+    response = analyse(scenario, rigid_body_run(runs[scenario], fraction)).response
     assert response is not None
     assert response.end == pytest.approx(end, abs=1e-6)
     assert response.overshoot_percent == pytest.approx(0.0, abs=1e-4)
@@ -73,15 +73,15 @@ def test_rigid_body_has_the_indices_of_the_stimulus(
 def test_a_body_that_follows_its_support_has_no_response(
     runs: dict[str, Trajectory], fraction: float
 ) -> None:
-    result = judge("tilt", stiff(runs["tilt"], fraction))
-    assert result.answer[-1] == pytest.approx(1.0 - fraction, abs=1e-9)
+    result = analyse("tilt", rigid_body_run(runs["tilt"], fraction))
+    assert result.output[-1] == pytest.approx(1.0 - fraction, abs=1e-9)
     assert result.response is None
 
 
 @pytest.mark.slow
 def test_table_file_and_figure_have_every_run(runs: dict[str, Trajectory], tmp_path: Path) -> None:
     cases = grid(["tilt", "translation"], out_s=OUT_S, amplitude=1.0, settings=COARSE)
-    results = [judged(case, runs[case.scenario]) for case in cases]
+    results = [analyse_run(case, runs[case.scenario]) for case in cases]
     results[1] = results[1]._replace(response=None)
     console = Console(width=80)
     with console.capture() as capture:

@@ -14,11 +14,11 @@ from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
 from decmesh.stability.gains import load_stiffness_nm_rad
-from decmesh.studies.posture.excitation import AskedMotion, excitation
+from decmesh.studies.posture.excitation import MotionRequest, excitation
 from decmesh.studies.posture.figure import posture_figures
 from decmesh.studies.posture.frequency_response import bands_of_long_cycle
 from decmesh.studies.posture.humans import human_likeness, published_likeness
-from decmesh.studies.posture.means import humans_beside, means
+from decmesh.studies.posture.means import means, reference_group
 from decmesh.studies.posture.run import (
     BODIES,
     BODY_SWAY,
@@ -27,8 +27,8 @@ from decmesh.studies.posture.run import (
     TRUNK,
     PostureCase,
     PostureResult,
+    analyse_run,
     grid,
-    judged,
     measure,
     write_csv,
 )
@@ -52,10 +52,10 @@ def results() -> list[PostureResult]:
 
 
 def fast_grid() -> list[PostureCase]:
-    return grid(["tilt"], AskedMotion(2, 0.2), seeds=1, settings=FAST)
+    return grid(["tilt"], MotionRequest(2, 0.2), seeds=1, settings=FAST)
 
 
-def shown(results: list[PostureResult]) -> list[str]:
+def rendered(results: list[PostureResult]) -> list[str]:
     console = Console(width=80)
     with console.capture() as capture:
         for table in posture_tables(list(means(results, published_likeness()))):
@@ -64,7 +64,7 @@ def shown(results: list[PostureResult]) -> list[str]:
 
 
 def test_grid_crosses_bodies_scenarios_and_seeds() -> None:
-    cases = grid(["tilt", "translation"], AskedMotion(4), seeds=2, settings=())
+    cases = grid(["tilt", "translation"], MotionRequest(4), seeds=2, settings=())
     distinct = {(case.scenario, case.body, case.seed) for case in cases}
     assert len(cases) == len(distinct) == 2 * 2 * len(BODIES)
     for case in cases:
@@ -79,7 +79,7 @@ def test_grid_crosses_bodies_scenarios_and_seeds() -> None:
 
 @pytest.mark.parametrize(("scenario", "unit"), [("tilt", "deg"), ("translation", "cm")])
 def test_requested_amplitude_is_applied_to_the_scenario(scenario: str, unit: str) -> None:
-    case = grid([scenario], AskedMotion(2, 0.5), seeds=1, settings=())[0]
+    case = grid([scenario], MotionRequest(2, 0.5), seeds=1, settings=())[0]
     periodic = excitation(load(case.scenario, list(case.settings)))
     assert periodic.motion.size == pytest.approx(0.5)
     assert periodic.motion.unit == unit
@@ -87,25 +87,25 @@ def test_requested_amplitude_is_applied_to_the_scenario(scenario: str, unit: str
 
 def test_missing_or_invalid_stimuli_are_all_reported() -> None:
     with pytest.raises(ScenarioError, match="paper: no event tilts or translates"):
-        grid(["paper"], AskedMotion(3), seeds=1, settings=())
+        grid(["paper"], MotionRequest(3), seeds=1, settings=())
     uneven = ("event.0.stimulus.state_s=0.020003",)
     with pytest.raises(ScenarioError, match="not a whole number of ticks"):
-        grid(["tilt"], AskedMotion(3), seeds=1, settings=uneven)
+        grid(["tilt"], MotionRequest(3), seeds=1, settings=uneven)
     with pytest.raises(ScenarioError) as caught:
-        grid(["tilt", "paper"], AskedMotion(3, 1000.0), seeds=1, settings=())
+        grid(["tilt", "paper"], MotionRequest(3, 1000.0), seeds=1, settings=())
     assert len(str(caught.value).splitlines()) == 2
 
 
 def test_peterkas_sequence_has_the_bands_that_humans_were_measured_in() -> None:
     settings = ("event.0.stimulus.states=242",)
-    case = grid(["tilt"], AskedMotion(2), seeds=1, settings=settings)[0]
+    case = grid(["tilt"], MotionRequest(2), seeds=1, settings=settings)[0]
     periodic = excitation(load(case.scenario, list(case.settings)))
     assert periodic.ticks_per_cycle == 60_500
     assert periodic.compares_with_humans
     assert periodic.bands == bands_of_long_cycle(60.5)
 
 
-def follower(run: Trajectory, fraction: float) -> Trajectory:
+def rigid_body_run(run: Trajectory, fraction: float) -> Trajectory:
     """Return a run in which the body leans rigidly by a fraction of the support's tilt."""
     assert run.support is not None
     angles_rad = np.zeros_like(run.angles_rad)
@@ -117,7 +117,7 @@ def test_a_body_that_leans_by_half_of_the_tilt_has_a_gain_of_one_half() -> None:
     case = fast_grid()[0]
     scenario = load(case.scenario, list(case.settings))
     run = trajectory(scenario, *run_twin(scenario))
-    result = judged(case, follower(run, 0.5))
+    result = analyse_run(case, rigid_body_run(run, 0.5))
     assert result.cycles == 1
     for angle in result.angles.values():
         assert np.allclose(angle.response.response, 0.5, atol=1e-6)
@@ -135,9 +135,9 @@ def test_a_body_that_leans_by_half_of_the_tilt_has_a_gain_of_one_half() -> None:
 
 def test_a_fall_has_no_response(results: list[PostureResult]) -> None:
     fell = [result._replace(angles={}, path_mm_s=None) for result in results]
-    lines = shown([fell[0], *results[1:]])
+    lines = rendered([fell[0], *results[1:]])
     assert any(line.split()[-1:] == ["1/1"] for line in lines)
-    assert len(shown(fell)) < len(lines)
+    assert len(rendered(fell)) < len(lines)
 
 
 def test_a_result_is_reproducible_as_a_single_run(results: list[PostureResult]) -> None:
@@ -175,7 +175,7 @@ def static_gains(boards: tuple[BoardSettings, ...]) -> tuple[float, float]:
 def test_passive_body_matches_the_static_equilibrium() -> None:
     """At 0.05 Hz, in a cycle of 20 s, the gains are within 1 % of the static ones."""
     settings = (*UPRIGHT, "event.0.at_s=0.0", "run.tick_ms=5", "run.substeps=5")
-    case = grid(["tilt"], AskedMotion(2, 1.0), seeds=1, settings=settings)[-1]
+    case = grid(["tilt"], MotionRequest(2, 1.0), seeds=1, settings=settings)[-1]
     result = measure(case)
     assert result.case.body == PASSIVE
     body, trunk = static_gains(load(case.scenario, list(case.settings)).boards)
@@ -183,7 +183,7 @@ def test_passive_body_matches_the_static_equilibrium() -> None:
     assert gains == pytest.approx([body, trunk], rel=0.01)
     assert body > 1.1
     assert result.excitation.compares_with_humans
-    group = humans_beside(TRUNK, result.excitation)
+    group = reference_group(TRUNK, result.excitation)
     assert group is not None
     assert group.name == "upper closed 1"
 
@@ -192,7 +192,7 @@ def test_only_tilts_in_the_bands_of_the_human_data_are_scored(results: list[Post
     likeness = human_likeness(responses())
     slow = excitation(load("tilt"))
     assert results[0].score(likeness) is None
-    assert humans_beside(BODY_SWAY, results[0].excitation) is None
+    assert reference_group(BODY_SWAY, results[0].excitation) is None
     compared = results[0]._replace(excitation=slow)
     expected = likeness.score(compared.angles[BODY_SWAY].response.response)
     assert compared.score(likeness) == expected
@@ -219,7 +219,7 @@ def test_the_files_have_a_line_for_each_frequency_and_for_each_run(
 
 
 def test_the_tables_fit_a_terminal(results: list[PostureResult]) -> None:
-    lines = shown(results)
+    lines = rendered(results)
     titles = [line for line in lines if "PRTS, 0.2° peak to peak, 1 cycle of 1.6 s" in line]
     assert len(titles) == 2
     gain: Floats = results[-1].angles[BODY_SWAY].response.gain

@@ -5,7 +5,7 @@ from math import exp, pi, sqrt
 import numpy as np
 import pytest
 
-from decmesh.studies.posture.step_response import passing_s, step_response
+from decmesh.studies.posture.step_response import crossing_time_s, step_response
 
 BUMP = (
     -0.2, -0.4, -0.6, -0.8, -0.1, 0.6, 1.3, 2.0, 2.7, 2.8, 2.7, 2.6, 2.5, 2.4, 2.3, 2.2, 2.1, 2.0,
@@ -54,4 +54,4 @@ def test_constant_output_has_zero_times_and_no_overshoot() -> None:
 
 
 def test_crossing_time_is_interpolated_between_samples() -> None:
-    assert passing_s(np.array([0.0, 1.0, 2.0]), np.array([0.0, 0.2, 1.0]), 0.6) == 1.5
+    assert crossing_time_s(np.array([0.0, 1.0, 2.0]), np.array([0.0, 0.2, 1.0]), 0.6) == 1.5

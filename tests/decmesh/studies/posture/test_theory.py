@@ -14,9 +14,9 @@ from scipy.integrate import solve_ivp
 
 from decmesh.studies.posture.frequency_response import FrequencyResponse, frequency_response
 from decmesh.tabular.columns import Floats
-from protocol.robot.stimuli import prts_places
+from protocol.robot.stimuli import prts_positions
 from tests.decmesh.studies.posture import theory
-from tests.decmesh.studies.posture.theory import felt_rate_deg_s, pendulum_sway_deg
+from tests.decmesh.studies.posture.theory import pendulum_sway_deg, sensed_rate_deg_s
 
 pytestmark = pytest.mark.slow
 
@@ -28,8 +28,8 @@ GAINS = {
 PHASES_DEG = [13.2, -6.0, -29.3, -55.3, -90.3, -116.7, -142.3, -153.7, -160.7, -169.8, -172.6]
 """Phases for a tilt of 1 degree peak to peak."""
 STEP_S, PER_CYCLE, CYCLES = 0.01, 2000, 3
-FIRST = 912
-LATE = 4
+FIRST_SAMPLE = 912
+LAG_SAMPLES = 4
 SCALE = 1.0045
 HALF_A_SAMPLE_S = 0.5 * STEP_S
 """The published model holds each sample of the support's angle, which adds this delay."""
@@ -38,9 +38,9 @@ ROUNDING = 0.0005
 
 def tilt_deg(peak_to_peak_deg: float) -> Floats:
     """Return the benchmark's stimulus, with one extra sample."""
-    states = np.array(prts_places(80), dtype=float)
+    states = np.array(prts_positions(80), dtype=float)
     positions = np.interp(np.arange(PER_CYCLE) / 25.0, np.arange(81), states)
-    shifted = np.roll(positions, -FIRST) - positions[FIRST]
+    shifted = np.roll(positions, -FIRST_SAMPLE) - positions[FIRST_SAMPLE]
     normalised: Floats = np.append(np.tile(shifted, CYCLES), 0.0) / np.ptp(positions)
     return peak_to_peak_deg * normalised
 
@@ -48,7 +48,7 @@ def tilt_deg(peak_to_peak_deg: float) -> Floats:
 def response(peak_to_peak_deg: float) -> FrequencyResponse:
     tilt = tilt_deg(peak_to_peak_deg)
     sway = pendulum_sway_deg(tilt, STEP_S)[:-1]
-    delayed = np.roll(tilt[:-1], LATE)
+    delayed = np.roll(tilt[:-1], LAG_SAMPLES)
     return frequency_response(SCALE * delayed, sway, cycle_s=20.0, cycles=CYCLES)
 
 
@@ -72,12 +72,12 @@ def test_the_gain_falls_as_the_tilt_grows() -> None:
 
 
 def test_dead_band_subtracts_its_threshold() -> None:
-    assert felt_rate_deg_s(np.array([0.0]))[0] == 0.0
+    assert sensed_rate_deg_s(np.array([0.0]))[0] == 0.0
     fast = np.array([-50.0, 50.0])
     assert np.allclose(
-        felt_rate_deg_s(fast), fast - np.sign(fast) * theory.THRESHOLD_DEG_S, atol=1e-3
+        sensed_rate_deg_s(fast), fast - np.sign(fast) * theory.THRESHOLD_DEG_S, atol=1e-3
     )
-    slow = felt_rate_deg_s(np.array([0.1]))[0]
+    slow = sensed_rate_deg_s(np.array([0.1]))[0]
     assert 0.0 < slow < 0.02
 
 

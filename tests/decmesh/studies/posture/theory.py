@@ -35,7 +35,7 @@ THRESHOLD_DEG_S, SMOOTHNESS = 0.3, 0.05
 """l, a."""
 
 
-def felt_rate_deg_s(rate_deg_s: Floats) -> Floats:
+def sensed_rate_deg_s(rate_deg_s: Floats) -> Floats:
     """Return the support's rate after the dead band."""
     soft = SMOOTHNESS * THRESHOLD_DEG_S**2
     above = np.sqrt((rate_deg_s - THRESHOLD_DEG_S) ** 2 + soft)
@@ -45,7 +45,7 @@ def felt_rate_deg_s(rate_deg_s: Floats) -> Floats:
 
 def pendulum_sway_deg(tilt_deg: Floats, step_s: float) -> Floats:
     """Return BS at each sample of a piecewise linear tilt, (S,)."""
-    sensed_deg_s = felt_rate_deg_s(np.diff(tilt_deg) / step_s)
+    sensed_deg_s = sensed_rate_deg_s(np.diff(tilt_deg) / step_s)
     sensed_deg = np.concatenate([[0.0], np.cumsum(sensed_deg_s * step_s)])
     times_s = np.arange(len(tilt_deg)) * step_s
     _, sway_deg, _ = scipy.signal.lsim(_system(), np.column_stack([tilt_deg, sensed_deg]), times_s)

@@ -29,7 +29,7 @@ def pole(folder: Path) -> str:
     return str(path)
 
 
-class Alone:
+class SerialPool:
     """A worker pool that runs all tasks sequentially in this process."""
 
     def __enter__(self) -> Self:

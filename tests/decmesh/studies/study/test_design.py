@@ -2,13 +2,20 @@
 
 import pytest
 
-from decmesh.studies.study.design import DesignError, axes, cell_of, points, read, step_warnings
+from decmesh.studies.study.design import (
+    DesignError,
+    axes,
+    cell_of,
+    parse_vary,
+    points,
+    step_warnings,
+)
 
 
 def values(text: str) -> list[str]:
     """Return the values of one key, in the order of the runs."""
-    (key,) = (varied.key for varied in read(text))
-    return [point[key] for point in points([read(text)])]
+    (key,) = (varied.key for varied in parse_vary(text))
+    return [point[key] for point in points([parse_vary(text)])]
 
 
 @pytest.mark.parametrize(
@@ -32,19 +39,19 @@ def test_lists_and_ranges_expand_to_their_values(text: str, expected: list[str])
 
 
 def test_separate_options_are_crossed_and_keys_of_one_option_are_zipped() -> None:
-    crossed = points([read("a=1,2"), read("b=3,4")])
+    crossed = points([parse_vary("a=1,2"), parse_vary("b=3,4")])
     assert [tuple(point.values()) for point in crossed] == [
         ("1", "3"),
         ("1", "4"),
         ("2", "3"),
         ("2", "4"),
     ]
-    assert points([read("a=1,2 b=3:4:1")]) == [{"a": "1", "b": "3"}, {"a": "2", "b": "4"}]
+    assert points([parse_vary("a=1,2 b=3:4:1")]) == [{"a": "1", "b": "3"}, {"a": "2", "b": "4"}]
 
 
 @pytest.mark.parametrize("sampling", ["latin", "random"])
 def test_samples_lie_in_their_ranges_and_steps_and_cross_the_lists(sampling: str) -> None:
-    given = [read("a=-1:1 b=2:8:2"), read("c=x,y")]
+    given = [parse_vary("a=-1:1 b=2:8:2"), parse_vary("c=x,y")]
     sampled = points(given, 8, sampling, seed=3)  # type: ignore[arg-type]
     assert sampled == points(given, 8, sampling, seed=3)  # type: ignore[arg-type]
     assert len(sampled) == 16
@@ -55,7 +62,7 @@ def test_samples_lie_in_their_ranges_and_steps_and_cross_the_lists(sampling: str
 
 
 def test_a_latin_hypercube_has_one_point_in_each_part_of_each_range() -> None:
-    sampled = points([read("a=0:1"), read("b=0:10")], 10)
+    sampled = points([parse_vary("a=0:1"), parse_vary("b=0:10")], 10)
     assert sorted(int(10 * float(point["a"])) for point in sampled) == list(range(10))
     assert sorted(int(float(point["b"])) for point in sampled) == list(range(10))
 
@@ -82,12 +89,12 @@ def test_a_latin_hypercube_has_one_point_in_each_part_of_each_range() -> None:
 )
 def test_invalid_design_is_rejected(given: list[str], error: str) -> None:
     with pytest.raises(DesignError, match=error):
-        points([read(text) for text in given])
+        points([parse_vary(text) for text in given])
 
 
 def test_sampling_without_a_range_is_rejected() -> None:
     with pytest.raises(DesignError, match="KEY=LOW:HIGH"):
-        points([read("a=1,2")], 5)
+        points([parse_vary("a=1,2")], 5)
 
 
 @pytest.mark.parametrize(
@@ -95,12 +102,12 @@ def test_sampling_without_a_range_is_rejected() -> None:
     [("a=0:1:5", 1), ("a=1:2:x3", 1), ("a=0:1:1", 0), ("a=0:1", 0), ("a=1", 0)],
 )
 def test_a_step_beyond_the_range_is_reported(text, warnings):
-    assert len(list(step_warnings([read(text)]))) == warnings
+    assert len(list(step_warnings([parse_vary(text)]))) == warnings
 
 
 def test_samples_and_seeds_count_against_the_run_limit():
     with pytest.raises(DesignError, match="6,000,000,000 runs"):
-        points([read("a=0:1"), read("b=1,2")], 10**9, runs_per_point=3)
+        points([parse_vary("a=0:1"), parse_vary("b=1,2")], 10**9, runs_per_point=3)
 
 
 def test_values_other_than_numbers_and_strings_are_stored_as_text():

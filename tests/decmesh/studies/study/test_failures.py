@@ -21,7 +21,7 @@ from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 from decmesh.studies.study.fault_free import without_faults
 from decmesh.studies.study.figure import study_drawing, study_figure
 from decmesh.studies.study.groups import grouped
-from decmesh.studies.study.run import SCENARIO_RUNS, Row, StudyTask, play
+from decmesh.studies.study.run import SCENARIO_RUNS, Row, StudyTask, run_task
 from decmesh.studies.study.table import study_table, table_notes
 
 SHORT = "run.duration_s=0.3"
@@ -37,8 +37,8 @@ FAULTS = [
 ]
 
 
-def played(*settings: str, further: bool = False) -> Row:
-    return play(StudyTask(0, load("paper", [SHORT, *settings]), further))
+def run_paper(*settings: str, further: bool = False) -> Row:
+    return run_task(StudyTask(0, load("paper", [SHORT, *settings]), further))
 
 
 def row(ending: str, value: float | None, x: float = 1) -> Row:
@@ -52,7 +52,7 @@ def text_of(table: Table) -> str:
     return capture.get()
 
 
-def shown(rows: list[Row], *measured: str) -> str:
+def rendered(rows: list[Row], *measured: str) -> str:
     groups = grouped(rows, ["x"], measured)
     return text_of(study_table("", ["x"], measured, groups)) + "\n".join(table_notes(groups))
 
@@ -71,14 +71,14 @@ def test_a_rate_is_never_rounded_to_0_or_100_percent() -> None:
 
 
 def test_a_fall_is_measured() -> None:
-    fallen = played("run.duration_s=3", "board.*.servo.g_servo=0")
+    fallen = run_paper("run.duration_s=3", "board.*.servo.g_servo=0")
     assert (fallen["ending"], fallen["fell"]) == ("fell", 1)
     assert 0 < fallen["ended_s"] < 3
-    assert [played()[name] for name in ("fell", "ended_s")] == [0, 0.3]
+    assert [run_paper()[name] for name in ("fell", "ended_s")] == [0, 0.3]
 
 
 def test_a_cell_includes_the_runs_that_fell() -> None:
-    text = shown([row("complete", 1.0), row("fell", 5.0)], "m", "fell")
+    text = rendered([row("complete", 1.0), row("fell", 5.0)], "m", "fell")
     assert "3† (1 to 5)" in text
     assert "0.5 (0 to 1)" in text
     assert "50 (1.3-99)" in text
@@ -87,18 +87,18 @@ def test_a_cell_includes_the_runs_that_fell() -> None:
 
 @pytest.mark.parametrize("other", [row("fell", None), row("failed", 9.0), row("diverged", 9.0)])
 def test_a_cell_that_leaves_a_run_out_is_marked(other: Row) -> None:
-    text = shown([row("complete", 1.0), other], "m")
+    text = rendered([row("complete", 1.0), other], "m")
     assert "1*" in text
     assert "1 of 2 runs" in text
     assert "* leaves out" in text
 
 
 def test_without_a_fall_there_is_no_rate_and_no_mark() -> None:
-    assert not set("%*†") & set(shown([row("complete", 1.0)], "m"))
+    assert not set("%*†") & set(rendered([row("complete", 1.0)], "m"))
 
 
 def test_a_fall_beyond_the_last_line_is_reported() -> None:
-    text = shown([*(row("complete", 1.0, x) for x in range(60)), row("fell", 1.0, 60)], "m")
+    text = rendered([*(row("complete", 1.0, x) for x in range(60)), row("fell", 1.0, 60)], "m")
     assert "first 50 of 61 points" in text
     assert "1 of 61 runs fell" in text
 
@@ -106,14 +106,14 @@ def test_a_fall_beyond_the_last_line_is_reported() -> None:
 @pytest.mark.parametrize("sampled", [False, True])
 def test_the_figure_has_the_fall_rate_and_marks(sampled: bool, tmp_path: Path) -> None:
     rows = [row("complete", 1.0), row("fell", 5.0), row("fell", None)]
-    values, falls = study_drawing(rows, ["x"], ["m"], drawn=sampled).axes
+    values, falls = study_drawing(rows, ["x"], ["m"], sampled=sampled).axes
     assert TITLE in (falls.get_title("left"), falls.get_ylabel())
     bar: Any = falls.lines[0].get_ydata()
     assert tuple(bar) == clopper_pearson(2, 3)
     assert [text.get_text() for text in values.texts] == ["†" if sampled else "*†"]
-    assert len(study_drawing(rows[:1], ["x"], ["m"], drawn=sampled).axes) == 1
+    assert len(study_drawing(rows[:1], ["x"], ["m"], sampled=sampled).axes) == 1
     first, second = (
-        study_figure(rows, ["x"], ["m"], tmp_path / name, drawn=sampled) for name in "ab"
+        study_figure(rows, ["x"], ["m"], tmp_path / name, sampled=sampled) for name in "ab"
     )
     assert [path.read_bytes() for path in first] == [path.read_bytes() for path in second]
 
@@ -129,14 +129,14 @@ def test_the_best_candidates_keep_their_seeds_that_fell() -> None:
 
 
 def test_the_loss_study_marks_its_cells_and_shows_the_fall_rate() -> None:
-    completed = {**played(further=True), loss.LOSS: 0.5, loss.ROUNDS: 2}
-    groups = loss.summed_up([completed, completed | {"ending": "fell", "astray_deg": None}])
+    completed = {**run_paper(further=True), loss.LOSS: 0.5, loss.ROUNDS: 2}
+    groups = loss.loss_groups([completed, completed | {"ending": "fell", "astray_deg": None}])
     text = text_of(loss_table(groups))
     assert "100.0%†" in text
     assert "0.000*" in text
     (rates,) = fall_tables(groups)
     assert "50 (1.3-99)" in text_of(rates)
-    assert not list(fall_tables(loss.summed_up([completed])))
+    assert not list(fall_tables(loss.loss_groups([completed])))
 
 
 def test_the_posture_study_marks_the_means_of_survivors() -> None:
@@ -151,11 +151,11 @@ def test_the_posture_study_marks_the_means_of_survivors() -> None:
 
 
 def test_failed_elections_raise_the_time_to_leader_and_reduce_the_coverage() -> None:
-    healthy, cut = played(), played('event=[{at_s=0.05, do="faults", loss=1.0}]')
+    healthy, cut = run_paper(), run_paper('event=[{at_s=0.05, do="faults", loss=1.0}]')
     assert healthy["leader_max_ms"] == healthy["decision_max_ms"] == 2.0
     assert not healthy["lower_bounds"]
     assert cut["leader_max_ms"] == 200.0
-    text = shown([{**cut, "x": 1}], "leader_max_ms", "latency_p99_ms")
+    text = rendered([{**cut, "x": 1}], "leader_max_ms", "latency_p99_ms")
     assert "≥200" in text
     assert "1 of 3 elections" in text
 
@@ -165,12 +165,12 @@ def test_astray_deg_is_measured_against_the_run_without_fault_events(fault: str)
     events = f"event=[{PUSH}, {REFERENCE}, {fault}]"
     scenario = load("paper", [SHORT, events, "link.loss=0.1"])
     assert without_faults(scenario) == load("paper", [SHORT, f"event=[{PUSH}, {REFERENCE}]"])
-    assert played(events, further=True)["astray_deg"] > 0.0
+    assert run_paper(events, further=True)["astray_deg"] > 0.0
 
 
 def test_pushes_and_sensor_noise_are_not_faults() -> None:
     noise = ("run.seed=5", "board.*.sensors.joint_rate_noise_deg_s_per_sqrt_hz=0.05")
-    assert played(*noise, f"event=[{PUSH}]", further=True)["astray_deg"] == 0.0
+    assert run_paper(*noise, f"event=[{PUSH}]", further=True)["astray_deg"] == 0.0
 
 
 def test_stored_astray_deg_is_reused_unless_its_baseline_was_wrong() -> None:

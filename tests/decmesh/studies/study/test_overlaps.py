@@ -9,7 +9,7 @@ import pytest
 
 from decmesh.scenario.load import load
 from decmesh.studies.posture import elections
-from decmesh.studies.study.design import DesignError, read, seed_key
+from decmesh.studies.study.design import DesignError, parse_vary, seed_key
 from decmesh.studies.study.journal import JOURNAL, Journal, study_folder
 from decmesh.studies.study.overlaps import SettingOrder, overlap_warnings, replaced_settings
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
@@ -17,7 +17,7 @@ from decmesh.studies.sweep import Sweep
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 from tests.commands import decmesh
-from tests.decmesh.studies.study.pole import POLE, Alone, pole
+from tests.decmesh.studies.study.pole import POLE, SerialPool, pole
 
 HIP, ALL = "board.hip.servo.g_servo", "board.*.servo.g_servo"
 HOLD_LOCK = """
@@ -36,12 +36,12 @@ def orders(setting: str, other: str) -> list[Scenario]:
     for first, second in ((setting, other), (other, setting)):
         for settings, varied in (([], [first, second]), ([first], [second])):
             point = dict(text.split("=", 1) for text in varied)
-            scenarios.append(load("paper", SettingOrder("paper", settings).of(point)))
+            scenarios.append(load("paper", SettingOrder("paper", settings).for_point(point)))
     return scenarios
 
 
 def warnings(settings: list[str], *vary: str) -> list[str]:
-    return overlap_warnings("paper", settings, [read(text) for text in vary])
+    return overlap_warnings("paper", settings, [parse_vary(text) for text in vary])
 
 
 @pytest.mark.parametrize(
@@ -63,12 +63,15 @@ def test_the_more_specific_key_wins(specific: str, general: str, gains: list[flo
 @pytest.mark.parametrize("general", ["link.loss=0.1", "link.all.loss=0.1", "link=[{loss=0.1}]"])
 def test_one_link_wins_over_all_links(general: str) -> None:
     for scenario in orders("link.hip-knee.loss=0.5", general):
-        assert [scenario.standing_link(1, to).loss for to in (0, 2)] == [0.1, 0.5]
+        assert [scenario.initial_link_parameters(1, to).loss for to in (0, 2)] == [0.1, 0.5]
 
 
 def test_set_options_keep_their_order() -> None:
     settings = [f"{HIP}=0.5", f"{ALL}=2"]
-    assert SettingOrder("paper", settings).of({"link.loss": "0"}) == [*settings, "link.loss=0"]
+    assert SettingOrder("paper", settings).for_point({"link.loss": "0"}) == [
+        *settings,
+        "link.loss=0",
+    ]
 
 
 @pytest.mark.parametrize(
@@ -87,7 +90,7 @@ def test_set_options_keep_their_order() -> None:
 def test_a_varied_key_that_another_overrides_is_rejected(vary: tuple[str, ...]) -> None:
     with pytest.raises(DesignError, match="has no effect, because") as error:
         warnings([], *vary)
-    assert all(varied.key in str(error.value) for text in vary for varied in read(text))
+    assert all(varied.key in str(error.value) for text in vary for varied in parse_vary(text))
 
 
 @pytest.mark.parametrize(
@@ -124,14 +127,14 @@ def test_seeds_count_up_from_that_of_the_scenario(
     source = tmp_path / "pole.toml"
     source.write_text(POLE.replace("[run]", f"[run]\nseed = {in_file}") if in_file else POLE)
     with Journal(study_folder(tmp_path / "study", "")) as journal:
-        sweep = Sweep(SCENARIO_RUNS, journal, Alone())
+        sweep = Sweep(SCENARIO_RUNS, journal, SerialPool())
         study = Study(str(source), [f"run.seed={seed}" for seed in settings], sweep, seeds=2)
         assert [row["run.seed"] for row in study.run([{}])] == [first, first + 1]
 
 
 def test_a_varied_table_may_set_the_seed() -> None:
-    assert seed_key([read("run={seed=1},{seed=2}")]) == "run"
-    assert seed_key([read("run={duration_s=1}")]) is None
+    assert seed_key([parse_vary("run={seed=1},{seed=2}")]) == "run"
+    assert seed_key([parse_vary("run={duration_s=1}")]) is None
 
 
 def test_the_posture_study_keeps_the_seed_and_other_link_faults() -> None:
@@ -140,7 +143,7 @@ def test_the_posture_study_keeps_the_seed_and_other_link_faults() -> None:
         scenario="translation", settings=settings, periods_s=[0.1], losses=[0.2], seeds=2, cycles=2
     )
     assert [case.resolved.run.seed for case in cases] == [50, 50, 51]
-    link = cases[-1].resolved.standing_link(0, 1)
+    link = cases[-1].resolved.initial_link_parameters(0, 1)
     assert (link.delay_ticks, link.loss) == (1, 0.2)
     (line,) = replaced_settings("translation", settings, [case.settings for case in cases])
     assert "--set link.loss=0.9" in line

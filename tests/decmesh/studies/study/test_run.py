@@ -16,25 +16,25 @@ from decmesh.launch import machine
 from decmesh.launch.cluster import ClusterPool
 from decmesh.launch.workers import LocalPool
 from decmesh.scenario.load import load
-from decmesh.studies.study.design import points, read
+from decmesh.studies.study.design import parse_vary, points
 from decmesh.studies.study.journal import JOURNAL, Journal, study_folder
 from decmesh.studies.study.run import SCENARIO_RUNS, Row, Study, StudyTask
 from decmesh.studies.sweep import Sweep
 from tests.decmesh import recordings
-from tests.decmesh.studies.study.pole import Alone, pole, rows_of
+from tests.decmesh.studies.study.pole import SerialPool, pole, rows_of
 from tests.system.rig import eventually
 
-MANY = 2000
+RUN_COUNT = 2000
 
 
 def seeds(count: int) -> list[dict[str, str]]:
-    return points([read(f"run.seed=1:{count}:1")])
+    return points([parse_vary(f"run.seed=1:{count}:1")])
 
 
 def test_a_row_is_reproducible_as_a_single_run(tmp_path: Path) -> None:
     with Journal(study_folder(tmp_path / "study", "")) as journal:
         study = Study(
-            "paper", ["run.duration_s=0.2"], Sweep(SCENARIO_RUNS, journal, Alone()), seeds=2
+            "paper", ["run.duration_s=0.2"], Sweep(SCENARIO_RUNS, journal, SerialPool()), seeds=2
         )
         rows = study.run([{"link.loss": "0.5"}])
     assert [row["run.seed"] for row in rows] == [1, 2]
@@ -47,7 +47,7 @@ def test_a_row_is_reproducible_as_a_single_run(tmp_path: Path) -> None:
 
 
 def test_invalid_scenario_gives_a_failed_row_with_its_error(tmp_path: Path) -> None:
-    rows = rows_of(tmp_path / "study", Alone(), points([read("run.duration_s=0.01,-1")]))
+    rows = rows_of(tmp_path / "study", SerialPool(), points([parse_vary("run.duration_s=0.01,-1")]))
     assert [row["ending"] for row in rows] == ["complete", "failed"]
     assert "run.duration_s: input should be greater than 0" in rows[1]["failure"]
 
@@ -58,7 +58,7 @@ def test_only_runs_missing_from_the_journal_are_executed(tmp_path: Path) -> None
     def new_runs(count: int) -> int:
         """Run a study with `count` seeds and return the number of runs that were executed."""
         before = len((folder / JOURNAL).read_text("utf-8").splitlines()) if folder.exists() else 0
-        assert len(rows_of(folder, Alone(), seeds(count))) == count
+        assert len(rows_of(folder, SerialPool(), seeds(count))) == count
         return len((folder / JOURNAL).read_text("utf-8").splitlines()) - before
 
     assert new_runs(4) == 4
@@ -77,7 +77,7 @@ def test_measures_that_need_a_second_run_are_computed_on_request(tmp_path: Path)
             study = Study(
                 "paper",
                 ["run.duration_s=0.1"],
-                Sweep(SCENARIO_RUNS, journal, Alone()),
+                Sweep(SCENARIO_RUNS, journal, SerialPool()),
                 further=further,
             )
             (row,) = study.run([{"link.loss": "0.3"}])
@@ -95,7 +95,7 @@ def test_no_run_is_lost_when_a_worker_is_killed(
 
     def kill_half_way(_row: Row) -> None:
         done.append(1)
-        if len(done) == MANY // 2:
+        if len(done) == RUN_COUNT // 2:
             pid = active_children()[0].pid
             assert pid is not None
             killed.append(pid)
@@ -108,10 +108,10 @@ def test_no_run_is_lost_when_a_worker_is_killed(
         Journal(study_folder(tmp_path / "together", "")) as journal,
     ):
         study = Study(source, [], Sweep(SCENARIO_RUNS, journal, pool), on_row=kill_half_way)
-        rows = study.run(seeds(MANY))
+        rows = study.run(seeds(RUN_COUNT))
     assert killed
-    assert [row["run.seed"] for row in rows] == list(range(1, MANY + 1))
-    assert rows[::10] == rows_of(tmp_path / "alone", Alone(), seeds(MANY)[::10])
+    assert [row["run.seed"] for row in rows] == list(range(1, RUN_COUNT + 1))
+    assert rows[::10] == rows_of(tmp_path / "alone", SerialPool(), seeds(RUN_COUNT)[::10])
 
 
 @pytest.mark.slow
@@ -139,7 +139,7 @@ def test_cluster_gives_the_same_rows_as_one_process(tmp_path: Path) -> None:
                 pole(tmp_path), [], Sweep(SCENARIO_RUNS, journal, pool), on_row=kill_half_way
             )
             rows = study.run(seeds(100))
-    assert rows == rows_of(tmp_path / "alone", Alone(), seeds(100))
+    assert rows == rows_of(tmp_path / "alone", SerialPool(), seeds(100))
 
 
 @pytest.mark.slow

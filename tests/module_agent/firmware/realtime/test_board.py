@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from module_agent.assembly import assemble_on_own_time
+from module_agent.assembly import assemble_realtime
 from module_agent.firmware.config import BoardConfig
-from module_agent.firmware.firmware import AnsweredError, ReplacedError
+from module_agent.firmware.firmware import RepeatedObservationError, ReplacedError
 from module_agent.firmware.realtime.board import RealtimeBoard
 from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.robot.cadence import Cadence
@@ -41,11 +41,11 @@ def settings(index: int) -> BoardConfig:
 
 
 def board(index: int) -> RealtimeBoard:
-    return assemble_on_own_time(settings(index), run_id=RUN, incarnation=1)
+    return assemble_realtime(settings(index), run_id=RUN, incarnation=1)
 
 
 def observation(index: int, tick: int, *, command: bytes = b"", incarnation: int = 1) -> bytes:
-    roster = tuple(Neighbour(1, NO_TICK, 0) for _ in in_line(3).near[index])
+    roster = tuple(Neighbour(1, NO_TICK, 0) for _ in in_line(3).adjacency[index])
     return encode(Observation(RUN, incarnation, tick, still(index, tick), command, roster))
 
 
@@ -70,7 +70,7 @@ def test_frames_carry_plant_ticks() -> None:
     hip = board(2)
     for slot in range(-8, 6):
         hip.observe(observation(2, 4 * slot))
-        actuation = hip.play(slot)
+        actuation = hip.step(slot)
     link, torque = decode(LinkFrame, actuation.links[0]), decode(TorqueFrame, actuation.torque)
     assert (link.tick, link.sample_tick, torque.tick) == (20, 20, 20)
     assert link.heard_tick == NO_TICK
@@ -81,11 +81,11 @@ def test_an_observation_holds_until_the_next_one() -> None:
     for slot in range(-8, 6):
         if slot < 2:
             hip.observe(observation(2, 4 * slot))
-        torque = decode(TorqueFrame, hip.play(slot).torque)
+        torque = decode(TorqueFrame, hip.step(slot).torque)
     assert torque.state == State.HOLDING
     assert hip.used.seen_tick == 4
     for slot in range(6, 20):
-        torque = decode(TorqueFrame, hip.play(slot).torque)
+        torque = decode(TorqueFrame, hip.step(slot).torque)
     assert (torque.state, torque.torque_nm, torque.enabled) == (State.SAFE, 0.0, 0)
 
 
@@ -93,7 +93,7 @@ def test_slots_may_be_skipped() -> None:
     hip = board(2)
     for slot in (-8, -7, -3, 0, 1, 7, 8, 400, 401, 402):
         hip.observe(observation(2, 4 * slot))
-        torque = decode(TorqueFrame, hip.play(slot).torque)
+        torque = decode(TorqueFrame, hip.step(slot).torque)
     assert torque.state == State.RUNNING
 
 
@@ -102,11 +102,11 @@ def test_commands_of_superseded_observations_are_applied() -> None:
     hip.observe(observation(2, 0, command=reference(0.25)))
     hip.observe(observation(2, 4))
     assert hip.board.reference_rad == 0.0
-    hip.play(1)
+    hip.step(1)
     assert hip.board.reference_rad == 0.25
     hip.observe(observation(2, 8, command=reference(0.5)))
-    hip.play(2)
-    hip.play(3)
+    hip.step(2)
+    hip.step(3)
     assert hip.board.reference_rad == 0.5
 
 
@@ -114,19 +114,19 @@ def test_a_command_is_applied_once() -> None:
     """A later change of the reference is not overwritten in the following slots."""
     hip = board(2)
     hip.observe(observation(2, 0, command=reference(0.25)))
-    hip.play(1)
+    hip.step(1)
     assert hip.board.reference_rad == 0.25
     hip.board.reference_rad = 0.5
     hip.observe(observation(2, 8))
     for slot in (2, 3, 4):
-        hip.play(slot)
+        hip.step(slot)
         assert hip.board.reference_rad == 0.5
 
 
 def test_an_older_observation_changes_nothing() -> None:
     hip = board(2)
     hip.observe(observation(2, 8))
-    with pytest.raises(AnsweredError):
+    with pytest.raises(RepeatedObservationError):
         hip.observe(observation(2, 8))
     with pytest.raises(ProtocolError) as rejected:
         hip.observe(observation(2, 4))

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from module_agent.assembly import assemble_on_own_time
+from module_agent.assembly import assemble_realtime
 from module_agent.firmware.realtime.cycle import Cycle
 from module_agent.firmware.realtime.pacing import CATCH_UP_MAX
 from protocol.robot.cadence import Cadence
@@ -26,7 +26,7 @@ BEGAN_NS = 5_000_000_000
 """Arrival time of the observation of tick 0. The others follow one tick apart, except in gaps."""
 
 
-class Said(NamedTuple):
+class SentSlot(NamedTuple):
     """A slot, with its wake-up time and the time at which its torque was sent."""
 
     slot: int
@@ -34,18 +34,18 @@ class Said(NamedTuple):
     done_ns: int
 
 
-class Day:
+class SimulatedRun:
     """A board that wakes up late and is preempted at random, and an independent record of it."""
 
     def __init__(self, seed: int, *, index: int = 1, catches_up: bool = False) -> None:
         cadence = Cadence((TICKS_PER_PERIOD,) * 3, 8, 20, 250, AGE_TICKS_MAX, catches_up=catches_up)
         settings = config(index, FULL, cadence=cadence)
-        board = assemble_on_own_time(settings, run_id=RUN, incarnation=1)
+        board = assemble_realtime(settings, run_id=RUN, incarnation=1)
         self.index = index
         self.cycle = Cycle(board, settings)
-        self.chance = Random(seed)
-        self.said: list[Said] = []
-        self.told: list[TickTrace] = []
+        self.rng = Random(seed)
+        self.sent: list[SentSlot] = []
+        self.traces: list[TickTrace] = []
         self.lines: list[str] = []
         self.worst_late_ns = self.longest_silence_ns = 0
         """Maxima over the iterations that the first warning covers."""
@@ -61,25 +61,25 @@ class Day:
         for _ in range(iterations):
             due_ns = self.cycle.next_ns
             assert due_ns is not None
-            sleeps_ns = self.chance.choice((0, 0, 100_000, 900_000, 5_000_000, 13_000_000))
+            sleeps_ns = self.rng.choice((0, 0, 100_000, 900_000, 5_000_000, 13_000_000))
             now_ns = max(due_ns, self._done_ns) + sleeps_ns
             self._observe(now_ns, gap=gap)
             iteration = self.cycle.wake(now_ns)
             assert iteration is not None
             woke_ns = now_ns
             for slot in iteration.slots:
-                self.cycle.board.play(slot)
-                now_ns += self.chance.choice((200_000, 300_000, 3_990_000, 6_000_000))
-                self._tell(self.cycle.said(slot, now_ns))
-                self.said.append(Said(slot, woke_ns, now_ns))
+                self.cycle.board.step(slot)
+                now_ns += self.rng.choice((200_000, 300_000, 3_990_000, 6_000_000))
+                self._add_trace(self.cycle.record_slot(slot, now_ns))
+                self.sent.append(SentSlot(slot, woke_ns, now_ns))
             if now_ns > self.next_ns:
                 self.worst_late_ns = max(self.worst_late_ns, now_ns - due_ns - PERIOD_NS)
             self.longest_silence_ns = max(self.longest_silence_ns, now_ns - self._observed_ns)
             self._done_ns = now_ns
-            line = self.cycle.turned(now_ns, 100_000)
+            line = self.cycle.end_iteration(now_ns, 100_000)
             if line is not None:
                 self.lines.append(line)
-        self._tell(self.cycle.rest())
+        self._add_trace(self.cycle.flush_trace())
 
     @property
     def next_ns(self) -> int:
@@ -97,67 +97,67 @@ class Day:
             tick, self._next_tick = self._next_tick, self._next_tick + 1
             if tick in gap:
                 continue
-            roster = tuple(Neighbour(1, NO_TICK, 0) for _ in in_line(3).near[self.index])
+            roster = tuple(Neighbour(1, NO_TICK, 0) for _ in in_line(3).adjacency[self.index])
             fields = moving(self.index, tick), b"", roster
             self._observed_ns = BEGAN_NS + tick * TICK_NS
-            self.cycle.observed(encode(Observation(RUN, 1, tick, *fields)), self._observed_ns)
+            self.cycle.observe(encode(Observation(RUN, 1, tick, *fields)), self._observed_ns)
 
-    def _tell(self, frame: bytes | None) -> None:
+    def _add_trace(self, frame: bytes | None) -> None:
         if frame is not None:
-            self.told += decode_trace(frame).lived
+            self.traces += decode_trace(frame).lived
 
 
-DAYS = [(seed, catches_up) for seed in range(5) for catches_up in (False, True)]
+CASES = [(seed, catches_up) for seed in range(5) for catches_up in (False, True)]
 
 
-@pytest.mark.parametrize(("seed", "catches_up"), DAYS)
+@pytest.mark.parametrize(("seed", "catches_up"), CASES)
 def test_a_deadline_is_missed_when_a_period_ends_without_its_torque(
     seed: int, catches_up: bool
 ) -> None:
-    simulation = Day(seed, catches_up=catches_up)
+    simulation = SimulatedRun(seed, catches_up=catches_up)
     simulation.run(150)
-    done_ns = {sent.slot: sent.done_ns for sent in simulation.said}
+    done_ns = {sent.slot: sent.done_ns for sent in simulation.sent}
     ends_ns = dict(enumerate(simulation.ends_ns))
     in_time = sum(done_ns.get(slot, inf) <= end_ns for slot, end_ns in ends_ns.items())
     assert simulation.cycle.deadline_reporter.missed == len(simulation.ends_ns) - in_time
     assert 0 < in_time < len(simulation.ends_ns)
-    late = sum(bool(tick.marks & Mark.LATE) for tick in simulation.told)
-    assert late == len(simulation.said) - in_time
+    late = sum(bool(tick.marks & Mark.LATE) for tick in simulation.traces)
+    assert late == len(simulation.sent) - in_time
 
 
-@pytest.mark.parametrize(("seed", "catches_up"), DAYS)
+@pytest.mark.parametrize(("seed", "catches_up"), CASES)
 def test_each_period_is_run_or_traced_as_skipped(seed: int, catches_up: bool) -> None:
-    simulation = Day(seed, catches_up=catches_up)
+    simulation = SimulatedRun(seed, catches_up=catches_up)
     simulation.run(150)
-    skipped = sum(tick.skipped for tick in simulation.told)
-    assert len(simulation.told) + skipped == len(simulation.ends_ns)
-    longest = max(Counter(sent.woke_ns for sent in simulation.said).values())
+    skipped = sum(tick.skipped for tick in simulation.traces)
+    assert len(simulation.traces) + skipped == len(simulation.ends_ns)
+    longest = max(Counter(sent.woke_ns for sent in simulation.sent).values())
     assert longest == 1 if not catches_up else 1 < longest <= CATCH_UP_MAX
     assert skipped > 0 or catches_up
-    assert [tick.slot for tick in simulation.told] == [sent.slot for sent in simulation.said]
+    assert [tick.slot for tick in simulation.traces] == [sent.slot for sent in simulation.sent]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("seed", "catches_up"), DAYS)
+@pytest.mark.parametrize(("seed", "catches_up"), CASES)
 def test_traced_times_match_the_clock(seed: int, catches_up: bool) -> None:
     """Times match to the microsecond. Observations arrive without latency."""
-    simulation = Day(seed, catches_up=catches_up)
+    simulation = SimulatedRun(seed, catches_up=catches_up)
     simulation.run(150)
-    first = {sent.woke_ns: sent for sent in reversed(simulation.said)}
+    first = {sent.woke_ns: sent for sent in reversed(simulation.sent)}
     ends_ns = [simulation.start_ns, *simulation.ends_ns]
-    for sent, trace in zip(simulation.said, simulation.told, strict=True):
+    for sent, trace in zip(simulation.sent, simulation.traces, strict=True):
         assert trace.woke_us == sent.woke_ns // 1000
         assert trace.busy_us == (sent.done_ns - sent.woke_ns) // 1000
         slot_began_ns = BEGAN_NS + sent.slot * PERIOD_NS
         assert abs(trace.phase_us * 1000 - (sent.woke_ns - slot_began_ns)) <= 2000
-        before = [other.woke_ns for other in simulation.said if other.woke_ns < sent.woke_ns]
+        before = [other.woke_ns for other in simulation.sent if other.woke_ns < sent.woke_ns]
         due_ns = next(end for end in ends_ns if end > max(before, default=0))
         assert trace.late_us == (sent.woke_ns - due_ns) // 1000
         assert trace.seen_tick == (first[sent.woke_ns].woke_ns - BEGAN_NS) // TICK_NS
 
 
 def test_warning_gives_the_worst_lateness_and_the_longest_gap() -> None:
-    simulation = Day(3)
+    simulation = SimulatedRun(3)
     simulation.run(40, gap=range(50, 150))
     before = simulation.cycle.deadline_reporter.missed
     while not simulation.lines:
@@ -178,15 +178,15 @@ def test_warning_gives_the_worst_lateness_and_the_longest_gap() -> None:
 )
 def test_observation_gap_is_reported_when_it_stops_the_board(missing: int, reported: bool) -> None:
     """In a punctual iteration, the latest observation is at most about `missing` ticks old."""
-    simulation = Day(1)
-    simulation.chance = _Punctual(1)
+    simulation = SimulatedRun(1)
+    simulation.rng = _Punctual(1)
     simulation.run(300, gap=range(100, 100 + missing + 8))
     assert any("no observation" in line for line in simulation.lines) == reported
 
 
 def test_loops_are_staggered_from_the_top_down() -> None:
     """The loops start at even offsets within a period, so they do not compete for a core."""
-    starts_ns = [Day(0, index=index).start_ns - BEGAN_NS for index in (2, 1, 0)]
+    starts_ns = [SimulatedRun(0, index=index).start_ns - BEGAN_NS for index in (2, 1, 0)]
     assert starts_ns == sorted(starts_ns)
     steps = {after - before for before, after in pairwise([0, *starts_ns, PERIOD_NS])}
     assert steps == {PERIOD_NS // 4}

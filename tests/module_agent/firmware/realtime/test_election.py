@@ -27,7 +27,7 @@ PERIOD, ROUNDS = 100, 2
 """The epoch length in plant ticks, and the number of rounds, each of 4 ticks."""
 
 
-def own_time(
+def translator(
     ticks_per_period: int, *, period: int = PERIOD, keeps_last: bool = False
 ) -> SlotTranslator:
     cadence = Cadence((ticks_per_period,) * 3, 4, 0, 250, 40, catches_up=False)
@@ -35,13 +35,13 @@ def own_time(
     return SlotTranslator(config(0, cadence=cadence, election=election_config))
 
 
-class Timed:
+class SlottedElection:
     """An election that is driven by slots, as a realtime board drives it."""
 
     def __init__(self, rule: ElectionRule, converter: SlotTranslator, *, board: int) -> None:
         assert converter.config.election is not None
-        self.own_time = converter
-        self.election = Election(converter.config.election, rule, board=board, listens_always=True)
+        self.translator = converter
+        self.election = Election(converter.config.election, rule, board=board, always_buffers=True)
 
     def tick(
         self,
@@ -50,16 +50,16 @@ class Timed:
         received: list[ReceivedGossip],
         present_links: Sequence[int],
     ) -> None:
-        self.election.tick(self.own_time.round(slot), urgency, received, present_links)
+        self.election.tick(self.translator.round(slot), urgency, received, present_links)
 
 
-def election(board: int, *, ticks_per_period: int = 2, keeps_last: bool = False) -> Timed:
-    converter = own_time(ticks_per_period, keeps_last=keeps_last)
-    return Timed(MaxConsensus(Only(board)), converter, board=board)
+def election(board: int, *, ticks_per_period: int = 2, keeps_last: bool = False) -> SlottedElection:
+    converter = translator(ticks_per_period, keeps_last=keeps_last)
+    return SlottedElection(MaxConsensus(IndexConfig(board)), converter, board=board)
 
 
 @dataclass
-class Only:
+class IndexConfig:
     """The minimal configuration that the rule needs."""
 
     index: int
@@ -78,7 +78,7 @@ class Line:
         self.asleep: dict[int, range] = {}
         self.decided: dict[tuple[int, int], bool] = {}
         self.marks: list[list[Mark]] = [[] for _ in rates]
-        self._under_way: list[tuple[float, int, int, Gossip]] = []
+        self._in_flight: list[tuple[float, int, int, Gossip]] = []
 
     def run(self, ticks: int) -> None:
         wake_ups = sorted(
@@ -88,11 +88,11 @@ class Line:
         )
         for now, board, slot in wake_ups:
             if int(now) not in self.asleep.get(board, ()):
-                self._play(now, board, slot)
+                self._step(now, board, slot)
 
-    def _play(self, now: float, board: int, slot: int) -> None:
-        arrived = [entry for entry in self._under_way if entry[1] == board and entry[0] <= now]
-        self._under_way = [entry for entry in self._under_way if entry not in arrived]
+    def _step(self, now: float, board: int, slot: int) -> None:
+        arrived = [entry for entry in self._in_flight if entry[1] == board and entry[0] <= now]
+        self._in_flight = [entry for entry in self._in_flight if entry not in arrived]
         neighbours = [other for other in (board - 1, board + 1) if 0 <= other < len(self.boards)]
         received = [
             ReceivedGossip(neighbours.index(sender), gossip)
@@ -107,7 +107,7 @@ class Line:
             self.decided[node.election.gossip.epoch, board] = node.election.enabled
         for other in neighbours:
             arrives = now + self.random.uniform(0.1, self.latency)
-            self._under_way.append((arrives, other, board, node.election.gossip))
+            self._in_flight.append((arrives, other, board, node.election.gossip))
 
 
 @pytest.mark.slow
@@ -188,13 +188,13 @@ def test_completed_rounds_are_not_repeated_after_a_rule_failure(failing: int) ->
             return super().vote(now)
 
     settings = ElectionConfig(10, 4, keeps_last=False)
-    board_election = Election(settings, Recording(Only(0)), board=0, listens_always=True)
+    board_election = Election(settings, Recording(IndexConfig(0)), board=0, always_buffers=True)
     if failing:
         board_election.tick(0, 0.5, [], [0])
     now = 4 if failing else 0
     with pytest.raises(FaultError):
         board_election.tick(now, 0.5, [], [0])
-    board_election.rule = replaced = Recording(Only(0))
+    board_election.rule = replaced = Recording(IndexConfig(0))
     replaced.fails_at = -1
     if not failing:
         board_election.tick(0, 0.0, [], [0])
@@ -207,7 +207,7 @@ def test_completed_rounds_are_not_repeated_after_a_rule_failure(failing: int) ->
 def test_new_board_that_misses_the_opening_round_is_treated_as_late() -> None:
     """The board joins in the middle of epoch 0, and next wakes up in round 1 of epoch 1."""
     board_election = Election(
-        ElectionConfig(10, 4, keeps_last=False), MaxConsensus(Only(0)), board=0
+        ElectionConfig(10, 4, keeps_last=False), MaxConsensus(IndexConfig(0)), board=0
     )
     board_election.tick(7, 0.5, [], [])
     assert board_election.gossip.epoch == NO_EPOCH
@@ -218,7 +218,7 @@ def test_new_board_that_misses_the_opening_round_is_treated_as_late() -> None:
 
 def test_last_round_includes_the_remainder_of_the_epoch() -> None:
     """An epoch of 102 ticks has 25 rounds of 4 ticks; the remainder belongs to the last."""
-    node = Timed(MaxConsensus(Only(0)), own_time(2, period=102), board=0)
+    node = SlottedElection(MaxConsensus(IndexConfig(0)), translator(2, period=102), board=0)
     began = []
     for slot in range(200):
         node.tick(slot, 0.1, [], [])
@@ -246,12 +246,12 @@ def test_rule_failure_in_a_missed_round_does_not_block_forwarding() -> None:
                 raise FaultError(FaultCode.ELECTION_RAISED, summary="no", trace="no")
             return Vote(Candidate(now.urgency, 0), enabled=True)
 
-    node = Timed(Failing(), own_time(2), board=0)
+    node = SlottedElection(Failing(), translator(2), board=0)
     node.tick(0, 0.5, [], [0])
     received = [ReceivedGossip(0, Gossip(0, 1, Candidate(0.9, 1)))]
     with pytest.raises(FaultError):
         node.tick(4, 0.5, received, [0])  # In round 2; round 1 was missed.
-    node.election.relay(Only(0))
+    node.election.relay(IndexConfig(0))
     node.tick(4, 0.0, received, [0])
     assert node.election.gossip == Gossip(0, 2, Candidate(0.9, 1))
     assert node.election.marks & Mark.LATCHED

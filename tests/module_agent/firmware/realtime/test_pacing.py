@@ -9,7 +9,7 @@ from module_agent.firmware.realtime.pacing import (
     CATCH_UP_MAX,
     Deadlines,
     DuePeriods,
-    LoopTurn,
+    LoopIteration,
     PeriodicLoop,
     Slots,
 )
@@ -48,11 +48,11 @@ def test_late_wake_up_returns_the_due_periods_and_the_lateness() -> None:
 
 def loop(*, catches_up: bool = False, phase: float = 0.25) -> PeriodicLoop:
     periodic = PeriodicLoop(tick_ns=TICK_NS, ticks_per_period=2, phase=phase, catches_up=catches_up)
-    periodic.observed(0, START_NS)
+    periodic.observe(0, START_NS)
     return periodic
 
 
-def wake(periodic: PeriodicLoop, late_ns: int = 0) -> LoopTurn:
+def wake(periodic: PeriodicLoop, late_ns: int = 0) -> LoopIteration:
     assert periodic.next_ns is not None
     iteration = periodic.wake(periodic.next_ns + late_ns)
     assert iteration is not None
@@ -63,28 +63,28 @@ def test_the_first_observation_starts_the_loop_at_its_phase() -> None:
     periodic = PeriodicLoop(tick_ns=TICK_NS, ticks_per_period=2, phase=0.75, catches_up=False)
     assert periodic.next_ns is None
     assert periodic.wake(START_NS) is None
-    periodic.observed(-9, START_NS)
+    periodic.observe(-9, START_NS)
     assert periodic.next_ns == START_NS - TICK_NS + 1_500_000, (
         "tick -9 is the second one of slot -5"
     )
-    assert wake(periodic) == LoopTurn((-5,), 0, 0, 1_500_000)
+    assert wake(periodic) == LoopIteration((-5,), 0, 0, 1_500_000)
     assert wake(periodic, 100).slots == (-4,)
 
 
 def test_missed_periods_are_skipped() -> None:
     periodic = loop()
     wake(periodic)
-    assert wake(periodic, 3 * PERIOD_NS + 1) == LoopTurn((4,), 3, 3 * PERIOD_NS + 1, 500_001)
-    assert wake(periodic) == LoopTurn((5,), 0, 0, 500_000), "back on the grid at once"
+    assert wake(periodic, 3 * PERIOD_NS + 1) == LoopIteration((4,), 3, 3 * PERIOD_NS + 1, 500_001)
+    assert wake(periodic) == LoopIteration((5,), 0, 0, 500_000), "back on the grid at once"
 
 
 def test_missed_periods_are_caught_up() -> None:
     periodic = loop(catches_up=True)
     wake(periodic)
-    assert wake(periodic, 3 * PERIOD_NS + 1) == LoopTurn(
+    assert wake(periodic, 3 * PERIOD_NS + 1) == LoopIteration(
         (1, 2, 3, 4), 0, 3 * PERIOD_NS + 1, 500_001
     )
-    assert wake(periodic) == LoopTurn((5,), 0, 0, 500_000)
+    assert wake(periodic) == LoopIteration((5,), 0, 0, 500_000)
 
 
 def test_catching_up_is_limited() -> None:
@@ -112,7 +112,7 @@ def test_every_period_is_run_or_skipped(catches_up: bool) -> None:
         slots += iteration.slots
         skipped += iteration.skipped
         tick = int((woken_ns - START_NS) // TICK_NS)
-        periodic.observed(tick, START_NS + tick * TICK_NS)
+        periodic.observe(tick, START_NS + tick * TICK_NS)
     assert all(b > a for a, b in pairwise(slots))
     assert periodic.next_ns == START_NS + 500_000 + (len(slots) + skipped) * PERIOD_NS
     assert slots[-1] + 1 == len(slots) + skipped
@@ -127,7 +127,7 @@ def test_drifting_clock_slips_by_whole_slots(ppm: int) -> None:
         local_ns = START_NS + 1_000_000 + n * PERIOD_NS
         plant_ns = round((local_ns - START_NS) / (1 + ppm * 1e-6))
         tick = plant_ns // TICK_NS
-        periodic.observed(tick, START_NS + round(tick * TICK_NS * (1 + ppm * 1e-6)))
+        periodic.observe(tick, START_NS + round(tick * TICK_NS * (1 + ppm * 1e-6)))
         iteration = periodic.wake(local_ns)
         assert iteration is not None
         assert iteration.skipped == 0, "no deadline was missed"

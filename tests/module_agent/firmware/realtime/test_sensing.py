@@ -21,7 +21,7 @@ def read(sensors: Sensing, sampled: int, **changes: float) -> None:
     sensors.read(decoded._replace(tick=sampled, readings=decoded.readings._replace(**changes)))
 
 
-def accused(sensors: Sensing) -> tuple[int, int, int]:
+def fault_counts(sensors: Sensing) -> tuple[int, int, int]:
     return sensors.implausible_samples, sensors.inconsistent_samples, sensors.stuck_samples
 
 
@@ -31,7 +31,7 @@ def test_held_observation_is_not_flagged(held: int) -> None:
     sensors = sensing()
     for slot in range(1000):
         read(sensors, slot - slot % held)
-    assert accused(sensors) == (0, 0, 0)
+    assert fault_counts(sensors) == (0, 0, 0)
     assert sensors.safe
 
 
@@ -39,7 +39,7 @@ def test_reading_after_a_gap_is_not_flagged() -> None:
     sensors = sensing()
     for slot in [*range(50), *range(90, 140), 141, 143, *range(160, 200)]:
         read(sensors, slot)
-    assert accused(sensors) == (0, 0, 0)
+    assert fault_counts(sensors) == (0, 0, 0)
 
 
 def test_held_reading_is_checked_once() -> None:
@@ -49,7 +49,7 @@ def test_held_reading_is_checked_once() -> None:
         read(sensors, slot)
     for _ in range(20, 30):
         read(sensors, 20, joint_rad=nan)
-    assert accused(sensors) == (1, 0, 0)
+    assert fault_counts(sensors) == (1, 0, 0)
     assert sensors.safe
 
 
@@ -60,5 +60,5 @@ def test_faulty_sensor_is_detected_in_consecutive_readings() -> None:
     joint_rad = moving(2, 19 * PERIOD)[0]
     for slot in range(20, 60):
         read(sensors, slot, joint_rad=joint_rad)
-    assert sum(accused(sensors)) > 10
+    assert sum(fault_counts(sensors)) > 10
     assert not sensors.safe
