@@ -31,7 +31,7 @@ BAR = re.compile("[━╸╺\u2800-\u28ff]")
 
 
 class _Emulator(pyte.Screen):
-    """A screen that records each row that the terminal wrapped in the middle of a word."""
+    """A screen that records the first part of each word that the terminal wrapped."""
 
     def __init__(self, columns: int) -> None:
         super().__init__(columns, ROWS)
@@ -41,9 +41,8 @@ class _Emulator(pyte.Screen):
         for character in data:
             if self.cursor.x == self.columns and character != " ":
                 row = "".join(self.buffer[self.cursor.y][x].data for x in range(self.columns))
-                # A word longer than a row, such as a path, must wrap.
                 if " " in row and not row.endswith(" "):
-                    self.split_words.append(row)
+                    self.split_words.append(row.split()[-1])
             super().draw(character)
 
 
@@ -118,7 +117,11 @@ class Screen:
         assert not BAR.search(shown), shown
         assert "…" not in shown, shown
         assert "Traceback" not in shown, shown
-        assert not self._emulator.split_words, shown
+        # A word longer than a row, such as a path, must wrap.
+        words = self.received.decode(errors="replace").split()
+        long_words = [word for word in words if len(word) > self._emulator.columns]
+        for start in self._emulator.split_words:
+            assert any(word.startswith(start) for word in long_words), shown
         assert not self._emulator.cursor.hidden
         return self.process.returncode
 

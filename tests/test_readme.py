@@ -21,7 +21,7 @@ def test_the_readme_links_every_chapter() -> None:
 
 def test_the_architecture_page_lists_every_folder() -> None:
     tree = section(CHAPTERS / "architecture.md", "Source layout")
-    shown = re.findall(r"^ *([a-z_]+)/ ", tree, re.MULTILINE)
+    shown = re.findall(r"(?:^| )([a-z_]+)/ ", tree, re.MULTILINE)
     folders = [
         name for package in PACKAGES for name in (Path(package).name, *subfolders(ROOT / package))
     ]

@@ -82,7 +82,7 @@ def main() -> int:
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # Measure start-up with cached bytecode.
     if arguments.cores is not None:
         os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[: arguments.cores])
-    settings = QUICK if arguments.fast_elections else FULL
+    settings = QUICK if arguments.quick else FULL
     settings = settings._replace(baseline=arguments.baseline, durations_s=arguments.durations)
     if arguments.repeats is not None:
         settings = settings._replace(repeats=arguments.repeats)

@@ -64,9 +64,9 @@ def test_a_shadowing_package_is_named_and_never_executed(
 def test_the_api_works_beside_a_users_deploy_package_or_the_clone(tmp_path, name):
     (tmp_path / name).parent.mkdir(exist_ok=True)
     (tmp_path / name).write_text(SHADOWING_SOURCE, encoding="utf-8")
-    script = "import decmesh\nprint(decmesh.Scenario.__name__, decmesh.BoardConfig.__name__)"
+    script = "import decmesh\nprint(decmesh.Robot.__name__, decmesh.BoardConfig.__name__)"
     (tmp_path / "script.py").write_text(script, encoding="utf-8")
-    assert run("script", first=tmp_path).stdout == "Scenario BoardConfig\n"
+    assert run("script", first=tmp_path).stdout == "Robot BoardConfig\n"
 
 
 def test_doctor_detects_a_shadowed_package(monkeypatch: pytest.MonkeyPatch) -> None:

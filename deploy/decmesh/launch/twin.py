@@ -43,7 +43,8 @@ class Twin(Generic[F]):
     """One robot in one process.
 
     `tick` and `run` simulate it normally. Replay and fault injection call the individual steps and
-    add their own in between: `apply_hotplug`, `lockstep.open`, `take`, `pass_on`, `lockstep.close`.
+    add their own in between: `apply_hotplug`, `lockstep.open`, `submit_actuation`,
+    `deliver_frames`, `lockstep.close`.
     """
 
     def __init__(

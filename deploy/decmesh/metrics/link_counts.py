@@ -48,7 +48,7 @@ class LinkCounts(NamedTuple):
     receiver: int
     sent: int
     deliveries: dict[DeliveryStatus, int]
-    """Number of frames for each status in `FATES`; they add up to `sent`."""
+    """Number of frames for each status in `SENT_STATUSES`; they add up to `sent`."""
     rejected: dict[str, int]
     bytes_sent: int
 

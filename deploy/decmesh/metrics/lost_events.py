@@ -151,16 +151,13 @@ def _obstacle(
     command: Event, effects: list[Event], present: set[int], removable: set[int]
 ) -> str | None:
     """Return why a command had no effect, given the event that directly followed it."""
-    match command, effects:
-        case Plug() | Attach(), [ModuleRejection(_, text)]:
-            return text
-        case Plug(board), _ if board in present:
-            return "the board was already plugged in; unplug it first"
-        case Unplug(board), _ if board not in removable:
-            return "the board was not plugged in"
-        case _, [Refit()]:
-            return None
-        case _ if isinstance(command, BodyCommand):
-            return "an earlier command had removed the load or the module"
-        case _:
-            return None
+    effect = effects[0] if len(effects) == 1 else None
+    if isinstance(command, Plug | Attach) and isinstance(effect, ModuleRejection):
+        return effect.text
+    if isinstance(command, Plug) and command.board in present:
+        return "the board was already plugged in; unplug it first"
+    if isinstance(command, Unplug) and command.board not in removable:
+        return "the board was not plugged in"
+    if isinstance(command, BodyCommand) and not isinstance(effect, Refit):
+        return "an earlier command had removed the load or the module"
+    return None

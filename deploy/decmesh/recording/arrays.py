@@ -30,7 +30,7 @@ class LinkHistory:
     delivery: Integers
     """`DeliveryStatus` of the frame, (T,)."""
     consumed_tick: Integers
-    """Tick in which the frame was first consumed, or `NOT_HEARD`, (T,)."""
+    """Tick in which the frame was first consumed, or `NOT_CONSUMED`, (T,)."""
     frame_bytes: Integers
     """Size of the frame; 0 if unknown, as for some frames of an external board, (T,)."""
     sent_ns: Integers

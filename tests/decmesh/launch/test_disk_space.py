@@ -31,7 +31,7 @@ def test_the_spool_counts_towards_the_required_space(tmp_path, monkeypatch):
     disk = SimpleNamespace(free=sum(size))
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: disk)
     assert space_warnings(size, tmp_path) == []
-    disk.ports_are_free = size.mcap_bytes
+    disk.free = size.mcap_bytes
     (warning,) = json.loads(CliRunner().invoke(app, ["check", "paper", "--json"]).stdout)[
         "warnings"
     ]

@@ -31,7 +31,7 @@ def scenario(*settings: str, source: str = "paper") -> Scenario:
 
 
 def swapped(board: int, behaviour: str, *settings: str) -> Scenario:
-    """Return a scenario in which a board is unplugged at `UNPLUG_TICK` and plugged in at `BACK`."""
+    """Return a scenario in which a board is unplugged at `UNPLUG_TICK` and plugged in at `PLUG_TICK`."""
     joint = JOINTS[board]
     events = (
         f"[{{at_s={UNPLUG_TICK / 1000}, do='unplug', joint='{joint}'}},"
@@ -95,7 +95,7 @@ def test_s16_replugged_board_returns_on_schedule_as_a_new_incarnation(
 @BOARDS
 @UNDRIVEN_BEHAVIOURS
 def test_s17_joint_is_undriven_until_the_new_board_has_synced(board: int, behaviour: str) -> None:
-    """The board is present from `BACK` on, and is syncing until its delay line is full."""
+    """The board is present from `PLUG_TICK` on, and is syncing until its delay line is full."""
     records, _ = swap(board, behaviour)
     first_driven = PLUG_TICK + DELAY_TICKS
     undriven = [record for record in records if UNPLUG_TICK <= record.tick < first_driven]

@@ -46,7 +46,7 @@ def robot_with_custom(
 
 
 def failing(code: str) -> str:
-    """Return the body of a servo that executes `code` from the tick `FAILS` on."""
+    """Return the body of a servo that executes `code` from the tick `FAULT_TICK` on."""
     return f"if seen.tick >= {FAULT_TICK}: {code}\n        return -100.0 * seen.error_rad"
 
 
@@ -104,7 +104,7 @@ def test_rule_is_called_once_per_round(tmp_path: Path) -> None:
     board_election = robot.boards[ANKLE].election
     assert board_election is not None
     assert isinstance(board_election.rule, sandbox.SandboxedRule)
-    assert board_election.rule._instance.requests == [
+    assert board_election.rule._instance.asked == [
         (epoch * PERIOD_TICKS + number, number, number == ROUNDS)
         for epoch in range(2)
         for number in range(ROUNDS + 1)

@@ -44,9 +44,9 @@ def test_integrator_functions_are_bit_identical(size):
     rng = random.Random(size)
     stages = [[rng.uniform(-9.0, 9.0) for _ in range(size)] for _ in range(4)]
     assert core.weighted(*stages) == runge_kutta.weighted(*stages)
-    assert core.support_motion(*stages[:2], 0.001) == runge_kutta.moved(*stages[:2], 0.001)
+    assert core.moved(*stages[:2], 0.001) == runge_kutta.moved(*stages[:2], 0.001)
     with pytest.raises(ValueError, match="numbers"):
-        core.support_motion(stages[0], [], 0.001)
+        core.moved(stages[0], [], 0.001)
 
 
 def test_every_method_in_c_is_compared() -> None:

@@ -98,7 +98,7 @@ def test_a_timed_unplug_schedules_a_plug_that_an_earlier_plug_cancels():
     assert send(control, timed(Unplug(KNEE), 5)) == {"tick": 1, "until_tick": 6}
     assert server.command_queue.due(1) == Unplug(KNEE)
     assert server.command_queue.due(5) is None
-    assert server.command_queue.holds(Plug(KNEE))
+    assert server.command_queue.contains(Plug(KNEE))
     server.remove(KNEE, "unplugged", midway=False)
     assert send(control, Plug(KNEE)) == {"tick": 1}
     assert [server.command_queue.due(tick) for tick in (1, 6)] == [Plug(KNEE), None]

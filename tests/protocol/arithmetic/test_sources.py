@@ -45,6 +45,7 @@ INTEGER_SUMS = {
     "protocol/robot/stimuli.py": 1,
     "protocol/robot/structure.py": 1,
     "protocol/wire/floods.py": 2,
+    "deploy/decmesh/scenario/stimulus_file.py": 1,
 }
 """Number of uses of `sum` that add integers only. Floats need `ordered_sum`."""
 

@@ -19,12 +19,12 @@ sys.stdout.writelines([{text!r}])
 {more}
 """
 RICH = """
-from decmesh.cli.terminal import say
+from decmesh.cli.terminal import log
 from decmesh.progress import PlainConsole
 from rich.table import Table
 table = Table("a" + {text!r})
 table.add_row({text!r})
-say({text!r})
+log({text!r})
 console = PlainConsole(force_terminal=True, color_system="standard")
 console.print(table)
 console.print("[bold]" + {text!r})

@@ -243,7 +243,10 @@ class Replay:
         config = firmware.config
         self.link_models[board] = [
             RecordingLinkModel(
-                seed=config.seed, sender=sender, receiver=board, standing=receiver.link.parameters
+                seed=config.seed,
+                sender=sender,
+                receiver=board,
+                initial_faults=receiver.link.parameters,
             )
             for sender, receiver in zip(config.neighbours, firmware.receivers, strict=True)
         ]

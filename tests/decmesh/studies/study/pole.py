@@ -38,8 +38,8 @@ class SerialPool:
     def __exit__(self, *_error: object) -> None:
         pass
 
-    def do(self, tasks, on_result, _on_lost):
-        """See `decmesh.launch.workers.WorkerPool.do`."""
+    def run_tasks(self, tasks, on_result, _on_lost):
+        """See `decmesh.launch.workers.WorkerPool.run_tasks`."""
         results = [SCENARIO_RUNS.work(task) for task in tasks]
         for result in results:
             on_result(result)
