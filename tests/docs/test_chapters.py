@@ -35,8 +35,9 @@ def commands_in(text: str) -> list[str]:
 
 
 def test_the_glossary_is_sorted() -> None:
-    terms = re.findall(r"^\| ([^|]+) \|", text_of(CHAPTERS / "glossary.md"), re.MULTILINE)[1:]
-    assert terms == sorted(terms, key=str.lower)
+    for table in text_of(CHAPTERS / "glossary.md").split("\n## "):
+        terms = re.findall(r"^\| [`-]*([^|`]+)[^|]* \|", table, re.MULTILINE)[1:]
+        assert terms == sorted(terms, key=str.lower)
 
 
 @pytest.mark.parametrize("path", DOCUMENTS + OTHER_DOCUMENTS, ids=name)

@@ -129,7 +129,7 @@ def _bring_forward(commands: list[Timed], ready_tick: int) -> None:
 
 
 def _effect(event: Event) -> Event | None:
-    """Return an event in the form that `_simulated_effects` yields; None if it has no effect of its own."""
+    """Return an event as `_simulated_effects` yields it; None if it has no effect of its own."""
     if isinstance(event, Admission):
         return Plug(event.board)
     if isinstance(event, Departure | MidwayDeparture):

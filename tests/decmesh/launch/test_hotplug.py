@@ -31,7 +31,7 @@ def scenario(*settings: str, source: str = "paper") -> Scenario:
 
 
 def swapped(board: int, behaviour: str, *settings: str) -> Scenario:
-    """Return a scenario in which a board is unplugged at `UNPLUG_TICK` and plugged in at `PLUG_TICK`."""
+    """Return a scenario that unplugs a board at `UNPLUG_TICK` and plugs it at `PLUG_TICK`."""
     joint = JOINTS[board]
     events = (
         f"[{{at_s={UNPLUG_TICK / 1000}, do='unplug', joint='{joint}'}},"
