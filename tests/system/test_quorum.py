@@ -13,8 +13,7 @@ from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
 from module_agent.assembly import assemble, build_board
 from protocol.robot.quorum import VOTERS_MAX
-from protocol.robot.scenario import LinkFaults, ScenarioError
-from protocol.robot.scenario_conflicts import ConflictError
+from protocol.robot.scenario import ConflictError, LinkFaults, ScenarioError
 from protocol.wire.frames import TorqueFrame, decode
 from tests.sim.exhaustive import Case, scenario_of
 

@@ -181,7 +181,7 @@ def _needs_further_runs(request: StudyRequest) -> bool:
     from decmesh.scenario.load import load
     from decmesh.scenario.settings import hint
     from decmesh.studies.study.measures import FurtherMeasures, measure_names
-    from protocol.robot.scenario_conflicts import lockstep_overrides
+    from protocol.robot.scenario import lockstep_overrides
 
     scenario = load(request.scenario, list(request.settings))
     if scenario.realtime is not None:

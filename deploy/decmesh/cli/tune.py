@@ -9,8 +9,7 @@ from decmesh.cli.terminal import JsonOption, SetOption, print_json
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import is_resolved
-from protocol.robot.scenario import ScenarioError
-from protocol.robot.scenario_conflicts import lockstep_overrides
+from protocol.robot.scenario import ScenarioError, lockstep_overrides
 
 if TYPE_CHECKING:
     from decmesh.scenario.reading import WrittenScenario

@@ -70,7 +70,7 @@ def find_conflicts(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[st
         for i, board in enumerate(boards):
             if board is not None:
                 yield from hardware_conflicts(i, board, event_context(run, [], folders))
-                yield from mcu_conflicts(board)
+                yield from mcu_conflicts(board.joint, board.mcu)
     yield from _structure_conflicts(tree, boards, run, election)
     if election is not None:
         yield from _wireless_conflicts(election)

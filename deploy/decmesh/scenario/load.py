@@ -62,6 +62,7 @@ from protocol.robot.quorum import default_rounds
 from protocol.robot.scenario import (
     AirSettings,
     BoardSettings,
+    ConflictError,
     Controls,
     CustomClass,
     ElectionSettings,
@@ -75,7 +76,6 @@ from protocol.robot.scenario import (
     Security,
     check,
 )
-from protocol.robot.scenario_conflicts import ConflictError
 from protocol.robot.sole import plausible_sole
 
 ERRORS_MAX = 100

@@ -3,7 +3,7 @@
 import hashlib
 from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 
 from pydantic import Field
 
@@ -16,9 +16,6 @@ from protocol.robot.mcu import (
     CoreName,
     McuSpec,
 )
-
-if TYPE_CHECKING:
-    from decmesh.scenario.tables import BoardTable
 
 ELF_BYTES_MAX = 64 << 20
 
@@ -55,11 +52,11 @@ def mcu_spec(table: McuTable | None) -> McuSpec | None:
     return McuSpec(table.core, table.clock_mhz, table.cycles_per_instruction, sha256)
 
 
-def mcu_conflicts(board: "BoardTable") -> Iterator[str]:
+def mcu_conflicts(joint: str, table: McuTable | None) -> Iterator[str]:
     """Yield an error if a board's firmware file is unreadable or too large."""
-    if board.mcu is None or board.mcu.elf is None:
+    if table is None or table.elf is None:
         return
-    key, path = f"board.{board.joint}.mcu.elf", Path(board.mcu.elf)
+    key, path = f"board.{joint}.mcu.elf", Path(table.elf)
     try:
         if not path.is_file():
             yield f"{key}: {path} is not a file; build the firmware or correct the path"

@@ -13,7 +13,7 @@ from decmesh.scenario.tables import (
 )
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.modules import PLACEHOLDER
-from protocol.robot.scenario_conflicts import lockstep_overrides
+from protocol.robot.scenario import lockstep_overrides
 from protocol.robot.structure import NEIGHBOURS_MAX
 from protocol.wire.access import PLANT
 

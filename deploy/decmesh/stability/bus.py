@@ -22,8 +22,7 @@ from plant_server.bus.scheduler import Link, background_frames
 from protocol.robot.bus import AGE_TICKS_MAX, CAN_BIT_RATE_MAX, BusSettings
 from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, LinkParameters
 from protocol.robot.occupancy import scheduled_modules
-from protocol.robot.scenario import LinkFaults, Scenario
-from protocol.robot.scenario_conflicts import ConflictError
+from protocol.robot.scenario import ConflictError, LinkFaults, Scenario
 from protocol.wire.frames import LinkUse
 
 TICKS_MIN, TICKS_MAX, FRAMES_MAX = 200, 1000, 20_000

@@ -22,8 +22,7 @@ from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.damping import growth_at_margin_per_s
 from decmesh.stability.gains import with_upright_gains
-from module_agent.firmware.config import board_config
-from module_agent.firmware.file_fields import extra_features
+from module_agent.firmware.config import board_config, extra_features
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import BoardFault, ReferenceChange
 from protocol.robot.hardware import GRAVITY_M_S2
