@@ -1,7 +1,6 @@
 """`decmesh.Robot`: an in-process simulation that the caller steps tick by tick."""
 
 import time
-from functools import partial
 from os import PathLike, fspath
 from typing import Any
 
@@ -15,7 +14,7 @@ from decmesh.launch.emulation import check_emulation
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
-from decmesh.scenario.module_file import read_module
+from decmesh.scenario.load import event_context_of
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
 from module_agent.assembly import SANDBOXED, build_board
@@ -256,18 +255,5 @@ class Robot:
 
     @property
     def _event_context(self) -> EventContext:
-        """The context in which the names in an event are resolved."""
-        scenario = self.scenario
-        return EventContext(
-            arithmetic=self.scenario.run.arithmetic,
-            joints=scenario.joints,
-            adjacency=scenario.adjacency,
-            segments=scenario.link_names,
-            sensors=[board.sensor_names for board in scenario.boards],
-            links=self._plant.body.chain.segments,
-            tick_ms=scenario.run.tick_s * 1e3,
-            ticks=scenario.run.ticks,
-            folders=[],
-            sockets=scenario.sockets,
-            read_module=partial(read_module, tick_ms=scenario.run.tick_s * 1e3),
-        )
+        """The context for resolving an event, with the segments as they are now."""
+        return event_context_of(self.scenario)._replace(links=self._plant.body.chain.segments)

@@ -8,19 +8,17 @@ form. `hardware_conflicts` checks the values against each other.
 """
 
 from collections.abc import Iterator
-from math import pi, radians
+from math import pi
 from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
 from decmesh.scenario.event_tables import EventContext
 from decmesh.scenario.ticks import whole_ticks
+from decmesh.scenario.units import spec_of
 from protocol.robot.hardware import (
     LUMPED_DELAY_TICKS_MAX,
     ClockSpec,
-    EstimatorSpec,
-    FootSpec,
-    MotorSpec,
     PassiveElement,
     StopSpec,
 )
@@ -190,91 +188,30 @@ class BoardHardware(BaseModel):
 def clock_spec(clock: ClockTable, tick_ms: float) -> ClockSpec:
     """Convert a clock table to seconds and ticks."""
     overruns = {whole_ticks(at_s * 1e3, tick_ms) or 0 for at_s in clock.overrun_at_s}
-    return ClockSpec(
-        skew_ppm=clock.skew_ppm,
-        jitter_s=clock.jitter_ms / 1e3,
-        start_up_ticks=whole_ticks(clock.start_up_ms, tick_ms) or 0,
-        start_up_jitter_ticks=whole_ticks(clock.start_up_jitter_ms, tick_ms) or 0,
-        overrun_ticks=tuple(sorted(overruns)),
+    return spec_of(
+        clock, ClockSpec, tick_ms, skip={"overrun_at_s"}, overrun_ticks=tuple(sorted(overruns))
     )
 
 
 def sensor_spec(sensors: SensorTable) -> SensorSpec:
     """Convert a sensor table to SI units."""
-    return SensorSpec(
+    return spec_of(
+        sensors,
+        SensorSpec,
+        skip={"encoder_bits", "joint_rate"},
         encoder_step_rad=2.0 * pi / 2**sensors.encoder_bits if sensors.encoder_bits else 0.0,
-        encoder_offset_rad=radians(sensors.encoder_offset_deg),
         differentiates=sensors.joint_rate == "encoder",
-        joint_rate_filter_s=sensors.joint_rate_filter_ms / 1e3,
-        joint_rate_noise_rad_s_per_sqrt_hz=radians(sensors.joint_rate_noise_deg_s_per_sqrt_hz),
-        imu_noise_rad_per_sqrt_hz=radians(sensors.imu_noise_deg_per_sqrt_hz),
-        imu_rate_noise_rad_s_per_sqrt_hz=radians(sensors.imu_rate_noise_deg_s_per_sqrt_hz),
-        imu_bias_rad=radians(sensors.imu_bias_deg),
-        imu_rate_bias_rad_s=radians(sensors.imu_rate_bias_deg_s),
-        imu_height_m=sensors.imu_height_m,
-        imu_force_noise_m_s2_per_sqrt_hz=sensors.imu_force_noise_m_s2_per_sqrt_hz,
-        imu_force_bias_m_s2=sensors.imu_force_bias_m_s2,
-        torque_noise_nm_per_sqrt_hz=sensors.torque_noise_nm_per_sqrt_hz,
-        foot_force_noise_n_per_sqrt_hz=sensors.foot_force_noise_n_per_sqrt_hz,
-        foot_cop_noise_m_per_sqrt_hz=sensors.foot_cop_noise_m_per_sqrt_hz,
-    )
-
-
-def motor_spec(actuator: ActuatorTable) -> MotorSpec:
-    """Convert an actuator table to SI units."""
-    return MotorSpec(
-        torque_rate_nm_s=actuator.torque_rate_nm_s,
-        torque_step_nm=actuator.torque_step_nm,
-        lag_s=actuator.lag_ms / 1e3,
-        hold_ticks=actuator.hold_ticks,
     )
 
 
 def passive_element(passive: PassiveTable) -> PassiveElement:
-    """Convert the spring and the damper to SI units."""
-    return PassiveElement(
-        rest_rad=radians(passive.rest_deg),
-        stiffness_nm_rad=passive.stiffness_nm_rad,
-        damping_nm_s_rad=passive.damping_nm_s_rad,
-    )
+    """Convert the spring and the damper to SI units. Friction is a field of the board itself."""
+    return spec_of(passive, PassiveElement, skip={"friction_nm"})
 
 
 def stop_spec(stops: StopTable) -> StopSpec | None:
     """Convert the end stops to radians. Return None if the joint has none."""
-    if stops.low_deg is None and stops.high_deg is None:
-        return None
-    return StopSpec(
-        low_rad=None if stops.low_deg is None else radians(stops.low_deg),
-        high_rad=None if stops.high_deg is None else radians(stops.high_deg),
-    )
-
-
-def foot_spec(foot: FootTable | None) -> FootSpec | None:
-    """Return the extent of the sole, or None if the board has no foot."""
-    return None if foot is None else FootSpec(foot.ahead_m, foot.behind_m)
-
-
-def estimator_spec(table: EstimatorTable | None, tick_ms: float) -> EstimatorSpec | None:
-    """Convert an estimator table, if there is one, to SI units and ticks."""
-    if table is None:
-        return None
-    return EstimatorSpec(
-        servo_gain=table.servo_gain,
-        gravity_gain=table.gravity_gain,
-        gravity_threshold_rad=radians(table.gravity_threshold_deg),
-        tilt_gain=table.tilt_gain,
-        tilt_threshold_rad_s=radians(table.tilt_threshold_deg_s),
-        translation_gain=table.translation_gain,
-        translation_threshold_m_s2=table.translation_threshold_m_s2,
-        contact_gain=table.contact_gain,
-        contact_threshold_nm=table.contact_threshold_nm,
-        force_filter_s=table.force_filter_ms / 1e3,
-        smoothness=table.smoothness,
-        feedback_rad_nm=radians(table.feedback_deg_nm),
-        feedback_s=table.feedback_s,
-        lag_s=table.lag_ms / 1e3,
-        further_delay_ticks=whole_ticks(table.further_delay_ms, tick_ms) or 0,
-    )
+    return None if stops.low_deg is None and stops.high_deg is None else spec_of(stops, StopSpec)
 
 
 def sensor_names(board: BoardHardware) -> tuple[SensorName, ...]:

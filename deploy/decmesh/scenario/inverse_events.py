@@ -14,16 +14,9 @@ from pydantic import TypeAdapter
 
 from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
 from decmesh.scenario.fault_amount import amount_of
-from decmesh.scenario.inverse_tables import (
-    Table,
-    duration,
-    fault_keys,
-    in_degrees,
-    in_ms,
-    link_keys,
-    module_table,
-)
-from decmesh.scenario.module_file import read_module
+from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
+from decmesh.scenario.load import event_context_of
+from decmesh.scenario.units import Table, duration, in_degrees, in_ms
 from protocol.robot import events
 from protocol.robot.body_changes import Load, Swap
 from protocol.robot.events import Command, LinkChange, LinkCommand
@@ -49,7 +42,7 @@ def event_tables(
     schedule: Sequence[TimedCommand], scenario: Scenario
 ) -> Iterator[tuple[Table, Command]]:
     """Yield a table for each command. A fault and its end become one, with `duration_s`."""
-    context, tick_s = _event_context(scenario), scenario.run.tick_s
+    context, tick_s = event_context_of(scenario), scenario.run.tick_s
     ends, merged = _end_indices(schedule, scenario), set()
     for index, (tick, command) in enumerate(schedule):
         if index in merged:
@@ -103,23 +96,6 @@ def _resolves_to(
         for entries in (actual, expected)
     )
     return actual_commands == expected_commands
-
-
-def _event_context(scenario: Scenario) -> EventContext:
-    tick_ms = in_ms(scenario.run.tick_s)
-    return EventContext(
-        joints=scenario.joints,
-        adjacency=scenario.adjacency,
-        segments=scenario.link_names,
-        sensors=[board.sensor_names for board in scenario.boards],
-        links=[board.link for board in scenario.boards],
-        tick_ms=tick_ms,
-        ticks=scenario.run.ticks,
-        folders=(),
-        arithmetic=scenario.run.arithmetic,
-        sockets=scenario.sockets,
-        read_module=lambda keys: read_module(keys, tick_ms),
-    )
 
 
 def _usual_keys(command: Command, scenario: Scenario) -> Table:

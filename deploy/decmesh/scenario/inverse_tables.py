@@ -1,14 +1,9 @@
 """The inverse of `load`: tables that resolve to a given lockstep scenario, bit for bit.
 
-Unit conversions round, so each value is searched: the shortest decimal that converts to exactly the
-resolved number. Keys at their default are omitted. Events are in `inverse_events`.
+Keys at their default are omitted. Events are in `inverse_events`.
 """
 
-from collections.abc import Callable
-from math import degrees, inf, nextafter, pi, radians
-from typing import Any
-
-from pydantic import BaseModel
+from math import pi
 
 from decmesh.scenario import board_tables
 from decmesh.scenario.bus_table import BusTable
@@ -22,6 +17,7 @@ from decmesh.scenario.tables import (
     ServoTable,
     UnattendedTable,
 )
+from decmesh.scenario.units import Table, duration, in_ms, preimage, table_of
 from module_agent.firmware.superposition import FULL
 from protocol.robot.bus import BusSettings, bus_settings
 from protocol.robot.hardware import Segment, ServoGains
@@ -29,56 +25,6 @@ from protocol.robot.modules import Module
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import SensorSpec
 from protocol.robot.structure import all_pairs
-
-Table = dict[str, Any]
-DIGITS_MAX = 17
-
-
-def preimage(target: float, convert: Callable[[float], float], guess: float) -> float:
-    """Return the shortest number near `guess` that converts to `target`, or else `guess`."""
-    rounded = [float(f"{guess:.{digits}g}") for digits in range(1, DIGITS_MAX + 1)]
-    below, above = nextafter(guess, -inf), nextafter(guess, inf)
-    adjacent = below, above, nextafter(below, -inf), nextafter(above, inf)
-    return next((value for value in (*rounded, *adjacent) if convert(value) == target), guess)
-
-
-def in_degrees(rad: float) -> float:
-    """Invert `math.radians`."""
-    return preimage(rad, radians, degrees(rad))
-
-
-def in_ms(seconds: float) -> float:
-    """Invert the division by 1000."""
-    return preimage(seconds, lambda ms: ms / 1e3, seconds * 1e3)
-
-
-def duration(ticks: float, tick: float) -> float:
-    """Return a number of ticks in the unit of `tick`, without rounding noise."""
-    return float(f"{ticks * tick:.13g}")
-
-
-def table_of(model: type[BaseModel], spec: object, tick_ms: float, /, **overrides: Any) -> Table:
-    """Fill the keys of `model` from `overrides`, or else from the matching fields of `spec`."""
-    table = {}
-    for key, field in model.model_fields.items() if spec is not None else ():
-        value = overrides[key] if key in overrides else _value(key, spec, tick_ms)
-        if value not in (None, {}, field.default):
-            table[key] = value
-    return table
-
-
-def _value(key: str, spec: object, tick_ms: float) -> Any:
-    stem = key.removesuffix("_ms")
-    sources: list[tuple[str, Callable[[Any], Any]]] = [
-        (key, lambda value: value),
-        (key.replace("_deg", "_rad"), in_degrees),
-        (f"{stem}_s", in_ms),
-        (f"{stem}_ticks", lambda ticks: duration(ticks, tick_ms)),
-    ]
-    for name, convert in sources:
-        if (value := getattr(spec, name, None)) is not None:
-            return convert(value)
-    return None
 
 
 def scenario_tables(scenario: Scenario) -> Table:
@@ -88,7 +34,7 @@ def scenario_tables(scenario: Scenario) -> Table:
     tables = {
         "format": CURRENT_FORMAT,
         "description": scenario.description,
-        "run": table_of(RunTable, run, tick_ms, pace=None)
+        "run": table_of(RunTable, run, tick_ms, pace=None, mode=None, duration_s=None)
         | {"duration_s": duration(run.ticks, run.tick_s), "seed": run.seed},
         "election": _election(scenario),
         "bus": scenario.bus and _bus(scenario.bus),
@@ -108,6 +54,7 @@ def module_table(module: Module, tick_ms: float) -> Table:
         ModuleTable,
         module,
         tick_ms,
+        imu=None,
         link=_segment(module.name, module.link),
         servo=_servo(module.servo),
         sensors=_sensors(module.sensors),
@@ -150,9 +97,9 @@ def _election(scenario: Scenario) -> Table:
     table = table_of(
         ElectionTable,
         election,
-        0.0,
         rule=election.rule and election.rule.reference,
         params=_params(election.params),
+        **dict.fromkeys(("period_s", "medium", "range", "weakest", "noise")),  # Added below.
     )
     table |= {"period_s": duration(election.period_ticks, scenario.run.tick_s)}
     table |= {"rounds": election.rounds}
@@ -170,7 +117,7 @@ def _bus(bus: BusSettings) -> Table:
         for key in ("data_bit_rate", "arbitration", "header_bytes", "gap_bits")
         if getattr(bus, key) == getattr(defaults, key)
     }
-    return table_of(BusTable, bus, 0.0, **omitted)
+    return table_of(BusTable, bus, **omitted)
 
 
 def _board(scenario: Scenario, index: int) -> Table:
@@ -199,6 +146,7 @@ def _board(scenario: Scenario, index: int) -> Table:
         foot=table_of(board_tables.FootTable, board.foot, tick_ms),
         estimators=None,
         mcu=None,
+        **dict.fromkeys(("host", "listen", "port", "rate_hz")),
     )
     if board.estimators is not None:  # Even an empty table enables them.
         table["estimators"] = table_of(board_tables.EstimatorTable, board.estimators, tick_ms)
@@ -226,7 +174,6 @@ def _sensors(sensors: SensorSpec) -> Table:
     return table_of(
         board_tables.SensorTable,
         sensors,
-        0.0,
         encoder_bits=round(2.0 * pi / step_rad).bit_length() - 1 if step_rad > 0.0 else 0,
         joint_rate="encoder" if sensors.differentiates else "gyroscope",
     )
@@ -236,6 +183,7 @@ def _servo(gains: ServoGains) -> Table:
     kp, ki = gains.kp_nm_rad, gains.ki_nm_rad_s
     overrides: Table = {
         "ki_per_s": preimage(ki, lambda ratio: ratio * kp, ki / kp) if kp else 0.0,
+        "kd_s": None,
         "derivative": "error" if gains.derives_error else None,
         "delay_line": "empty" if gains.starts_empty else None,
     }
@@ -243,4 +191,4 @@ def _servo(gains: ServoGains) -> Table:
         overrides |= {"kp_nm_rad": None, "kd_nm_s_rad": None, "kd_s": gains.kd_nm_s_rad}
     elif gains.heard == "nothing" and gains.gravity_weight and gains.load_stiffness_nm_rad is None:
         overrides["load_stiffness_nm_rad"] = kp
-    return table_of(ServoTable, gains, 0.0, **overrides)
+    return table_of(ServoTable, gains, **overrides)

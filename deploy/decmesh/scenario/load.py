@@ -22,17 +22,15 @@ from decmesh.scenario.addresses import (
 )
 from decmesh.scenario.board_tables import (
     clock_spec,
-    estimator_spec,
-    foot_spec,
-    motor_spec,
     passive_element,
     sensor_spec,
     stop_spec,
 )
 from decmesh.scenario.bus_table import resolve_bus
 from decmesh.scenario.conflicts import event_context, find_conflicts
-from decmesh.scenario.event_tables import commands, merged_links
+from decmesh.scenario.event_tables import EventContext, commands, merged_links
 from decmesh.scenario.mcu_table import mcu_spec, resolve_elf_paths
+from decmesh.scenario.module_file import read_module
 from decmesh.scenario.parents import structure_from
 from decmesh.scenario.programs import resolve_here
 from decmesh.scenario.radio_range import check_radio_range
@@ -50,6 +48,7 @@ from decmesh.scenario.tables import (
     servo_gains,
 )
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
+from decmesh.scenario.units import in_ms, spec_of
 from decmesh.scenario.validation_errors import error_lines
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
@@ -57,7 +56,7 @@ from plant_server.session.engines import check_engine
 from plant_server.session.socket_rules import check_socket_events
 from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
-from protocol.robot.hardware import BOARDS_MAX, UnattendedJoint
+from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, MotorSpec, UnattendedJoint
 from protocol.robot.quorum import default_rounds
 from protocol.robot.scenario import (
     AirSettings,
@@ -117,6 +116,24 @@ def resolved(
         return _validate_and_resolve(source, overrides, may_import)
     except ScenarioError as error:
         raise ScenarioError(explain_error(error, source.path)) from error
+
+
+def event_context_of(scenario: Scenario) -> EventContext:
+    """Return the context in which further events of a resolved scenario are resolved."""
+    tick_ms = in_ms(scenario.run.tick_s)
+    return EventContext(
+        joints=scenario.joints,
+        adjacency=scenario.adjacency,
+        segments=scenario.link_names,
+        sensors=[board.sensor_names for board in scenario.boards],
+        links=[board.link for board in scenario.boards],
+        tick_ms=tick_ms,
+        ticks=scenario.run.ticks,
+        folders=(),
+        arithmetic=scenario.run.arithmetic,
+        sockets=scenario.sockets,
+        read_module=lambda keys: read_module(keys, tick_ms),
+    )
 
 
 def _validate_and_resolve(
@@ -356,12 +373,16 @@ def _board(
         link=board.link.segment(table.run.arithmetic),
         clock=clock_spec(board.clock, table.run.tick_ms),
         sensors=sensor_spec(board.sensors),
-        actuator=motor_spec(board.actuator),
+        actuator=spec_of(board.actuator, MotorSpec),
         passive=passive_element(board.passive),
         friction_nm=board.passive.friction_nm,
         stops=stop_spec(board.stops),
-        foot=foot_spec(board.foot),
+        foot=None if board.foot is None else spec_of(board.foot, FootSpec),
         ticks_per_period=ticks_per_period,
-        estimators=estimator_spec(board.estimators, table.run.tick_ms),
+        estimators=(
+            None
+            if board.estimators is None
+            else spec_of(board.estimators, EstimatorSpec, table.run.tick_ms)
+        ),
         mcu=mcu_spec(board.mcu),
     )

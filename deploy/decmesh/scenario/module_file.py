@@ -16,7 +16,6 @@ from decmesh.scenario.board_tables import (
     ActuatorTable,
     BoardHardware,
     SensorTable,
-    motor_spec,
     sensor_conflicts,
     sensor_spec,
 )
@@ -25,8 +24,10 @@ from decmesh.scenario.reading import SCENARIOS, explain_error, read_toml
 from decmesh.scenario.segment_tables import SegmentSpecTable, segment_of
 from decmesh.scenario.tables import Name, ServoTable, StrictTable, servo_gains
 from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
+from decmesh.scenario.units import spec_of
 from decmesh.scenario.validation_errors import error_lines
 from protocol.process.exit_codes import ExitCode
+from protocol.robot.hardware import MotorSpec
 from protocol.robot.modules import Module, ModuleError, decode_module, encode_module
 from protocol.robot.scenario import ScenarioError
 
@@ -108,7 +109,7 @@ def _resolved(tree: dict[str, Any], tick_ms: float) -> str:
         link=segment_of(table.link, "portable"),  # Every host must resolve the same line.
         servo=servo_gains(table.servo, CURRENT_FORMAT),
         sensors=sensor_spec(table.sensors),
-        actuator=motor_spec(table.actuator),
+        actuator=spec_of(table.actuator, MotorSpec),
     )
     try:
         line = encode_module(module)
