@@ -14,11 +14,9 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 
-from deploy.codegen.channels import channels
 from deploy.codegen.commands import commands, options
-from deploy.codegen.exit_codes import exit_codes, run_ends
+from deploy.codegen.run_tables import channels, exit_codes, run_ends, scenarios
 from deploy.codegen.scenario_keys import command_placeholders, scenario_keys
-from deploy.codegen.scenarios import scenarios
 from deploy.codegen.study_measures import study_measures
 from deploy.codegen.summary_keys import summary_keys, verdict_kinds
 from deploy.codegen.wire import board_file, message_tables

@@ -7,7 +7,7 @@ from typing import Any, get_args, get_origin
 from pydantic import BaseModel
 
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
-from decmesh.scenario.link_fault_tables import LINK_PATTERN
+from decmesh.scenario.event_tables import LINK_PATTERN
 from decmesh.scenario.programs import PLACEHOLDERS
 from decmesh.scenario.tables import NAME_PATTERN, ScenarioTable
 from deploy.codegen.markdown import attribute_docs, table

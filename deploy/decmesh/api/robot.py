@@ -1,13 +1,13 @@
 """`decmesh.Robot`: an in-process simulation that the caller steps tick by tick."""
 
 import time
+from collections.abc import Mapping
 from os import PathLike, fspath
 from typing import Any
 
 import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
-from decmesh.api.object_parts import ObjectParts
 from decmesh.api.result import Result
 from decmesh.api.scenario import Changes, EditableScenario, resolve
 from decmesh.launch.emulation import check_emulation
@@ -18,6 +18,9 @@ from decmesh.scenario.load import event_context_of
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
 from module_agent.assembly import SANDBOXED, build_board
+from module_agent.custom.sandbox import SandboxedController, SandboxedRule
+from module_agent.firmware.config import BoardConfig, Source
+from module_agent.firmware.controller import Controller, ElectionRule
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.watch import PlantWatch
@@ -28,6 +31,22 @@ from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import Report, decode_report
 
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+
+
+class ObjectParts:
+    """Builds custom servos and rules from `classes`, or from their files if they are not there."""
+
+    def __init__(self, classes: Mapping[str, type]) -> None:
+        self._classes = classes
+
+    def servo(self, source: Source, config: BoardConfig, _incarnation: int) -> Controller:
+        """Build a board's custom servo."""
+        return SandboxedController(self._classes.get(source.reference, source), config)
+
+    def rule(self, source: Source, config: BoardConfig, _incarnation: int) -> ElectionRule:
+        """Build a board's custom election rule."""
+        cls = self._classes.get(source.reference, source)
+        return SandboxedRule(cls, config, config.rule_params)
 
 
 class Robot:

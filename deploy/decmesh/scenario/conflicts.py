@@ -19,10 +19,10 @@ from decmesh.scenario.board_tables import hardware_conflicts, realtime_clock_con
 from decmesh.scenario.event_tables import (
     AnyEvent,
     EventContext,
+    InitialLinkFaultTable,
     commands,
     initial_link_faults,
 )
-from decmesh.scenario.link_fault_tables import InitialLinkFaultTable
 from decmesh.scenario.mcu_table import mcu_conflicts
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.parents import parent_conflicts, parent_entries, structure_from

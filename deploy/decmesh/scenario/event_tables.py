@@ -18,7 +18,6 @@ from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from decmesh.scenario.link_fault_tables import InitialLinkFaultTable, LinkFaultTable, LinkName
 from decmesh.scenario.segment_tables import SegmentSpecTable, segment_of
 from decmesh.scenario.sensor_faults import FaultAmounts, fault_amount
 from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, resolve_stimulus
@@ -34,6 +33,49 @@ from protocol.robot.sensors import ALL, Faultable, FaultKind
 from protocol.robot.structure import Adjacency, all_pairs
 
 Seconds = Annotated[float, Field(ge=0, le=100_000)]
+
+
+Probability = Annotated[float, Field(ge=0, le=1)]
+Milliseconds = Annotated[float, Field(ge=0, le=100_000)]
+LINK_PATTERN = r"^(all|[a-z][a-z0-9_]*(-[a-z0-9_]+)+)$"
+LinkName = Annotated[str, Field(pattern=LINK_PATTERN)]
+
+
+class LinkFaultTable(BaseModel):
+    """Fault parameters of a link. Omitted keys keep their current values."""
+
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+
+    loss: Probability | None = None
+    """Probability that a frame is lost."""
+    burst_start: Probability | None = None
+    """Probability per frame that a burst begins."""
+    burst_end: Probability | None = None
+    """Probability per frame that a burst ends."""
+    burst_loss: Probability | None = None
+    """Probability that a frame is lost in a burst."""
+    delay_ms: Milliseconds | None = None
+    """Fixed delay of every frame."""
+    jitter_ms: Milliseconds | None = None
+    """Maximum additional delay per frame (uniform)."""
+    duplicate: Probability | None = None
+    """Probability that a frame is duplicated."""
+    reorder: Probability | None = None
+    """Probability that a frame is delayed by one more tick and arrives after its successor."""
+    corrupt: Probability | None = None
+    """Probability that a frame is corrupted."""
+
+
+class InitialLinkFaultTable(LinkFaultTable):
+    """Link faults that apply from the start of the run.
+
+    By default a link has no faults: burst_end and burst_loss are 1, all other values 0.
+    """
+
+    link: LinkName = "all"
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
 
 
 class EventTable(BaseModel):

@@ -33,7 +33,6 @@ from decmesh.scenario.mcu_table import mcu_spec, resolve_elf_paths
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.parents import structure_from
 from decmesh.scenario.programs import resolve_here
-from decmesh.scenario.radio_range import check_radio_range
 from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario
 from decmesh.scenario.realtime_tables import resolve_realtime
 from decmesh.scenario.settings import apply_setting
@@ -76,9 +75,18 @@ from protocol.robot.scenario import (
     check,
 )
 from protocol.robot.sole import plausible_sole
+from protocol.wire.frames import FRAME_BYTES_MAX
 
 ERRORS_MAX = 100
 """Limit on the errors that are listed. A file that is not a scenario can have many more."""
+
+
+_HEAD_BYTES, _NEIGHBOUR_BYTES = 102, 8
+"""Sizes of an observation without a command, and of a roster entry with a five-byte tick."""
+RADIO_NEIGHBOURS_MAX = (FRAME_BYTES_MAX - _HEAD_BYTES) // _NEIGHBOUR_BYTES
+"""An observation lists all wireless neighbours, and must fit into a frame."""
+_SHORT_TICKS_MAX = 2**16
+"""Above this tick, the observation's own tick also takes five bytes and displaces one entry."""
 
 
 def load(
@@ -172,7 +180,7 @@ def _validate_and_resolve(
         raise ScenarioError(line) from error
     try:
         check(scenario)
-        check_radio_range(scenario)
+        _check_radio_range(scenario)
         check_engine(scenario.run)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
@@ -182,6 +190,17 @@ def _validate_and_resolve(
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
     return scenario
+
+
+def _check_radio_range(scenario: Scenario) -> None:
+    """Raise `ScenarioError` if a board has more neighbours than its observation can list."""
+    limit = RADIO_NEIGHBOURS_MAX - (scenario.run.ticks > _SHORT_TICKS_MAX)
+    for joint, others in zip(scenario.joints, scenario.adjacency, strict=True):
+        if len(others) > limit:
+            raise ScenarioError(
+                f"election.range: {joint} has {len(others)} boards in range, above the limit of"
+                f" {limit}; reduce the range"
+            )
 
 
 def _check_size(path: Path, tree: dict[str, Any], folders: Sequence[Path]) -> None:

@@ -26,9 +26,9 @@ from decmesh.scenario.bus_table import BusTable
 from decmesh.scenario.controllers import ControllerReferences, ProtocolOrReference, Reference
 from decmesh.scenario.event_tables import (
     AnyEvent,
+    InitialLinkFaultTable,
 )
 from decmesh.scenario.formats import FIRST_FORMAT, supported_format
-from decmesh.scenario.link_fault_tables import InitialLinkFaultTable
 from decmesh.scenario.mcu_table import McuTable
 from decmesh.scenario.params import ParamsTable
 from decmesh.scenario.programs import validate_command

@@ -7,7 +7,7 @@ from typing import Any, get_args
 from pydantic import BaseModel, ValidationError
 
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
-from decmesh.scenario.link_fault_tables import LINK_PATTERN
+from decmesh.scenario.event_tables import LINK_PATTERN
 from decmesh.scenario.settings import hint
 from decmesh.scenario.tables import NAME_PATTERN
 
