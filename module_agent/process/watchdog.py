@@ -12,7 +12,6 @@ import threading
 import traceback
 from collections.abc import Callable
 from pathlib import PurePath
-from types import TracebackType
 from typing import Self
 
 TIMEOUT_S = 1.0
@@ -54,12 +53,7 @@ class Watchdog:
         self._thread.start()
         return self
 
-    def __exit__(
-        self,
-        _kind: type[BaseException] | None,
-        _error: BaseException | None,
-        _trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self._stopped.set()
         self._thread.join()
 

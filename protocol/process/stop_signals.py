@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from types import FrameType, TracebackType
+from types import FrameType
 
 from protocol.process.exit_codes import ExitCode
 
@@ -56,12 +56,7 @@ class SignalDeferral:
     def __enter__(self) -> None:
         self._entered = True
 
-    def __exit__(
-        self,
-        _kind: type[BaseException] | None,
-        error: BaseException | None,
-        _trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, _kind: object, error: object, _trace: object) -> None:
         stopped, self._entered, self._stopped = self._stopped, False, False
         if stopped and error is None:
             raise StoppedError

@@ -21,7 +21,6 @@ import subprocess
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from types import TracebackType
 from typing import NamedTuple, Self
 
 from decmesh.atomic_file import atomic_file
@@ -115,13 +114,8 @@ class Processes:
             self._start(joint, command)
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
-        self.children.__exit__(kind, error, trace)
+    def __exit__(self, *_: object) -> None:
+        self.children.__exit__()
 
     def wait(self) -> int:
         """Wait until the run is over; return the exit code of the plant or the in-process run.
