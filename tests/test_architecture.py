@@ -241,7 +241,7 @@ def test_the_parts_of_decmesh_import_only_from_lower_layers() -> None:
     assert upward == set()
 
 
-@pytest.mark.parametrize("graph", [_part_graph])
+@pytest.mark.parametrize("graph", [_module_graph, _part_graph])
 def test_imports_form_no_cycle(graph) -> None:
     order = TopologicalSorter(graph())
     order.prepare()  # Raises CycleError, which lists the cycle.

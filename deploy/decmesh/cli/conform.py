@@ -1,6 +1,7 @@
 """`decmesh conform`: test a board program against the wire specification."""
 
 import shlex
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -15,6 +16,7 @@ from decmesh.progress import progress
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
+    from decmesh.conformance.clauses import Clause
     from decmesh.conformance.comparison import ScriptRun
     from decmesh.conformance.script import Script
     from decmesh.conformance.script_builders import ScriptedRobot
@@ -67,8 +69,6 @@ def conform(
     from decmesh.conformance.clauses import Role
     from decmesh.conformance.firmware import PORTABLE, is_firmware
     from decmesh.conformance.suite import required_clauses, run_clauses
-    from decmesh.launch.programs import NoProgramError
-    from decmesh.launch.rigs import NoPortsError
 
     robot = _scripted_robot(
         scenario, [*(settings or []), *[PORTABLE] * is_firmware(command)], joint
@@ -81,12 +81,7 @@ def conform(
     clauses = required_clauses(Role(role))
     runs = run_clauses(robot, ticks) if role == Role.WHOLE and ticks else []
     suite = _build_suite(robot, command, tolerance, timed=within is not None)
-    try:
-        with progress("conform", len(clauses) + len(runs), "left") as advance:
-            for _verdict in suite.run(clauses, runs):
-                advance(1)
-    except (NoProgramError, NoPortsError) as error:
-        raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
+    _run_suite(suite, clauses, runs)
     suite.check_timing(within_s)
 
     _print_report(suite, joint, junit, as_json=as_json)
@@ -107,6 +102,21 @@ def _build_suite(
         message = "an emulated chip has no response time; measure its load with [board.mcu]"
         raise typer.BadParameter(message, param_hint="--within")
     return FirmwareSuite(robot, Path(command), tolerance=tolerance)
+
+
+def _run_suite(
+    suite: "ConformanceSuite", clauses: Sequence["Clause"], runs: Sequence["Clause"]
+) -> None:
+    """Run the clauses and scenarios with a progress bar. Raises `FailedError`."""
+    from decmesh.launch.programs import NoProgramError
+    from decmesh.launch.rigs import NoPortsError
+
+    try:
+        with progress("conform", len(clauses) + len(runs), "left") as advance:
+            for _verdict in suite.run(clauses, runs):
+                advance(1)
+    except (NoProgramError, NoPortsError) as error:
+        raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
 
 
 def _print_report(

@@ -31,6 +31,14 @@ ScenariosArgument = Annotated[
         help="Scenario names or TOML files with a moving support. Default: tilt.",
     ),
 ]
+SinesOption = Annotated[
+    str | None,
+    typer.Option(metavar="HZ,HZ,…", help="Replace the stimulus with sines of these frequencies."),
+]
+HumansOption = Annotated[
+    Path | None,
+    typer.Option(help="CSV or MATLAB file of human responses to score against."),
+]
 RaisedCosineOption = Annotated[
     float | None,
     typer.Option(
@@ -52,20 +60,12 @@ def posture(
         int,
         typer.Option(min=2, max=1000, help="Stimulus periods; the first is discarded."),
     ] = 3,
-    sines: Annotated[
-        str | None,
-        typer.Option(
-            metavar="HZ,HZ,…", help="Replace the stimulus with sines of these frequencies."
-        ),
-    ] = None,
+    sines: SinesOption = None,
     raised_cosine: RaisedCosineOption = None,
     seeds: Annotated[
         int, typer.Option(min=1, help="Runs per body, with seeds counting up from run.seed.")
     ] = 1,
-    humans: Annotated[
-        Path | None,
-        typer.Option(help="CSV or MATLAB file of human responses to score against."),
-    ] = None,
+    humans: HumansOption = None,
     settings: SetOption = None,
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,

@@ -34,6 +34,12 @@ from protocol.process.exit_codes import ExitCode
 
 SWEEP_COMMAND = "SCENARIO"
 """The name under which the help lists the parameter sweep. Users need not type it."""
+PeriodsOption = Annotated[
+    str, typer.Option("--te", metavar="S,S,…", help="Election periods T_e in seconds.")
+]
+LossesOption = Annotated[
+    str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9 or 90%.")
+]
 
 
 class StudyCommands(TyperGroup):
@@ -162,12 +168,8 @@ def posture(
     scenario: Annotated[
         str, typer.Argument(help="Scenario name or TOML file with a PRTS support motion.")
     ] = "translation",
-    periods: Annotated[
-        str, typer.Option("--te", metavar="S,S,…", help="Election periods T_e in seconds.")
-    ] = "0.02,0.05,0.1,0.2,0.5,1",
-    loss: Annotated[
-        str, typer.Option(metavar="P,P,…", help="Frame loss probabilities, 0 to 0.9 or 90%.")
-    ] = "0,0.1,0.3",
+    periods: PeriodsOption = "0.02,0.05,0.1,0.2,0.5,1",
+    loss: LossesOption = "0,0.1,0.3",
     seeds: Annotated[int, typer.Option(min=1, help="Runs per T_e and non-zero loss.")] = 3,
     cycles: Annotated[
         int, typer.Option(min=2, help="Stimulus periods; the first is discarded.")
