@@ -1,7 +1,6 @@
 """`decmesh conform`: test a board program against the wire specification."""
 
 import shlex
-from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -104,9 +103,7 @@ def _build_suite(
     return FirmwareSuite(robot, Path(command), tolerance=tolerance)
 
 
-def _run_suite(
-    suite: "ConformanceSuite", clauses: Sequence["Clause"], runs: Sequence["Clause"]
-) -> None:
+def _run_suite(suite: "ConformanceSuite", clauses: list["Clause"], runs: list["Clause"]) -> None:
     """Run the clauses and scenarios with a progress bar. Raises `FailedError`."""
     from decmesh.launch.programs import NoProgramError
     from decmesh.launch.rigs import NoPortsError

@@ -33,8 +33,6 @@ from protocol.robot.sensors import ALL, Faultable, FaultKind
 from protocol.robot.structure import Adjacency, all_pairs
 
 Seconds = Annotated[float, Field(ge=0, le=100_000)]
-
-
 Probability = Annotated[float, Field(ge=0, le=1)]
 Milliseconds = Annotated[float, Field(ge=0, le=100_000)]
 LINK_PATTERN = r"^(all|[a-z][a-z0-9_]*(-[a-z0-9_]+)+)$"

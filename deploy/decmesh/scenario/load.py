@@ -80,7 +80,6 @@ from protocol.wire.frames import FRAME_BYTES_MAX
 ERRORS_MAX = 100
 """Limit on the errors that are listed. A file that is not a scenario can have many more."""
 
-
 _HEAD_BYTES, _NEIGHBOUR_BYTES = 102, 8
 """Sizes of an observation without a command, and of a roster entry with a five-byte tick."""
 RADIO_NEIGHBOURS_MAX = (FRAME_BYTES_MAX - _HEAD_BYTES) // _NEIGHBOUR_BYTES
