@@ -76,7 +76,7 @@ class Control:
 
     def plain_status(self) -> str:
         """Return the status as plain JSON, for clients that do not use the request format."""
-        return json.dumps(status(self.driver, self.watch))
+        return json.dumps(msgspec.to_builtins(status(self.driver, self.watch)))
 
     def answer(self, payload: bytes, *, may_command: bool = True) -> bytes:
         """Return the reply to a request (`wire.control_requests`) as a compressed JSON object."""
@@ -88,7 +88,7 @@ class Control:
         except ProtocolError as error:
             return _encode_reply({"refused": str(error)})
         if request == STATUS:
-            return _encode_reply(status(self.driver, self.watch))
+            return compress(self.plain_status().encode())
         if request == EVENTS:
             return _encode_reply(newest_events(self.driver.plant))
         if not may_command:

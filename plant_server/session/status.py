@@ -2,6 +2,8 @@
 
 from typing import Any
 
+from msgspec import UNSET
+
 from plant_server.body.support import LEVEL
 from plant_server.bus.robot_bus import RobotBus
 from plant_server.session.lockstep import Lockstep
@@ -13,66 +15,81 @@ from plant_server.session.watch import PlantWatch
 from protocol.robot.events import PERFECT, values_of
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH
+from protocol.wire.status import (
+    BoardFaultStatus,
+    BoardStatus,
+    BusFrameStatus,
+    BusLinkStatus,
+    BusStatus,
+    DeadlineStatus,
+    ElectionStatus,
+    FloodStatus,
+    FootStatus,
+    LinkStatus,
+    RobotStatus,
+    RoundStatus,
+    SensorFaultStatus,
+    SupportStatus,
+)
 
 ABSENT = "absent"
 ONE_WAY_AFTER_TICKS = 100
 """A link counts as one-way if its frames go unacknowledged for longer; no link delay is as long."""
 
 
-def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> dict[str, Any]:
-    """Return the robot's status as a JSON-compatible dictionary."""
+def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
+    """Return the robot's current status."""
     plant, joints, plugs = driver.plant, watch.joints, watch.plugs
+    body, support = plant.body, plant.body.support
     waiting_for = driver.waiting_for if isinstance(driver, Lockstep) else []
-    reply: dict[str, Any] = {
-        "tick": plant.tick,
-        "tick_s": plant.config.run.tick_s,
-        "ticks": plant.config.run.ticks,
-        "held": watch.pace is not None and watch.pace.holds(plant.tick),
-        "pace": watch.pace and watch.pace.pace,
-        "segments": list(plant.config.segment_names),
-        "segments_m": segments_m(plant.body),
-        "parents": list(plant.config.structure.parents),
-        "trunk": plant.config.structure.trunk,
-        "angles_rad": plant.body.angles_rad,
-        "rates_rad_s": plant.body.rates_rad_s,
-        "torques_nm": plant.body.torques_nm,
-        "orientations_rad": plant.body.orientations_rad(),
-        "com_m": com_m(plant.body),
-        "lengths_m": [segment.length_m for segment in plant.body.chain.segments],
-        "coms_m": [segment.com_m for segment in plant.config.segment_specs],
-        "waits_for": [joints[board] for board in waiting_for or plugs.waited_for],
-        "late": [joints[board] for board in watch.late],
-        "missing": [joints[board] for board in _missing(plant, watch)],
-        "unlinked": [joints[board] for board in watch.unlinked],
-        "begun": watch.begun,
-        "to_do": list(plugs.instructions()),
-        "sides": [[joints[board] for board in side] for side in plant.roster.sides()],
-        "boards": [_board(plant, watch, board) for board in range(len(joints))],
-        "sensor_faults": [
-            {"joint": joint, "sensor": sensor, "fault": fault}
+    queued = QueuedState(plant, plugs, plant.tick + 1) if plant.sockets.boards else None
+    return RobotStatus(
+        tick=plant.tick,
+        tick_s=plant.config.run.tick_s,
+        ticks=plant.config.run.ticks,
+        paused=watch.pace is not None and watch.pace.holds(plant.tick),
+        pace=None if watch.pace is None else watch.pace.pace,
+        segments=list(plant.config.segment_names),
+        segments_m=segments_m(body),
+        parents=list(plant.config.structure.parents),
+        trunk=plant.config.structure.trunk,
+        angles_rad=list(body.angles_rad),
+        rates_rad_s=list(body.rates_rad_s),
+        torques_nm=list(body.torques_nm),
+        orientations_rad=list(body.orientations_rad()),
+        com_m=com_m(body),
+        lengths_m=[segment.length_m for segment in body.chain.segments],
+        coms_m=[segment.com_m for segment in plant.config.segment_specs],
+        waits_for=[joints[board] for board in waiting_for or plugs.waited_for],
+        late=[joints[board] for board in watch.late],
+        missing=[joints[board] for board in _missing(plant, watch)],
+        unlinked=[joints[board] for board in watch.unlinked],
+        begun=watch.begun,
+        instructions=list(plugs.instructions()),
+        sides=[[joints[board] for board in side] for side in plant.roster.sides()],
+        boards=[_board(plant, watch, board) for board in range(len(joints))],
+        sensor_faults=[
+            SensorFaultStatus(joint, sensor, fault)
             for board, joint in enumerate(joints)
             for sensor, fault in plant.sensors.faults(board, plant.tick).items()
         ],
-        "links": [
-            {
-                "from": joints[sender],
-                "to": joints[receiver],
-                "faults": {
-                    name: value
-                    for name, value in parameters._asdict().items()
-                    if value != getattr(PERFECT, name)
-                },
-                "one_way": _is_one_way(plant, sender, receiver),
-                "heard": _consumed_frames(plant, sender, receiver),
-            }
-            for (sender, receiver), parameters in plant.roster.links.items()
-        ],
-        "storms": [flood._asdict() for flood in watch.floods.active],
-        "events": plant.events_recorded,
-    }
-    if plant.sockets.boards:
-        reply["queued_coms_m"] = QueuedState(plant, plugs, plant.tick + 1).coms_m()
-    return reply | _optional(driver, joints)
+        links=_links(plant, joints),
+        floods=[FloodStatus(*flood) for flood in watch.floods.active],
+        events=plant.events_recorded,
+        queued_coms_m=None if queued is None else queued.coms_m(),
+        support=None
+        if support is LEVEL
+        else SupportStatus(support.tilt_rad, support.translation_m),
+        foot=_foot(plant),
+        bus=None if plant.bus is None else _bus(plant.bus, joints),
+        realtime=_deadlines(driver, joints) if isinstance(driver, RealtimeDriver) else None,
+    )
+
+
+def newest_events(plant: Plant) -> dict[str, Any]:
+    """Return the latest recorded events and the total number of events."""
+    newest = [[tick, values_of(event)] for tick, event in plant.newest_events]
+    return {"recorded": plant.events_recorded, "newest": newest}
 
 
 def _missing(plant: Plant, watch: PlantWatch) -> list[int]:
@@ -84,74 +101,68 @@ def _missing(plant: Plant, watch: PlantWatch) -> list[int]:
     return [board for board in range(plant.size) if board not in ignored]
 
 
-def _optional(driver: Lockstep | RealtimeDriver, joints: list[str]) -> dict[str, Any]:
-    """Return the entries that only some robots have."""
-    plant = driver.plant
-    entries: dict[str, Any] = {}
-    support = plant.body.support
-    if support is not LEVEL:
-        entries["support"] = {
-            "tilt_rad": support.tilt_rad,
-            "translation_m": support.translation_m,
-        }
+def _links(plant: Plant, joints: list[str]) -> list[LinkStatus]:
+    return [
+        LinkStatus(
+            sender=joints[sender],
+            receiver=joints[receiver],
+            faults={
+                name: value
+                for name, value in parameters._asdict().items()
+                if value != getattr(PERFECT, name)
+            },
+            one_way=_is_one_way(plant, sender, receiver),
+            consumed=_consumed_frames(plant, sender, receiver),
+        )
+        for (sender, receiver), parameters in plant.roster.links.items()
+    ]
+
+
+def _foot(plant: Plant) -> FootStatus | None:
     foot, sole = plant.body.foot, plant.config.foot
-    if foot is not None and sole is not None:
-        entries["foot"] = {**foot._asdict(), "ahead_m": sole.ahead_m, "behind_m": sole.behind_m}
-    if plant.bus is not None:
-        entries["bus"] = _bus(plant.bus, joints)
-    if isinstance(driver, RealtimeDriver):
-        entries["realtime"] = _realtime(driver, joints)
-    return entries
+    if foot is None or sole is None:
+        return None
+    return FootStatus(**foot._asdict(), ahead_m=sole.ahead_m, behind_m=sole.behind_m)
 
 
-def newest_events(plant: Plant) -> dict[str, Any]:
-    """Return the latest recorded events and the total number of events."""
-    newest = [[tick, values_of(event)] for tick, event in plant.newest_events]
-    return {"recorded": plant.events_recorded, "newest": newest}
-
-
-def _bus(bus: RobotBus, joints: list[str]) -> dict[str, Any]:
-    """Return running totals, whose differences give the load and losses of any interval."""
+def _bus(bus: RobotBus, joints: list[str]) -> BusStatus:
     settled = bus.last.settled if bus.last else {}
-    return {
-        "title": bus.layout.settings.title,
-        "load": bus.last.load if bus.last else 0.0,
-        "busy_s": bus.busy_ns / 1e9,
-        "elapsed_s": bus.ticks * bus.layout.tick_s,
-        "links": [
-            {
-                "from": joints[sender],
-                "to": joints[receiver],
-                **{key: getattr(tally, key) for key in ("sent", "delivered", "late", "dropped")},
-            }
+    return BusStatus(
+        title=bus.layout.settings.title,
+        load=bus.last.load if bus.last else 0.0,
+        busy_s=bus.busy_ns / 1e9,
+        elapsed_s=bus.ticks * bus.layout.tick_s,
+        links=[
+            BusLinkStatus(
+                sender=joints[sender],
+                receiver=joints[receiver],
+                sent=tally.sent,
+                delivered=tally.delivered,
+                late=tally.late,
+                dropped=tally.dropped,
+            )
             for (sender, receiver), tally in bus.tallies.items()
         ],
-        "frames": [
-            {
-                "from": joints[link[0]],
-                "to": joints[link[1]],
-                "tick": tick,
-                "status": delivery.name.lower(),
-            }
-            for (link, tick), delivery in settled.items()
+        frames=[
+            BusFrameStatus(joints[sender], joints[receiver], tick, delivery.name.lower())
+            for ((sender, receiver), tick), delivery in settled.items()
         ],
-    }
+    )
 
 
-def _realtime(driver: RealtimeDriver, joints: list[str]) -> list[dict[str, Any]]:
-    """Return each board's deadline statistics and the age of its torque."""
+def _deadlines(driver: RealtimeDriver, joints: list[str]) -> list[DeadlineStatus]:
     plant = driver.plant
     return [
-        {
-            "joint": joint,
-            "rate_hz": 1.0 / (period * plant.config.run.tick_s),
-            "periods": tally.periods,
-            "missed": tally.missed,
-            "late_ms_max": tally.late_us_max / 1e3,
-            "torque_age_ticks": None if latest is None else plant.tick - sent_tick,
-            "stale_ticks": stale,
-            "stale": latest is not None and expired,
-        }
+        DeadlineStatus(
+            joint=joint,
+            rate_hz=1.0 / (period * plant.config.run.tick_s),
+            periods=tally.periods,
+            missed=tally.missed,
+            late_ms_max=tally.late_us_max / 1e3,
+            torque_age_ticks=None if latest is None else plant.tick - sent_tick,
+            stale_ticks=stale,
+            stale=latest is not None and expired,
+        )
         for joint, period, tally, latest, sent_tick, stale, expired in zip(
             joints,
             driver.cadence.ticks_per_period,
@@ -165,43 +176,39 @@ def _realtime(driver: RealtimeDriver, joints: list[str]) -> list[dict[str, Any]]
     ]
 
 
-def _board(plant: Plant, watch: PlantWatch, board: int) -> dict[str, Any]:
+def _board(plant: Plant, watch: PlantWatch, board: int) -> BoardStatus:
     latest, failure = plant.latest[board], plant.telemetry.failures[board]
-    entry: dict[str, Any] = {
-        "joint": watch.joints[board],
-        "incarnation": plant.roster.incarnations[board],
-        "state": _state(plant, watch, board),
-        "enabled": latest is not None and bool(latest.enabled),
-        "fault": None
+    is_socket, module = board in plant.sockets.boards, plant.sockets.modules.get(board)
+    module_name = None if module is None else module.name
+    return BoardStatus(
+        joint=watch.joints[board],
+        incarnation=plant.roster.incarnations[board],
+        state=_state(plant, watch, board),
+        enabled=latest is not None and bool(latest.enabled),
+        fault=None
         if failure is None
-        else {"code": failure.code, "name": failure.code.title, "text": failure.text},
-        "stuck": watch.stuck[board],
-        "plugging": watch.plugs.starting(board) or plant.command_queue.expects_plug(board),
-        "plug_failure": watch.plugs.failure(board, "plug"),
-        "unplug_failure": watch.plugs.failure(board, "unplug"),
-        "counters": plant.telemetry.counters(board)._asdict(),
-        "reference_rad": plant.roster.references_rad[board],
-        "election": _election(plant, watch.joints, board),
-    }
-    if board in plant.sockets.boards:
-        module = plant.sockets.modules.get(board)
-        entry |= {"socket": True, "module": module and module.name}
-    if latest is not None:
-        entry |= {
-            "answered_tick": latest.tick,
-            "torque_nm": latest.torque_nm,
-            "controlled_rad": latest.controlled_rad,
-        }
-    return entry
+        else BoardFaultStatus(failure.code, failure.code.title, failure.text),
+        stuck=watch.stuck[board],
+        plugging=watch.plugs.starting(board) or plant.command_queue.expects_plug(board),
+        plug_failure=watch.plugs.failure(board, "plug"),
+        unplug_failure=watch.plugs.failure(board, "unplug"),
+        counters=plant.telemetry.counters(board)._asdict(),
+        reference_rad=plant.roster.references_rad[board],
+        election=_election(plant, watch.joints, board),
+        socket=is_socket,
+        module=module_name if is_socket else UNSET,
+        answered_tick=None if latest is None else latest.tick,
+        torque_nm=None if latest is None else latest.torque_nm,
+        controlled_rad=None if latest is None else latest.controlled_rad,
+    )
 
 
-def _election(plant: Plant, joints: list[str], board: int) -> dict[str, Any] | None:
-    """Return a board's current epoch and its best candidate after each round."""
-    rounds = plant.telemetry.rounds(board)
-    if not rounds or rounds[-1].epoch == NO_EPOCH:
+def _election(plant: Plant, joints: list[str], board: int) -> ElectionStatus | None:
+    frames = plant.telemetry.rounds(board)
+    if not frames or frames[-1].epoch == NO_EPOCH:
         return None
-    candidates = [[frame.round, frame.urgency, joints[frame.candidate]] for frame in rounds]
-    return {"epoch": rounds[-1].epoch, "rounds": candidates}
+    rounds = [RoundStatus(frame.round, frame.urgency, joints[frame.candidate]) for frame in frames]
+    return ElectionStatus(frames[-1].epoch, rounds)
 
 
 def _consumed_frames(plant: Plant, sender: int, receiver: int) -> int:

@@ -98,7 +98,7 @@ def time_replug() -> Figures:
             client.status()
             began = time.perf_counter()
             started.start_board(JOINT, "another")
-            while client.status()["boards"][1]["state"] in {"absent", "joining"}:
+            while client.status().boards[1].state in {"absent", "joining"}:
                 if time.perf_counter() - began > TIMEOUT_S:
                     raise ChildFailedError(started.children.last_line("another"))
         return {"seconds": time.perf_counter() - began, "notice_s": notice_s}

@@ -7,11 +7,11 @@ import pytest
 import typer
 
 from decmesh.cli.control import faults
-from decmesh.launch import control_client
 from protocol.robot.sensors import Readings
 from protocol.wire.frames import Observation
 from tests.commands import decmesh
 from tests.compatibility.surface import python
+from tests.decmesh.statuses import robot_status
 
 PROGRAMS = Path(__file__).parent / "programs"
 
@@ -54,10 +54,8 @@ def test_a_deployed_board_can_import_the_controller_interface(tmp_path):
     ],
 )
 def test_old_sensor_flags_set_the_amount(monkeypatch, fault, alias, amount):
-    status, sent = {"tick_s": 0.001, "boards": [{"joint": "knee"}]}, []
-    monkeypatch.setattr(
-        faults, "send_command", lambda make, *_, **__: sent.append(make(status, control_client))
-    )
+    status, sent = robot_status(), []
+    monkeypatch.setattr(faults, "send_command", lambda make, *_, **__: sent.append(make(status)))
     faults.sensor("knee", fault, **alias)
     assert [command.amount for command in sent] == [amount]
     with pytest.raises(typer.BadParameter, match="does not apply"):

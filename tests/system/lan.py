@@ -19,13 +19,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
 
 from decmesh.launch.certificates import key_files
 from decmesh.launch.control_client import ControlClient, LiveError
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
+from protocol.wire.status import RobotStatus
 from protocol.wire.wiring import LEASE_LOCKSTEP_MS, rig_of
 from tests.commands import decmesh
 from tests.system.rig import Process, Rig, eventually, output_of
@@ -153,7 +153,7 @@ class Lan(Rig):
         command = ["ip", "netns", "exec", host, "nft", "-f", "-"]
         subprocess.run(command, input=rules, text=True, check=True)
 
-    def status(self) -> dict[str, Any] | None:
+    def status(self) -> RobotStatus | None:
         assert self.plant_process.poll() is None, "the plant has exited"
         with suppress(LiveError):
             return self.client.status()
@@ -161,7 +161,7 @@ class Lan(Rig):
 
     def incarnation(self, joint: str) -> int:
         status = self.status()
-        return 0 if status is None else status["boards"][JOINTS.index(joint)]["incarnation"]
+        return 0 if status is None else status.boards[JOINTS.index(joint)].incarnation
 
     def wait_until_healthy(self, timeout_s: float = 60.0) -> None:
         """Wait until the same boards have received five frames on every link."""
@@ -174,8 +174,8 @@ class Lan(Rig):
             if status is None or not _is_healthy(status):
                 since.clear()
                 return False
-            boards = tuple(board["incarnation"] for board in status["boards"])
-            received = [link["heard"] for link in status["links"]]
+            boards = tuple(board.incarnation for board in status.boards)
+            received = [link.consumed for link in status.links]
             before = since.setdefault(boards, received)
             return all(
                 count - earlier >= 5 for count, earlier in zip(received, before, strict=True)
@@ -209,12 +209,12 @@ class Lan(Rig):
             self.client.session.close()  # type: ignore[no-untyped-call]
 
 
-def _is_healthy(status: dict[str, Any]) -> bool:
-    ages = [board["torque_age_ticks"] for board in status.get("realtime", ())]
+def _is_healthy(status: RobotStatus) -> bool:
+    ages = [board.torque_age_ticks for board in status.realtime or ()]
     return (
-        all(board["incarnation"] for board in status["boards"])
+        all(board.incarnation for board in status.boards)
         and all(age is not None and age < 100 for age in ages)
-        and not status["late"]
+        and not status.late
     )
 
 

@@ -17,6 +17,7 @@ import psutil
 from decmesh.launch.control_client import ControlClient, LiveError, find_rig
 from plant_server.spool.spool import read_spool
 from protocol.robot.scenario import Scenario, canonical
+from protocol.wire.status import BoardStatus, RobotStatus
 from tests.commands import decmesh
 from tests.decmesh.recordings import run
 
@@ -161,7 +162,7 @@ class Launched:
         self._client: ControlClient | None = None
         try:
             eventually(self._is_reachable)
-            eventually(lambda: self.status()["tick"] > 0)
+            eventually(lambda: self.status().tick > 0)
         except BaseException:
             self.kill()
             raise
@@ -170,7 +171,7 @@ class Launched:
         """Run a `decmesh` command against this robot."""
         return decmesh(*argv, "--rig", str(self.folder.resolve()))
 
-    def status(self) -> dict[str, Any]:
+    def status(self) -> RobotStatus:
         """Return the robot's status, reusing one connection."""
         if self._client is None:
             self._client = ControlClient(find_rig(str(self.folder.resolve())))
@@ -182,10 +183,9 @@ class Launched:
             return self.status() is not None
         return False
 
-    def board(self, joint: str) -> dict[str, Any]:
+    def board(self, joint: str) -> BoardStatus:
         """Return a board's entry in the status."""
-        boards: list[dict[str, Any]] = self.status()["boards"]
-        return next(board for board in boards if board["joint"] == joint)
+        return next(board for board in self.status().boards if board.joint == joint)
 
     def pid(self, argument: str) -> int:
         """Return the PID of the child that has `argument` in its command line."""

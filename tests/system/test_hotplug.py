@@ -103,9 +103,9 @@ def events_tagged(run: Trajectory, tag: str) -> list[tuple[int, Any]]:
 def test_killed_board_is_named_and_the_run_continues(launch: Callable[..., Launched]) -> None:
     run = launch()
     os.kill(run.pid("knee"), signal.SIGKILL)
-    eventually(lambda: run.board("knee")["state"] == "absent")
-    tick = run.status()["tick"]
-    eventually(lambda: run.status()["tick"] > tick + 100)
+    eventually(lambda: run.board("knee").state == "absent")
+    tick = run.status().tick
+    eventually(lambda: run.status().tick > tick + 100)
     recorded, errors = stop_run(run)
     ((died, event),) = events_tagged(recorded, "gone") + events_tagged(recorded, "gone_midway")
     assert (event.board, event.why) == (1, "died")
@@ -117,12 +117,12 @@ def test_killed_board_is_named_and_the_run_continues(launch: Callable[..., Launc
 def test_boards_are_unplugged_and_plugged_in_by_command(launch: Callable[..., Launched]) -> None:
     run = launch()
     assert run.command("unplug", "hip").returncode == ExitCode.OK
-    eventually(lambda: run.board("hip")["state"] == "absent")
+    eventually(lambda: run.board("hip").state == "absent")
     again = run.command("unplug", "hip")
     assert again.returncode == ExitCode.REJECTED
     assert again.stderr == "hip is not plugged in\n"
     assert run.command("plug", "hip").returncode == ExitCode.OK
-    eventually(lambda: run.board("hip")["state"] == "running")
+    eventually(lambda: run.board("hip").state == "running")
     recorded, _ = stop_run(run)
     assert [event for _, event in events_tagged(recorded, "admitted")][-1] == Admission(2, 2)
 
@@ -132,11 +132,11 @@ def test_a_board_started_by_hand_takes_the_place_of_a_dead_one(
 ) -> None:
     run = launch()
     os.kill(run.pid("knee"), signal.SIGKILL)
-    eventually(lambda: run.board("knee")["state"] == "absent")
+    eventually(lambda: run.board("knee").state == "absent")
     scenario = str(run.folder / "scenario.json")
     command = [sys.executable, "-m", "module_agent", "knee", "--scenario", scenario]
     board = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
-    eventually(lambda: run.board("knee")["state"] == "running")
+    eventually(lambda: run.board("knee").state == "running")
     stop_run(run)
     _, errors = board.communicate(timeout=TIMEOUT_S)
     assert board.returncode == ExitCode.OK
@@ -146,13 +146,13 @@ def test_a_board_started_by_hand_takes_the_place_of_a_dead_one(
 def test_links_are_cut_and_healed_by_command(launch: Callable[..., Launched]) -> None:
     run = launch()
     assert run.command("cut", "ankle-knee").returncode == ExitCode.OK
-    eventually(lambda: run.board("ankle")["state"] == "reckoning")
+    eventually(lambda: run.board("ankle").state == "reckoning")
     assert run.command("heal").returncode == ExitCode.OK
-    eventually(lambda: run.board("ankle")["state"] == "running")
+    eventually(lambda: run.board("ankle").state == "running")
     assert run.command("cut", "--one-way", "knee-ankle").returncode == ExitCode.OK
 
     def one_way_links() -> list[tuple[str, str]]:
-        return [(link["from"], link["to"]) for link in run.status()["links"] if link["one_way"]]
+        return [(link.sender, link.receiver) for link in run.status().links if link.one_way]
 
     eventually(lambda: one_way_links() == [("knee", "ankle")])
     assert run.command("loss", "0.2", "knee-hip").returncode == ExitCode.OK
@@ -255,7 +255,7 @@ def test_constant_status_queries_do_not_postpone_an_eviction(make_rig: Callable[
         waits = []
 
         def evicted() -> bool:
-            waits.extend(client.status()["waits_for"])
+            waits.extend(client.status().waits_for)
             return "knee was silent for too long" in output_of(plant)
 
         eventually(evicted)
@@ -275,15 +275,15 @@ def test_failed_plug_is_reported_and_the_run_continues(tmp_path: Path) -> None:
         assert result.returncode == ExitCode.REJECTED
         start = "knee could not be plugged in: its process ended with code 2: "
         assert result.stderr.startswith(start)
-        tick = run.status()["tick"]
-        eventually(lambda: run.status()["tick"] > tick)
-        assert run.board("knee")["plug_failure"] is not None
+        tick = run.status().tick
+        eventually(lambda: run.status().tick > tick)
+        assert run.board("knee").plug_failure is not None
         file.write_bytes(content)
         os.kill(run.pid("hip"), signal.SIGSTOP)
-        eventually(lambda: run.status()["waits_for"] == ["hip"])
+        eventually(lambda: run.status().waits_for == ["hip"])
         os.kill(run.pid("hip"), signal.SIGCONT)
         assert run.command("plug", "knee").returncode == ExitCode.OK
-        assert run.board("knee")["plug_failure"] is None
+        assert run.board("knee").plug_failure is None
     finally:
         run.kill()
 
@@ -295,10 +295,10 @@ def test_frozen_board_can_be_unplugged_and_delayed_commands_name_it(
     run = Launched(tmp_path / "run", *SLOWLY)
     try:
         assert run.command("unplug", "hip").returncode == ExitCode.OK
-        eventually(lambda: run.board("hip")["state"] == "absent")
+        eventually(lambda: run.board("hip").state == "absent")
         os.kill(run.pid("knee"), signal.SIGSTOP)
-        eventually(lambda: run.status()["late"] == ["knee"])
-        tick = run.status()["tick"]
+        eventually(lambda: run.status().late == ["knee"])
+        tick = run.status().tick
         result = run.command("push", "5N")
         assert result.stdout.endswith(f"; tick {tick} waits for knee\n")
         result = run.command("plug", "knee")
@@ -308,9 +308,9 @@ def test_frozen_board_can_be_unplugged_and_delayed_commands_name_it(
         waits = f"hip will be plugged in when the run continues: tick {tick} waits for knee\n"
         assert (result.returncode, result.stderr) == (ExitCode.REJECTED, waits)
         assert run.command("unplug", "knee").returncode == ExitCode.OK
-        eventually(lambda: run.status()["tick"] > tick)
+        eventually(lambda: run.status().tick > tick)
         assert run.command("plug", "knee").returncode == ExitCode.OK
-        assert run.board("knee")["incarnation"] == run.board("hip")["incarnation"] == 2
+        assert run.board("knee").incarnation == run.board("hip").incarnation == 2
         recorded, errors = stop_run(run)
         assert (tick, MidwayDeparture(1, "unplugged")) in recorded.events
         assert recorded.lost.deaths == []
@@ -332,25 +332,25 @@ def test_manual_plug_and_unplug_give_instructions_and_time_out(
     with ControlClient(rig_of(rig.scenario)) as client:
 
         def wait_for_next_tick() -> None:
-            tick = client.status()["tick"]
-            eventually(lambda: client.status()["tick"] > tick)
+            tick = client.status().tick
+            eventually(lambda: client.status().tick > tick)
 
         assert client.command(Unplug(1))["to_do"] == "end the process of knee within 1 s"
-        eventually(lambda: client.status()["boards"][1]["unplug_failure"] is not None)
+        eventually(lambda: client.status().boards[1].unplug_failure is not None)
         unplug_failure = "knee could not be unplugged: its process has not ended within 1 s"
         assert f"{unplug_failure}; continuing with it" in output_of(plant)
         wait_for_next_tick()
         boards["knee"].kill()
-        eventually(lambda: client.status()["boards"][1]["state"] == "absent")
+        eventually(lambda: client.status().boards[1].state == "absent")
         reply = client.command(Plug(1))
         assert reply["to_do"] == start
-        eventually(lambda: client.status()["boards"][1]["plug_failure"] is not None)
+        eventually(lambda: client.status().boards[1].plug_failure is not None)
         assert f"tick {reply['tick']}: {start}" in output_of(plant)
         plug_failure = "knee could not be plugged in: it has not enrolled within 1 s"
         assert f"{plug_failure}; continuing without it" in output_of(plant)
         wait_for_next_tick()
         boards["again"] = rig.board("knee")
-        eventually(lambda: client.status()["boards"][1]["state"] == "running")
+        eventually(lambda: client.status().boards[1].state == "running")
     plant.send_signal(signal.SIGINT)
     assert plant.wait(TIMEOUT_S) == ExitCode.STOPPED
     assert decmesh("recover", str(rig.folder)).returncode == ExitCode.OK

@@ -17,14 +17,14 @@ def test_unplug_and_plug_in_a_paused_run_replace_the_board(tmp_path):
     run = Launched(tmp_path / "run", "--pace", "0.2")
     try:
         assert run.command("pause").returncode == ExitCode.OK
-        eventually(lambda: run.status()["held"])
+        eventually(lambda: run.status().paused)
         codes = [
             run.command(action, "knee").returncode
             for action in ("unplug", "unplug", "plug", "plug")
         ]
         assert codes == [ExitCode.OK, ExitCode.REJECTED] * 2
         assert run.command("resume").returncode == ExitCode.OK
-        eventually(lambda: run.board("knee")["incarnation"] == 2)
+        eventually(lambda: run.board("knee").incarnation == 2)
     finally:
         run.kill()
 
@@ -44,7 +44,7 @@ def test_in_realtime_a_plug_waits_for_the_previous_process_to_end(tmp_path):
     run = Launched(tmp_path / "run", *(word for setting in settings for word in ("--set", setting)))
     try:
         assert run.command("unplug", "knee", "--for", "1ms").returncode == ExitCode.OK
-        eventually(lambda: run.board("knee")["incarnation"] >= 2)
+        eventually(lambda: run.board("knee").incarnation >= 2)
     finally:
         run.kill()
 

@@ -160,30 +160,30 @@ def launched(tmp_path: Path) -> Iterator[Launched]:
 
 def driving(run: Launched, joint: str, incarnation: int) -> bool:
     board = run.board(joint)
-    return board["incarnation"] >= incarnation and board["state"] not in ("absent", "syncing")
+    return board.incarnation >= incarnation and board.state not in ("absent", "syncing")
 
 
 def test_commands_deaths_and_a_frozen_board(launched: Launched) -> None:
     """All of this happens during the run, which then replays bit for bit."""
     run = launched
-    eventually(lambda: all(board["periods"] for board in run.status()["realtime"]))
+    eventually(lambda: all(board.periods for board in run.status().realtime))
     assert "torque age" in run.command("status").stdout
     assert run.command("cut", "ankle-knee").returncode == ExitCode.OK
-    eventually(lambda: run.board("ankle")["state"] in ("reckoning", "safe"))
+    eventually(lambda: run.board("ankle").state in ("reckoning", "safe"))
     assert run.command("heal").returncode == ExitCode.OK
     assert run.command("push", "5N", "--for", "20ms").returncode == ExitCode.OK
     os.kill(run.pid("knee"), signal.SIGKILL)
-    eventually(lambda: run.board("knee")["state"] == "absent")
+    eventually(lambda: run.board("knee").state == "absent")
     assert run.command("plug", "knee").returncode == ExitCode.OK
     eventually(lambda: driving(run, "knee", 2))
     # On a busy machine, a board may have exceeded its lease and be enrolling again.
     eventually(lambda: run.command("unplug", "hip").returncode == ExitCode.OK)
-    eventually(lambda: run.board("hip")["state"] == "absent")
+    eventually(lambda: run.board("hip").state == "absent")
     frozen = run.pid("ankle")
     os.kill(frozen, signal.SIGSTOP)
-    eventually(lambda: run.board("ankle")["state"] == "absent")
-    tick = run.status()["tick"]
-    eventually(lambda: run.status()["tick"] > tick + 100)
+    eventually(lambda: run.board("ankle").state == "absent")
+    tick = run.status().tick
+    eventually(lambda: run.status().tick > tick + 100)
     os.kill(frozen, signal.SIGCONT)
     eventually(lambda: driving(run, "ankle", 2))
     run.launcher.send_signal(signal.SIGINT)

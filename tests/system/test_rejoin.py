@@ -79,7 +79,7 @@ def far_host(folder):
             lan.power_on(joint, delay_s=0.3 if joint == "knee" else 0.0)
             lan.boot(joint)
         eventually(lambda: "the run begins" in output_of(lan.plant_process))
-        eventually(lambda: (status := lan.status()) and "answered_tick" in status["boards"][1])
+        eventually(lambda: (status := lan.status()) and status.boards[1].answered_tick is not None)
         assert [lan.incarnation(joint) for joint in JOINTS] == [1, 1, 1]
         for connection in silent:
             connection.close()

@@ -8,7 +8,7 @@ import time
 import tty
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from rich.console import Group
 from rich.live import Live
@@ -18,6 +18,9 @@ from decmesh.cli.terminal import out
 from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
 from protocol.process.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from protocol.wire.status import RobotStatus
 
 REFRESH_EVERY_S = 0.25
 QUIT = (b"q", b"Q", b"\x1b")
@@ -50,7 +53,7 @@ def top(rig: RigOption = None) -> None:
                     current, now_s = client.status(), time.monotonic()
                 except LiveError:
                     break
-                rate = (current["tick"] - previous["tick"]) / (now_s - previous_s)
+                rate = (current.tick - previous.tick) / (now_s - previous_s)
                 screen.update(render_screen(current, rate), refresh=True)
                 previous, previous_s = current, now_s
             else:
@@ -58,9 +61,9 @@ def top(rig: RigOption = None) -> None:
     out.print("The run is over.")
 
 
-def render_screen(status: dict[str, Any], ticks_per_s: float) -> Group:
+def render_screen(status: "RobotStatus", ticks_per_s: float) -> Group:
     """Render the status of a robot with its simulation speed."""
-    speed = "paused" if status["held"] else f"{ticks_per_s:,.0f} ticks/s"
+    speed = "paused" if status.paused else f"{ticks_per_s:,.0f} ticks/s"
     return Group(f"{speed}; press q to quit", *render_status(status))
 
 

@@ -6,13 +6,13 @@ Every command goes to the plant, which queues it and replies with the tick in wh
 import json
 import secrets
 import time
+import zlib
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
-from zlib import decompress
 
 import msgspec
 import zenoh
@@ -25,7 +25,7 @@ from protocol.process.addresses import Reach, is_loopback, name_problem, reach
 from protocol.process.credentials import no_response_message, with_client_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
-from protocol.robot.events import Command, Pairs, Plug, values_of
+from protocol.robot.events import Command, Pairs, Plug
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Security
 from protocol.wire import keys
@@ -36,9 +36,11 @@ from protocol.wire.control_requests import (
     NUMBER_MAX,
     STATUS,
     PaceOrder,
+    TimedOrder,
     encode_control_request,
 )
 from protocol.wire.frames import FRAME_BYTES_MAX
+from protocol.wire.status import RobotStatus
 from protocol.wire.wiring import Rig, client_session
 
 REPLY_TIMEOUT_S = 5.0
@@ -173,8 +175,12 @@ class ControlClient:
         with suppress(zenoh.ZError):  # Closing can time out if the plant has just gone.
             self.session.close()  # type: ignore[no-untyped-call]
 
-    def status(self) -> dict[str, Any]:
-        """Return the robot's status as reported by the plant. Raises `LiveError`."""
+    def status(self) -> RobotStatus:
+        """Return the robot's status. Raises `LiveError`."""
+        return decode_status(self.raw_status())
+
+    def raw_status(self) -> dict[str, Any]:
+        """Return the status as the plant sent it, including keys that this release ignores."""
         return self._request(STATUS)
 
     def newest_events(self) -> dict[str, Any]:
@@ -185,7 +191,7 @@ class ControlClient:
         """Change the pace of the simulation. Raises `LiveError`."""
         return self._request(msgspec.json.encode(order).decode())
 
-    def command(self, command: Command) -> dict[str, Any]:
+    def command(self, command: Command | TimedOrder) -> dict[str, Any]:
         """Send a command and return the plant's reply.
 
         The reply contains the `tick` in which the command takes effect. It may also contain
@@ -194,7 +200,7 @@ class ControlClient:
 
         Raises `LiveError` if the command cannot be carried out.
         """
-        request = json.dumps(values_of(command), separators=(",", ":"))
+        request = json.dumps(msgspec.to_builtins(command), separators=(",", ":"))
         limit = ATTACH_BYTES_MAX if isinstance(command, Attach) else FRAME_BYTES_MAX
         if len(encode_control_request(request, NUMBER_MAX)) > limit:
             line = (
@@ -216,18 +222,18 @@ class ControlClient:
         late_since_s = None
         while True:
             status = self.status()
-            entry, now_s = status["boards"][board], time.monotonic()
-            if entry["plug_failure"] is not None:
-                line = f"{entry['joint']} could not be plugged in: {entry['plug_failure']}"
+            entry, now_s = status.boards[board], time.monotonic()
+            if entry.plug_failure is not None:
+                line = f"{entry.joint} could not be plugged in: {entry.plug_failure}"
                 raise LiveError(ExitCode.REJECTED, line)
             # Before the plug's tick, the joint may still have the board that it replaces.
-            arrived = entry["incarnation"] and status["tick"] >= tick
-            if arrived or not entry["plugging"] or status["held"]:
+            arrived = entry.incarnation and status.tick >= tick
+            if arrived or not entry.plugging or status.paused:
                 return
-            late_since_s = late_since_s or now_s if status["late"] else None
+            late_since_s = late_since_s or now_s if status.late else None
             if late_since_s is not None and now_s - late_since_s > LATE_S_MAX:
-                waits = f"tick {status['tick']} waits for {', '.join(status['late'])}"
-                line = f"{entry['joint']} will be plugged in when the run continues: {waits}"
+                waits = f"tick {status.tick} waits for {', '.join(status.late)}"
+                line = f"{entry.joint} will be plugged in when the run continues: {waits}"
                 raise LiveError(ExitCode.REJECTED, line)
             time.sleep(POLL_INTERVAL_S)
 
@@ -255,7 +261,7 @@ class ControlClient:
                 if reply.ok is None:
                     continue
                 self._has_answered = True
-                body: dict[str, Any] = json.loads(decompress(reply.ok.payload.to_bytes()))
+                body = decode_reply(reply.ok.payload.to_bytes())
                 if "refused" in body:
                     raise LiveError(ExitCode.REJECTED, body["refused"])
                 return body
@@ -289,6 +295,30 @@ class ControlClient:
         return LiveError(ExitCode.PEER_LOST, line)
 
 
+def decode_reply(payload: bytes) -> dict[str, Any]:
+    """Decompress and parse a reply of the plant. Raises `LiveError`."""
+    try:
+        return msgspec.convert(json.loads(zlib.decompress(payload)), dict[str, Any])
+    except (zlib.error, ValueError, msgspec.ValidationError) as error:
+        raise _invalid_reply(error) from error
+
+
+def decode_status(reply: dict[str, Any]) -> RobotStatus:
+    """Validate a status reply. Raises `LiveError`."""
+    try:
+        return msgspec.convert(reply, RobotStatus)
+    except msgspec.ValidationError as error:
+        raise _invalid_reply(error) from error
+
+
+def _invalid_reply(error: Exception) -> LiveError:
+    line = (
+        f"invalid reply from the plant: {one_line(str(error))}; use the release of decmesh that"
+        " runs the plant"
+    )
+    return LiveError(ExitCode.PEER_LOST, line)
+
+
 def tools_config(rig: Rig) -> dict[str, Any]:
     """Return a Zenoh configuration with which external tools can connect to a robot."""
     access = client_access(rig.name, _role(rig))
@@ -315,11 +345,11 @@ def client_for(selector: str | None) -> Iterator[ControlClient]:
         yield client
 
 
-def link_pairs(link: str, status: dict[str, Any], *, one_way: bool) -> Pairs:
+def link_pairs(link: str, status: RobotStatus, *, one_way: bool) -> Pairs:
     """Return the directed links that a link name denotes. Raises `LiveError`."""
-    joints = [board["joint"] for board in status["boards"]]
+    joints = status.joints
     adjacency = tuple(
-        tuple(joints.index(entry["from"]) for entry in status["links"] if entry["to"] == joint)
+        tuple(joints.index(entry.sender) for entry in status.links if entry.receiver == joint)
         for joint in joints
     )
     try:
@@ -328,11 +358,16 @@ def link_pairs(link: str, status: dict[str, Any], *, one_way: bool) -> Pairs:
         raise LiveError(ExitCode.BAD_INPUT, str(error).removeprefix("link: ")) from error
 
 
-def segment_index(segment: str | None, status: dict[str, Any]) -> int:
+def segment_index(segment: str | None, status: RobotStatus) -> int:
     """Return the index of a segment, or of the trunk for None. Raises `LiveError`."""
     if segment is None:
-        return int(status["trunk"])
-    return index_of(segment, status["segments"], "segment")
+        return status.trunk
+    return index_of(segment, status.segments, "segment")
+
+
+def joint_index(joint: str, status: RobotStatus) -> int:
+    """Return the index of a joint. Raises `LiveError`."""
+    return index_of(joint, status.joints, "joint")
 
 
 def index_of(name: str, names: list[str], kind: str) -> int:

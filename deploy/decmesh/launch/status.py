@@ -2,106 +2,105 @@
 
 from collections.abc import Iterator
 from math import degrees
-from typing import Any
+from typing import TYPE_CHECKING
 
 from rich.table import Table
 
 from protocol.wire.floods import FrameFlood
 from protocol.wire.frames import Reason
 
+if TYPE_CHECKING:
+    from protocol.wire.status import BoardStatus, DeadlineStatus, RobotStatus
 
-def render_status(status: dict[str, Any]) -> Iterator[Table | str]:
+
+def render_status(status: "RobotStatus") -> Iterator[Table | str]:
     """Yield the plant's status reply as tables and lines of text."""
     yield "; ".join(_headline(status))
-    yield from status["to_do"]
-    if len(status["sides"]) > 1:
-        yield f"partitioned: {' | '.join(', '.join(side) for side in status['sides'])}"
-    yield _boards(status["boards"])
-    for board in status["boards"]:
+    yield from status.instructions
+    if len(status.sides) > 1:
+        yield f"partitioned: {' | '.join(', '.join(side) for side in status.sides)}"
+    yield _boards(status.boards)
+    for board in status.boards:
         for line in _board_notes(board):
-            yield f"{board['joint']}: {line}"
-    for sensor_fault in status["sensor_faults"]:
-        yield f"{sensor_fault['joint']}: {sensor_fault['sensor']} is {sensor_fault['fault']}"
+            yield f"{board.joint}: {line}"
+    for sensor_fault in status.sensor_faults:
+        yield f"{sensor_fault.joint}: {sensor_fault.sensor} is {sensor_fault.fault}"
     links = Table("link", "faults", "", box=None)
-    for link in status["links"]:
+    for link in status.links:
         faults = ", ".join(
-            "cut" if name == "cut" else f"{name} {value:g}"
-            for name, value in link["faults"].items()
+            "cut" if name == "cut" else f"{name} {value:g}" for name, value in link.faults.items()
         )
-        one_way = "not received" if link["one_way"] else ""
-        links.add_row(f"{link['from']} to {link['to']}", faults or "none", one_way)
+        one_way = "not received" if link.one_way else ""
+        links.add_row(f"{link.sender} to {link.receiver}", faults or "none", one_way)
     yield links
-    if "support" in status:
-        tilt_deg, translation_cm = (
-            degrees(status["support"]["tilt_rad"]),
-            100.0 * status["support"]["translation_m"],
-        )
+    if support := status.support:
+        tilt_deg, translation_cm = degrees(support.tilt_rad), 100.0 * support.translation_m
         yield f"support: tilt {tilt_deg:+.2f}°, translation {translation_cm:+.2f} cm"
-    if "realtime" in status:
-        yield _deadlines(status["realtime"], status["tick_s"])
-    for flood in status["storms"]:
-        yield str(FrameFlood(flood["origin"], flood["per_s"], Reason(flood["reason"])))
+    if status.realtime is not None:
+        yield _deadlines(status.realtime, status.tick_s)
+    for flood in status.floods:
+        yield str(FrameFlood(flood.origin, flood.per_s, Reason(flood.reason)))
 
 
-def _headline(status: dict[str, Any]) -> Iterator[str]:
+def _headline(status: "RobotStatus") -> Iterator[str]:
     """Yield the tick, the phase of the run, and the boards that are late or missing.
 
     `waits_for` is not used: it lists every board that is still computing the open tick.
     """
-    yield f"tick {status['tick']} ({status['tick'] * status['tick_s']:.3f} s)"
-    if not status.get("begun", True):
+    yield f"tick {status.tick} ({status.tick * status.tick_s:.3f} s)"
+    if status.begun is False:
         yield "not started"
-    elif status["tick"] < 0:
+    elif status.tick < 0:
         yield "warm-up"
-    if awaited := [*status.get("late", ()), *status.get("missing", ())]:
+    if awaited := [*status.late, *(status.missing or ())]:
         yield f"waits for {', '.join(awaited)}"
-    elif status.get("unlinked"):
-        yield f"waits for the links of {', '.join(status['unlinked'])}"
-    if stale := [board["joint"] for board in status.get("realtime", ()) if board.get("stale")]:
+    elif status.unlinked:
+        yield f"waits for the links of {', '.join(status.unlinked)}"
+    if stale := [board.joint for board in status.realtime or () if board.stale]:
         yield f"no current torque from {', '.join(stale)}"
-    if status.get("held"):
+    if status.paused:
         yield "paused, continue with decmesh resume or decmesh step"
 
 
-def _boards(boards: list[dict[str, Any]]) -> Table:
+def _boards(boards: "list[BoardStatus]") -> Table:
     columns = ("board", "incarnation", "state", "enabled", "torque (N m)", "fault")
     table = Table(*columns, box=None)
     for board in boards:
-        torque = f"{board['torque_nm']:.2f}" if "torque_nm" in board else "-"
-        enabled = "yes" if board["enabled"] else "no"
-        fault = str(board["fault"]["code"]) if board["fault"] else "-"
+        torque = "-" if board.torque_nm is None else f"{board.torque_nm:.2f}"
+        enabled = "yes" if board.enabled else "no"
+        fault = str(board.fault.code) if board.fault else "-"
         # A board is admitted before its first torque frame reports its state.
-        state = "enrolled" if board["state"] == "enrolling" else board["state"]
-        cells = board["joint"], str(board["incarnation"] or "-"), state
+        state = "enrolled" if board.state == "enrolling" else board.state
+        cells = board.joint, str(board.incarnation or "-"), state
         table.add_row(*cells, enabled, torque, fault)
     return table
 
 
-def _board_notes(board: dict[str, Any]) -> Iterator[str]:
+def _board_notes(board: "BoardStatus") -> Iterator[str]:
     """Yield a board's module, non-zero counters and failures."""
-    if board.get("socket"):
-        yield "empty socket" if board["module"] is None else f"module {board['module']}"
-    counted = [f"{name} {count}" for name, count in board["counters"].items() if count]
+    if board.socket:
+        yield "empty socket" if board.module is None else f"module {board.module}"
+    counted = [f"{name} {count}" for name, count in board.counters.items() if count]
     if counted:
         yield ", ".join(counted)
-    if board["stuck"]:
-        yield f"stalled {board['stuck']} times"
-    if board["plug_failure"]:
-        yield f"could not be plugged in: {board['plug_failure']}"
-    if board["unplug_failure"]:
-        yield f"could not be unplugged: {board['unplug_failure']}"
-    if board["fault"]:
-        first, *_ = board["fault"]["text"].splitlines()
-        yield f"fault {board['fault']['code']} ({board['fault']['name']}), {first}"
+    if board.stuck:
+        yield f"stalled {board.stuck} times"
+    if board.plug_failure:
+        yield f"could not be plugged in: {board.plug_failure}"
+    if board.unplug_failure:
+        yield f"could not be unplugged: {board.unplug_failure}"
+    if board.fault:
+        first, *_ = board.fault.text.splitlines()
+        yield f"fault {board.fault.code} ({board.fault.name}), {first}"
 
 
-def _deadlines(boards: list[dict[str, Any]], tick_s: float) -> Table:
+def _deadlines(boards: "list[DeadlineStatus]", tick_s: float) -> Table:
     """Return the table of the boards' deadline statistics in realtime mode."""
     table = Table("board", "rate", "missed", "max wake-up delay (ms)", "torque age (ms)", box=None)
     for board in boards:
-        age_ticks = board["torque_age_ticks"]
+        age_ticks = board.torque_age_ticks
         age = "-" if age_ticks is None else f"{age_ticks * tick_s * 1e3:g}"
-        missed = f"{board['missed']} of {board['periods']}"
-        late = f"{board['late_ms_max']:.1f}"
-        table.add_row(board["joint"], f"{board['rate_hz']:g} Hz", missed, late, age)
+        missed = f"{board.missed} of {board.periods}"
+        late = f"{board.late_ms_max:.1f}"
+        table.add_row(board.joint, f"{board.rate_hz:g} Hz", missed, late, age)
     return table

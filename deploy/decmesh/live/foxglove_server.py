@@ -19,6 +19,7 @@ from decmesh.live.view import PROBLEM, STATES
 from decmesh.recording.mcap import topics, viewer_schema, viewers
 from decmesh.recording.mcap.log_time import log_time_ns
 from protocol.process.exit_codes import ExitCode
+from protocol.wire.status import RobotStatus, SupportStatus
 
 VIEWER_POLL_S, UPDATE_TIMEOUT_S = 0.2, 1.0
 """The interval between checks for viewers, and the timeout for updates from a paused robot."""
@@ -71,29 +72,26 @@ class FoxgloveServer:
             points, events = update["number"], events + len(update["events"])
             status = robot.status
             for event in update["events"]:
-                time_ns = log_time_ns(event.tick, status["tick_s"])
+                time_ns = log_time_ns(event.tick, status.tick_s)
                 level = viewers.WARNING if event.kind == PROBLEM else viewers.INFORMATION
                 self._publish(topics.LOG, viewers.log(time_ns, level, event.words), time_ns)
             self._publish_status(status)
 
-    def _publish_status(self, status: dict[str, Any]) -> None:
-        boards = status["boards"]
-        body = viewers.Skeleton(
-            [board["joint"] for board in boards], status["segments"], status["parents"]
-        )
-        support = status.get("support", {"tilt_rad": 0.0, "translation_m": 0.0})
-        base = support["tilt_rad"], support["translation_m"], 0.0
-        if foot := status.get("foot"):
-            base = foot["tilt_rad"], foot["forward_m"], foot["up_m"]
+    def _publish_status(self, status: RobotStatus) -> None:
+        body = viewers.Skeleton(status.joints, status.segments, status.parents)
+        support = status.support or SupportStatus()
+        base = support.tilt_rad, support.translation_m, 0.0
+        if foot := status.foot:
+            base = foot.tilt_rad, foot.forward_m, foot.up_m
         stance = viewers.Stance(
-            log_time_ns(status["tick"], status["tick_s"]),
-            status["angles_rad"],
-            status["rates_rad_s"],
-            status["torques_nm"],
-            status["lengths_m"],
+            log_time_ns(status.tick, status.tick_s),
+            status.angles_rad,
+            status.rates_rad_s,
+            status.torques_nm,
+            status.lengths_m,
             *base,
         )
-        board_states = [(STATES.get(board["state"], 0), int(board["enabled"])) for board in boards]
+        board_states = [(STATES.get(board.state, 0), int(board.enabled)) for board in status.boards]
         if stance.can_be_drawn:
             self._server.broadcast_time(stance.time_ns)
             self._publish(topics.TRANSFORMS, viewers.transforms(body, stance), stance.time_ns)

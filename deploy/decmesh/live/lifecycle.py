@@ -56,7 +56,7 @@ def follow(
     with ControlClient(rig) as client, RunningRobot(client) as robot:
         name = rig_info.get("scenario", f"{rig.host}:{rig.base_port}")
         page_source = server.page_source = LiveSource(name, robot, interpreter(client))
-        release = release and "realtime" not in robot.status  # A realtime run is never held.
+        release = release and robot.status.realtime is None  # A realtime run is never held.
         # A local robot's rig file disappears seconds before a status request times out.
         while not robot.over and rig_file_entry(rig) == rig_info:
             if release and page_source.displayed.is_set():

@@ -55,10 +55,10 @@ class LiveSource:
     def describe(self) -> Any:
         """Return the properties that are constant during the run."""
         status = self.robot.status
-        robot = {"name": self.name, "tick_s": status["tick_s"], "curves": self.robot.curves}
-        robot["sockets"] = [board["joint"] for board in status["boards"] if board.get("socket")]
-        robot["trunk"] = status["segments"][status["trunk"]]
-        return {"kind": "live", "realtime": "realtime" in status, "robots": [robot]}
+        robot = {"name": self.name, "tick_s": status.tick_s, "curves": self.robot.curves}
+        robot["sockets"] = [board.joint for board in status.boards if board.socket]
+        robot["trunk"] = status.segments[status.trunk]
+        return {"kind": "live", "realtime": status.realtime is not None, "robots": [robot]}
 
     def poll(self, query: dict[str, int]) -> Any:
         """Return the points and events that the page does not have yet."""

@@ -33,6 +33,15 @@ from decmesh.recording.event_text import EventFormatter, ProblemEvent, describe_
 from plant_server.body.foot_state import FootState
 from protocol.robot.events import Admission, event_of
 from protocol.robot.hardware import FootSpec
+from protocol.wire.status import (
+    BoardStatus,
+    BusStatus,
+    DeadlineStatus,
+    FootStatus,
+    LinkStatus,
+    RobotStatus,
+    SupportStatus,
+)
 
 POLL_INTERVAL_S, IDLE_POLL_INTERVAL_S = 1 / 30, 0.5
 WATCHED_FOR_S = 3.0
@@ -56,9 +65,7 @@ class RunningRobot:
         """Whether the plant has exited or polling has been stopped."""
         self.status = client.status()
         self.formatter = EventFormatter(
-            [board["joint"] for board in self.status["boards"]],
-            self.status["segments"],
-            self.status["tick_s"],
+            self.status.joints, self.status.segments, self.status.tick_s
         )
         self.curves = status_curves(self.status)
         self._updated = Condition()
@@ -127,12 +134,12 @@ class RunningRobot:
             with self._updated:
                 self._updated.wait_for(lambda: self.over, pause_s)
 
-    def _newest_events(self, status: dict[str, Any]) -> list[EventView]:
+    def _newest_events(self, status: RobotStatus) -> list[EventView]:
         """Fetch the events since the last call, with one entry that counts any that were missed.
 
         Admissions before tick 0 are omitted.
         """
-        if status["events"] == self._events_seen:
+        if status.events == self._events_seen:
             return []
         reply = self.client.newest_events()
         new, self._events_seen = reply["recorded"] - self._events_seen, reply["recorded"]
@@ -147,161 +154,161 @@ class RunningRobot:
             events.insert(0, EventView(newest[0][0], f"{new - len(newest)} more events"))
         return events
 
-    def _add_status(self, status: dict[str, Any]) -> None:
+    def _add_status(self, status: RobotStatus) -> None:
         previous, self.status = self.status, status
-        if status["tick"] != previous["tick"] or self._point_count == 0:
+        if status.tick != previous.tick or self._point_count == 0:
             self._points.append(status_point(status, previous))
             self._point_count += 1
 
 
-def status_curves(status: dict[str, Any]) -> list[Curves]:
+def status_curves(status: RobotStatus) -> list[Curves]:
     """Return the time plots of a robot."""
     return curves(
-        status["segments"],
-        [board["joint"] for board in status["boards"]],
-        [(link["from"], link["to"]) for link in _links(status)],
-        in_realtime="realtime" in status,
-        with_bus="bus" in status,
+        status.segments,
+        status.joints,
+        [(link.sender, link.receiver) for link in _links(status)],
+        in_realtime=status.realtime is not None,
+        with_bus=status.bus is not None,
     )
 
 
-def _links(status: dict[str, Any]) -> list[dict[str, Any]]:
+def _links(status: RobotStatus) -> list[LinkStatus]:
     """Return the links in the order of a recording, so that playback keeps their colours."""
-    index = {board["joint"]: i for i, board in enumerate(status["boards"])}
-    return sorted(status["links"], key=lambda link: (index[link["from"]], index[link["to"]]))
+    index = {board.joint: i for i, board in enumerate(status.boards)}
+    return sorted(status.links, key=lambda link: (index[link.sender], index[link.receiver]))
 
 
-def status_point(status: dict[str, Any], previous: dict[str, Any]) -> Point:
+def status_point(status: RobotStatus, previous: RobotStatus) -> Point:
     """Return the time of a status and the values of all curves at that time."""
-    boards = [status["boards"][index] for index in plotted_indices(len(status["boards"]))]
+    boards = [status.boards[index] for index in plotted_indices(len(status.boards))]
     return [
-        status["tick"] * status["tick_s"],
+        status.tick * status.tick_s,
         *[
-            degrees(status["orientations_rad"][index])
-            for index in plotted_indices(len(status["segments"]))
+            degrees(status.orientations_rad[index])
+            for index in plotted_indices(len(status.segments))
         ],
         *[_error_deg(board) for board in boards],
-        *[board.get("torque_nm") for board in boards],
-        *(_missed(status, previous) if "realtime" in status else _lost(status, previous)),
-        *([_bus_load(status["bus"], previous["bus"])] if "bus" in status else []),
+        *[board.torque_nm for board in boards],
+        *(
+            _missed(status.realtime, previous.realtime)
+            if status.realtime and previous.realtime
+            else _lost(status, previous)
+        ),
+        *([_bus_load(status.bus, previous.bus)] if status.bus and previous.bus else []),
     ]
 
 
-def _bus_load(current: dict[str, Any], previous: dict[str, Any]) -> float | None:
+def _bus_load(current: BusStatus, previous: BusStatus) -> float | None:
     """Return the mean load since the previous status, in percent."""
-    elapsed_s = current["elapsed_s"] - previous["elapsed_s"]
-    return 100.0 * (current["busy_s"] - previous["busy_s"]) / elapsed_s if elapsed_s > 0.0 else None
+    elapsed_s = current.elapsed_s - previous.elapsed_s
+    return 100.0 * (current.busy_s - previous.busy_s) / elapsed_s if elapsed_s > 0.0 else None
 
 
-def _error_deg(board: dict[str, Any]) -> float | None:
+def _error_deg(board: BoardStatus) -> float | None:
     """Return the control error that elections compare: |controlled variable - reference|."""
-    if "controlled_rad" not in board:
+    if board.controlled_rad is None:
         return None
-    return abs(degrees(board["controlled_rad"] - board["reference_rad"]))
+    return abs(degrees(board.controlled_rad - board.reference_rad))
 
 
-def _lost(status: dict[str, Any], previous: dict[str, Any]) -> list[float | None]:
+def _lost(status: RobotStatus, previous: RobotStatus) -> list[float | None]:
     """Return each link's loss since the previous status in percent; None if a board is absent."""
     answered, previous_answered = (
-        {board["joint"]: board.get("answered_tick") for board in snapshot["boards"]}
+        {board.joint: board.answered_tick for board in snapshot.boards}
         for snapshot in (status, previous)
     )
     losses: list[float | None] = []
     links, previous_links = _links(status), _links(previous)
     for index in plotted_indices(len(links)):
         link = links[index]
-        last, first = answered[link["to"]], previous_answered[link["to"]]
-        sending = answered[link["from"]] is not None and previous_answered[link["from"]] is not None
+        last, first = answered[link.receiver], previous_answered[link.receiver]
+        sending = answered[link.sender] is not None and previous_answered[link.sender] is not None
         if not sending or last is None or first is None or last <= first:
             losses.append(None)
             continue
-        received = link["heard"] - previous_links[index]["heard"]
+        received = link.consumed - previous_links[index].consumed
         losses.append(100.0 * min(max(1.0 - received / (last - first), 0.0), 1.0))
     return losses
 
 
-def _missed(status: dict[str, Any], previous: dict[str, Any]) -> list[float | None]:
+def _missed(current: list[DeadlineStatus], previous: list[DeadlineStatus]) -> list[float | None]:
     """Return each board's share of missed deadlines since the previous status, in percent."""
     shares: list[float | None] = []
-    for index in plotted_indices(len(status["boards"])):
-        counters, previous_counters = status["realtime"][index], previous["realtime"][index]
-        periods = counters["periods"] - previous_counters["periods"]
-        missed = counters["missed"] - previous_counters["missed"]
+    for index in plotted_indices(len(current)):
+        counters, previous_counters = current[index], previous[index]
+        periods = counters.periods - previous_counters.periods
+        missed = counters.missed - previous_counters.missed
         shares.append(100.0 * missed / periods if periods > 0 else None)
     return shares
 
 
-def status_view(status: dict[str, Any], tick_s: float) -> RobotView:
+def status_view(status: RobotStatus, tick_s: float) -> RobotView:
     """Convert the plant's status to a view of the robot."""
-    notes = [*status["to_do"]]
-    if status["waits_for"] and status["late"]:
-        notes.append(f"tick {status['tick']} is waiting for {', '.join(status['late'])}")
-    if not status.get("begun", True) and status["missing"]:
-        notes.append(f"not started; waiting for {', '.join(status['missing'])}")
+    notes = [*status.instructions]
+    if status.waits_for and status.late:
+        notes.append(f"tick {status.tick} is waiting for {', '.join(status.late)}")
+    if status.begun is False and status.missing:
+        notes.append(f"not started; waiting for {', '.join(status.missing)}")
+    support = status.support or SupportStatus()
     return RobotView(
-        tick=status["tick"],
-        time_s=status["tick"] * tick_s,
+        tick=status.tick,
+        time_s=status.tick * tick_s,
         segments=[
             SegmentView(name, *ends)
-            for name, ends in zip(status["segments"], status["segments_m"], strict=True)
+            for name, ends in zip(status.segments, status.segments_m, strict=True)
         ],
-        com_m=status["com_m"],
-        tilt_deg=degrees(status.get("support", {}).get("tilt_rad", 0.0)),
-        boards=[_board(status, board) for board in status["boards"]],
-        links=[_link(link, tick_s) for link in status["links"]],
+        com_m=status.com_m,
+        tilt_deg=degrees(support.tilt_rad),
+        boards=[_board(status, board) for board in status.boards],
+        links=[_link(link, tick_s) for link in status.links],
         notes=notes,
-        held=status["held"],
-        pace=status["pace"],
-        foot=_foot(status),
+        held=status.paused,
+        pace=status.pace,
+        foot=None if status.foot is None else _foot(status.foot, support),
     )
 
 
-def _foot(status: dict[str, Any]) -> FootView | None:
-    foot = status.get("foot")
-    if foot is None:
-        return None
+def _foot(foot: FootStatus, support: SupportStatus) -> FootView:
     return foot_view(
-        FootSpec(foot["ahead_m"], foot["behind_m"]),
-        FootState._make(foot[name] for name in FootState._fields),
-        status.get("support", {}).get("translation_m", 0.0),
+        FootSpec(foot.ahead_m, foot.behind_m),
+        FootState._make(getattr(foot, name) for name in FootState._fields),
+        support.translation_m,
     )
 
 
-def _board(status: dict[str, Any], board: dict[str, Any]) -> BoardView:
-    joint, election = board["joint"], board["election"]
+def _board(status: RobotStatus, board: BoardStatus) -> BoardView:
+    joint, election = board.joint, board.election
     notes = [
-        f"{fault['sensor']} {fault['fault']}"
-        for fault in status["sensor_faults"]
-        if fault["joint"] == joint
+        f"{fault.sensor} {fault.fault}" for fault in status.sensor_faults if fault.joint == joint
     ]
-    if board["fault"]:
-        notes.append(f"fault {board['fault']['code']}: {board['fault']['name']}")
-    if board.get("socket"):
-        notes.append("empty socket" if board["module"] is None else f"module {board['module']}")
-    if board["plugging"] and not board.get("incarnation"):
+    if board.fault:
+        notes.append(f"fault {board.fault.code}: {board.fault.name}")
+    if board.socket:
+        notes.append("empty socket" if board.module is None else f"module {board.module}")
+    if board.plugging and not board.incarnation:
         notes.append("plug pending")
-    if board["plug_failure"]:
-        notes.append(f"could not be plugged in: {board['plug_failure']}")
+    if board.plug_failure:
+        notes.append(f"could not be plugged in: {board.plug_failure}")
     return BoardView(
         joint=joint,
-        state=board["state"],
-        enabled=board["enabled"],
-        torque_nm=board.get("torque_nm"),
-        controlled_deg=degrees(board["controlled_rad"]) if "controlled_rad" in board else None,
-        reference_deg=degrees(board["reference_rad"]),
-        epoch=election and election["epoch"],
+        state=board.state,
+        enabled=board.enabled,
+        torque_nm=board.torque_nm,
+        controlled_deg=None if board.controlled_rad is None else degrees(board.controlled_rad),
+        reference_deg=degrees(board.reference_rad),
+        epoch=None if election is None else election.epoch,
         rounds=[
-            RoundView(number, candidate, degrees(error_rad))
-            for number, error_rad, candidate in (election["rounds"] if election else ())
+            RoundView(best.round, best.candidate, degrees(best.urgency))
+            for best in (election.rounds if election else ())
         ],
         notes=notes,
     )
 
 
-def _link(link: dict[str, Any], tick_s: float) -> LinkView:
-    faults = link["faults"]
+def _link(link: LinkStatus, tick_s: float) -> LinkView:
+    faults = link.faults
     text = describe_link_faults(faults, tick_s) if faults else ""
-    if link["one_way"] and not text:
+    if link.one_way and not text:
         text = "no frames received"
     look = "cut" if faults.get("cut") else "lossy" if text else "flowing"
-    return LinkView(link["from"], link["to"], look, text)
+    return LinkView(link.sender, link.receiver, look, text)

@@ -1,23 +1,29 @@
 """Tests of the control client: selecting a robot, naming links, and showing the status."""
 
+import json
+import math
+import zlib
 from itertools import permutations
 from pathlib import Path
-from typing import Any
 
+import msgspec
 import pytest
+from msgspec.structs import replace
 
+from decmesh.cli.control import body, stimuli
 from decmesh.launch import rigs
-from decmesh.launch.control_client import LiveError, find_rig, index_of, link_pairs, segment_index
+from decmesh.launch.control_client import (
+    LiveError,
+    decode_reply,
+    decode_status,
+    find_rig,
+    index_of,
+    link_pairs,
+    segment_index,
+)
 from decmesh.launch.status import render_status
-
-STATUS: dict[str, Any] = {
-    "boards": [{"joint": name} for name in ("ankle", "knee", "hip")],
-    "links": [
-        {"from": sender, "to": receiver}
-        for pair in (("ankle", "knee"), ("knee", "hip"))
-        for sender, receiver in permutations(pair)
-    ],
-}
+from protocol.wire.status import SupportStatus
+from tests.decmesh.statuses import board_status, link_status, robot_status
 
 
 @pytest.mark.parametrize(
@@ -34,19 +40,15 @@ STATUS: dict[str, Any] = {
 )
 def test_invalid_link_is_rejected_in_one_line(link: str, line: str) -> None:
     with pytest.raises(LiveError, match=line):
-        link_pairs(link, STATUS, one_way=False)
+        link_pairs(link, robot_status(), one_way=False)
 
 
 def test_dash_in_a_name_is_read_as_underscore() -> None:
     """`left-knee-hip` is unambiguous, and is the form that users type."""
     joints = ("left_knee", "hip", "right_knee")
     pairs = permutations(joints, 2)
-    links = [
-        {"from": sender, "to": receiver}
-        for sender, receiver in pairs
-        if "hip" in (sender, receiver)
-    ]
-    status = {"boards": [{"joint": joint} for joint in joints], "links": links}
+    links = [link_status(*pair) for pair in pairs if "hip" in pair]
+    status = robot_status(boards=[board_status(joint) for joint in joints], links=links)
     for link in ("left-knee-hip", "left_knee-hip"):
         assert link_pairs(link, status, one_way=False) == ((0, 1), (1, 0))
     assert link_pairs("hip-right-knee", status, one_way=True) == ((1, 2),)
@@ -55,7 +57,7 @@ def test_dash_in_a_name_is_read_as_underscore() -> None:
 
 def test_push_defaults_to_the_trunk() -> None:
     """In a branching body, the last segment is an arm and not the trunk."""
-    status = {"segments": ["shank", "trunk", "left_arm", "right_arm"], "trunk": 1}
+    status = robot_status(segments=["shank", "trunk", "left_arm", "right_arm"], trunk=1)
     assert segment_index(None, status) == 1
     assert segment_index("right-arm", status) == 3
 
@@ -93,17 +95,62 @@ def test_ambiguous_or_unknown_robot_lists_the_choices(selector: str | None, line
 
 
 def test_status_shows_cut_links_support_and_partitions() -> None:
-    link = {"from": "knee", "to": "ankle", "faults": {"cut": 1.0, "loss": 0.2}, "one_way": False}
-    keys = ("waits_for", "to_do", "boards", "sides", "sensor_faults", "storms")
-    empty: dict[str, Any] = {key: [] for key in keys}
-    status = {"tick": 1, "tick_s": 0.001, **empty, "links": [link]}
+    link = link_status("knee", "ankle", faults={"cut": 1.0, "loss": 0.2})
+    status = robot_status(links=[link])
     *_, table = render_status(status)
     assert not isinstance(table, str)
     assert list(table.columns[1].cells) == ["cut, loss 0.2"]
-    support = {"tilt_rad": -0.0174533, "translation_m": 0.02}
-    *_, line = render_status({**status, "support": support})
+    support = SupportStatus(tilt_rad=-0.0174533, translation_m=0.02)
+    *_, line = render_status(replace(status, support=support))
     assert line == "support: tilt -1.00°, translation +2.00 cm"
     parts = [["ankle", "knee"], ["left_elbow"], ["right_elbow"]]
     assert "partitioned: ankle, knee | left_elbow | right_elbow" in render_status(
-        {**status, "sides": parts}
+        replace(status, sides=parts)
     )
+
+
+def test_loads_and_wrenches_default_to_the_centre_of_mass_of_the_trunk(monkeypatch):
+    status, sent = robot_status(trunk=1, coms_m=[0.1, 0.2, 0.3]), []
+    for module in (body, stimuli):
+        monkeypatch.setattr(
+            module, "send_command", lambda build, *_, **__: sent.append(build(status))
+        )
+    body.load("1kg")
+    stimuli.wrench("raised-cosine", ["out_s=0.5", "hold_s=0"], forward="20N")
+    assert [(command.link, command.at_m) for command in sent] == [(1, 0.2)] * 2
+
+
+def receive_status(reply):
+    """Return the status that a client decodes when the plant sends `reply`."""
+    return decode_status(decode_reply(zlib.compress(json.dumps(reply).encode())))
+
+
+def test_a_status_keeps_non_finite_numbers():
+    status = robot_status(angles_rad=[math.nan, math.inf, -math.inf])
+    assert str(receive_status(msgspec.to_builtins(status)).angles_rad) == "[nan, inf, -inf]"
+
+
+def test_the_status_of_release_20d8dfe_is_accepted():
+    reply = msgspec.to_builtins(robot_status())
+    for key in ("missing", "unlinked", "begun"):
+        del reply[key]
+    counts = dict.fromkeys(("periods", "missed", "torque_age_ticks", "stale_ticks"), 0)
+    reply["realtime"] = [{"joint": "ankle", "rate_hz": 500.0, "late_ms_max": 0.0, **counts}]
+    assert next(render_status(receive_status(reply))) == "tick 0 (0.000 s)"
+
+
+def test_unknown_keys_of_a_later_release_are_ignored():
+    reply = msgspec.to_builtins(robot_status())
+    for entry in (reply, reply["boards"][0], reply["links"][0]):
+        entry["added_later"] = [1]
+    assert receive_status(reply) == robot_status()
+
+
+@pytest.mark.parametrize(
+    "payload",
+    [b"not zlib", *map(zlib.compress, (b"{", b"\xff", b"[]", b"{}", b'{"tick": "one"}'))],
+    ids=["not compressed", "not JSON", "not UTF-8", "no object", "missing key", "wrong type"],
+)
+def test_an_invalid_status_is_reported_in_one_line(payload):
+    with pytest.raises(LiveError, match=r"\Ainvalid reply from the plant: .+\Z"):
+        decode_status(decode_reply(payload))

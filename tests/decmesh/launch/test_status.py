@@ -16,7 +16,7 @@ def test_a_healthy_robot_waits_for_no_board_even_while_a_tick_is_open():
     assert headline(lockstep) == "tick 1 (0.001 s)"
     open_tick(lockstep)
     assert headline(lockstep) == "tick 1 (0.001 s)"
-    assert status(lockstep, PlantWatch(list(JOINTS)))["waits_for"] == list(JOINTS)
+    assert status(lockstep, PlantWatch(list(JOINTS))).waits_for == list(JOINTS)
 
 
 def test_the_warm_up_is_named():

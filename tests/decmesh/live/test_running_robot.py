@@ -1,21 +1,15 @@
 """The packet loss that the page derives from two successive status replies."""
 
 from decmesh.live.running_robot import status_curves, status_point
+from tests.decmesh.statuses import board_status, link_status, robot_status
 
 
 def status(tick, received):
     """Return a status in which ankle and knee run and the hip is absent; links are by receiver."""
     pairs = [("knee", "ankle"), ("ankle", "knee"), ("hip", "knee"), ("knee", "hip")]
-    running = [{"joint": joint, "answered_tick": tick} for joint in ("ankle", "knee")]
-    return {
-        "tick": tick,
-        "tick_s": 0.001,
-        "segments": [],
-        "boards": [*running, {"joint": "hip"}],
-        "links": [
-            {"from": a, "to": b, "heard": n} for (a, b), n in zip(pairs, received, strict=True)
-        ],
-    }
+    running = [board_status(joint, answered_tick=tick) for joint in ("ankle", "knee")]
+    links = [link_status(*pair, consumed=n) for pair, n in zip(pairs, received, strict=True)]
+    return robot_status(tick=tick, boards=[*running, board_status("hip")], links=links)
 
 
 def test_loss_is_ordered_as_in_playback_and_unknown_without_a_board():

@@ -1,7 +1,7 @@
 """Commands that change the body of a running robot: load, unload, swap."""
 
 from collections.abc import Callable
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -9,6 +9,9 @@ from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity, send_c
 from decmesh.cli.terminal import JsonOption
 from protocol.robot.body_changes import Load, Swap
 from protocol.robot.events import Command
+
+if TYPE_CHECKING:
+    from protocol.wire.status import RobotStatus
 
 MassArgument = Annotated[str, typer.Argument(help="Mass of the load, e.g. 15kg.")]
 SegmentOption = Annotated[str | None, typer.Option("--on", help=SEGMENT_HELP)]
@@ -107,8 +110,10 @@ def _send_for_segment(
 ) -> None:
     """Send the command that `build` creates from a segment's index and centre of mass."""
 
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        link = control_client.link_of(segment, status)
-        return build(link, status.get("queued_coms_m", status["coms_m"])[link])
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import segment_index
+
+        link = segment_index(segment, status)
+        return build(link, (status.queued_coms_m or status.coms_m)[link])
 
     send_command(command, rig, as_json=as_json)

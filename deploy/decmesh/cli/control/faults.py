@@ -4,7 +4,7 @@ import math
 import re
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 from rich.table import Table
@@ -21,6 +21,7 @@ from protocol.wire.control_requests import TimedOrder
 
 if TYPE_CHECKING:
     from decmesh.scenario.sensor_faults import FaultAmounts
+    from protocol.wire.status import RobotStatus
 
 SEGMENT_HELP = "Body segment. Default: the top segment, or the one where the body branches."
 RigOption = Annotated[
@@ -102,8 +103,10 @@ def heal(
     Example: decmesh heal
     """
 
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        return events.LinkRepair(control_client.link_pairs(link, status, one_way=one_way))
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import link_pairs
+
+        return events.LinkRepair(link_pairs(link, status, one_way=one_way))
 
     send_command(command, rig, as_json=as_json)
 
@@ -146,11 +149,10 @@ def delay(
     """
     delay_s = quantity(time, "time")
 
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        pairs, tick_ms = (
-            control_client.link_pairs(link, status, one_way=one_way),
-            1e3 * status["tick_s"],
-        )
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import link_pairs
+
+        pairs, tick_ms = link_pairs(link, status, one_way=one_way), 1e3 * status.tick_s
         ticks = whole_ticks(1e3 * delay_s, tick_ms)
         if ticks is None or not 0 <= ticks <= DELAY_TICKS_MAX:
             limit = f"{DELAY_TICKS_MAX * tick_ms:g} ms, in whole ticks of {tick_ms:g} ms"
@@ -175,9 +177,11 @@ def push(
     """
     force_n, duration_s = quantity(force, "force"), quantity(duration, "time")
 
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        link = control_client.segment_index(segment, status)
-        return events.Push(link, force_n, max(1, round(duration_s / status["tick_s"])))
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import segment_index
+
+        link = segment_index(segment, status)
+        return events.Push(link, force_n, max(1, round(duration_s / status.tick_s)))
 
     send_command(command, rig, as_json=as_json)
 
@@ -222,16 +226,16 @@ def sensor(
     amount = _aliased_amount(fault, amount, period=period, delay=delay, probability=probability)
     amounts = _parse_amount(fault, amount)
 
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        tick_ms = status["tick_s"] * 1e3
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import joint_index
+
+        tick_ms = status.tick_s * 1e3
         try:
             size = fault_amount(fault, amounts, tick_ms=tick_ms)
         except ResolutionError as error:
             raise typer.BadParameter(str(error)) from error
         ticks = 0 if for_ms is None else max(1, round(for_ms / tick_ms))
-        joints = [board["joint"] for board in status["boards"]]
-        board = control_client.index_of(joint, joints, "joint")
-        return events.SensorFault(board, which, fault, size, ticks)
+        return events.SensorFault(joint_index(joint, status), which, fault, size, ticks)
 
     send_command(command, rig, as_json=as_json)
 
@@ -262,11 +266,11 @@ def plug(
     Example: decmesh plug knee
     """
 
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        board = control_client.index_of(
-            joint, [board["joint"] for board in status["boards"]], "joint"
-        )
-        return events.Plug(board) if module is None else attachment(board, module, status)
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import joint_index
+
+        board = joint_index(joint, status)
+        return events.Plug(board) if module is None else attachment(board, module, status.tick_s)
 
     send_command(command, rig, as_json=as_json)
 
@@ -291,10 +295,10 @@ def status(
         print_json(control_client.tools_config(control_client.find_rig(rig)))
         return
     with control_client.ControlClient(control_client.find_rig(rig)) as client:
+        if as_json:
+            print_json(client.raw_status())
+            return
         reply = client.status()
-    if as_json:
-        print_json(reply)
-        return
     for renderable in render_status(reply):
         if isinstance(renderable, Table):
             out.print(renderable)
@@ -323,8 +327,10 @@ def _change_link(
     one_way: bool,
     as_json: bool,
 ) -> None:
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        return events.LinkChange(control_client.link_pairs(link, status, one_way=one_way), changes)
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import link_pairs
+
+        return events.LinkChange(link_pairs(link, status, one_way=one_way), changes)
 
     send_command(command, rig, duration, as_json=as_json)
 
@@ -337,9 +343,10 @@ def _send_for_joint(
     *,
     as_json: bool,
 ) -> None:
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        joints = [board["joint"] for board in status["boards"]]
-        return build(control_client.index_of(joint, joints, "joint"))
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import joint_index
+
+        return build(joint_index(joint, status))
 
     send_command(command, rig, duration, as_json=as_json)
 
@@ -386,7 +393,11 @@ def _timed(command: Command, duration_s: float, tick_s: float) -> TimedOrder:
 
 
 def send_command(
-    command: Any, rig: str | None, duration: str | None = None, *, as_json: bool
+    command: "Callable[[RobotStatus], Command]",
+    rig: str | None,
+    duration: str | None = None,
+    *,
+    as_json: bool,
 ) -> None:
     """Build a command from the plant's status, send it, and print when it takes effect."""
     from decmesh.launch import control_client
@@ -394,19 +405,19 @@ def send_command(
     duration_s = None if duration is None else quantity(duration, "time")
     with control_client.client_for(rig) as client:
         now = client.status()
-        order = command(now, control_client)
-        if duration_s is not None:
-            order = _timed(order, duration_s, now["tick_s"])
-        reply = client.command(order)
-    at_s = reply["tick"] * now["tick_s"]
+        order = command(now)
+        reply = client.command(
+            order if duration_s is None else _timed(order, duration_s, now.tick_s)
+        )
+    at_s = reply["tick"] * now.tick_s
     if as_json:
         print_json({**reply, "at_s": at_s})
         return
     line = f"takes effect in tick {reply['tick']} ({at_s:.3f} s)"
-    if reply.get("until_tick", 0) >= now["ticks"]:
+    if reply.get("until_tick", 0) >= now.ticks:
         line += ", until the end of the run"
     elif "until_tick" in reply:
-        line += f", until tick {reply['until_tick']} ({reply['until_tick'] * now['tick_s']:.3f} s)"
+        line += f", until tick {reply['until_tick']} ({reply['until_tick'] * now.tick_s:.3f} s)"
     if "waits_for" in reply:
         line += f"; tick {reply['open_tick']} waits for {', '.join(reply['waits_for'])}"
     print_reply(line)

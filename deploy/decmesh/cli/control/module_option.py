@@ -1,6 +1,6 @@
 """The `--module` option of `decmesh plug`."""
 
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
@@ -16,11 +16,11 @@ ModuleOption = Annotated[
 ]
 
 
-def attachment(board: int, source: str, status: dict[str, Any]) -> Attach:
-    """Read a module for the robot whose status is given. Raises `FailedError`."""
+def attachment(board: int, source: str, tick_s: float) -> Attach:
+    """Read a module for a robot with the given tick length. Raises `FailedError`."""
     from decmesh.scenario.module_file import read_module
 
     try:
-        return Attach(board, read_module(source, status["tick_s"] * 1e3))
+        return Attach(board, read_module(source, tick_s * 1e3))
     except ModuleError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error

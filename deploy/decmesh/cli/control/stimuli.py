@@ -14,6 +14,7 @@ from protocol.robot.events import Command
 
 if TYPE_CHECKING:
     from decmesh.scenario.stimulus_tables import SizedStimulus
+    from protocol.wire.status import RobotStatus
 
 KindArgument = Annotated[
     str, typer.Argument(help="Kind of stimulus: prts, raised-cosine, ramp, sines or file.")
@@ -38,7 +39,7 @@ def tilt(
     """
     rad, rad_s = _quantity(by, "angle"), _quantity(velocity, "angular velocity")
     stimulus = parse_stimulus(kind, keys, rad, rad_s, unit="rad")
-    send_command(lambda _status, _control_client: events.Tilt(*stimulus), rig, as_json=as_json)
+    send_command(lambda _status: events.Tilt(*stimulus), rig, as_json=as_json)
 
 
 def translate(
@@ -56,9 +57,7 @@ def translate(
     stimulus = parse_stimulus(
         kind, keys, _quantity(by, "length"), _quantity(velocity, "velocity"), unit="m"
     )
-    send_command(
-        lambda _status, _control_client: events.Translation(*stimulus), rig, as_json=as_json
-    )
+    send_command(lambda _status: events.Translation(*stimulus), rig, as_json=as_json)
 
 
 def wrench(
@@ -87,9 +86,11 @@ def wrench(
         raise typer.BadParameter("a wrench needs --forward, --up or --moment")
     _, stimulus = parse_stimulus(kind, keys, 1.0, None, unit="", force=max(map(abs, components)))
 
-    def command(status: dict[str, Any], control_client: Any) -> Command:
-        link = control_client.link_of(segment, status)
-        point_m = status["coms_m"][link] if at_m is None else at_m
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import segment_index
+
+        link = segment_index(segment, status)
+        point_m = status.coms_m[link] if at_m is None else at_m
         return events.Wrench(link, point_m, *components, stimulus)
 
     send_command(command, rig, as_json=as_json)
