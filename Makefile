@@ -21,8 +21,9 @@ PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/pytest --dist worksteal -n
 run: .venv/run
 	$(BIN)/decmesh paper
 
+# Lists the slowest tests. Mark a test `slow` if it takes over 0.2 s on an idle machine.
 check: lint
-	$(PYTEST) $(CORES) -m "not sampling and not processes and not slow"
+	$(PYTEST) $(CORES) -m "not sampling and not processes and not slow" --durations 10
 
 # One process more than there are cores, as robots often wait.
 test: lint
@@ -81,7 +82,7 @@ docs: .venv/run
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	@# A plain path entry takes precedence over a folder named decmesh, such as this clone.
 	echo "$(CURDIR)/deploy" > "$$($(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/decmesh-source.pth"
-	@$(BIN)/python -c "from module_agent.firmware import board_in_c as c; c.THERE or print('no C compiler: boards run in Python')"
+	@$(BIN)/python -c "from module_agent.firmware import board_in_c as c; c.C_AVAILABLE or print('no C compiler: boards run in Python')"
 	touch $@
 
 # --no-compile saves time: most modules of these packages are never imported.
