@@ -13,6 +13,9 @@ from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.robot.structure import Structure, in_line
 
+EMPTY_SUM = -0.0
+"""Adding any float to it gives that float bit for bit, whereas 0.0 + -0.0 is 0.0."""
+
 
 class Linkage(ABC):
     """Equations of motion of a body; holds parameters, no state."""
@@ -41,10 +44,6 @@ class Linkage(ABC):
         self.ahead_kg_m = [segment.mass_kg * segment.com_forward_m for segment in self.segments]
         """C_i: the first moment of each segment perpendicular to its axis."""
         self._above_kg = above
-
-    @abstractmethod
-    def mass_matrix(self, angles_rad: Sequence[float]) -> list[list[float]]:
-        """Return M(q) in joint coordinates, shape (n, n), in kg m^2."""
 
     @abstractmethod
     def bias_nm(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> list[float]:
@@ -118,7 +117,11 @@ class Linkage(ABC):
         self, angles_rad: Sequence[float], rates_rad_s: Sequence[float], segment: int
     ) -> tuple[float, float]:
         """Return one segment's angle from the vertical, and its rate."""
-        return list(self.in_space(angles_rad))[segment], list(self.in_space(rates_rad_s))[segment]
+        theta = omega = EMPTY_SUM
+        for i in reversed(self.structure.path_to_ground(segment)):
+            theta += angles_rad[i]
+            omega += rates_rad_s[i]
+        return theta, omega
 
     def push_torques_nm(
         self, angles_rad: Sequence[float], forces_n: Sequence[float]
@@ -256,14 +259,15 @@ class Linkage(ABC):
         acceleration of the ground joint.
         """
         sin, cos = self.arithmetic.sin, self.arithmetic.cos
-        thetas, omegas = list(self.in_space(angles_rad)), list(self.in_space(rates_rad_s))
-        alphas = list(self.in_space(accelerations_rad_s2))
+        theta = omega = alpha = EMPTY_SUM
         x_m_s2, y_m_s2 = ground_m_s2, self.gravity_m_s2
         sine = cosine = 0.0
         for i in reversed(self.structure.path_to_ground(segment)):
             lever_m = at_m if i == segment else self.segments[i].length_m
-            sine, cosine = sin(thetas[i]), cos(thetas[i])
-            alpha, omega_squared = alphas[i], omegas[i] * omegas[i]
+            theta += angles_rad[i]
+            omega += rates_rad_s[i]
+            alpha += accelerations_rad_s2[i]
+            sine, cosine, omega_squared = sin(theta), cos(theta), omega * omega
             x_m_s2 += lever_m * (alpha * cosine - omega_squared * sine)
             y_m_s2 -= lever_m * (alpha * sine + omega_squared * cosine)
         return x_m_s2 * cosine - y_m_s2 * sine, x_m_s2 * sine + y_m_s2 * cosine
