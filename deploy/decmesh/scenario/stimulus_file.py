@@ -10,18 +10,21 @@ The result holds all values, so a recording replays without the file.
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from math import radians
 from pathlib import Path
 from typing import NamedTuple
 
 from decmesh.scenario.sample_times import interval_s
 from decmesh.scenario.ticks import ResolutionError
-from decmesh.tabular.number_table import NumberTable, is_number, read_named_table
-from decmesh.tabular.table_rows import TableError, column_key
+from decmesh.tabular.number_table import NumberTable, is_number, parse_named_table
+from decmesh.tabular.table_rows import TableError, column_key, read_table_text
 from protocol.robot.stimuli import VALUES_MAX
 
 TOTAL_ROWS_MAX = 10 * VALUES_MAX
 """Limit over all events. A value takes up to 25 bytes, so they fit into `SCENARIO_BYTES_MAX`."""
+COLUMNS_CACHED = 4
+"""Every load resolves each event twice, and a study loads once per run. Parsing takes seconds."""
 TIME_COLUMNS = {"time_s": 1.0, "time_ms": 1e-3}
 FACTORS = {
     "rad": {"_deg": radians(1.0), "_rad": 1.0},
@@ -37,7 +40,7 @@ class SampledColumn(NamedTuple):
     origin: str
     """File and column, for messages."""
     interval_s: float
-    values: list[float]
+    values: Sequence[float]
     """In SI units."""
     factor: float
     """The factor by which the file's numbers were multiplied."""
@@ -46,7 +49,7 @@ class SampledColumn(NamedTuple):
 def read_column(name: str, column: str, *, unit: str, folders: Sequence[Path]) -> SampledColumn:
     """Read a column of the file `name`, by default the one in `unit`. Raises `ResolutionError`."""
     try:
-        return _read(_find_file(name, folders), name, column, unit)
+        return _parse_column(read_table_text(_find_file(name, folders)), name, column, unit)
     except OSError as error:
         raise ResolutionError(f"stimulus.file: {name} cannot be read: {error.strerror}") from error
     except TableError as error:
@@ -60,7 +63,8 @@ def check_total_rows(names: Iterable[str], folders: Sequence[Path]) -> None:
         return
     for name, count in uses.items():
         try:
-            table = read_named_table(_find_file(name, folders), TIME_COLUMNS, VALUES_MAX)
+            text = read_table_text(_find_file(name, folders))
+            table = parse_named_table(text, TIME_COLUMNS, VALUES_MAX)
         except (OSError, TableError, ResolutionError):
             continue  # Reported with its event.
         rows += count * sum(any(map(is_number, row.cells)) for row in table.rows) if table else 0
@@ -71,8 +75,9 @@ def check_total_rows(names: Iterable[str], folders: Sequence[Path]) -> None:
             )
 
 
-def _read(path: Path, name: str, column: str, unit: str) -> SampledColumn:
-    table = read_named_table(path, TIME_COLUMNS, VALUES_MAX)
+@lru_cache(maxsize=COLUMNS_CACHED)
+def _parse_column(text: str, name: str, column: str, unit: str) -> SampledColumn:
+    table = parse_named_table(text, TIME_COLUMNS, VALUES_MAX)
     if table is None:
         raise TableError(
             "no header row with a column time_s or time_ms; name the columns with their units,"

@@ -21,7 +21,8 @@ from decmesh.tabular.table_rows import (
     cells_of,
     column_key,
     leading,
-    read_lines,
+    lines_of,
+    read_table_text,
     rows_of,
 )
 
@@ -99,12 +100,12 @@ def is_number(cell: str) -> bool:
     return _NUMBER.fullmatch(_plain(cell)) is not None
 
 
-def read_named_table(path: Path, keys: Container[str], rows_max: int) -> NumberTable | None:
-    """Read a table whose header has one of the `column_key`s; None if there is no such header.
+def parse_named_table(text: str, keys: Container[str], rows_max: int) -> NumberTable | None:
+    """Parse a table whose header has one of the `column_key`s; None if there is no such header.
 
-    The header may be a comment, as numpy writes it. Raises OSError and `TableError`.
+    The header may be a comment, as numpy writes it. Raises `TableError`.
     """
-    lines = read_lines(path, rows_max)
+    lines = lines_of(text, rows_max)
     header = _find_header(lines, keys)
     if header is None:
         return _with_unit_row(lines, keys, rows_max)
@@ -148,7 +149,7 @@ def read_matrix(path: Path, width: int, rows_max: int) -> NumberTable | None:
 
     Raises OSError and `TableError`.
     """
-    lines = read_lines(path, rows_max)
+    lines = lines_of(read_table_text(path), rows_max)
     for index, line in enumerate(leading(lines)):
         for delimiter in () if line.is_comment else DELIMITERS:
             cells = cells_of(line, delimiter)

@@ -48,13 +48,12 @@ class TableRow(NamedTuple):
         return self.cells[column] if column < len(self.cells) else ""
 
 
-def read_lines(path: Path, rows_max: int) -> list[TextLine]:
-    """Read the lines of a table. Raises OSError and `TableError`."""
+def read_table_text(path: Path) -> str:
+    """Read the text of a table. Raises OSError and `TableError`."""
     try:
-        text = read_text(path, FILE_BYTES_MAX, legacy=True)
+        return read_text(path, FILE_BYTES_MAX, legacy=True)
     except TextFileError as error:
         raise TableError(str(error)) from error
-    return lines_of(text, rows_max)
 
 
 def lines_of(text: str, rows_max: int) -> list[TextLine]:

@@ -145,3 +145,10 @@ def test_a_study_reports_each_note_once(tmp_path):
     first, second = notes
     assert "0 to 6 N" in first
     assert "0 to 8 N" in second
+
+
+def test_a_changed_file_is_parsed_again(tmp_path):
+    """The size stays the same, and the modification time may."""
+    for value in (1, 2):
+        (tmp_path / "f.csv").write_text(f"time_s,x_m\n0,0\n1,{value}\n")
+        assert read_column("f.csv", "", unit="m", folders=[tmp_path]).values == [0, value]
