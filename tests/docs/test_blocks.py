@@ -8,6 +8,7 @@ Differences from a reader's session:
 - `git clone` copies this checkout, including uncommitted changes.
 - `.venv` points to the current interpreter. CI covers the installation.
 - `make run` simulates half a second.
+- The consensus measurement, whose output is not quoted, runs 5 epochs.
 - Paced runs use half speed, so that commands arrive in time on a busy machine.
 - Robots use a private port range.
 """
@@ -80,6 +81,7 @@ def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
             lines.append(f"cat > {block.file} <<'END OF FILE'\n{block.text}END OF FILE")
         elif block.kind == "bash":
             text = block.text.replace("--pace 1 ", "--pace 0.5 ")
+            text = text.replace("--epochs 100", "--epochs 5")
             text = text.replace("make run", f"SHORTER='{shorter}' make run")
             lines.append(f"{text}echo '{MARK}'")
     return "\n".join(lines)

@@ -28,8 +28,8 @@ README_COMMANDS = {
         ["Result complete after 1,000 ticks", "Consensus 10 of 10 elections", "run.mcap"],
     ),
     "run hotplug --set link.loss=0.2": (
-        "--set run.duration_s=5.5",
-        ["Result complete after 5,500 ticks", "Warning", "Plug hip at 5.000 s", "run.mcap"],
+        "--set event.0.at_s=0.5 --set event.1.at_s=1 --set run.duration_s=1.5",
+        ["Result complete after 1,500 ticks", "Warning", "Plug hip at 1.000 s", "run.mcap"],
     ),
     "measure consensus --processes --graph line --boards 3,5 --loss 0 --epochs 100": (
         "--epochs 5",

@@ -7,6 +7,7 @@ import shlex
 import subprocess
 import tomllib
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -48,6 +49,7 @@ WIDTH = 76
 """Usable line width in an 80-column terminal, without the margins."""
 
 
+@cache
 def help_text(*argv: str) -> str:
     """Return the help of a command as it is printed to a pipe."""
     result = CliRunner().invoke(app_for(argv), [*argv, "--help"], prog_name="decmesh")
