@@ -11,7 +11,6 @@ import time
 from collections import deque
 from math import degrees
 from threading import Condition, Thread
-from types import TracebackType
 from typing import Any, Self
 
 from decmesh.launch.control_client import ControlClient, LiveError
@@ -83,12 +82,7 @@ class RunningRobot:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self,
-        _kind: type[BaseException] | None,
-        _error: BaseException | None,
-        _trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self._end()
         self._thread.join(JOIN_TIMEOUT_S)
 

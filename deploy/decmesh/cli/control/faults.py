@@ -9,13 +9,15 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from rich.table import Table
 
-from decmesh.cli.control.module_option import ModuleOption, attachment
 from decmesh.cli.terminal import JsonOption, fraction, out, print_json, print_reply
+from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
 from decmesh.scenario.fault_amount import amount_of
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
+from protocol.process.exit_codes import ExitCode
 from protocol.robot import events
 from protocol.robot.events import DELAY_TICKS_MAX, DURATION_TICKS_MAX, Command
+from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.sensors import FAULTS, Faultable, FaultKind
 from protocol.wire.control_requests import TimedOrder
 
@@ -43,6 +45,12 @@ ForOption = Annotated[
         "--for",
         metavar="TIME",
         help="Restore the earlier state after this simulated time, e.g. 500ms. Default: never.",
+    ),
+]
+ModuleOption = Annotated[
+    str | None,
+    typer.Option(
+        metavar="FILE", help="Module to attach to a free socket: a TOML file, or the built-in head."
     ),
 ]
 
@@ -270,7 +278,7 @@ def plug(
         from decmesh.launch.control_client import joint_index
 
         board = joint_index(joint, status)
-        return events.Plug(board) if module is None else attachment(board, module, status.tick_s)
+        return events.Plug(board) if module is None else _attachment(board, module, status.tick_s)
 
     send_command(command, rig, as_json=as_json)
 
@@ -349,6 +357,16 @@ def _send_for_joint(
         return build(joint_index(joint, status))
 
     send_command(command, rig, duration, as_json=as_json)
+
+
+def _attachment(board: int, source: str, tick_s: float) -> Attach:
+    """Read a module for a robot with the given tick length. Raises `FailedError`."""
+    from decmesh.scenario.module_file import read_module
+
+    try:
+        return Attach(board, read_module(source, tick_s * 1e3))
+    except ModuleError as error:
+        raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
 
 
 def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None) -> str | None:
