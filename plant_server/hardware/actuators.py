@@ -81,7 +81,6 @@ class Actuators:
         `foot` is None if the ground can bear any ankle torque.
         """
         self.saturated = 0
-        self.invalid_torques = 0
         self._limits_nm = list(limits_nm)
         self._tick_s, self._arithmetic = tick_s, arithmetic
         self._commands_nm = [0.0] * len(limits_nm)
@@ -114,7 +113,6 @@ class Actuators:
                 torque_nm = copysign(limit, torque_nm)
             self._commands_nm[joint] = torque_nm
             return
-        self.invalid_torques += 1
         self._invalid_ticks[joint] += 1
         if self._invalid_ticks[joint] > self._hold_ticks[joint]:
             self._commands_nm[joint] = SAFE_TORQUE_NM

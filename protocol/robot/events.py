@@ -331,14 +331,6 @@ Consequence = (
 )
 Event = BetweenTicks | Midway | Consequence
 
-WHEN: dict[type[Event], str] = {
-    **dict.fromkeys(get_args(Command), "between two ticks, by command"),
-    **dict.fromkeys(set(get_args(BetweenTicks)) - set(get_args(Command)), "between two ticks"),
-    **dict.fromkeys(get_args(Midway), "in the middle of a tick"),
-    **dict.fromkeys(get_args(Consequence), "as a consequence"),
-}
-"""The point in a tick at which each event type occurs."""
-
 
 def tag_of(kind: "Event | type[Event]") -> str:
     """Return the tag with which an event is encoded."""

@@ -28,7 +28,6 @@ new value every n ticks; the value of n ticks ago; NaN with a probability per ti
 OK: Final = "ok"
 
 SENSORS: tuple[SensorName, ...] = get_args(SensorName)
-FAULTABLE: tuple[Faultable, ...] = get_args(Faultable)
 FAULTS: tuple[FaultKind, ...] = get_args(FaultKind)
 
 

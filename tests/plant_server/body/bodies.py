@@ -10,6 +10,7 @@ import numpy as np
 from plant_server.body.articulated import chain_of
 from plant_server.body.body import Body
 from plant_server.body.chain import Chain
+from plant_server.body.linkage import Linkage
 from protocol.robot.hardware import Segment
 
 SHANK = Segment(10.0, 0.5, 0.25, 10.0 * 0.5**2 / 12.0)
@@ -18,6 +19,14 @@ PAPER = chain_of([SHANK, SHANK, TRUNK])
 STILL = [0.0, 0.0, 0.0]
 WEIGHT_N = 50.0 * 9.81
 SIZES = (1, 2, 3, 5, 7)
+
+
+def mass_matrix(chain: Linkage, angles_rad: Sequence[float]) -> list[list[float]]:
+    """Return M(q), column by column, from the impulses for a unit rate at each joint."""
+    return [
+        chain.impulses_nms(angles_rad, [float(i == joint) for i in range(chain.size)])
+        for joint in range(chain.size)
+    ]
 
 
 def random_chain(rng: random.Random, size: int) -> Chain:
@@ -64,7 +73,7 @@ def flags(braked: Iterable[int], size: int) -> list[bool]:
 
 
 def kinetic_j(chain: Chain, angles: Sequence[float], rates: Sequence[float]) -> float:
-    return 0.5 * float(np.asarray(rates) @ np.asarray(chain.mass_matrix(angles)) @ rates)
+    return 0.5 * float(np.asarray(rates) @ np.asarray(mass_matrix(chain, angles)) @ rates)
 
 
 def com_x_m(chain: Chain, segment: int, angles: Sequence[float]) -> float:

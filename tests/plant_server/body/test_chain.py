@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from plant_server.body.chain import Chain
 from protocol.robot.hardware import Segment
+from tests.plant_server.body.bodies import mass_matrix
 from tests.plant_server.body.oracle import (
     Oracle,
     State,
@@ -44,7 +45,7 @@ def test_dynamics_agree_with_mujoco(segments: tuple[Segment, ...]) -> None:
         angles, rates, torques = state
         expected = oracle.at(state)
         assert np.linalg.cond(expected.mass_matrix) < 1e5
-        assert relative_error(chain.mass_matrix(angles), expected.mass_matrix) < 1e-9
+        assert relative_error(mass_matrix(chain, angles), expected.mass_matrix) < 1e-9
         assert relative_error(chain.bias_nm(angles, rates), expected.bias_nm) < 1e-9
         actual = chain.accelerations_rad_s2(angles, rates, torques)
         assert relative_error(actual, expected.accelerations_rad_s2) < 1e-9
@@ -97,7 +98,7 @@ def test_mass_matrix_is_symmetric_and_positive(moving: tuple[Chain, State]) -> N
     here, so the smallest eigenvalue is 1e5 rounding errors above zero and needs no tolerance.
     """
     chain, (angles, _, _) = moving
-    matrix = np.asarray(chain.mass_matrix(angles))
+    matrix = np.asarray(mass_matrix(chain, angles))
     assert np.abs(matrix - matrix.T).max() <= 1e-14 * np.abs(matrix).max()
     assert np.linalg.eigvalsh(matrix).min() > 0.0
 
@@ -112,7 +113,7 @@ def test_accelerations_satisfy_the_equation_of_motion(moving: tuple[Chain, State
     """
     chain, (angles, rates, torques) = moving
     accelerations = np.asarray(chain.accelerations_rad_s2(angles, rates, torques))
-    terms = np.asarray(chain.mass_matrix(angles)) * accelerations
+    terms = np.asarray(mass_matrix(chain, angles)) * accelerations
     bias = np.asarray(chain.bias_nm(angles, rates))
     scale = max(np.abs(terms).max(), np.abs(bias).max(), np.abs(torques).max())
     residual = np.abs(terms.sum(axis=1) + bias - torques).max()
@@ -244,7 +245,7 @@ def test_two_segments_held_in_line_move_as_one() -> None:
     merged = Chain([Segment(mass, lower.length_m + upper.length_m, com, inertia)])
     pair = Chain([lower, upper])
     (alpha,) = merged.accelerations_rad_s2([0.4], [1.3], [25.0])
-    matrix, bias = pair.mass_matrix([0.4, 0.0]), pair.bias_nm([0.4, 0.0], [1.3, 0.0])
+    matrix, bias = mass_matrix(pair, [0.4, 0.0]), pair.bias_nm([0.4, 0.0], [1.3, 0.0])
     holding_nm = matrix[1][0] * alpha + bias[1]
     together = pair.accelerations_rad_s2([0.4, 0.0], [1.3, 0.0], [25.0, holding_nm])
     assert together == pytest.approx([alpha, 0.0], abs=1e-12 * abs(alpha))

@@ -16,7 +16,7 @@ from plant_server.body.stops import StoppedBody, Stops
 from plant_server.body.support import LEVEL, Support
 from protocol.robot.hardware import FootSpec, Segment
 from protocol.robot.structure import Structure
-from tests.plant_server.body.bodies import random_numbers
+from tests.plant_server.body.bodies import mass_matrix, random_numbers
 from tests.plant_server.body.oracle import random_segments, random_structure
 
 TICK_S = 1e-3
@@ -62,7 +62,7 @@ def test_an_oscillator_loses_two_dead_bands_per_swing_and_stops_inside_one():
 @pytest.mark.parametrize("sign", [1.0, -1.0])
 def test_a_joint_breaks_away_above_the_friction_torque_and_coasts_to_rest(segment, sign):
     chain = chain_of([segment], gravity_m_s2=0.0)
-    body, inertia = built_in(chain, [0.5], [0.0]), chain.mass_matrix([0.0])[0][0]
+    body, inertia = built_in(chain, [0.5], [0.0]), mass_matrix(chain, [0.0])[0][0]
     assert not run_ticks(body, [sign * 0.4999], 50).any()
     assert body.torques_nm == [sign * 0.4999]
     run_ticks(body, [sign * 0.5001], 10)
@@ -149,7 +149,7 @@ def test_a_joint_leaves_its_stop_only_against_the_friction():
     assert run_ticks(body, [20.0], 100)[-1] == pytest.approx([0.01])
     assert np.ptp(run_ticks(body, [-1.9], 20)) == 0.0
     body.step([-2.1])
-    assert body.rates_rad_s == pytest.approx([-0.1 * TICK_S / chain.mass_matrix([0.0])[0][0]])
+    assert body.rates_rad_s == pytest.approx([-0.1 * TICK_S / mass_matrix(chain, [0.0])[0][0]])
 
 
 def test_a_stuck_joint_transmits_no_impact():

@@ -26,6 +26,7 @@ from tests.plant_server.body.bodies import (
     energy_with_springs_j,
     flags,
     kinetic_j,
+    mass_matrix,
     random_chain,
     random_numbers,
     subsets,
@@ -245,7 +246,7 @@ def test_the_impact_conserves_the_momenta_of_the_free_joints(size: int) -> None:
             assert lost_j >= 0.0
             after_j = kinetic_j(chain, angles, moving.rates_rad_s)
             assert abs(before_j - after_j - lost_j) <= 1e-12 * before_j
-            matrix = np.asarray(chain.mass_matrix(angles))
+            matrix = np.asarray(mass_matrix(chain, angles))
             momenta, impulses = matrix @ before, matrix @ np.subtract(moving.rates_rad_s, before)
             free = [i for i in range(size) if i not in held]
             assert np.abs(impulses[free]).max(initial=0.0) <= 1e-12 * np.abs(momenta).max()
@@ -331,7 +332,7 @@ def test_the_force_plate_measures_the_impact() -> None:
 
 def angular_momentum(angles: Sequence[float], rates: Sequence[float]) -> float:
     """Return the angular momentum about the ankle, which is conjugate to its angle."""
-    return float((np.asarray(PAPER.mass_matrix(angles)) @ rates)[0])
+    return float((np.asarray(mass_matrix(PAPER, angles)) @ rates)[0])
 
 
 @pytest.mark.parametrize("released", [False, True])
@@ -425,7 +426,7 @@ def reference_state(
                     height = sum(levers[i:k]) + PAPER.segments[k].com_m * cos(thetas[k])
                     torques[i] += force * height
         accelerations = np.zeros(3)
-        matrix = np.asarray(PAPER.mass_matrix(q.tolist()))
+        matrix = np.asarray(mass_matrix(PAPER, q.tolist()))
         accelerations[free] = np.linalg.solve(matrix[np.ix_(free, free)], torques[free])
         return np.concatenate([v, accelerations])
 

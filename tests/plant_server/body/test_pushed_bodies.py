@@ -6,7 +6,14 @@ import numpy as np
 import pytest
 
 from plant_server.body.disturbances import ExternalLoads
-from tests.plant_server.body.bodies import PAPER, STILL, body, com_x_m, energy_with_springs_j
+from tests.plant_server.body.bodies import (
+    PAPER,
+    STILL,
+    body,
+    com_x_m,
+    energy_with_springs_j,
+    mass_matrix,
+)
 
 
 @pytest.mark.slow
@@ -39,7 +46,7 @@ def test_a_push_adds_the_expected_momenta() -> None:
     pushed = body(STILL)
     pushed.loads = ExternalLoads([0.0, 0.0, 100.0])
     pushed.step(STILL)
-    momenta = np.asarray(PAPER.mass_matrix(STILL)) @ pushed.rates_rad_s
+    momenta = np.asarray(mass_matrix(PAPER, STILL)) @ pushed.rates_rad_s
     assert momenta.tolist() == pytest.approx([0.1 * 1.25, 0.1 * 0.75, 0.1 * 0.25], rel=1e-4)
 
 

@@ -10,7 +10,7 @@ import pytest
 from plant_server.body.body import Body, Spring
 from plant_server.body.chain import Chain
 from plant_server.body.step_size import Element, StepDemand, step_demand
-from tests.plant_server.body.bodies import PAPER, STILL, random_chain, random_numbers
+from tests.plant_server.body.bodies import PAPER, STILL, mass_matrix, random_chain, random_numbers
 
 TICK_S = 1e-3
 DURATION_S = 0.2
@@ -38,7 +38,7 @@ def demand(
 def fastest_rad_s(chain: Chain, springs: Sequence[Spring], angles_rad: Sequence[float]) -> float:
     """Return the largest |lambda| of M q'' + D q' + K q = 0, for springs and dampers only."""
     size = chain.size
-    inverse = np.linalg.inv(np.array(chain.mass_matrix(angles_rad)))
+    inverse = np.linalg.inv(np.array(mass_matrix(chain, angles_rad)))
     stiffness = np.diag([spring.stiffness_nm_rad for spring in springs])
     damping = np.diag([spring.damping_nm_s_rad for spring in springs])
     state = np.block(

@@ -11,7 +11,7 @@ from plant_server.body.chain import Chain
 from plant_server.body.disturbances import ExternalLoads
 from plant_server.body.stops import StoppedBody, Stops
 from plant_server.body.support import LEVEL, Support
-from tests.plant_server.body.bodies import TRUNK, random_numbers
+from tests.plant_server.body.bodies import TRUNK, mass_matrix, random_numbers
 from tests.plant_server.body.oracle import random_segments, random_structure
 
 
@@ -44,7 +44,9 @@ def test_a_rod_that_falls_on_its_stop_loses_its_kinetic_energy_and_rests() -> No
     assert rod.rates_rad_s == [0.0], "still pressed against the stop"
     rod.step([weight_nm - 1.0])
     assert rod.rates_rad_s[0] < 0.0
-    assert rod.rates_rad_s[0] == pytest.approx(-1e-3 / rod.chain.mass_matrix([0.5])[0][0], rel=1e-4)
+    assert rod.rates_rad_s[0] == pytest.approx(
+        -1e-3 / mass_matrix(rod.chain, [0.5])[0][0], rel=1e-4
+    )
 
 
 @pytest.mark.slow

@@ -16,7 +16,7 @@ from plant_server.body.platform import Platform
 from plant_server.body.support import LEVEL, Support
 from protocol.robot.events import Tilt, Translation
 from protocol.robot.stimuli import Prts, RaisedCosine, Ramp, Sines
-from tests.plant_server.body.bodies import random_numbers
+from tests.plant_server.body.bodies import mass_matrix, random_numbers
 from tests.plant_server.body.oracle import MovingOracle, random_segments, random_states
 
 TOLERANCE = 1e-9
@@ -69,7 +69,7 @@ def test_accelerations_on_a_moving_support_agree_with_mujoco(kind: type[Chain], 
         support = random_support(rng)
         accelerations = standing(chain, angles, rates, support).accelerations_rad_s2(torques)
         needed = oracle.torques_nm(support, angles, rates, accelerations)
-        scale = np.abs(chain.mass_matrix(angles)).max() * max(map(abs, accelerations))
+        scale = np.abs(mass_matrix(chain, angles)).max() * max(map(abs, accelerations))
         assert np.abs(needed - torques).max() < TOLERANCE * scale
 
 

@@ -11,6 +11,7 @@ from plant_server.body.body import Body
 from plant_server.body.disturbances import Contact, ExternalLoads
 from plant_server.body.support import Support
 from protocol.robot.structure import Structure
+from tests.plant_server.body.bodies import mass_matrix
 from tests.plant_server.body.oracle import (
     Oracle,
     random_segments,
@@ -42,7 +43,7 @@ def test_tree_dynamics_agree_with_mujoco(seed: int) -> None:
         actual = body.accelerations_rad_s2(angles, rates, torques)
         assert relative_error(actual, expected.accelerations_rad_s2) < TOLERANCE
         assert relative_error(body.bias_nm(angles, rates), expected.bias_nm) < TOLERANCE
-        assert relative_error(body.mass_matrix(angles), expected.mass_matrix) < TOLERANCE
+        assert relative_error(mass_matrix(body, angles), expected.mass_matrix) < TOLERANCE
         assert relative_error(body.com_m(angles), expected.com_m) < TOLERANCE
         assert body.com_rise_m_s(angles, rates) == pytest.approx(expected.com_rise_m_s, abs=1e-9)
         recovered = body.inverse_nm(angles, rates, actual)
@@ -57,7 +58,7 @@ def test_brakes_remove_degrees_of_freedom(seed: int) -> None:
     for angles, rates, torques in random_states(body.size, count=5):
         held = rng.integers(0, 2, body.size).astype(bool)
         free = np.flatnonzero(~held)
-        matrix = np.array(body.mass_matrix(angles))[np.ix_(free, free)]
+        matrix = np.array(mass_matrix(body, angles))[np.ix_(free, free)]
         after = body.braked_rates_rad_s(angles, rates, held.tolist())
         momenta = np.array(body.impulses_nms(angles, rates))[free]
         assert not np.array(after)[held].any()

@@ -150,7 +150,8 @@ def test_only_the_first_reply_of_a_tick_counts() -> None:
     reply(lockstep, KNEE)
     reply(lockstep, HIP)
     assert lockstep.close().torques_nm == (5.0, 0.0, 0.0)
-    assert lockstep.plant.actuators.invalid_torques == 0
+    # The ignored NaN did not use up one of the ten ticks for which a gap is bridged.
+    assert [run_tick(lockstep, nan, 0.0, 0.0).torques_nm[0] for _ in range(10)] == [5.0] * 10
 
 
 def test_a_tick_cannot_close_before_every_board_has_replied() -> None:
@@ -169,7 +170,6 @@ def test_a_non_finite_torque_is_bridged_for_ten_ticks(number: float) -> None:
     run_tick(lockstep, 12.0, 0.0, 0.0)
     applied = [run_tick(lockstep, number, 0.0, 0.0).torques_nm[0] for _ in range(15)]
     assert applied == [12.0] * 10 + [0.0] * 5
-    assert lockstep.plant.actuators.invalid_torques == 15
     assert lockstep.plant.actuators.saturated == 0
     # A valid torque resets the count, so the next gap is also bridged for ten ticks.
     assert run_tick(lockstep, -4.0, 0.0, 0.0).torques_nm[0] == -4.0

@@ -139,7 +139,7 @@ def test_nan_is_bridged_and_a_large_torque_is_saturated() -> None:
     assert run_tick(driver)[1].torques_nm[0] == 5.0
     driver.answer(0, torque(0, 4, 1e9))
     assert run_tick(driver)[1].torques_nm[0] == 1000.0
-    assert (driver.plant.actuators.invalid_torques, driver.plant.actuators.saturated) == (1, 1)
+    assert driver.plant.actuators.saturated == 1
 
 
 def test_a_removed_board_leaves_its_joint_unattended_at_once() -> None:

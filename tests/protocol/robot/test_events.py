@@ -18,7 +18,6 @@ from protocol.robot.events import (
     COMMANDS,
     EVENTS,
     PERFECT,
-    WHEN,
     BetweenTicks,
     BoardCommand,
     Command,
@@ -73,8 +72,8 @@ def test_every_event_round_trips(event: Event) -> None:
 
 
 def test_every_event_has_one_phase_and_documented_fields() -> None:
-    assert set(WHEN) == set(EVENTS.values())
     members = [*get_args(BetweenTicks), *get_args(Midway), *get_args(Consequence)]
+    assert set(members) == set(EVENTS.values())
     assert len(members) == len(set(members)) == len(EVENTS), "each event has one tag and one phase"
     assert set(COMMANDS.values()) == set(get_args(Command))
     for kind in members:

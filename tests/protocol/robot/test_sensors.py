@@ -9,13 +9,13 @@ from msgspec.structs import replace
 from protocol.robot.random_hash import GARBAGE, INTERMITTENT, JITTER, PHASE, START_UP
 from protocol.robot.sensors import (
     EXACT,
-    FAULTABLE,
     FAULTS,
     FULL_SCALES,
     MEANINGS,
     READING_INDICES,
     READINGS,
     SENSORS,
+    Faultable,
     FaultKind,
     Readings,
     SensorSpec,
@@ -30,7 +30,7 @@ def test_sensors_partition_the_readings() -> None:
         *range(len(Readings._fields))
     ]
     assert all(READING_INDICES[sensor] for sensor in SENSORS)
-    assert (*SENSORS, "all") == FAULTABLE
+    assert (*SENSORS, "all") == get_args(Faultable)
 
 
 def test_every_reading_has_a_meaning_and_a_full_scale() -> None:

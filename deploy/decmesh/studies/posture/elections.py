@@ -29,9 +29,6 @@ from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.tabular.csv_file import write_csv_rows
 from protocol.robot.scenario import ScenarioError
 
-SCENARIO = "translation"
-PERIODS_S = (0.02, 0.05, 0.1, 0.2, 0.5, 1.0)
-LOSSES = (0.0, 0.1, 0.3)
 CSV = "elections.csv"
 
 

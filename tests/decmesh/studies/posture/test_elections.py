@@ -9,7 +9,6 @@ from rich.console import Console
 
 from decmesh.scenario.load import load
 from decmesh.studies.posture.elections import (
-    SCENARIO,
     compare_with_original,
     grid,
     write_csv,
@@ -22,6 +21,7 @@ from decmesh.studies.posture.run import BODY_SWAY, ORIGINAL, TRUNK, AngleResult,
 from decmesh.studies.posture.sway import Sway
 from protocol.robot.scenario import ScenarioError
 
+SCENARIO = "translation"
 PERIODS_S, LOSSES = (0.05, 0.1), (0.0, 0.2)
 
 
