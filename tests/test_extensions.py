@@ -29,6 +29,7 @@ def test_extension_is_built(extension):
         pytest.fail(f"{error}; `pip install -v -e .` shows why the build failed")
 
 
+@pytest.mark.slow
 def test_sources_compile(extension):
     """A binary left by an earlier build must not hide an error."""
     options = ["-fsyntax-only", f"-I{sysconfig.get_path('include')}"]

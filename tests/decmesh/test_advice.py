@@ -72,6 +72,7 @@ def test_more_rounds_come_with_the_period_that_they_need(protocol):
         assert ("increase election.period_s" in str(raised.value)) == (period_s < 0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -140,6 +141,7 @@ def test_tune_names_every_setting_that_lockstep_needs():
     assert load("paper", [*DATAGRAMS, *remedy]).realtime is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["built-in", "mujoco"])
 def test_only_the_plant_of_a_free_foot_requires_mujoco(engine):
     scenario = with_named_hosts(load("paper", [f"run.engine={engine}", "rig.security=open"]))

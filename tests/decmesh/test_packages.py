@@ -60,6 +60,7 @@ def test_a_shadowing_package_is_named_and_never_executed(
     assert str(shadowing_folder / "protocol") in line
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["deploy.py", "deploy/__init__.py", "decmesh/README.md"])
 def test_the_api_works_beside_a_users_deploy_package_or_the_clone(tmp_path, name):
     (tmp_path / name).parent.mkdir(exist_ok=True)

@@ -127,6 +127,7 @@ def test_each_feature_runs_under_the_sanitizers(feature: str, sanitized: Path) -
             )
 
 
+@pytest.mark.slow
 @needs_compiler
 @pytest.mark.parametrize(
     ("source", "settings", "changes", "named"),

@@ -34,6 +34,7 @@ def parse(tmp_path_factory):
     return parsed
 
 
+@pytest.mark.slow
 def test_numbers_are_rounded_as_python_rounds_them(parse):
     rng = random.Random(1)
     numbers = struct.unpack("3000d", rng.randbytes(8 * 3000))

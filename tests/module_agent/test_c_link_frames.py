@@ -67,6 +67,7 @@ def in_python(payload, *, compact):
     return error and error.reason, encode_link(frame, compact=compact)
 
 
+@pytest.mark.slow
 def test_the_vectors_of_the_specification(in_c):
     for vector in vectors(" compact"):
         payload = bytes.fromhex(vector["frame"])

@@ -74,6 +74,7 @@ def test_a_saved_run_keeps_its_agreement_and_replays_without_the_class(tmp_path)
         decmesh.run(folder / "scenario.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -121,6 +122,7 @@ def test_messages_name_their_sender_and_silence_keeps_the_epoch_complete():
     assert all(now.complete for now in rounds.values())
 
 
+@pytest.mark.slow
 def test_event_triggered_moves_like_max_consensus_with_fewer_messages():
     settings = {**SHORT, "election.rounds": 6}
     plain = decmesh.run("paper", set=settings)
@@ -134,6 +136,7 @@ def test_event_triggered_moves_like_max_consensus_with_fewer_messages():
     assert 4 < sent[1] <= 4 + 4  # All send in round 0; then only those that learn a new maximum.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("claims", [(0.1, 0.1, 0.1), (0.1 + 2e-12, 0.1 + 1e-12, 0.0)])
 def test_claims_that_the_compact_frame_rounds_still_have_one_winner(claims):
     class Fixed(Hysteresis):
@@ -222,6 +225,7 @@ def test_two_classes_with_the_same_name_stay_distinct():
     assert robot.torques_nm[1:].tolist() == [1.0, 2.0]
 
 
+@pytest.mark.slow
 def test_an_importable_class_is_recorded_as_if_it_had_been_named(tmp_path):
     by_object = decmesh.Scenario("paper", {"election": Hysteresis})
     by_name = decmesh.Scenario(by_object.save(tmp_path / "paper.toml"))

@@ -148,6 +148,7 @@ def test_an_unclaimed_rig_file_is_stale(tmp_path: Path, runtime_folder: Path) ->
     assert str(stale) in check.do
 
 
+@pytest.mark.slow
 def test_a_zenoh_failure_is_reported_without_a_traceback() -> None:
     check = doctor_checks.zenoh("no.such.host.invalid", 17_700)
     assert check.verdict == "wrong"

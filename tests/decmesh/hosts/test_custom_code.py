@@ -14,6 +14,7 @@ def collected(folder, files, module="servo"):
     return CustomCode([Source(f"{module}:Servo", str(path), "")])
 
 
+@pytest.mark.slow
 def test_imports_are_followed_through_packages_cycles_and_functions(tmp_path):
     needed = {
         "lab/__init__.py": "from . import units",

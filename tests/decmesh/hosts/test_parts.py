@@ -43,6 +43,7 @@ def test_a_deployed_board_configuration_matches_the_scenario(tmp_path: Path) -> 
         assert loaded.board == board_config(scenario, part.name)
 
 
+@pytest.mark.slow
 def test_a_board_gets_only_the_addresses_of_the_plant_and_its_neighbours() -> None:
     ankle = host_parts(on_hosts(*HOSTS))[1].files["board.json"].decode()
     assert "10.0.0.1" in ankle
@@ -59,6 +60,7 @@ def test_default_hosts_are_named_after_their_processes() -> None:
     assert with_named_hosts(scenario) == scenario
 
 
+@pytest.mark.slow
 def test_each_host_has_its_own_certificate_and_no_other() -> None:
     scenario = with_named_hosts(load("paper"))
     plant, ankle, *_ = host_parts(scenario)
@@ -67,6 +69,7 @@ def test_each_host_has_its_own_certificate_and_no_other() -> None:
     assert not any(f"keys/{joint}.pem" in plant.files for joint in scenario.joints)
 
 
+@pytest.mark.slow
 def test_existing_keys_are_distributed(tmp_path: Path) -> None:
     scenario = load("paper", [*HOSTS[:2], "rig.security=mtls", f"rig.keys={tmp_path}"])
     with pytest.raises(FailedError, match=r"ca\.pem: No such file or directory.*decmesh keys"):
@@ -116,6 +119,7 @@ def test_an_invalid_board_configuration_gives_a_one_line_error(
         configuration.load(tmp_path / "nothing.json")
 
 
+@pytest.mark.slow
 def test_another_wire_version_is_rejected(tmp_path: Path) -> None:
     file = write_files(tmp_path, host_parts(on_hosts())[1].files)
     file.write_bytes(file.read_bytes().replace(b"[\n 3,", b"[\n 2,", 1))
@@ -136,6 +140,7 @@ def test_many_cables_get_explicit_subnets(monkeypatch):
     assert len(set(re.findall(r"subnet: ([\d.]+/29)", containers(on_hosts())))) == 5
 
 
+@pytest.mark.slow
 def test_fixed_addresses_get_no_compose_file_and_boards_restart_without_root(tmp_path, monkeypatch):
     scenario, robot = on_hosts(*HOSTS), tmp_path / "robot"
     assert compose_obstacle(on_hosts()) is None

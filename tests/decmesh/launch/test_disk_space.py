@@ -26,6 +26,7 @@ def test_only_large_recordings_are_announced():
     assert " GB" in size_notes(expected_size(load("paper", ["run.duration_s=3600"])))[0]
 
 
+@pytest.mark.slow
 def test_the_spool_counts_towards_the_required_space(tmp_path, monkeypatch):
     size = expected_size(load("paper"))
     disk = SimpleNamespace(free=sum(size))

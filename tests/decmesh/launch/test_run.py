@@ -70,6 +70,7 @@ HANGING_CONTROLLER += "; return 0.0"
 """Controller code that sends SIGINT to its own process and then hangs."""
 
 
+@pytest.mark.slow
 def test_ctrl_c_stops_a_twin_whose_controller_hangs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -85,6 +85,7 @@ def test_an_in_process_run_has_no_wall_times(hotplug: Trajectory) -> None:
     assert waits(recorded).ticks == 0
 
 
+@pytest.mark.slow
 def test_waits_identify_the_last_board_and_its_lag(hotplug: Trajectory) -> None:
     recorded = recording(hotplug)
     counts = waits(recorded)

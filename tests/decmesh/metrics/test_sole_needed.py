@@ -29,6 +29,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_the_needed_sole_is_the_range_of_the_force_plate(case):
     name, *settings = *CASES[case], SHORT

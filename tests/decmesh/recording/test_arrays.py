@@ -28,6 +28,7 @@ def test_the_trajectory_is_that_of_the_records() -> None:
     assert faulty_recording().trajectory.ticks == 500
 
 
+@pytest.mark.slow
 def test_wall_times_are_stored_at_their_ticks() -> None:
     """`timed` places each timestamp at a fixed offset from the opening of its tick."""
     recording, records = faulty_recording(), spool("storm")
@@ -54,6 +55,7 @@ def test_arrival_times_are_indexed_by_the_sending_tick() -> None:
     )
 
 
+@pytest.mark.slow
 def test_times_without_a_report_are_zero() -> None:
     records = timed(spool())
     recording = read_back(
@@ -66,6 +68,7 @@ def test_times_without_a_report_are_zero() -> None:
     assert recording.all_sent_ns[:, [0, 2]].all()
 
 
+@pytest.mark.slow
 def test_times_of_ticks_outside_the_run_are_ignored() -> None:
     """An external board may report any tick."""
     timings = [
@@ -93,6 +96,7 @@ def test_in_process_run_has_delivery_statuses_but_no_wall_times() -> None:
         assert np.array_equal(frames.delivery, faulty_recording().links[link].delivery)
 
 
+@pytest.mark.slow
 def test_link_history_has_statuses_sizes_and_rejections() -> None:
     recording = read_back(bad_link(corrupt=0.5))
     frames = recording.links[1, 2]

@@ -106,6 +106,7 @@ def motion_of(saved, folder):
     return simulated(load(str(folder / "saved.toml"))).state_sha256
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_random_commands_are_reproduced_bit_for_bit(seed, tmp_path):
     rng, (name, settings) = random.Random(seed), ROBOTS[seed % len(ROBOTS)]
@@ -144,6 +145,7 @@ def test_a_built_in_scenario_survives_the_conversion(name, tmp_path):
     assert "command" not in {table["do"] for table in written}
 
 
+@pytest.mark.slow
 def test_a_board_that_dies_between_ticks_and_returns_by_itself(tmp_path):
     robot = decmesh.Robot("paper", set={"unattended.how": "braked"})
     robot.step(20)
@@ -188,6 +190,7 @@ def test_a_death_in_the_middle_of_a_tick_is_reported_as_a_deviation(tmp_path, mo
     assert "knee" in deviation
 
 
+@pytest.mark.slow
 def test_a_custom_controller_is_named_but_not_executed(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "saved_servo.py").write_text(SERVO)
@@ -214,6 +217,7 @@ def test_overruns_of_an_emulated_board_are_reproduced(tmp_path):
     assert same_motion(saved, lambda _tick: None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["02fa7b8", "f50a14a"])
 def test_recordings_of_earlier_releases(release):
     for name in ("lockstep", "lockstep.spool"):

@@ -75,6 +75,7 @@ def test_an_unplugged_board_is_not_a_member() -> None:
     assert (elections.enabled_boards == 1).all()
 
 
+@pytest.mark.slow
 def test_tied_urgencies_go_to_the_higher_board(lossy: Trajectory) -> None:
     tied = replace(lossy, urgency=np.ones_like(lossy.urgency))
     boards = np.broadcast_to(np.arange(3), lossy.candidate.shape)

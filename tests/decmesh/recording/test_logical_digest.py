@@ -13,6 +13,7 @@ from tests.decmesh.spools import SHORT, opened_ns, spool, timed
 from tests.recorded import logical_sha256
 
 
+@pytest.mark.slow
 def test_digest_is_equal_for_the_same_run_and_differs_between_runs() -> None:
     digests = [logical_sha256(spool(name)) for name in SHORT]
     assert digests == [logical_sha256(spool(name)) for name in SHORT]
@@ -42,6 +43,7 @@ def digest_with_increment(counter: str, tick: int) -> str:
     return logical_sha256(records._replace(ticks=ticks))
 
 
+@pytest.mark.slow
 def test_digest_ignores_only_the_rejection_counters() -> None:
     counters = {decode(TorqueFrame, spool().ticks[i].answers[1]).counter: i for i in range(14)}
     for counter, tick in counters.items():

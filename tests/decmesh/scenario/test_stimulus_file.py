@@ -134,6 +134,7 @@ def test_the_python_api_warns_at_the_call(tmp_path, start):
     assert [warning.filename for warning in caught] == [__file__]
 
 
+@pytest.mark.slow
 def test_a_study_reports_each_note_once(tmp_path):
     scenario(tmp_path, (0, 2, 0))
     notes = []

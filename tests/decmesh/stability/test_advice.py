@@ -14,6 +14,8 @@ from decmesh.stability.switched import switched_stability
 from tests.decmesh.stability.bodies import chain
 from tests.decmesh.stability.random_bodies import long_run
 
+pytestmark = pytest.mark.slow
+
 RATCHET = ["board.*.servo.gravity_weight=0.3", "election.period_s=0.02"]
 
 
@@ -31,7 +33,6 @@ def check(settings, *flags):
     return result.stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -49,7 +50,6 @@ def test_advice_is_valid_and_stable(settings):
     assert switched_stability(load("paper", [*settings, *overrides])).stable is True
 
 
-@pytest.mark.slow
 def test_a_chain_at_its_shortest_delays_gets_a_shorter_tick(tmp_path):
     source = chain(tmp_path, 9)
     overrides = advice(source, ["election.enabled=false"])
@@ -58,7 +58,6 @@ def test_a_chain_at_its_shortest_delays_gets_a_shorter_tick(tmp_path):
     assert long_run(load(source, ["run.duration_s=0.3", *overrides]))[0] != "grows"
 
 
-@pytest.mark.slow
 def test_printed_advice_can_be_pasted_and_makes_a_run_converge():
     first, *_, last = check(RATCHET).splitlines()
     assert first.startswith("paper: not stable with elections;")

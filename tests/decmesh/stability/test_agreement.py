@@ -24,6 +24,7 @@ def share_in_run(scenario):
     return sum(count > 1 for count in winners) / len(winners)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "settings", "rounds"),
     [

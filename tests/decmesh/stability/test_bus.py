@@ -26,6 +26,7 @@ BUSES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bus", BUSES)
 def test_the_forecast_bounds_a_run_and_its_rounds_give_one_winner(bus):
     settings = [f"bus={bus}", "run.duration_s=0.6"]
@@ -41,12 +42,14 @@ def test_the_forecast_bounds_a_run_and_its_rounds_give_one_winner(bus):
     assert not (run.state == State.EXTRAPOLATING).any()
 
 
+@pytest.mark.slow
 def test_the_slots_of_an_empty_socket_count_towards_the_rounds():
     settings = ["bus.kind=rs485", "event=[]"]
     with_socket = stability(load("add-module", settings)).agreement
     assert with_socket.rounds_needed > agreement(load("paper", settings)).rounds_needed
 
 
+@pytest.mark.slow
 def test_the_advised_rounds_and_delays_cover_a_scheduled_module():
     plug = 'event=[{do="plug",at_s=0.05,joint="neck",module="head"}]'
     settings = ["bus.kind=can", "run.link_frame=compact", "bus.every_ticks=6", "run.duration_s=0.6"]
@@ -71,6 +74,7 @@ def test_overload_fix_is_the_smallest_change_that_works(name, bus, fix):
     assert bus_forecast(load(name, [*bus, *fix])).overloaded == (not fix)
 
 
+@pytest.mark.slow
 def test_verified_advice_includes_the_delays_that_it_assumes():
     settings = ["bus.every_ticks=30", "election.enabled=false"]
     result = stability_with_advice(
@@ -99,6 +103,7 @@ def test_a_module_on_the_largest_quorum_can_be_analysed():
     assert agreement(scenario).rounds_needed == 128
 
 
+@pytest.mark.slow
 def test_a_slow_bus_changes_the_stability_verdict():
     scenario = load("can-fd", ["bus.every_ticks=30", "election.enabled=false"])
     assert stability(scenario).stable is False
@@ -106,6 +111,7 @@ def test_a_slow_bus_changes_the_stability_verdict():
     assert "board.0.lumped_delay_ms: 10" in next(bus_warnings(scenario, bus_forecast(scenario)))
 
 
+@pytest.mark.slow
 def test_no_stability_is_claimed_if_a_servo_gets_no_data():
     result = stability(load("paper", ["bus.kind=can"]))
     assert (result.stable, result.stable_with_elections) == (None, None)

@@ -60,6 +60,7 @@ def test_a_random_bus_stays_within_its_forecast(seed):
     assert_within_forecast(random.choice(["paper", "paper", "two-arms"]), random_settings(random))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -77,6 +78,7 @@ def test_the_longest_full_frames_stay_within_the_forecast(settings):
     assert delay_ms <= bus_forecast(scenario).delay_max_ms < 1.03 * delay_ms
 
 
+@pytest.mark.slow
 def test_the_rounds_suffice_when_one_more_byte_misses_the_tick():
     settings = ["bus.ready_ms=0.475", "election.period_s=0.005", "run.duration_s=1.5"]
     assert_within_forecast("paper", ["bus.kind=uart", *settings])
@@ -106,6 +108,7 @@ def with_rule(folder, numbers, kind):
     return load(str(file), [f"bus.kind={kind}", "run.link_frame=compact", "run.duration_s=0.1"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("numbers", range(5))
 def test_every_payload_of_a_custom_rule_stays_within_the_forecast(numbers, tmp_path):
     scenario = with_rule(tmp_path, numbers, "uart")
@@ -117,6 +120,7 @@ def test_every_payload_of_a_custom_rule_stays_within_the_forecast(numbers, tmp_p
     assert (delay_ms == bound_ms) == (numbers == 3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("numbers", range(5))
 def test_check_names_the_payloads_that_exceed_a_slot(numbers, tmp_path):
     scenario = with_rule(tmp_path, numbers, "rs485")

@@ -103,6 +103,7 @@ def test_a_suggested_delay_is_at_least_one_tick_per_hop() -> None:
     assert stability(load("paper", settings)).joints[0].delay_s_max is None
 
 
+@pytest.mark.slow
 def test_delays_at_their_minimum_are_not_reported_as_too_long() -> None:
     delays = [f"board.{i}.lumped_delay_ms={100 * (2 - i)}" for i in range(3)]
     scenario = load(
@@ -136,6 +137,7 @@ def test_ill_conditioned_model_is_not_analysed() -> None:
     assert "ill-conditioned" in str(result.hindrance)
 
 
+@pytest.mark.slow
 def test_the_table_has_a_row_for_each_joint() -> None:
     scenario = load("paper")
     table = margins_table(scenario, stability(scenario))

@@ -20,6 +20,7 @@ BENT = [f"board.{i}.initial_deg={deg}" for i, deg in enumerate((0.1, -0.1, 0.4))
 RATCHET = ["board.*.servo.gravity_weight=0.3", "election.period_s=0.02"]
 
 
+@pytest.mark.slow
 def test_elections_destabilise_a_loop_that_is_stable_without_them():
     scenario = load("paper", [*RATCHET, "board.*.initial_deg=0.1"])
     assert switched_stability(scenario).stable is False
@@ -27,6 +28,7 @@ def test_elections_destabilise_a_loop_that_is_stable_without_them():
     assert switched_stability(load("paper", [*RATCHET, "election.enabled=false"])).stable is True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -53,6 +55,7 @@ def test_the_model_elects_the_same_boards_as_the_firmware(settings):
     assert modelled == actual
 
 
+@pytest.mark.slow
 def test_growth_rate_matches_a_run():
     scenario = load("paper", [*RATCHET, "board.*.initial_deg=1e-6", "run.duration_s=10"])
     sizes = [max(map(abs, record.angles_rad)) for record in run_twin(scenario)[0]]
@@ -83,6 +86,7 @@ def test_no_verdict_outside_the_model(name, settings, fact):
     assert fact in result.basis
 
 
+@pytest.mark.slow
 def test_the_verdict_is_deterministic_and_ignores_the_initial_posture():
     scenario = load("lossy")
     boards = tuple(structs.replace(board, initial_rad=0.0) for board in scenario.boards)

@@ -21,6 +21,7 @@ DRIFTING = [
 """Settings that are stable without elections, but not with them."""
 
 
+@pytest.mark.slow
 def test_the_cost_ranks_standing_then_falling_then_unstable():
     def pushed(force_n):
         push = (
@@ -35,6 +36,7 @@ def test_the_cost_ranks_standing_then_falling_then_unstable():
     assert UNSTABLE < damped(200) < damped(400)
 
 
+@pytest.mark.slow
 def test_the_cost_follows_a_changed_reference():
     changed = load("paper", ['event=[{at_s=0.0, do="reference", joint="hip", reference_deg=10}]'])
     written_in = load("paper", ["board.hip.reference_deg=10"])

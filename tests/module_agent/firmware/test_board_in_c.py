@@ -62,6 +62,7 @@ def test_every_record_is_bit_identical(name: str) -> None:
     assert _equal_in_every_tick(load(name, list(SCENARIOS[name]))) > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arithmetic", ["libm", "portable"])
 @pytest.mark.parametrize("feature", FEATURES)
 def test_each_feature_is_bit_identical(feature: str, arithmetic: str) -> None:

@@ -84,6 +84,7 @@ def test_late_first_tick_delays_the_start() -> None:
     assert torque(acts[1][1]).state == State.RUNNING
 
 
+@pytest.mark.slow
 def test_slow_clock_causes_periodic_late_ticks() -> None:
     scripted = Robot(gains=PROPORTIONAL)
     scripted.boards[1] = board(1, PROPORTIONAL, clock=ClockSpec(skew_ppm=-10_000.0))

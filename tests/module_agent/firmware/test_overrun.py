@@ -1,5 +1,7 @@
 """The overrun rule on the host gives the same bytes as the rule inside the firmware."""
 
+import pytest
+
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from module_agent.firmware.overrun import OverrunRule
@@ -26,6 +28,7 @@ def overruns_in_the_firmware():
     return [*SETTINGS, f"board.knee.clock.overrun_at_s={times}"]
 
 
+@pytest.mark.slow
 def test_the_host_rule_equals_the_firmware_rule(monkeypatch):
     monkeypatch.setattr("decmesh.launch.twin.run_id", lambda _digest: 2**31)
     rule, expected = OverrunRule(), knee_output(overruns_in_the_firmware())

@@ -81,6 +81,7 @@ def refit(body, tick):
     return body.refit(chain_of([*SEGMENTS[:3], Segment(35.0, 0.5, 0.3, 0.7)], structure=BRANCHED))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("act", "tolerance"),
     [

@@ -133,6 +133,7 @@ def test_noise_equals_the_specified_draw(field: str) -> None:
         assert added == pytest.approx(drawn, abs=1e-12)
 
 
+@pytest.mark.slow
 def test_noise_scales_with_the_sampling_period() -> None:
     """A board that reads at a quarter of the rate averages over four ticks."""
     spec, n = SensorSpec(imu_noise_rad_per_sqrt_hz=2e-4), 20_000

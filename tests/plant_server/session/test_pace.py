@@ -27,6 +27,7 @@ class WallClock:
         return opened_s
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pace", [1.0, 0.25, 3.0])
 def test_lateness_does_not_accumulate(pace: float) -> None:
     """Even if every sleep overshoots, the last tick opens on schedule."""

@@ -72,6 +72,7 @@ def test_unplug_then_plug_replaces_the_board():
     assert robot.step(3, Admission) == [(2, Admission(KNEE, 2))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "orders",
     [

@@ -38,6 +38,7 @@ def robot(**settings):
     return decmesh.Robot("add-module", set=QUIET | settings)
 
 
+@pytest.mark.slow
 def test_an_empty_socket_changes_neither_motion_nor_elections():
     with_socket, without = robot(), robot(socket=[])
     while with_socket.step(20) and without.step(20):
@@ -65,6 +66,7 @@ def test_a_module_adds_its_own_energy_and_no_impulse():
     assert refit.energy_j == pytest.approx(expected_j, abs=1e-7)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("segment", ["trunk", "thigh"])
 @pytest.mark.parametrize(("cut", "attached_kg"), [(False, 54.0), (True, 50.0)])
 def test_the_ankle_learns_the_load_from_link_frames_alone(segment, cut, attached_kg):
@@ -79,6 +81,7 @@ def test_the_ankle_learns_the_load_from_link_frames_alone(segment, cut, attached
     assert masses_kg == [50.0, attached_kg, 50.0, attached_kg]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [{}, {"run.engine": "mujoco"}, {"election.medium": "wireless"}],

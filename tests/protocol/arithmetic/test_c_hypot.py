@@ -5,9 +5,13 @@ import random
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from protocol import arithmetic
 from protocol.arithmetic.functions import LIBM, PORTABLE
 from tests.module_agent.c_board import needs_compiler
+
+pytestmark = pytest.mark.slow
 
 SOURCE = """#include "functions.h"
 double length(int portable, double x, double y) { return arithmetic_hypot(portable, x, y); }

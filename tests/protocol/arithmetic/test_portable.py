@@ -71,6 +71,7 @@ def edges(name):
     return product(EDGES, repeat=2 if name == "atan2" else 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EXACT)
 def test_error_is_within_2_ulp(name):
     assert worst_error_ulp(name, 2000) <= 2.0
@@ -103,6 +104,7 @@ def test_vectors(name, functions):
         assert outcome(functions, name, map(float.fromhex, given)) == expected, given
 
 
+@pytest.mark.slow
 @needs_compiler
 def test_header_links_without_a_c_library(tmp_path):
     calls = " + ".join(f"portable_{name}(x)" for name in IN_C if name != "atan2")

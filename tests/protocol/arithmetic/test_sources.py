@@ -80,6 +80,7 @@ def unportable(source):
                     yield ast.unparse(node)
 
 
+@pytest.mark.slow
 def test_python_uses_the_selected_arithmetic():
     uses_by_file = {
         name: uses for name, source in sources("*.py") if (uses := list(unportable(source)))

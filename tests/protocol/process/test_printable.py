@@ -48,6 +48,7 @@ def test_only_control_characters_are_replaced(text: str, expected: str) -> None:
     assert json.loads(printable_json(json.dumps([text], ensure_ascii=False))) == [text]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("extra_code", ["", RICH.format(text=HOSTILE)])
 def test_every_way_of_writing_escapes_control_characters(extra_code: str) -> None:
     script = PRINT_PROGRAM.format(text=HOSTILE, more=extra_code)

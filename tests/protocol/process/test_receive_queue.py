@@ -37,6 +37,7 @@ def drain(queue: ReceiveQueue) -> list[Any]:
     return items
 
 
+@pytest.mark.slow
 def test_very_short_timeout_does_not_hang() -> None:
     """A hang would make a board miss its neighbour's frame, or stall a paced plant."""
     queue = new_queue()

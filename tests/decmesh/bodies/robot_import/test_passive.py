@@ -72,6 +72,7 @@ def test_a_damper_that_no_step_can_integrate_is_rejected():
         standing_robot(chain)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("springref", "leans"), [(0.2, True), (-0.2, False)])
 def test_the_reference_leans_against_a_spring_that_pulls_towards_the_heel(springref, leans):
     ankle = 'range="-0.9 0.6"'
@@ -80,6 +81,7 @@ def test_the_reference_leans_against_a_spring_that_pulls_towards_the_heel(spring
     assert board["reference_deg"] == (pytest.approx(0.7, abs=0.2) if leans else 0.0)
 
 
+@pytest.mark.slow
 def test_scenario_has_summed_coefficients_and_enough_substeps(tmp_path):
     text = edited(urdf(), KNEE_LIMIT, KNEE_LIMIT + '<dynamics damping="300" friction="1.5"/>')
     written = convert(read(text), "biped.urdf").text
@@ -91,6 +93,7 @@ def test_scenario_has_summed_coefficients_and_enough_substeps(tmp_path):
     assert scenario.run.substeps > 1
 
 
+@pytest.mark.slow
 def test_the_rest_angle_is_written_in_degrees():
     text = with_knees(*[f'{KNEE} stiffness="3" springref="{radians(20.0)}"'] * 2)
     board = tomllib.loads(convert(read(text), "biped.xml").text)["board"][1]

@@ -57,6 +57,7 @@ def assert_stands_within_limits(resolved):
     assert not [note for note in verdict.notes if "reached" in note]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("segments", "delay_ms"), [(TALL, 10), (LIGHT_LEGS, 4), (LONG_SPINE, 4)])
 def test_the_delay_suits_the_body(segments, delay_ms, tmp_path):
     robot = standing_robot(chain(segments))
@@ -82,6 +83,7 @@ def test_an_impossible_delay_is_rejected(delay_ms):
         standing_robot(chain(LIGHT_LEGS), delay_ms)
 
 
+@pytest.mark.slow
 def test_a_body_without_stable_gains_gets_advice_that_works():
     segments = [(2e-3, 0.3), (1e-3, 0.3), (20, 0.5)]
     robot = standing_robot(chain(segments))
@@ -89,6 +91,7 @@ def test_a_body_without_stable_gains_gets_advice_that_works():
     assert len(standing_robot(named_chain(read(mjcf(segments), "x"), names)).notes) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("knee_deg", [(-150, 0), (-120, -40)])
 def test_stops_are_kept_and_the_posture_is_clear_of_them(knee_deg, tmp_path):
     low_deg, high_deg = knee_deg
@@ -101,15 +104,18 @@ def test_stops_are_kept_and_the_posture_is_clear_of_them(knee_deg, tmp_path):
     assert_stands_within_limits(loaded(robot, tmp_path))
 
 
+@pytest.mark.slow
 def test_the_verdict_names_a_joint_that_reaches_its_stop(tmp_path):
     resolved = loaded(standing_robot(chain(TALL, stops_deg={1: "-2 0"})), tmp_path)
     assert any("end stop" in note and "j1" in note for note in verdict_on(resolved, 1.0).notes)
 
 
+@pytest.mark.slow
 def test_a_weak_ankle_starts_from_a_smaller_lean(tmp_path):
     assert_stands_within_limits(loaded(standing_robot(chain(TALL, limits_nm={0: 12})), tmp_path))
 
 
+@pytest.mark.slow
 def test_a_motor_that_cannot_hold_the_posture_is_reported(tmp_path):
     robot = standing_robot(chain(TALL, limits_nm={2: 5}, top_forward_m=0.1))
     assert all(fact in robot.notes[-1] for fact in ("j2", "5 N m", "torque_limit_nm"))
@@ -122,6 +128,7 @@ def test_stops_that_prevent_balance_are_reported():
     assert "ahead of j0" in list(simplifications(body))[-1]
 
 
+@pytest.mark.slow
 def test_command_writes_a_falling_robot_and_suggests_a_working_delay(tmp_path):
     source, result = tmp_path / "column.xml", tmp_path / "robot.toml"
     source.write_text(mjcf(LIGHT_LEGS), encoding="utf-8")

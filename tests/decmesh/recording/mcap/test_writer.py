@@ -8,6 +8,8 @@ from mcap.writer import Writer
 
 from decmesh.recording.mcap.writer import CHUNK_BYTES, MessageWriter
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("bytes_of_messages", [0, 3000, 3 * CHUNK_BYTES])
 def test_the_files_are_equal(bytes_of_messages: int) -> None:

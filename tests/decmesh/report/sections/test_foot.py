@@ -19,6 +19,7 @@ def tipping() -> ReportedRun:
     return analyse_recording(recording(run("paper", "run.duration_s=1", HEEL)), "tipping")
 
 
+@pytest.mark.slow
 def test_the_pressure_is_drawn_within_the_sole(tipping: ReportedRun) -> None:
     (axes,) = draw_foot(tipping).axes
     pressure, marks = axes.lines

@@ -169,6 +169,7 @@ def test_an_entry_without_a_requested_latency_is_not_reused() -> None:
         SCENARIO_RUNS.decode(task, {"ending": "complete"})
 
 
+@pytest.mark.slow
 def test_an_entry_without_verdicts_is_reused_unless_it_may_hide_a_fault() -> None:
     entry = {"ending": "fell", "TS_settling_paper_s": 8.99}
     row = SCENARIO_RUNS.decode(StudyTask(0, load("paper"), further=False), entry)
