@@ -86,13 +86,6 @@ class Tree(Linkage):
             for segment, ahead in zip(self.segments, self.ahead_kg_m, strict=True)
         ]
 
-    def mass_matrix(self, angles_rad: Sequence[float]) -> list[list[float]]:
-        """Return M(q), column by column, from the impulses for a unit rate at each joint."""
-        return [
-            self.impulses_nms(angles_rad, [float(i == joint) for i in range(self.size)])
-            for joint in range(self.size)
-        ]
-
     def bias_nm(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> list[float]:
         """Return b(q, q')."""
         return self.inverse_nm(angles_rad, rates_rad_s, [0.0] * self.size)

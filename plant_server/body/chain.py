@@ -31,7 +31,6 @@ from itertools import accumulate
 
 from plant_server.body.clusters import clusters, differences, product, solve, solve_held
 from plant_server.body.linkage import Linkage
-from protocol.arithmetic.functions import ordered_sum
 
 SEGMENTS_MAX = 8
 """The longest chain for which this solver is used; `articulated` is faster beyond it."""
@@ -45,25 +44,6 @@ class Chain(Linkage):
     Given an arithmetic with NumPy's `sin` and `cos`, `free_step` accepts an array in place of each
     number and steps many bodies at once. So never apply an in-place operator to an argument.
     """
-
-    def mass_matrix(self, angles_rad: Sequence[float]) -> list[list[float]]:
-        """Return M(q) in joint coordinates."""
-        sin, cos = self.arithmetic.sin, self.arithmetic.cos
-        thetas = list(accumulate(angles_rad))
-        n = self.size
-        full = [
-            [self._inertias[max(i, j)][min(i, j)] * cos(thetas[i] - thetas[j]) for j in range(n)]
-            for i in range(n)
-        ]
-        for i, (inertias, _) in self._off_axis.items():
-            for j, inertia in enumerate(inertias):
-                full[i][j] -= inertia * sin(thetas[i] - thetas[j])
-                full[j][i] = full[i][j]
-        # A joint turns every segment above it, so its entries are sums over those segments.
-        return [
-            [ordered_sum(full[a][b] for a in range(i, n) for b in range(j, n)) for j in range(n)]
-            for i in range(n)
-        ]
 
     def bias_nm(self, angles_rad: Sequence[float], rates_rad_s: Sequence[float]) -> list[float]:
         """Return b(q, q')."""
