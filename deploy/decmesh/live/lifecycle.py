@@ -88,8 +88,8 @@ def recorded_source(
     """Read recordings for playback. Raises `UnreadableError`."""
     runs = [recorded_run(path) for path in paths]
     page_source = RecordedSource(runs)
-    recordings = [(path, run.recording) for path, run in zip(paths, runs, strict=True)]
-    page_source.routes = {**page_source.routes, **FinishedRuns(recordings, repeat).routes}
+    analyses = [(path, run.analysis) for path, run in zip(paths, runs, strict=True)]
+    page_source.routes = {**page_source.routes, **FinishedRuns(analyses, repeat).routes}
     return page_source
 
 
