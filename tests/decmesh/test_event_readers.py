@@ -20,13 +20,13 @@ from hypothesis import strategies as st
 from msgspec import to_builtins
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.summary import summary
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.event_timeline import event_entries, timeline
 from decmesh.recording.event_text import EventFormatter
 from decmesh.recording.mcap import channels, messages
 from decmesh.recording.mcap.channel import encode_all
 from decmesh.recording.replay.engine import Replay
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.sections.event_timeline import event_entries, timeline
 from module_agent.assembly import SANDBOXED
 from plant_server.session.control import Control
 from plant_server.session.record import COMPLETE, Outcome, TickRecord
@@ -77,7 +77,7 @@ def test_every_event_can_be_formatted_and_summarised(tag: str, data: st.DataObje
     assert text
     assert [entry.text for entry in event_entries(trajectory)] == [text]
     timeline(trajectory)
-    faults = summary(trajectory, mode="twin")["faults"]
+    faults = RunAnalysis(trajectory).summary["faults"]
     assert bool(faults) == (tag == "fault")
 
 

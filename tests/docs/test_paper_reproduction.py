@@ -4,7 +4,8 @@ import re
 
 import pytest
 
-from decmesh.metrics.summary import Summary, summary
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.summary import Summary
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.score import score
 from tests.decmesh import recordings
@@ -19,7 +20,7 @@ INDICES = ("overshoot_deg", "rise_s", "rise_90_s", "settling_paper_s", "settling
 
 
 def result(*settings: str) -> Summary:
-    return summary(recordings.run("paper", *settings), mode="twin")
+    return RunAnalysis(recordings.run("paper", *settings)).summary
 
 
 def cells(run: Summary) -> list[str]:
@@ -95,7 +96,7 @@ def test_paper_b_results_are_as_documented() -> None:
     runs = []
     for elects in ("false", "true"):
         recording = recordings.run("paper-b", f"election.enabled={elects}")
-        runs.append(summary(recording, mode="twin"))
+        runs.append(RunAnalysis(recording).summary)
     matched = score(*runs)
     sentence = (
         f"{matched.figures} of the twelve, {matched.shape} of the four,"

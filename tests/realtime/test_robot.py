@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from decmesh.metrics.indices import elections
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.realtime_summary import realtime_summary
 from decmesh.recording.replay.realtime import RealtimeReplay
 from decmesh.recording.trajectory import Trajectory, trajectory
@@ -76,7 +76,7 @@ def test_boards_may_differ_in_their_rates() -> None:
 @pytest.mark.parametrize("host", ["quiet", "drifting"])
 def test_every_epoch_elects_exactly_one(host: str) -> None:
     """This holds with clocks that drift apart by 0.1 %, because epochs follow the plant's ticks."""
-    statistics = elections(arrays(simulate(host)))
+    statistics = RunAnalysis(arrays(simulate(host))).elections
     assert statistics is not None
     assert (statistics.epochs, statistics.enabled_1) == (10, 10)
     assert statistics.rounds_to_agreement["never"] == 0

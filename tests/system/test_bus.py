@@ -8,13 +8,13 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.summary import summary as summary_of
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.measures import BUS_MEASURES, measure_names
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.trajectory import simulated
 from decmesh.report.compose import compose
 from decmesh.report.runs import analyse_recording
 from decmesh.scenario.load import load
-from decmesh.studies.study.measures import bus_measures, measure_names
 from module_agent.assembly import build_board
 from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from protocol.process.exit_codes import ExitCode
@@ -31,7 +31,7 @@ MODULES = [*(f"event.{i}.at_s={0.1 * (i + 1):.1f}" for i in range(3)), "run.dura
 
 
 def summary(name, *settings):
-    return summary_of(simulated(load(name, list(settings))), mode="twin")
+    return RunAnalysis(simulated(load(name, list(settings)))).summary
 
 
 def kinds(values):
@@ -137,9 +137,9 @@ def test_full_frames_overload_can_fd_and_starve_the_lowest_priority():
 
 def test_studies_measure_the_bus():
     scenario = load("can-fd", [BRIEF, "bus.background_load=0.2"])
-    measures = bus_measures(simulated(scenario))
-    assert set(measures) <= set(measure_names(scenario))
-    assert measures["bus_load"] == pytest.approx(
+    analysis = RunAnalysis(simulated(scenario))
+    assert set(BUS_MEASURES) <= set(measure_names(scenario))
+    assert analysis.measure("bus_load") == pytest.approx(
         summary("can-fd", BRIEF)["bus"]["load"] + 0.2, abs=0.01
     )
 

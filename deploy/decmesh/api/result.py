@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.processes import SCENARIO
 from decmesh.launch.run import SUMMARY
-from decmesh.metrics.election_latency import ElectionLatency, election_latency
-from decmesh.metrics.indices import Indices, all_indices
-from decmesh.metrics.results import FinishedRun, summarise_run, write
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.election_latency import ElectionLatency
+from decmesh.metrics.indices import Indices
+from decmesh.metrics.results import FinishedRun, write
 from decmesh.metrics.summary import Summary, write_summary
-from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
+from decmesh.metrics.time_to_leader import TimeToLeader
 from decmesh.metrics.verdicts import RunVerdict
 from decmesh.progress import tick_progress
 from decmesh.recording.arrays import Recording
@@ -97,17 +98,17 @@ class Result:
     @property
     def verdicts(self) -> list[RunVerdict]:
         """All warnings, each with `kind`, `message` and `joint`; empty for a healthy run."""
-        return [RunVerdict(**entry) for entry in self.summary["verdicts"]]
+        return list(self._analysis.verdicts)
 
     @property
     def ticks(self) -> Trajectory:
         """Body motion and board telemetry per tick; `Trajectory` documents shapes and units."""
-        return self._finished.trajectory
+        return self._analysis.trajectory
 
     @cached_property
     def epochs(self) -> Epochs | None:
         """Data per election, or None if elections are disabled."""
-        return self._finished.recording.epochs
+        return self._analysis.epochs
 
     @cached_property
     def latency(self) -> ElectionLatency | None:
@@ -115,9 +116,7 @@ class Result:
 
         `summary["consensus"]` has their percentiles.
         """
-        if self.epochs is None:
-            return None
-        return election_latency(self.ticks, self.epochs, self._finished.recording)
+        return self._analysis.latency
 
     @cached_property
     def time_to_leader(self) -> TimeToLeader | None:
@@ -125,7 +124,7 @@ class Result:
 
         `summary["consensus"]["time_to_leader_ms"]` has the percentiles.
         """
-        return None if self.epochs is None else time_to_leader(self.ticks, self.epochs)
+        return self._analysis.time_to_leader
 
     @cached_property
     def events(self) -> list[RecordedEvent]:
@@ -142,12 +141,12 @@ class Result:
     @cached_property
     def indices(self) -> dict[str, Indices]:
         """The indices of the paper's Table II, keyed by controlled variable, e.g. "TS"."""
-        return all_indices(self.ticks)
+        return dict(self._analysis.indices)
 
     @property
     def summary(self) -> Summary:
         """The contents of `summary.json`; the manual's page on recordings lists the keys."""
-        return self._finished.summary
+        return self._analysis.summary
 
     def save(self, folder: str | PathLike[str]) -> Path:
         """Write a run folder for `decmesh report`, `decmesh replay` and `decmesh.load`.
@@ -177,7 +176,8 @@ class Result:
             with atomic_file(target / MCAP) as file:
                 file.write(self._mcap_bytes)
             return target
-        for _ in write(self._finished, target, lambda _tick: None):
+        finished = FinishedRun(self._source, self._recording, self.summary)
+        for _ in write(finished, target, lambda _tick: None):
             pass
         return target
 
@@ -210,8 +210,7 @@ class Result:
         return collect(self._source)
 
     @cached_property
-    def _finished(self) -> FinishedRun:
-        finished = summarise_run(self._source, self._recording)
-        if finished is None:
+    def _analysis(self) -> RunAnalysis:
+        if not self._recording.trajectory.ticks:
             raise ValueError("the run has no ticks after warm-up; with a Robot, call step() first")
-        return finished
+        return RunAnalysis(self._recording)

@@ -8,15 +8,13 @@ from typing import Literal
 from msgspec import Struct
 
 from decmesh.live.server import Request, Routes
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import (
     POSTURE_KINDS,
-    RunEvidence,
     VerdictKind,
     divergence_fix,
-    verdicts,
     warning_lines,
 )
-from decmesh.recording.arrays import Recording
 from decmesh.recording.as_scenario import saved_scenario
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
 
@@ -40,14 +38,11 @@ class OutcomeView(Struct, frozen=True):
     can_repeat: bool
 
 
-def outcome_view(recording: Recording, *, can_repeat: bool = False) -> OutcomeView:
+def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeView:
     """Describe the end of a run, with the same warnings as its summary."""
-    run = recording.trajectory
-    run_verdicts = verdicts(RunEvidence(run, recording.epochs, recording.realtime))
+    run, run_verdicts = analysis.trajectory, analysis.verdicts
     warnings = list(
-        warning_lines(
-            verdict._asdict() for verdict in run_verdicts if verdict.kind not in IN_HEADLINE
-        )
+        warning_lines(verdict for verdict in run_verdicts if verdict.kind not in IN_HEADLINE)
     )
     headline = HEADLINES.get(run.ending, "The recording ends at {}")
     failed = run.ending in (FELL, DIVERGED, CUT_OFF) or any(
@@ -63,10 +58,10 @@ def outcome_view(recording: Recording, *, can_repeat: bool = False) -> OutcomeVi
 
 
 class FinishedRuns:
-    """Recordings with their paths. Requests select one by the parameter `run`."""
+    """Analysed recordings with their paths. Requests select one by the parameter `run`."""
 
     def __init__(
-        self, runs: Sequence[tuple[Path, Recording]], repeat: Callable[[], None] | None = None
+        self, runs: Sequence[tuple[Path, RunAnalysis]], repeat: Callable[[], None] | None = None
     ) -> None:
         """Store the runs and `repeat`, a callback that starts the run again.
 
@@ -102,7 +97,7 @@ class FinishedRuns:
             self._repeat()
         return {}
 
-    def _selected(self, request: Request) -> tuple[Path, Recording]:
+    def _selected(self, request: Request) -> tuple[Path, RunAnalysis]:
         index = request.numbers.get("run", 0)
         if index >= len(self.runs):
             raise ValueError(f"there is no run {index}; expected 0 to {len(self.runs) - 1}")

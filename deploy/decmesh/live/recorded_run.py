@@ -23,6 +23,8 @@ from decmesh.live.view import (
     SegmentView,
     foot_view,
 )
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.event_timeline import link_faults
 from decmesh.metrics.link_counts import missed_share
 from decmesh.plots.decimation import (
     bin_rows,
@@ -33,7 +35,6 @@ from decmesh.recording.changing_body import Boards, bodies
 from decmesh.recording.event_text import describe_election, describe_link_faults
 from decmesh.recording.posture import com_m, joint_positions_m
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.sections.event_timeline import event_entries, link_faults, timeline
 from decmesh.tabular.columns import (
     BLOCK_ROWS,
     Floats,
@@ -61,10 +62,10 @@ class RecordedRun:
     def __init__(self, name: str, recording: Recording) -> None:
         self.name = name
         self.recording = recording
+        self.analysis = RunAnalysis(recording)
         self.run = recording.trajectory
         self.pairs = all_pairs(self.run.scenario.adjacency)
         self._faults = {pair: list(link_faults(self.run, pair)) for pair in self.pairs}
-        self._spans = timeline(self.run)
 
     @property
     def curves(self) -> list[Curves]:
@@ -124,7 +125,7 @@ class RecordedRun:
         """Return the run's events and its failed elections."""
         events = [
             EventView(max(tick, self.run.start_tick), text, PROBLEM if is_problem else EVENT)
-            for tick, text, is_problem in event_entries(self.run)
+            for tick, text, is_problem in self.analysis.events
         ]
         events += self._failed_elections()
         for kind, count in Counter(event.kind for event in events).items():
@@ -141,7 +142,7 @@ class RecordedRun:
             yield EventView(first.tick, first.words + more, first.kind)
 
     def _failed_elections(self) -> Iterator[EventView]:
-        epochs, joints = self.recording.epochs, self.run.joints
+        epochs, joints = self.analysis.epochs, self.run.joints
         if epochs is None:
             return
         for row in np.flatnonzero(epochs.failed(self.run.scenario.election)).tolist():
@@ -193,7 +194,7 @@ class RecordedRun:
         state = int(run.state[row, board])
         notes = [
             f"{span.label}"
-            for span in self._spans
+            for span in self.analysis.spans
             if span.lane == f"{joint} sensors" and span.first_tick <= tick < span.end_tick
         ]
         return BoardView(

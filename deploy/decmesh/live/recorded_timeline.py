@@ -1,7 +1,7 @@
 """The timeline of recordings. A request reads only its range of ticks, or its epoch."""
 
 from collections.abc import Callable, Sequence
-from functools import cached_property, lru_cache
+from functools import lru_cache
 from typing import Any
 
 import numpy as np
@@ -11,11 +11,7 @@ from decmesh.live.epoch_cells import EpochCell, epoch_cells
 from decmesh.live.epoch_messages import EpochView, epoch_view
 from decmesh.live.recorded_run import RecordedRun, decimated
 from decmesh.live.server import Request, Routes
-from decmesh.metrics.bus import bus_summary
-from decmesh.metrics.consensus_summary import latency_summary, leader_summary
-from decmesh.metrics.election_latency import ElectionLatency, election_latency
-from decmesh.metrics.indices import count_elections
-from decmesh.metrics.time_to_leader import time_to_leader
+from decmesh.metrics.summary import consensus_keys
 from decmesh.plots.decimation import bin_rows
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.delivery import delivery_label
@@ -29,22 +25,16 @@ class RecordedTimeline:
 
     def __init__(self, recorded: RecordedRun) -> None:
         self._recorded, self._run = recorded, recorded.run
-        self._epochs = recorded.recording.epochs
+        self._analysis, self._epochs = recorded.analysis, recorded.analysis.epochs
         self._cached_range = lru_cache(RANGES_CACHED)(self._range)
 
     def figures(self, _request: Request) -> dict[str, Any]:
         """Return the headline figures, with the values of `summary.json`."""
-        run, consensus, failed, bus = self._run, None, 0, bus_summary(self._run)
-        if self._epochs is not None:
-            consensus = (
-                count_elections(self._epochs)._asdict() | latency_summary(self._latency)._asdict()
-            )
-            consensus |= leader_summary(time_to_leader(run, self._epochs))._asdict()
-            failed = int(self._epochs.failed(run.scenario.election).sum())
+        run, bus = self._run, self._analysis.bus
         return {
             "setup": timeline_setup(run.scenario),
-            "consensus": consensus,
-            "failed": failed,
+            "consensus": consensus_keys(self._analysis),
+            "failed": self._analysis.failed_elections,
             "bus_load": bus and bus.load,
             "mcu_peak": max((load.load_max for load in run.mcu.values()), default=None),
         }
@@ -61,11 +51,6 @@ class RecordedTimeline:
         if self._epochs is None:
             raise ValueError("elections are off in this run")
         return epoch_view(self._run, self._epochs, request.numbers.get("number", 0), self._delivery)
-
-    @cached_property
-    def _latency(self) -> ElectionLatency:
-        assert self._epochs is not None
-        return election_latency(self._run, self._epochs, self._recorded.recording)
 
     def _range(self, first: int, end: int) -> dict[str, Any]:
         rows = slice(first - self._run.start_tick, end - self._run.start_tick)
@@ -86,12 +71,12 @@ class RecordedTimeline:
         return decimated(part, lambda block: 100.0 * loads[block][:, lines])
 
     def _cells(self, first: int, end: int) -> list[EpochCell]:
-        if self._epochs is None:
+        if self._epochs is None or (latency := self._analysis.latency) is None:
             return []
         election = self._run.scenario.election
         period = election.period_ticks
         rows = np.searchsorted(self._epochs.number, (first // period, -(-end // period)))
-        return epoch_cells(self._epochs, self._latency, election, slice(*rows))
+        return epoch_cells(self._epochs, latency, election, slice(*rows))
 
     def _delivery(self, sender: int, receiver: int, tick: int) -> tuple[str, int]:
         link, row = self._recorded.recording.links[sender, receiver], tick - self._run.start_tick

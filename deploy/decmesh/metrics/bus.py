@@ -55,7 +55,7 @@ class BusSummary(NamedTuple):
     """Delivered frames that missed the tick after they were sent."""
     dropped: int
     """Frames lost because a queue overflowed or they timed out."""
-    links: list[dict[str, Any]]
+    links: list[BusLinkSummary]
     """Each directed link, in order of priority."""
 
 
@@ -74,7 +74,7 @@ def bus_summary(run: Trajectory) -> BusSummary | None:
         sent=sum(link.sent for link in links),
         late=sum(link.late for link in links),
         dropped=sum(link.dropped for link in links),
-        links=[link._asdict() for link in links],
+        links=links,
     )
 
 

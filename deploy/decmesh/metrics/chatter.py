@@ -12,10 +12,9 @@ size) and do not decay. Elections also change the torques, up to twenty times a 
 often under link faults, but not this regularly.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import islice
-from operator import itemgetter
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -84,19 +83,19 @@ def _chatter(run: Trajectory, board: int, swing_nm: float) -> Chatter | None:
     )
 
 
-def chatter_line(joints: Sequence[Mapping[str, Any]], end_s: float) -> str:
-    """Describe the non-empty `chatter` of a summary; the run or time range ends at `end_s`."""
-    worst = max(joints, key=itemgetter("amplitude_nm"))
-    to_the_end = worst["until_s"] > end_s - 1.0 / worst["frequency_hz"]
-    until = "the end" if to_the_end else f"{worst['until_s']:.2f} s"
+def chatter_line(joints: Sequence[Chatter], end_s: float) -> str:
+    """Describe one or more chattering joints; the run or time range ends at `end_s`."""
+    worst = max(joints, key=lambda joint: joint.amplitude_nm)
+    to_the_end = worst.until_s > end_s - 1.0 / worst.frequency_hz
+    until = "the end" if to_the_end else f"{worst.until_s:.2f} s"
     hertz, amplitude = (
-        f"{float(f'{worst[key]:.3g}'):,g}" for key in ("frequency_hz", "amplitude_nm")
+        f"{float(f'{value:.3g}'):,g}" for value in (worst.frequency_hz, worst.amplitude_nm)
     )
     line = (
-        f"{worst['joint']} chatters from {worst['from_s']:.2f} s to {until} "
+        f"{worst.joint} chatters from {worst.from_s:.2f} s to {until} "
         f"({hertz} Hz, ±{amplitude} N m)"
     )
-    others = [joint["joint"] for joint in joints if joint is not worst]
+    others = [joint.joint for joint in joints if joint is not worst]
     return f"{line}; also affected: {', '.join(others)}" if others else line
 
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.indices import samples
+from decmesh.metrics.indices import Samples
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory
@@ -40,9 +40,8 @@ class ComPath(NamedTuple):
     """Largest backward movement along the chord; None for a closed path."""
 
 
-def com_path(trajectory: Trajectory) -> ComPath:
+def com_path(trajectory: Trajectory, sampled: Samples) -> ComPath:
     """Measure the path of a run, up to its first non-finite state."""
-    sampled = samples(trajectory)
     points_m = measure_body(trajectory, sampled.states, sampled.orientations_rad, com_m)
     return measure_path(blockwise(len(points_m), lambda block: CM_PER_M * points_m[block]))
 

@@ -2,17 +2,13 @@
 
 from collections import Counter
 from math import inf
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.election_latency import ElectionLatency, election_latency
-from decmesh.metrics.indices import count_elections
+from decmesh.metrics.election_latency import ElectionLatency
 from decmesh.metrics.latency import spread
-from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
-from decmesh.recording.arrays import Recording
-from decmesh.recording.epochs import Epochs
-from decmesh.recording.trajectory import Trajectory
+from decmesh.metrics.time_to_leader import TimeToLeader
 from decmesh.tabular.columns import Floats
 from decmesh.tabular.percentiles import histogram_percentiles
 
@@ -39,6 +35,11 @@ class LatencySummary(NamedTuple):
     elections_covered: dict[str, int]
     """For each of the six keys above, the number of elections that its percentiles cover."""
 
+    def percentiles(self, key: str) -> Percentiles | None:
+        """Return the percentiles of a key of `elections_covered`."""
+        values: Percentiles | None = getattr(self, key)
+        return values
+
 
 class LeaderSummary(NamedTuple):
     """The time to leader of a run. Unlike the time to agreement, it includes failed elections."""
@@ -53,15 +54,6 @@ class LeaderSummary(NamedTuple):
     """Number of epochs in `time_to_leader_ms`, including any in which no board took part."""
     time_to_leader_lower_bound_samples: int
     """Number of those epochs that no correct decision followed."""
-
-
-def consensus_summary(
-    run: Trajectory, epochs: Epochs, recording: Recording | None = None
-) -> dict[str, Any]:
-    """Return the keys of `Elections`, `LatencySummary` and `LeaderSummary`."""
-    latency = latency_summary(election_latency(run, epochs, recording))
-    leader = leader_summary(time_to_leader(run, epochs))
-    return count_elections(epochs)._asdict() | latency._asdict() | leader._asdict()
 
 
 def latency_summary(latency: ElectionLatency) -> LatencySummary:

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.indices import SAMPLES_PER_S, controlled_variables
+from decmesh.metrics.indices import SAMPLES_PER_S, Variable
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, blocks
 from protocol.robot.events import (
@@ -57,9 +57,9 @@ class SteadyStretch(NamedTuple):
     window_s: float
 
 
-def growing_sway(run: Trajectory) -> SwayGrowth | None:
+def growing_sway(run: Trajectory, variables: Sequence[Variable]) -> SwayGrowth | None:
     """Return the first growth in a run, or None."""
-    values_rad = [variable.values_rad for variable in reversed(controlled_variables(run))]
+    values_rad = [variable.values_rad for variable in reversed(variables)]
     start_s = run.start_tick * run.tick_s
     for from_s, until_s, window_s in _stretches(run):
         first, size = round((from_s - start_s) * SAMPLES_PER_S), round(window_s * SAMPLES_PER_S)

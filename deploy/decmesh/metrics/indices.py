@@ -18,7 +18,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.recording.changing_body import Measure, measure_body
-from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
+from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_rows, parts
@@ -137,9 +137,8 @@ def samples(trajectory: Trajectory) -> Samples:
     return Samples(times.finish(), states.finish(), orientations.finish())
 
 
-def controlled_variables(trajectory: Trajectory) -> list[Variable]:
+def controlled_variables(trajectory: Trajectory, sampled: Samples) -> list[Variable]:
     """Return the controlled variables from the top down, as in the paper: TS, KNEE, BS."""
-    sampled = samples(trajectory)
     evaluate = partial(measure_body, trajectory, sampled.states, sampled.orientations_rad)
     return _variables(trajectory.scenario, evaluate)
 
@@ -177,12 +176,11 @@ def indices(times_s: Floats, variable: Variable) -> Indices:
     )
 
 
-def all_indices(trajectory: Trajectory) -> dict[str, Indices]:
+def all_indices(
+    trajectory: Trajectory, times_s: Floats, variables: Sequence[Variable]
+) -> dict[str, Indices]:
     """Return the indices by variable. A body that fell or diverged has no settling times."""
-    times_s = samples(trajectory).times_s
-    by_name = {
-        variable.name: indices(times_s, variable) for variable in controlled_variables(trajectory)
-    }
+    by_name = {variable.name: indices(times_s, variable) for variable in variables}
     if trajectory.ending not in (FELL, DIVERGED):
         return by_name
     return {
@@ -209,17 +207,8 @@ def energy(trajectory: Trajectory) -> Energy:
     return Energy(*sums_j.tolist())
 
 
-def elections(trajectory: Trajectory) -> Elections | None:
-    """Count rounds to agreement and enabled boards per epoch; None if elections are disabled.
-
-    Agreement is the first round after which all members of an epoch agree (see `epochs`).
-    """
-    run_epochs = epochs(trajectory)
-    return None if run_epochs is None else count_elections(run_epochs)
-
-
 def count_elections(run_epochs: Epochs) -> Elections:
-    """Return the election statistics of the given epochs."""
+    """Count the rounds to agreement and the enabled boards of the given epochs."""
     round_counts = Counter(run_epochs.rounds_to_agreement.tolist())
     enabled = Counter(run_epochs.enabled_boards.tolist())
     return Elections(

@@ -14,14 +14,14 @@ rules apply:
    the run is.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from enum import IntEnum
 from math import degrees, inf, pi, radians
 from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.indices import SAMPLES_PER_S, Samples, controlled_variables, samples
+from decmesh.metrics.indices import SAMPLES_PER_S, Samples, Variable
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, Integers, blocks
 from protocol.robot.events import ReferenceChange, Unplug
@@ -84,10 +84,10 @@ class LostPosture(NamedTuple):
 class SampledJoints:
     """The joints of a run at 100 Hz, in blocks."""
 
-    def __init__(self, run: Trajectory) -> None:
+    def __init__(self, run: Trajectory, samples: Samples, variables: Sequence[Variable]) -> None:
         self.run = run
-        self._samples: Samples = samples(run)
-        self._values_rad = [variable.values_rad for variable in reversed(controlled_variables(run))]
+        self._samples = samples
+        self._values_rad = [variable.values_rad for variable in reversed(variables)]
 
     def blocks(self, board: int) -> Iterator[JointSamples]:
         """Iterate over the samples of one joint; there are none in a run without ticks."""

@@ -14,7 +14,8 @@ from decmesh.launch.forks import prefetch_in_fork
 from decmesh.launch.machine import cores
 from decmesh.launch.processes import SPOOL
 from decmesh.launch.run import SUMMARY
-from decmesh.metrics.summary import Summary, summary, write_summary
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.summary import Summary, write_summary
 from decmesh.recording.arrays import Recording
 from decmesh.recording.files import MCAP, UnreadableError
 from decmesh.recording.mcap.messages import Series
@@ -58,15 +59,7 @@ def summarise_run(source: RecordSource, recording: Recording) -> FinishedRun | N
     """Summarise a run; None if it ended during warm-up."""
     if not recording.trajectory.ticks:
         return None
-    values = summary(
-        recording.trajectory,
-        mode="twin" if recording.facts.get("mode") == "twin" else "processes",
-        logical_sha256=recording.logical_sha256,
-        realtime=recording.realtime,
-        epochs=recording.epochs,
-        recording=recording,
-    )
-    return FinishedRun(source, recording, values)
+    return FinishedRun(source, recording, RunAnalysis(recording).summary)
 
 
 def write(

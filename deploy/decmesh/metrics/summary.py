@@ -5,28 +5,19 @@ the times of events that never occurred are null.
 """
 
 import json
+from collections.abc import Iterable
 from math import isfinite
 from pathlib import Path
-from typing import Any, Literal, TypedDict
+from typing import Any, Literal, NamedTuple, TypedDict
 
 from decmesh.atomic_file import atomic_file
-from decmesh.metrics.com_path import com_path
-from decmesh.metrics.consensus_summary import consensus_summary
-from decmesh.metrics.heals import heal_timings
-from decmesh.metrics.indices import all_indices, energy
 from decmesh.metrics.paper_match import is_paper_experiment
-from decmesh.metrics.plugs import plug_timings
-from decmesh.metrics.realtime_summary import RealtimeKeys, realtime_summary
-from decmesh.metrics.verdicts import RunEvidence, verdicts
-from decmesh.recording.arrays import Recording
-from decmesh.recording.epochs import Epochs
-from decmesh.recording.epochs import epochs as find_epochs
-from decmesh.recording.realtime_times import RealtimeTimes
-from decmesh.recording.trajectory import Trajectory
+from decmesh.metrics.realtime_summary import RealtimeKeys
+from decmesh.metrics.run_metrics import Mode, RunMetrics
+from decmesh.metrics.verdicts import RunVerdict
 from plant_server.spool.facts import versions
 
 Summary = dict[str, Any]
-Mode = Literal["processes", "twin"]
 
 
 class SummaryKeys(TypedDict):
@@ -93,56 +84,50 @@ class SummaryKeys(TypedDict):
     """Versions of Python, decmesh and the libraries that affect the trajectory."""
 
 
-def summary(
-    trajectory: Trajectory,
-    *,
-    mode: Mode,
-    logical_sha256: str | None = None,
-    realtime: RealtimeTimes | None = None,
-    epochs: Epochs | None = None,
-    recording: Recording | None = None,
-) -> Summary:
-    """Summarise a run; see `SummaryKeys`. `logical_sha256` is the hash of its recording.
-
-    If `epochs` is not given, the epochs are derived from the trajectory. Wall-clock latency needs
-    the `recording`.
-    """
-    scenario, wall_s = trajectory.scenario, trajectory.wall_s
-    epochs = epochs or find_epochs(trajectory)
-    evidence, lost = RunEvidence(trajectory, epochs, realtime), trajectory.lost
+def summary(metrics: RunMetrics, verdicts: Iterable[RunVerdict]) -> Summary:
+    """Convert the results of a run to JSON values; see `SummaryKeys`."""
+    run, recording, bus = metrics.trajectory, metrics.recording, metrics.bus
+    lost = run.lost
     values: SummaryKeys = {
-        "scenario": scenario.name,
-        "papers": is_paper_experiment(trajectory),
-        "seed": scenario.run.seed,
-        "mode": mode,
-        "controller": "distributed" if scenario.election.enabled else "original",
-        "ending": trajectory.ending,
-        "verdicts": [verdict._asdict() for verdict in verdicts(evidence)],
-        "ticks": trajectory.ticks,
-        "simulated_s": trajectory.ticks * trajectory.tick_s,
-        "wall_s": wall_s,
-        "ticks_per_s": trajectory.ticks / wall_s if wall_s > 0.0 else None,
-        "state_sha256": trajectory.state_sha256,
-        "logical_sha256": logical_sha256,
-        "indices": {name: index._asdict() for name, index in all_indices(trajectory).items()},
-        "energy_j": energy(trajectory)._asdict(),
-        "com_path": com_path(trajectory)._asdict(),
-        "consensus": None if epochs is None else consensus_summary(trajectory, epochs, recording),
-        "realtime": None if realtime is None else realtime_summary(realtime, trajectory.joints),
-        "mcu": {joint: load._asdict() for joint, load in trajectory.mcu.items()} or None,
-        "bus": evidence.bus and evidence.bus._asdict(),
-        "deaths": [death._asdict() for death in lost.deaths],
-        "faults": [fault._asdict() for fault in lost.faults],
-        "plugs": [plug._asdict() for plug in plug_timings(trajectory, epochs)],
-        "heals": [heal._asdict() for heal in heal_timings(trajectory, epochs)],
-        "chatter": [joint._asdict() for joint in evidence.chatter],
-        "degraded": evidence.degraded,
-        "foot": evidence.foot and evidence.foot._asdict(),
-        "sole_needed": evidence.sole_needed._asdict(),
+        "scenario": run.scenario.name,
+        "papers": is_paper_experiment(run),
+        "seed": run.scenario.run.seed,
+        "mode": metrics.mode,
+        "controller": metrics.controller,
+        "ending": run.ending,
+        "verdicts": _objects(verdicts),
+        "ticks": run.ticks,
+        "simulated_s": metrics.simulated_s,
+        "wall_s": run.wall_s,
+        "ticks_per_s": metrics.ticks_per_s,
+        "state_sha256": run.state_sha256,
+        "logical_sha256": None if recording is None else recording.logical_sha256,
+        "indices": {name: indices._asdict() for name, indices in metrics.indices.items()},
+        "energy_j": metrics.energy._asdict(),
+        "com_path": metrics.com_path._asdict(),
+        "consensus": consensus_keys(metrics),
+        "realtime": metrics.realtime,
+        "mcu": {joint: load._asdict() for joint, load in run.mcu.items()} or None,
+        "bus": bus and bus._asdict() | {"links": _objects(bus.links)},
+        "deaths": _objects(lost.deaths),
+        "faults": _objects(lost.faults),
+        "plugs": _objects(metrics.plugs),
+        "heals": _objects(metrics.heals),
+        "chatter": _objects(metrics.chatter),
+        "degraded": _objects(metrics.degraded),
+        "foot": metrics.foot and metrics.foot._asdict(),
+        "sole_needed": metrics.sole_needed._asdict(),
         "versions": versions(),
     }
     finite: Summary = _finite(values)
     return finite
+
+
+def consensus_keys(metrics: RunMetrics) -> dict[str, Any] | None:
+    """Return the summary's `consensus`; None if elections are disabled."""
+    groups = metrics.elections, metrics.latency_summary, metrics.leader_summary
+    keys = {key: value for group in groups if group for key, value in group._asdict().items()}
+    return keys or None
 
 
 def write_summary(path: Path, values: Summary) -> None:
@@ -150,6 +135,10 @@ def write_summary(path: Path, values: Summary) -> None:
     text = json.dumps(values, indent=2, allow_nan=False, ensure_ascii=False) + "\n"
     with atomic_file(path) as file:
         file.write(text.encode())
+
+
+def _objects(rows: Iterable[NamedTuple]) -> list[dict[str, Any]]:
+    return [row._asdict() for row in rows]
 
 
 def _finite(value: Any) -> Any:

@@ -1,31 +1,25 @@
 """The warnings of a run. Terminal, summary, report, `Result` and studies all take them from here.
 
-To add one, add a `VerdictKind`, and append a function that yields it to `CHECKS`. If the function
-needs more than the trajectory, add a field to `RunEvidence`.
+To add one, add a `VerdictKind`, and append a function that yields it to `CHECKS`. If a summary or
+report shows its numbers too, compute them in `RunMetrics`.
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
 from enum import StrEnum
-from functools import cached_property
 from math import ceil
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.bus import BusSummary, bus_summary
-from decmesh.metrics.chatter import Chatter, chatter, chatter_line
-from decmesh.metrics.foot_margin import FootMargin, foot_margin
+from decmesh.metrics.chatter import chatter_line
 from decmesh.metrics.growing_sway import growing_sway
 from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
-from decmesh.metrics.sole_needed import SoleNeeded, sole_needed
-from decmesh.recording.epochs import Epochs
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.event_text import EventFormatter
-from decmesh.recording.realtime_times import RealtimeTimes, SilentLink
+from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.column_statistics import matching_rows, parts
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
 from plant_server.session.termination import DIED
 from protocol.robot.scenario import SUBSTEPS_MAX
@@ -100,65 +94,24 @@ class RunVerdict(NamedTuple):
     """The affected joint; None if the warning concerns the whole robot."""
 
 
-@dataclass(frozen=True)
-class RunEvidence:
-    """The inputs of the checks. Each analysis runs once and is shared with the summary."""
-
-    run: Trajectory
-    epochs: Epochs | None
-    realtime: RealtimeTimes | None = None
-
-    @cached_property
-    def chatter(self) -> list[Chatter]:
-        """The joints that chatter."""
-        return chatter(self.run)
-
-    @cached_property
-    def bus(self) -> BusSummary | None:
-        """The statistics of the bus; None without one."""
-        return bus_summary(self.run)
-
-    @cached_property
-    def sole_needed(self) -> SoleNeeded:
-        """The range of the centre of pressure."""
-        return sole_needed(self.run)
-
-    @cached_property
-    def foot(self) -> FootMargin | None:
-        """The margin on the scenario's sole; None without one."""
-        return foot_margin(self.run)
-
-    @cached_property
-    def degraded(self) -> list[dict[str, Any]]:
-        """The boards that commanded a non-finite torque: joint, first tick, number of ticks."""
-        boards = []
-        for joint, commanded_nm in zip(self.run.joints, self.run.asked_nm.T, strict=True):
-            if rows := matching_rows(commanded_nm, lambda part: ~np.isfinite(part)):
-                ticks = sum(int((~np.isfinite(part)).sum()) for part in parts(commanded_nm))
-                boards.append(
-                    {"joint": joint, "tick": self.run.start_tick + rows[0], "ticks": ticks}
-                )
-        return boards
-
-
-def verdicts(evidence: RunEvidence) -> list[RunVerdict]:
+def verdicts(metrics: RunMetrics) -> list[RunVerdict]:
     """Return all warnings of a run in the order of `CHECKS`; none for a healthy run."""
-    return [verdict for check in CHECKS for verdict in check(evidence)]
+    return [verdict for check in CHECKS for verdict in check(metrics)]
 
 
-def warning_lines(entries: Iterable[dict[str, Any]]) -> Iterator[str]:
-    """Yield the messages of a summary's `verdicts`, at most `SHOWN_PER_KIND` of each kind."""
+def warning_lines(run_verdicts: Iterable[RunVerdict]) -> Iterator[str]:
+    """Yield the messages of the verdicts, at most `SHOWN_PER_KIND` of each kind."""
     messages: dict[str, list[str]] = {}
-    for entry in entries:
-        messages.setdefault(entry["kind"], []).append(entry["message"])
+    for verdict in run_verdicts:
+        messages.setdefault(verdict.kind, []).append(verdict.message)
     for kind, lines in messages.items():
         yield from lines[:SHOWN_PER_KIND]
         if len(lines) > SHOWN_PER_KIND:
             yield f"{len(lines) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"
 
 
-def _ending(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    run = evidence.run
+def _ending(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
     when = _at(run, run.end_tick)
     if run.ending == FELL:
         yield RunVerdict(VerdictKind.FALL.value, f"the body fell {when}{_not_reached(run)}")
@@ -182,17 +135,18 @@ def _not_reached(run: Trajectory) -> str:
     return f"; {first} {rest} not executed"
 
 
-def _lost_events(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    run = evidence.run
+def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
     for line in lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE):
         yield RunVerdict(VerdictKind.LOST_EVENT.value, line)
 
 
-def posture_verdicts(run: Trajectory) -> Iterator[RunVerdict]:
+def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
     """Yield the warnings of `POSTURE_KINDS`. A fall or a divergence replaces them."""
+    run = metrics.trajectory
     if run.ending in (FELL, DIVERGED):
         return
-    joints = SampledJoints(run)
+    joints = SampledJoints(run, metrics.samples, metrics.variables)
     for joint, from_s, until_s, error_deg, undriven in lost_postures(joints):
         until = "the end" if until_s is None else f"{until_s:.2f} s"
         message = (
@@ -211,19 +165,16 @@ def posture_verdicts(run: Trajectory) -> Iterator[RunVerdict]:
             yield RunVerdict(kind.value, message, stay.joint)
 
 
-def _posture(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    return posture_verdicts(evidence.run)
-
-
-def _deaths(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    for joint, tick, reason in evidence.run.lost.deaths:
-        message = f"{joint} {'died' if reason == DIED else 'timed out'} {_at(evidence.run, tick)}"
+def _deaths(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    for joint, tick, reason in run.lost.deaths:
+        message = f"{joint} {'died' if reason == DIED else 'timed out'} {_at(run, tick)}"
         yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
 
 
-def _silent_links(evidence: RunEvidence) -> Iterator[RunVerdict]:
+def _silent_links(metrics: RunMetrics) -> Iterator[RunVerdict]:
     outages: dict[str, list[SilentLink]] = {}
-    for outage in evidence.realtime.silent_links if evidence.realtime else ():
+    for outage in metrics.realtime_times.silent_links if metrics.realtime_times else ():
         outages.setdefault(outage.link, []).append(outage)
     for link, link_outages in outages.items():
         longest = max(link_outages, key=lambda entry: entry.until_s - entry.from_s)
@@ -236,43 +187,44 @@ def _silent_links(evidence: RunEvidence) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.SILENT_LINK.value, message)
 
 
-def _faults(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    run = evidence.run
+def _faults(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
     for joint, tick, code, text in run.lost.faults:
         fault, error = f"fault {code} ({FaultCode(code).title})", "".join(text.splitlines()[:1])
         message = f"{joint} failed {_at(run, tick)}: {fault}, {error}"
         yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, joint)
-    for board in evidence.degraded:
-        message = f"{board['joint']} commanded a non-finite torque in {_ticks(board['ticks'])}"
-        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, board["joint"])
+    for board in metrics.degraded:
+        message = f"{board.joint} commanded a non-finite torque in {_ticks(board.ticks)}"
+        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, board.joint)
 
 
-def _overruns(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    for joint, load in evidence.run.mcu.items():
+def _overruns(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    for joint, load in metrics.trajectory.mcu.items():
         if load.first_overrun_tick is not None:
             message = (
                 f"{joint} overran {load.overruns:,} of {_ticks(load.ticks)}, first"
-                f" {_at(evidence.run, load.first_overrun_tick)}; its worst tick needs"
+                f" {_at(metrics.trajectory, load.first_overrun_tick)}; its worst tick needs"
                 f" {ceil(load.load_max * load.clock_mhz):,} MHz"
             )
             yield RunVerdict(VerdictKind.OVERRUN.value, message, joint)
 
 
-def _bus(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    if (bus := evidence.bus) is None:
+def _bus(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if (bus := metrics.bus) is None:
         return
     if bus.dropped:
         message = f"the bus is overloaded and dropped {bus.dropped:,} of {bus.sent:,} frames"
         yield RunVerdict(VerdictKind.BUS_OVERLOAD.value, f"{message}; see decmesh check")
     for link in bus.links:
-        if link["starved"]:
-            name = f"{link['sender']} → {link['receiver']}"
-            message = f"the bus starved link {name} for {link['gap_max_ms']:,g} ms"
-            yield RunVerdict(VerdictKind.STARVED_LINK.value, message, link["receiver"])
+        if link.starved:
+            name = f"{link.sender} → {link.receiver}"
+            message = f"the bus starved link {name} for {link.gap_max_ms:,g} ms"
+            yield RunVerdict(VerdictKind.STARVED_LINK.value, message, link.receiver)
 
 
-def _sway(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    if evidence.run.ending not in (FELL, DIVERGED) and (growth := growing_sway(evidence.run)):
+def _sway(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if run.ending not in (FELL, DIVERGED) and (growth := growing_sway(run, metrics.variables)):
         message = (
             f"the sway grew from {growth.from_deg:.3g}° to {growth.until_deg:.3g}° between "
             f"{growth.from_s:g} s and {growth.until_s:g} s"
@@ -280,14 +232,14 @@ def _sway(evidence: RunEvidence) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.GROWING_SWAY.value, message)
 
 
-def _chatter(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    if joints := [joint._asdict() for joint in evidence.chatter]:
-        line = chatter_line(joints, evidence.run.end_tick * evidence.run.tick_s)
+def _chatter(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if joints := metrics.chatter:
+        line = chatter_line(joints, metrics.trajectory.end_tick * metrics.trajectory.tick_s)
         yield RunVerdict(VerdictKind.CHATTER.value, line)
 
 
-def _sole(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    boards, needed = evidence.run.scenario.boards, evidence.sole_needed
+def _sole(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    boards, needed = metrics.trajectory.scenario.boards, metrics.sole_needed
     sole = boards[0].foot or plausible_sole(boards)
     findings = []
     if max(needed.ahead_m - sole.ahead_m, needed.behind_m - sole.behind_m) > EDGE_M:
@@ -297,16 +249,16 @@ def _sole(evidence: RunEvidence) -> Iterator[RunVerdict]:
             f" {'the' if boards[0].foot else 'a plausible'} sole has {100 * sole.ahead_m:.1f} cm"
             f" and {100 * sole.behind_m:.1f} cm"
         )
-    if evidence.foot and evidence.foot.tipping_ticks:
-        findings.append(f"the foot was tipping for {_ticks(evidence.foot.tipping_ticks)}")
+    if metrics.foot and metrics.foot.tipping_ticks:
+        findings.append(f"the foot was tipping for {_ticks(metrics.foot.tipping_ticks)}")
     if needed.unloaded_ticks:
         findings.append(f"the foot carried almost no weight for {_ticks(needed.unloaded_ticks)}")
     if findings:
         yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, "; ".join(findings))
 
 
-def _slip(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    run, sole = evidence.run, evidence.run.scenario.boards[0].foot
+def _slip(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run, sole = metrics.trajectory, metrics.trajectory.scenario.boards[0].foot
     if run.foot is None or sole is None:
         return
     slip_m, start_m = 0.0, run.foot_column("slip_m")[0]
@@ -322,12 +274,11 @@ def _slip(evidence: RunEvidence) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.FOOT_SLIP.value, f"the foot slipped by {100 * slip_m:.1f} cm")
 
 
-def _elections(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    if (epochs := evidence.epochs) is None:
+def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if (epochs := metrics.epochs) is None:
         return
-    election = evidence.run.scenario.election
-    if failed := epochs.failed(election).sum():
-        causes = epochs.failure_causes(election)
+    if failed := metrics.failed_elections:
+        causes = epochs.failure_causes(metrics.trajectory.scenario.election)
         counts = ", ".join(
             f"{rows.sum():,} {cause}" for cause, rows in causes.items() if rows.any()
         )
@@ -335,8 +286,8 @@ def _elections(evidence: RunEvidence) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, message)
 
 
-def _leases(evidence: RunEvidence) -> Iterator[RunVerdict]:
-    run = evidence.run
+def _leases(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
     if not run.scenario.election.has_quorum:
         return
     ticks, first = 0, run.end_tick
@@ -356,14 +307,14 @@ def _ticks(number: int) -> str:
     return f"{number:,} tick{'' if number == 1 else 's'}"
 
 
-CHECKS: tuple[Callable[[RunEvidence], Iterable[RunVerdict]], ...] = (
+CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _ending,
     _deaths,
     _silent_links,
     _faults,
     _overruns,
     _bus,
-    _posture,
+    posture_verdicts,
     _sway,
     _chatter,
     _sole,

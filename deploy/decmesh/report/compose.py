@@ -95,7 +95,7 @@ def _join_names(names: Sequence[str]) -> str:
 
 
 def _title(runs: Sequence[ReportedRun]) -> str:
-    scenarios = list(dict.fromkeys(run.summary["scenario"] for run in runs))
+    scenarios = list(dict.fromkeys(run.scenario.name for run in runs))
     if len(runs) == len(scenarios):
         return _join_names(scenarios)
     labels = _join_names([run.label for run in runs])
@@ -103,13 +103,13 @@ def _title(runs: Sequence[ReportedRun]) -> str:
 
 
 def _run_name(run: ReportedRun) -> str:
-    scenario = run.summary["scenario"]
+    scenario = run.scenario.name
     return run.label if scenario in run.label else f"{scenario} ({run.label})"
 
 
 def _subtitle(runs: Sequence[ReportedRun]) -> str:
     if len(runs) == 1:
-        description: str = summary_of(runs[0].recording.trajectory.scenario)
+        description: str = summary_of(runs[0].scenario)
         return description
     return f"Comparison of {len(runs)} runs, plotted on the same scales."
 

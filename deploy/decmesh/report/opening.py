@@ -1,15 +1,11 @@
 """The top of a report: each run's verdict, its warnings and five headline figures."""
 
-import numpy as np
-
-from decmesh.metrics.latency import spread
 from decmesh.metrics.verdicts import VerdictKind, warning_lines
-from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.report.page import Headline, Opening, Severity
 from decmesh.report.runs import ReportedRun
 from decmesh.report.sections.run_table import NONE
 from decmesh.text.abbreviations import spelled_out
-from decmesh.text.overview import MODES, key_coverage_text, leader_figures
+from decmesh.text.overview import MODES, coverage_text, leader_figures
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
 
 ENDINGS = {FELL: "Fell", DIVERGED: "Diverged"}
@@ -26,22 +22,21 @@ LEADER = "Time to leader"
 
 def opening(run: ReportedRun, *, several: bool) -> Opening:
     """Summarise one run; in a comparison, under its label."""
-    summary = run.summary
     severity, verdict = _verdict(run)
-    settings = f"{summary['scenario']}, seed {summary['seed']}, {MODES.get(run.mode, run.mode)}"
+    settings = f"{run.scenario.name}, seed {run.scenario.run.seed}, {MODES.get(run.mode, run.mode)}"
     return Opening(
         label=run.label if several else "",
         severity=severity,
         verdict=verdict,
         origin=f"Scenario {settings}; folder {run.folder}",
-        warnings=list(warning_lines(summary["verdicts"])),
+        warnings=list(warning_lines(run.analysis.verdicts)),
         headlines=[*_elections(run), _time_to_leader(run), _overshoot(run)],
     )
 
 
 def _verdict(run: ReportedRun) -> tuple[Severity, str]:
-    ending, end = run.summary["ending"], f"{run.end_s:.10g} s"
-    kinds = [verdict["kind"] for verdict in run.summary["verdicts"]]
+    ending, end = run.ending, f"{run.end_s:.10g} s"
+    kinds = [verdict.kind for verdict in run.analysis.verdicts]
     if ending in ENDINGS:
         return "failure", f"{ENDINGS[ending]} at {end}"
     for kind, text in FAILURES.items():
@@ -58,15 +53,14 @@ def _verdict(run: ReportedRun) -> tuple[Severity, str]:
 
 
 def _elections(run: ReportedRun) -> list[Headline]:
-    epochs = run.epochs
-    if epochs is None or not len(epochs.number):
-        reason = "elections disabled" if epochs is None else "no election completed"
+    analysis = run.analysis
+    elections, times = analysis.elections, analysis.latency_summary
+    if elections is None or times is None or not elections.epochs:
+        reason = "elections disabled" if elections is None else "no election completed"
         return [Headline(name, NONE, reason) for name in (ROUNDS, LATENCY, FAILED)]
-    needed = epochs.rounds_to_agreement
-    rounds = spread(needed[needed != NOT_KNOWN].astype(np.float64))
-    consensus = run.summary["consensus"]
-    latency, covered = consensus["latency_ms"], key_coverage_text(consensus, "latency_ms")
-    failed = int(epochs.failed(run.recording.trajectory.scenario.election).sum())
+    rounds, latency = analysis.rounds_to_agreement, times.latency_ms
+    covered = coverage_text(times.elections_covered["latency_ms"], elections.epochs)
+    failed = analysis.failed_elections
     return [
         Headline(ROUNDS, f"{rounds.p50:g}", f"median; max {rounds.maximum:g}\n{covered}")
         if rounds
@@ -76,29 +70,27 @@ def _elections(run: ReportedRun) -> list[Headline]:
         )
         if latency
         else Headline(LATENCY, NONE, "not measured" if rounds else "never agreed"),
-        Headline(FAILED, f"{failed:,}", f"of {len(epochs.number):,}", alarming=failed > 0),
+        Headline(FAILED, f"{failed:,}", f"of {elections.epochs:,}", alarming=failed > 0),
     ]
 
 
 def _time_to_leader(run: ReportedRun) -> Headline:
-    consensus = run.summary["consensus"]
-    if consensus is None or consensus["time_to_leader_ms"] is None:
-        return Headline(
-            LEADER, NONE, "no election completed" if consensus else "elections disabled"
-        )
-    figures, bounds = leader_figures(consensus), consensus["time_to_leader_lower_bound"]
+    leader = run.analysis.leader_summary
+    if leader is None or (bounds := leader.time_to_leader_lower_bound) is None:
+        return Headline(LEADER, NONE, "no election completed" if leader else "elections disabled")
+    figures = leader_figures(leader)
     note = "\n≥: lower bound" if bounds["p99"] else ""
     detail = f"median; p99 {figures['p99']} ms\nall epochs{note}"
     return Headline(LEADER, f"{figures['p50']} ms", detail, alarming=bounds["p50"])
 
 
 def _overshoot(run: ReportedRun) -> Headline:
-    if run.summary["ending"] in ENDINGS:
+    if run.ending in ENDINGS:
         return Headline("Overshoot", NONE, "not meaningful")
     overshoots_deg = {
-        name: indices["overshoot_deg"]
-        for name, indices in run.summary["indices"].items()
-        if indices["overshoot_deg"] is not None
+        name: indices.overshoot_deg
+        for name, indices in run.analysis.indices.items()
+        if indices.overshoot_deg is not None
     }
     if not overshoots_deg:
         return Headline("Overshoot", NONE, "no step crossed its reference")

@@ -4,18 +4,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from decmesh.metrics.link_counts import LinkCounts, counts
-from decmesh.metrics.summary import Summary, summary
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import EXCERPT, WHOLE_RUN, TimeRange
 from decmesh.report.differences import differences, run_labels
 from decmesh.report.page import Remark
-from decmesh.report.sections.event_timeline import EventEntry, Span, event_entries, timeline
 from decmesh.tabular.column_statistics import (
     parts,
 )
+from protocol.robot.scenario import Scenario
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -29,16 +28,27 @@ class ReportedRun:
     folder: str
     """The name of the run's folder, made unique within the report."""
     recording: Recording
-    summary: Summary
-    epochs: Epochs | None
-    links: Sequence[LinkCounts]
-    spans: Sequence[Span]
-    events: Sequence[EventEntry]
+    analysis: RunAnalysis
+
+    @property
+    def scenario(self) -> Scenario:
+        """The resolved scenario."""
+        return self.recording.trajectory.scenario
+
+    @property
+    def ending(self) -> str:
+        """The termination reason."""
+        return self.recording.trajectory.ending
+
+    @property
+    def epochs(self) -> Epochs | None:
+        """The elections; None if they are disabled."""
+        return self.analysis.epochs
 
     @property
     def joints(self) -> list[str]:
         """The names of the boards, from the ground up."""
-        return self.recording.trajectory.scenario.joints
+        return self.scenario.joints
 
     @property
     def in_realtime(self) -> bool:
@@ -48,7 +58,7 @@ class ReportedRun:
     @property
     def mode(self) -> str:
         """The execution mode: separate processes, in-process (`--twin`) or realtime."""
-        return "realtime" if self.in_realtime else str(self.summary["mode"])
+        return "realtime" if self.in_realtime else self.analysis.mode
 
     @property
     def versions(self) -> dict[str, str | None]:
@@ -74,7 +84,7 @@ class ReportedRun:
     @property
     def is_excerpt(self) -> bool:
         """Whether the time range omits part of the recording."""
-        return self.start_s > 0.0 or self.recording.trajectory.ending == EXCERPT
+        return self.start_s > 0.0 or self.ending == EXCERPT
 
     def link_name(self, sender: int, receiver: int) -> str:
         """Return the display name of a directed link."""
@@ -101,24 +111,8 @@ def analyse_recording(
     recording: Recording, label: str, number: int = 1, folder: str | None = None
 ) -> ReportedRun:
     """Analyse a recording for the report. `folder` defaults to `label`."""
-    trajectory = recording.trajectory
-    return ReportedRun(
-        number,
-        label,
-        label if folder is None else folder,
-        recording,
-        summary(
-            trajectory,
-            mode=recording.facts.get("mode", "processes"),
-            realtime=recording.realtime,
-            epochs=recording.epochs,
-            recording=recording,
-        ),
-        recording.epochs,
-        counts(recording),
-        timeline(trajectory),
-        event_entries(trajectory),
-    )
+    folder = label if folder is None else folder
+    return ReportedRun(number, label, folder, recording, RunAnalysis(recording))
 
 
 def titled(title: str, run: ReportedRun, runs: Sequence[ReportedRun]) -> str:

@@ -14,6 +14,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import PercentFormatter
 
+from decmesh.metrics.measures import STANDING_FROM_S
 from decmesh.plots.drawing import INK, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
@@ -22,7 +23,6 @@ from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
 from decmesh.studies.figure_files import save_figure
 from decmesh.studies.loss import LOSS, LOSSES, ROUNDS
 from decmesh.studies.study.groups import MeasureSpread, StudyGroup
-from decmesh.studies.study.measures import STANDING_FROM_S
 from decmesh.studies.study.table import mark_legend, marks
 
 HEIGHT_IN = 2.7

@@ -4,9 +4,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from decmesh.metrics.verdicts import RunEvidence, VerdictKind, verdicts
-from decmesh.recording.epochs import epochs
-from decmesh.recording.trajectory import Trajectory
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.verdicts import VerdictKind
 from protocol.robot.scenario import Scenario
 
 FAILED = "failed"
@@ -29,14 +28,15 @@ class RunStatus(NamedTuple):
         return (self.verdicts or "").split()
 
 
-def status_of(run: Trajectory) -> RunStatus:
+def status_of(run: RunAnalysis) -> RunStatus:
     """Return a run's status. A controller fault fails it: it did not test the intended robot."""
-    warnings = verdicts(RunEvidence(run, epochs(run)))
-    kinds = joined_kinds(verdict.kind for verdict in warnings)
+    kinds = joined_kinds(verdict.kind for verdict in run.verdicts)
     faults = [
-        verdict.message for verdict in warnings if verdict.kind == VerdictKind.CONTROLLER_FAULT
+        verdict.message for verdict in run.verdicts if verdict.kind == VerdictKind.CONTROLLER_FAULT
     ]
-    return RunStatus(FAILED, kinds, faults[0]) if faults else RunStatus(run.ending, kinds)
+    return (
+        RunStatus(FAILED, kinds, faults[0]) if faults else RunStatus(run.trajectory.ending, kinds)
+    )
 
 
 def joined_kinds(kinds: Iterable[str]) -> str:

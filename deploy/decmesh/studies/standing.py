@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.verdicts import RunEvidence, VerdictKind, verdicts
-from decmesh.recording.epochs import epochs
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.verdicts import VerdictKind
 from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.stability_text import friction_notes
 from decmesh.stability.switched import switched_stability
@@ -36,7 +36,7 @@ class StandingVerdict(NamedTuple):
 def verify_standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
     """Run the scenario's own boards for this long, and analyse the loop with its elections."""
     run = simulate(scenario, duration_s)
-    warnings = verdicts(RunEvidence(run, epochs(run)))
+    warnings = RunAnalysis(run).verdicts
     if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.
         warnings = [warning for warning in warnings if warning.kind != VerdictKind.LOST_EVENT]
     problems = [warning.message for warning in warnings if warning.kind not in NOTED_KINDS]

@@ -8,12 +8,12 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.metrics.bus import bus_lines
-from decmesh.metrics.consensus_summary import Percentiles
+from decmesh.metrics.consensus_summary import LeaderSummary, Percentiles
 from decmesh.metrics.heals import heal_lines
 from decmesh.metrics.indices import NEVER
 from decmesh.metrics.plugs import plug_lines
 from decmesh.metrics.summary import Summary
-from decmesh.metrics.verdicts import warning_lines
+from decmesh.metrics.verdicts import RunVerdict, warning_lines
 from decmesh.tabular.percentiles import histogram_percentiles
 from decmesh.text.mcu import mcu_lines
 
@@ -27,7 +27,7 @@ def overview(run: Summary, title: str = "Result") -> Table:
     grid.add_column()
     ending = f"{run['ending']} after {run['ticks']:,} ticks ({run['simulated_s']:g} s simulated)"
     grid.add_row(title, Text(ending))
-    for warning in warning_lines(run["verdicts"]):
+    for warning in warning_lines(RunVerdict(**entry) for entry in run["verdicts"]):
         grid.add_row("Warning", Text(warning), style="yellow")
     for label, line in _consensus_rows(run):
         grid.add_row(label, line)
@@ -78,39 +78,40 @@ def _latency_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
         ("Decision", "decision", "decision_ms"),
     ):
         if simulated := consensus.get(key):
-            covered = key_coverage_text(consensus, key)
+            covered = _key_coverage_text(consensus, key)
             yield label, f"{percentile_text(simulated)} ms to {goal} (simulated, {covered})"
         if wall := consensus.get(f"wall_{key}"):
-            covered = key_coverage_text(consensus, f"wall_{key}")
+            covered = _key_coverage_text(consensus, f"wall_{key}")
             yield "", f"{percentile_text(wall, '.2f')} ms (wall clock, {covered})"
 
 
 def _leader_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
     if not consensus.get("time_to_leader_ms"):
         return
-    epochs = _counted(consensus["time_to_leader_samples"], "epoch")
-    yield "Leader", f"{leader_text(consensus)} ms to a leader ({epochs})"
-    if note := lower_bound_text(consensus):
+    leader = LeaderSummary._make(consensus[key] for key in LeaderSummary._fields)
+    epochs = _counted(leader.time_to_leader_samples, "epoch")
+    yield "Leader", f"{leader_text(leader)} ms to a leader ({epochs})"
+    if note := lower_bound_text(leader):
         yield "", note
 
 
-def leader_figures(consensus: dict[str, Any]) -> dict[str, str]:
+def leader_figures(leader: LeaderSummary) -> dict[str, str]:
     """Format each percentile of the time to leader, with `≥` before a lower bound."""
-    bounds = consensus["time_to_leader_lower_bound"]
+    bounds = leader.time_to_leader_lower_bound or {}
     return {
         name: f"{'≥' if bounds[name] else ''}{value:,.10g}"
-        for name, value in consensus["time_to_leader_ms"].items()
+        for name, value in (leader.time_to_leader_ms or {}).items()
     }
 
 
-def leader_text(consensus: dict[str, Any]) -> str:
+def leader_text(leader: LeaderSummary) -> str:
     """Format the time to leader, e.g. `p50 2, p99 ≥300, max ≥400`."""
-    return ", ".join(f"{name} {value}" for name, value in leader_figures(consensus).items())
+    return ", ".join(f"{name} {value}" for name, value in leader_figures(leader).items())
 
 
-def lower_bound_text(consensus: dict[str, Any]) -> str:
+def lower_bound_text(leader: LeaderSummary) -> str:
     """Explain the `≥` of `leader_figures`; empty if there is none."""
-    if not (samples := consensus["time_to_leader_lower_bound_samples"]):
+    if not (samples := leader.time_to_leader_lower_bound_samples):
         return ""
     return f"≥: lower bound; no correct decision followed {_counted(samples, 'epoch')}"
 
@@ -121,7 +122,7 @@ def coverage_text(covered: int, elections: int) -> str:
     return total if covered == elections else f"{covered:,} of {total}"
 
 
-def key_coverage_text(consensus: dict[str, Any], key: str) -> str:
+def _key_coverage_text(consensus: dict[str, Any], key: str) -> str:
     """Return `coverage_text` for a key of a summary's `consensus`."""
     return coverage_text(consensus["elections_covered"][key], consensus["epochs"])
 

@@ -1,19 +1,20 @@
 """The timing of a realtime run for the terminal: a row for each board, and a conclusion."""
 
 from collections.abc import Iterator
-from typing import Any
+from typing import Literal
 
 from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
+from decmesh.metrics.realtime_summary import RealtimeKeys, Spread
 from decmesh.text.overview import coverage_text
 
 MISSED_SHARE_MAX = 0.01
 """If a larger share of deadlines is missed, the host was too slow for the configured rates."""
 
 
-COLUMNS = {
+COLUMNS: dict[str, Literal["period_ms", "busy_ms", "torque_age_ms", "decision_ms"]] = {
     "period": "period_ms",
     "computing": "busy_ms",
     "torque age": "torque_age_ms",
@@ -21,7 +22,7 @@ COLUMNS = {
 }
 
 
-def realtime_table(realtime: dict[str, Any]) -> Group:
+def realtime_table(realtime: RealtimeKeys) -> Group:
     """Draw the `realtime` part of a summary."""
     table = Table(
         "board",
@@ -40,11 +41,11 @@ def realtime_table(realtime: dict[str, Any]) -> Group:
     return Group(table, *map(Text, _decision_coverage(realtime)), Text(verdict(realtime)))
 
 
-def _decision_coverage(realtime: dict[str, Any]) -> Iterator[str]:
+def _decision_coverage(realtime: RealtimeKeys) -> Iterator[str]:
     """State how many elections the column `decision` covers, if any were held."""
     joints: dict[str, list[str]] = {}
     for joint, board in realtime["boards"].items():
-        decided, missed = board.get("epochs_decided"), board.get("epochs_missed")
+        decided, missed = board.get("epochs_decided") or 0, board.get("epochs_missed") or 0
         if decided or missed:
             joints.setdefault(coverage_text(decided, decided + missed), []).append(joint)
     if joints:
@@ -52,13 +53,13 @@ def _decision_coverage(realtime: dict[str, Any]) -> Iterator[str]:
         yield f"Decision times cover {covered}."
 
 
-def verdict(realtime: dict[str, Any]) -> str:
+def verdict(realtime: RealtimeKeys) -> str:
     """Name the silent links, then state whether the host was fast enough."""
     boards = realtime["boards"]
     slow = {
-        joint: board["missed_share"]
+        joint: share
         for joint, board in boards.items()
-        if (board["missed_share"] or 0.0) > MISSED_SHARE_MAX
+        if (share := board["missed_share"] or 0.0) > MISSED_SHARE_MAX
     }
     problems = [f"{joint} missed {share:.1%} of its deadlines" for joint, share in slow.items()]
     if realtime["slipped_s"]:
@@ -87,5 +88,5 @@ def verdict(realtime: dict[str, Any]) -> str:
     return " ".join(sentences)
 
 
-def _spread(spread: dict[str, float | None]) -> str:
+def _spread(spread: Spread) -> str:
     return "/".join("-" if value is None else f"{value:.1f}" for value in spread.values())

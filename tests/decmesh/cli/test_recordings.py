@@ -16,7 +16,7 @@ from typer.testing import CliRunner, Result
 from decmesh.cli.application import app_for
 from decmesh.failure import FailedError
 from decmesh.metrics import results
-from decmesh.metrics.indices import all_indices
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording import writing
 from decmesh.recording.files import UnreadableError
 from decmesh.recording.posture import com_m
@@ -264,7 +264,7 @@ def test_a_recovered_run_has_indices_up_to_the_truncation(tmp_path: Path) -> Non
     assert np.array_equal(run.angles_rad, original.angles_rad[: run.ticks + 1])
     assert np.array_equal(run.torques_nm, original.torques_nm[: run.ticks])
     assert run.wall_s == pytest.approx(run.ticks / 1000), "taken from the plant's clock"
-    assert set(all_indices(run)) == {"TS", "KNEE", "BS"}
+    assert set(RunAnalysis(run).indices) == {"TS", "KNEE", "BS"}
     assert all(len(frames.delivery) == run.ticks for frames in recovered.links.values())
 
 

@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import run_twin
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.chatter import chatter
-from decmesh.metrics.summary import summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
@@ -185,7 +185,7 @@ def test_built_in_scenario_runs_to_its_end_and_shows_its_effect(name: str) -> No
     assert np.isfinite(run.rates_rad_s).all()
     warm_up_ticks = max(board.lumped_delay_ticks for board in scenario.boards)
     assert [r.tick for r in records] == list(range(-warm_up_ticks, outcome.tick))
-    assert summary(run, mode="twin")["state_sha256"] == run.state_sha256
+    assert RunAnalysis(run).summary["state_sha256"] == run.state_sha256
     assert chatter(run) == []
     if name in CHECKS:
         CHECKS[name](result)

@@ -8,6 +8,7 @@ import pytest
 from decmesh.live.finished_runs import HEADLINES, FinishedRuns, outcome_view
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.server import Request
+from decmesh.metrics.analysis import RunAnalysis
 from plant_server.session.termination import RUN_ENDS
 from tests.decmesh.recordings import recording, run
 
@@ -22,7 +23,9 @@ def short():
     [("complete", "good"), ("stopped", "good"), ("fell", "bad"), ("diverged", "bad")],
 )
 def test_the_outcome_gives_the_time_and_does_not_repeat_the_ending(short, ending, severity):
-    view = outcome_view(replace(short, trajectory=replace(short.trajectory, ending=ending)))
+    view = outcome_view(
+        RunAnalysis(replace(short, trajectory=replace(short.trajectory, ending=ending)))
+    )
     assert "0.050 s" in view.headline
     assert (view.severity, view.warnings) == (severity, [])
 
@@ -33,17 +36,17 @@ def test_every_ending_has_a_headline():
 
 def test_a_run_is_repeated_once_and_only_by_its_launcher(short):
     started = []
-    runs = FinishedRuns([(Path(), short)], lambda: started.append(True))
+    runs = FinishedRuns([(Path(), RunAnalysis(short))], lambda: started.append(True))
     runs.again(Request({}))
     runs.again(Request({}))
     assert started == [True]
     with pytest.raises(ValueError, match="--live"):
-        FinishedRuns([(Path(), short)]).again(Request({}))
+        FinishedRuns([(Path(), RunAnalysis(short))]).again(Request({}))
 
 
 def test_an_unknown_run_is_rejected(short):
     with pytest.raises(ValueError, match="run 1"):
-        FinishedRuns([(Path(), short)]).outcome(Request({"run": 1}))
+        FinishedRuns([(Path(), RunAnalysis(short))]).outcome(Request({"run": 1}))
 
 
 def test_a_link_that_stays_cut_is_shown_as_cut_at_the_end(tmp_path):

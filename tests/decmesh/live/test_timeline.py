@@ -15,8 +15,8 @@ from decmesh.live.live_timeline import LiveTimeline
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import recorded_routes
 from decmesh.live.server import Request
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.election_latency import election_latency
-from decmesh.metrics.summary import summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import PER_TICK, STATES
 from plant_server.spool import spool as spool_module
@@ -85,7 +85,7 @@ def follow_growing_spool(source, folder, monkeypatch):
 @WITH_ELECTIONS
 def test_figures_cells_and_messages_agree_with_the_summary(name):
     run, routes = recorded(name), recorded_routes([recorded(name)])
-    expected = summary(run.run, mode="twin", recording=run.recording)
+    expected = RunAnalysis(run.recording).summary
     consensus, figures = expected["consensus"], get(routes, "figures")
     assert figures["consensus"] == consensus
     assert figures["bus_load"] == (expected["bus"] and expected["bus"]["load"])

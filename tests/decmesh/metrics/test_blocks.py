@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 from decmesh.metrics import chatter
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.foot_margin import cop_m, foot_margin
-from decmesh.metrics.indices import controlled_variables, samples
-from decmesh.metrics.summary import summary
+from decmesh.metrics.indices import samples
 from decmesh.tabular import columns
 from tests.decmesh.recordings import run
 
@@ -27,11 +27,11 @@ def test_summary_is_independent_of_block_size(name, monkeypatch):
     angles_rad = run(name).angles_rad.copy()
     angles_rad[-700] = np.nan
     disturbed = replace(run(name), torques_nm=torques_nm, asked_nm=asked_nm, angles_rad=angles_rad)
-    whole = summary(disturbed, mode="twin")
+    whole = RunAnalysis(disturbed).summary
     assert whole["chatter"]
     monkeypatch.setattr(columns, "BLOCK_ROWS", 97)
     monkeypatch.setattr(chatter, "BLOCK_SWINGS", 7)
-    assert leaves(summary(disturbed, mode="twin")) == pytest.approx(leaves(whole), abs=1e-9)
+    assert leaves(RunAnalysis(disturbed).summary) == pytest.approx(leaves(whole), abs=1e-9)
 
 
 def test_a_range_has_the_samples_and_loads_of_the_whole_run():
@@ -39,8 +39,8 @@ def test_a_range_has_the_samples_and_loads_of_the_whole_run():
     for first in range(0, whole.ticks - 1500, 1500):
         part, same = whole.rows(slice(first, first + 1500)), slice(first // 10, first // 10 + 150)
         assert samples(part).times_s == pytest.approx(samples(whole).times_s[same])
-        sway_rad = controlled_variables(whole)[-1].values_rad
-        assert controlled_variables(part)[-1].values_rad == pytest.approx(sway_rad[same])
+        sway_rad = RunAnalysis(whole).variables[-1].values_rad
+        assert RunAnalysis(part).variables[-1].values_rad == pytest.approx(sway_rad[same])
         assert cop_m(part)[1:] == pytest.approx(cop_m(whole)[first + 1 : first + 1500])
 
 

@@ -10,15 +10,14 @@ from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
 from decmesh.launch.twin import run_twin
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.com_path import (
-    com_path,
     enclosed_area,
     largest_backtrack,
     measure_path,
     path_over_chord,
 )
 from decmesh.metrics.indices import samples
-from decmesh.metrics.summary import summary
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from decmesh.tabular.columns import Floats
@@ -114,11 +113,11 @@ def test_path_of_a_run_follows_its_centre_of_mass() -> None:
     ]
     scenario = load("paper", ["run.duration_s=0.4", "election.enabled=false", *limp])
     run = trajectory(scenario, *run_twin(scenario))
-    path = com_path(run)
+    path = RunAnalysis(run).com_path
     shank, thigh, trunk = samples(run).orientations_rad[-1]
     # Segments of 10, 10 and 30 kg and 0.5 m, each with its centre of mass in the middle.
     assert path.forward_cm == pytest.approx(
         100.0 * (0.45 * sin(shank) + 0.35 * sin(thigh) + 0.15 * sin(trunk))
     )
     assert path.backtrack_cm == 0.0
-    assert summary(run, mode="twin")["com_path"] == path._asdict()
+    assert RunAnalysis(run).summary["com_path"] == path._asdict()

@@ -4,21 +4,21 @@ import numpy as np
 import pytest
 
 import decmesh
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.election_latency import election_latency
-from decmesh.metrics.summary import summary
+from decmesh.metrics.measures import LATENCY_MEASURES, lower_bounds
 from decmesh.recording.epochs import epochs
 from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import TimeRange
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.studies.study.measures import latency_measures, measures
 from tests.decmesh import recordings
 
 SHORT = "run.duration_s=0.5"
 
 
 def consensus(*settings, name="paper"):
-    return summary(recordings.run(name, SHORT, *settings), mode="twin")["consensus"]
+    return RunAnalysis(recordings.run(name, SHORT, *settings)).summary["consensus"]
 
 
 def run_with_rounds(rounds):
@@ -117,23 +117,23 @@ def test_a_board_that_is_late_when_the_epoch_opens_is_a_member():
 def test_a_board_that_is_always_late_prevents_agreement():
     late_s = [tick / 1000 for tick in range(250)]
     run = recordings.run("paper", "run.duration_s=0.25", f"board.ankle.clock.overrun_at_s={late_s}")
-    assert measures(run).agreed == 0.0
-    assert latency_measures(run)["decision_max_ms"] is None
+    assert RunAnalysis(run).measure("agreed") == 0.0
+    assert RunAnalysis(run).measure("decision_max_ms") is None
 
 
 def test_recovery_lasts_until_the_next_correct_decision(tmp_path):
     cut = '{at_s = 0.05, do = "cut", link = "ankle-knee", duration_s = 0.2}'
     run = with_events(tmp_path, cut)
-    (heal,) = summary(run, mode="twin")["heals"]
+    (heal,) = RunAnalysis(run).summary["heals"]
     assert heal == {"links": ["ankle-knee"], "tick": 250, "correct_election_s": 0.052}
-    assert latency_measures(run)["recovery_ms"] == 52.0
+    assert RunAnalysis(run).measure("recovery_ms") == 52.0
 
 
 def test_a_heal_that_leaves_another_cut_has_no_recovery(tmp_path):
     cut = '{at_s = 0.05, do = "cut", link = "all"}, {at_s = 0.2, do = "heal", link = "knee-hip"}'
     run = with_events(tmp_path, cut)
-    assert [heal["correct_election_s"] for heal in summary(run, mode="twin")["heals"]] == [None]
-    assert latency_measures(run)["recovery_ms"] is None
+    assert [heal["correct_election_s"] for heal in RunAnalysis(run).summary["heals"]] == [None]
+    assert RunAnalysis(run).measure("recovery_ms") is None
 
 
 @pytest.mark.parametrize("plug_s", [0.15, 0.289, 0.29, 0.291])
@@ -145,11 +145,11 @@ def test_a_plugged_board_counts_from_the_end_of_its_start_up(tmp_path, plug_s):
     assert (
         elections.members == (run.epoch[elections.first_tick] == elections.number[:, None])
     ).all()
-    (plug,) = summary(run, mode="twin")["plugs"]
+    (plug,) = RunAnalysis(run).summary["plugs"]
     assert plug["correct_election_s"] == plug["first_election_s"] > 0.0
 
 
 def test_without_elections_no_latency_is_measured():
-    assert set(
-        latency_measures(recordings.run("paper", SHORT, "election.enabled=false")).values()
-    ) == {None}
+    analysis = RunAnalysis(recordings.run("paper", SHORT, "election.enabled=false"))
+    assert {analysis.measure(name) for name in LATENCY_MEASURES} == {None}
+    assert lower_bounds(analysis) is None

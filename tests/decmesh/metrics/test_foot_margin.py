@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.foot_margin import cop_m, foot_margin, margin_m
-from decmesh.metrics.summary import summary
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
 from protocol.wire.frames import Observation, decode
@@ -33,7 +33,7 @@ def test_without_a_foot_there_is_no_margin() -> None:
     run, _ = run_with_plate()
     assert margin_m(run) is None
     assert foot_margin(run) is None
-    assert summary(run, mode="twin")["foot"] is None
+    assert RunAnalysis(run).summary["foot"] is None
 
 
 @pytest.mark.parametrize("stiffness", [0.0, 200.0])
@@ -65,7 +65,7 @@ def test_tipping_push_gives_tipping_ticks_and_zero_margin() -> None:
     assert margin is not None
     assert margin.margin_min_m == pytest.approx(0.0, abs=1e-9)
     assert margin.tipping_ticks == (margins < 1e-9).sum() > 0
-    assert summary(run, mode="twin")["foot"] == margin._asdict()
+    assert RunAnalysis(run).summary["foot"] == margin._asdict()
 
 
 def test_margin_is_unknown_while_the_ankle_is_braked() -> None:

@@ -2,8 +2,8 @@
 
 import pytest
 
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.sole_needed import sole_needed
-from decmesh.metrics.summary import summary
 from tests.decmesh import recordings
 
 pytest.importorskip("mujoco")
@@ -19,7 +19,7 @@ LIFT = (
 def test_a_flat_free_foot_needs_the_sole_of_a_fixed_one():
     free, fixed = recordings.run("paper", SHORT, FREE), recordings.run("paper", SHORT)
     assert sole_needed(free) == pytest.approx(sole_needed(fixed), abs=2e-3)
-    assert summary(free, mode="twin")["verdicts"] == []
+    assert RunAnalysis(free).summary["verdicts"] == []
 
 
 @pytest.mark.parametrize(
@@ -32,4 +32,4 @@ def test_a_flat_free_foot_needs_the_sole_of_a_fixed_one():
 )
 def test_a_moving_foot_gives_a_verdict(settings, expected):
     run = recordings.run("paper", SHORT, FREE, "board.*.initial_deg=0", *settings)
-    assert {verdict["kind"] for verdict in summary(run, mode="twin")["verdicts"]} >= expected
+    assert {verdict["kind"] for verdict in RunAnalysis(run).summary["verdicts"]} >= expected

@@ -6,13 +6,11 @@ import numpy as np
 import pytest
 from msgspec import structs
 
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.indices import (
     Energy,
     Indices,
     Variable,
-    all_indices,
-    controlled_variables,
-    elections,
     energy,
     indices,
     samples,
@@ -130,7 +128,7 @@ def test_indices_do_not_change_with_the_mirror_image(one_second_run: Trajectory)
         rates_rad_s=-one_second_run.rates_rad_s,
         torques_nm=-one_second_run.torques_nm,
     )
-    assert all_indices(mirrored) == all_indices(one_second_run)
+    assert RunAnalysis(mirrored).indices == RunAnalysis(one_second_run).indices
     assert energy(mirrored) == energy(one_second_run)
 
 
@@ -169,7 +167,7 @@ def with_tick(tick_ms: float) -> list[str]:
 
 def test_controlled_variables_match_those_of_the_boards(one_second_run: Trajectory) -> None:
     """The servo reports the same variable one lumped delay of 10 ticks later."""
-    variables = controlled_variables(one_second_run)
+    variables = RunAnalysis(one_second_run).variables
     assert [variable.name for variable in variables] == ["TS", "KNEE", "BS"]
     for variable, board in zip(variables, (2, 1, 0), strict=True):
         reported_rad = one_second_run.controlled_rad[10::10, board]
@@ -200,8 +198,8 @@ def test_a_single_segment_has_one_variable(
     path = tmp_path / "pendulum.toml"
     path.write_text(PENDULUM.format(controls=controls, link=link), encoding="utf-8")
     pendulum = run(str(path), "run.duration_s=0.3")
-    assert list(all_indices(pendulum)) == [name]
-    stats = elections(pendulum)
+    assert list(RunAnalysis(pendulum).indices) == [name]
+    stats = RunAnalysis(pendulum).elections
     assert stats is not None
     assert stats.rounds_to_agreement == {"0": 3, "never": 0}
 
@@ -212,7 +210,7 @@ def test_duplicate_variable_names_are_made_unique(one_second_run: Trajectory) ->
         for board in one_second_run.scenario.boards
     )
     scenario = structs.replace(one_second_run.scenario, boards=same, link_names=("trunk",) * 3)
-    variables = controlled_variables(replace(one_second_run, scenario=scenario))
+    variables = RunAnalysis(replace(one_second_run, scenario=scenario)).variables
     assert [variable.name for variable in variables] == [
         "TS",
         "knee/link-orientation",
@@ -264,7 +262,7 @@ def test_non_finite_final_state_is_ignored(one_second_run: Trajectory) -> None:
     angles_rad = one_second_run.angles_rad.copy()
     angles_rad[-1] = [np.inf, -np.inf, np.nan]
     broken = replace(one_second_run, angles_rad=angles_rad)
-    assert all_indices(broken) == all_indices(one_second_run)
+    assert RunAnalysis(broken).indices == RunAnalysis(one_second_run).indices
     lost_j = energy(one_second_run).net - energy(broken).net
     last_j = float(
         (one_second_run.torques_nm[-1] * np.diff(one_second_run.angles_rad[-2:], axis=0)[0]).sum()
@@ -277,7 +275,7 @@ def test_a_fallen_body_is_measured_up_to_its_fall() -> None:
     limp = [f"board.{i}.servo.{gain}=0" for i in range(3) for gain in gains]
     fallen = run("paper", "run.duration_s=1", *limp)
     assert fallen.ending == "fell"
-    assert all_indices(fallen)["TS"].settling_band_s is None
+    assert RunAnalysis(fallen).indices["TS"].settling_band_s is None
     assert energy(fallen) == Energy(0.0, 0.0, 0.0)
 
 
@@ -285,7 +283,7 @@ def test_a_fallen_body_is_measured_up_to_its_fall() -> None:
 def test_an_epoch_counts_once_its_last_round_has_run(
     one_second_run: Trajectory, ticks: int, epochs: int
 ) -> None:
-    stats = elections(cut(one_second_run, ticks))
+    stats = RunAnalysis(cut(one_second_run, ticks)).elections
     assert stats is not None
     assert stats.epochs == epochs
     assert sum(stats.rounds_to_agreement.values()) == epochs
@@ -310,7 +308,7 @@ def cut(whole: Trajectory, ticks: int) -> Trajectory:
 
 def test_max_consensus_is_reached_in_a_healthy_network(one_second_run: Trajectory) -> None:
     """On a line of three boards, a maximum in the middle takes one round and one at an end two."""
-    stats = elections(one_second_run)
+    stats = RunAnalysis(one_second_run).elections
     assert stats is not None
     assert set(stats.rounds_to_agreement) <= {"1", "2", "never"}
     assert stats.rounds_to_agreement["never"] == 0
@@ -329,7 +327,7 @@ def test_rounds_and_enabled_boards_of_synthetic_epochs(one_second_run: Trajector
         one_second_run.scenario.election, enabled=True, period_ticks=4, rounds=2
     )
     scenario = structs.replace(one_second_run.scenario, election=election)
-    stats = elections(
+    stats = RunAnalysis(
         replace(
             cut(one_second_run, 16),
             scenario=scenario,
@@ -339,7 +337,7 @@ def test_rounds_and_enabled_boards_of_synthetic_epochs(one_second_run: Trajector
             candidate=np.array([row for _, c, _ in cases for row in (*c, c[-1])]),
             enabled=np.array([y for _, _, y in cases for _ in range(4)]),
         )
-    )
+    ).elections
     assert stats is not None
     # In the first epoch all boards hold the maximum from the start, without a message.
     assert stats.rounds_to_agreement == {"0": 1, "1": 1, "2": 1, "never": 1}
@@ -349,7 +347,7 @@ def test_rounds_and_enabled_boards_of_synthetic_epochs(one_second_run: Trajector
 def test_a_board_outside_an_epoch_does_not_count_in_it(one_second_run: Trajectory) -> None:
     absent = one_second_run.epoch.copy()
     absent[:, 2] = -1
-    stats = elections(replace(cut(one_second_run, 100), epoch=absent[:100]))
+    stats = RunAnalysis(replace(cut(one_second_run, 100), epoch=absent[:100])).elections
     assert stats is not None
     # The others forward the absent board's urgency, which no member started with.
     assert stats.rounds_to_agreement == {"never": 1}
@@ -357,4 +355,6 @@ def test_a_board_outside_an_epoch_does_not_count_in_it(one_second_run: Trajector
 
 
 def test_no_election_statistics_without_elections() -> None:
-    assert elections(run("paper", "run.duration_s=0.1", "election.enabled=false")) is None
+    assert (
+        RunAnalysis(run("paper", "run.duration_s=0.1", "election.enabled=false")).elections is None
+    )

@@ -7,8 +7,8 @@ import pytest
 from msgspec import structs
 
 from decmesh.cli.scenarios import check
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.lost_events import event_warnings
-from decmesh.metrics.verdicts import RunEvidence, verdicts
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
@@ -36,7 +36,7 @@ def cut(duration_s):
 
 
 def messages(run, kind="lost-event"):
-    return [verdict.message for verdict in verdicts(RunEvidence(run, None)) if verdict.kind == kind]
+    return [verdict.message for verdict in RunAnalysis(run).verdicts if verdict.kind == kind]
 
 
 @pytest.mark.parametrize(

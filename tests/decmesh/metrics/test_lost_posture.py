@@ -8,6 +8,7 @@ import pytest
 
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics import lost_posture
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import POSTURE_KINDS, posture_verdicts
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
@@ -28,7 +29,7 @@ SOFT_HIP = ("board.hip.servo.kp_nm_rad=10", "board.hip.servo.gravity_weight=0.1"
 
 
 def warnings_of(run):
-    return {(verdict.kind, verdict.joint) for verdict in posture_verdicts(run)}
+    return {(verdict.kind, verdict.joint) for verdict in posture_verdicts(RunAnalysis(run))}
 
 
 @pytest.mark.parametrize(
@@ -129,14 +130,14 @@ def test_a_holding_board_is_checked_against_its_held_value(trunk_deg, enabled, e
 
 def test_the_result_does_not_depend_on_the_block_size(monkeypatch):
     run = recordings.run("paper", SHORT, *WEAK_HIP, "board.hip.stops.high_deg=60")
-    expected, blocks = list(posture_verdicts(run)), lost_posture.blocks
+    expected, blocks = list(posture_verdicts(RunAnalysis(run))), lost_posture.blocks
     monkeypatch.setattr(lost_posture, "blocks", lambda length: blocks(length, 7))
-    assert list(posture_verdicts(run)) == expected
+    assert list(posture_verdicts(RunAnalysis(run))) == expected
 
 
 def test_a_time_range_reports_absolute_times():
     part = recordings.run("paper", SHORT, *WEAK_HIP).rows(slice(1500, 4000))
-    assert all("from 1.50 s" in verdict.message for verdict in posture_verdicts(part))
+    assert all("from 1.50 s" in verdict.message for verdict in posture_verdicts(RunAnalysis(part)))
     assert warnings_of(part) == {OFF, SATURATED}
 
 
@@ -145,10 +146,10 @@ def test_no_tool_approves_a_collapsed_robot():
     recording = recordings.recording(run)
     top = opening(analyse_recording(recording, "weak"), several=False)
     assert (top.severity, "Stood" in top.verdict) == ("failure", False)
-    assert outcome_view(recording).severity == "bad"
+    assert outcome_view(RunAnalysis(recording)).severity == "bad"
     assert not verify_standing(load("paper", list(WEAK_HIP)), 3.0).stands
     assert run_cost(run) > PENALTY * 100.0
-    assert {"off-reference", "saturation"} <= set(status_of(run).kinds)
+    assert {"off-reference", "saturation"} <= set(status_of(RunAnalysis(run)).kinds)
 
 
 @pytest.mark.parametrize("kind", POSTURE_KINDS)

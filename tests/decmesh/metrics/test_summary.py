@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from decmesh.metrics.summary import summary, write_summary
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.summary import write_summary
 from decmesh.recording.trajectory import Trajectory
 from tests.decmesh import recordings
 
@@ -31,7 +32,8 @@ def run(*overrides: str) -> Trajectory:
 
 @pytest.mark.slow
 def test_summary_contains_the_settings_and_results(one_second_run: Trajectory) -> None:
-    values = summary(one_second_run, mode="twin", logical_sha256="4711")
+    recording = replace(recordings.recording(one_second_run, timed=False), logical_sha256="4711")
+    values = RunAnalysis(recording).summary
     assert set(values) == KEYS
     assert (values["scenario"], values["seed"], values["mode"]) == ("paper", 7, "twin")
     assert (values["controller"], values["ending"]) == ("distributed", "complete")
@@ -53,7 +55,7 @@ def test_non_finite_torques_are_listed_as_degraded(one_second_run: Trajectory) -
     asked_nm = one_second_run.asked_nm.copy()
     asked_nm[300:340:2, 1] = nan
     asked_nm[7, 2] = inf
-    values = summary(replace(one_second_run, asked_nm=asked_nm), mode="processes")
+    values = RunAnalysis(replace(one_second_run, asked_nm=asked_nm)).summary
     assert values["degraded"] == [
         {"joint": "knee", "tick": 300, "ticks": 20},
         {"joint": "hip", "tick": 7, "ticks": 1},
@@ -62,27 +64,27 @@ def test_non_finite_torques_are_listed_as_degraded(one_second_run: Trajectory) -
 
 @pytest.mark.slow
 def test_controller_is_original_without_elections() -> None:
-    values = summary(run("election.enabled=false"), mode="processes")
+    values = RunAnalysis(run("election.enabled=false")).summary
     assert (values["controller"], values["consensus"]) == ("original", None)
 
 
 def test_two_runs_differ_in_their_wall_time_only(one_second_run: Trajectory) -> None:
     wall = {"wall_s": None, "ticks_per_s": None}
-    assert {**summary(run(), mode="twin"), **wall} == {
-        **summary(one_second_run, mode="twin"),
+    assert {**RunAnalysis(run()).summary, **wall} == {
+        **RunAnalysis(one_second_run).summary,
         **wall,
     }
 
 
 @pytest.mark.parametrize("wall_s", [0.0, nan, inf])
 def test_non_finite_values_become_null(one_second_run: Trajectory, wall_s: float) -> None:
-    values = summary(replace(one_second_run, wall_s=wall_s), mode="twin")
+    values = RunAnalysis(replace(one_second_run, wall_s=wall_s)).summary
     assert values["ticks_per_s"] in (None, 0.0)
     assert parsed(json.dumps(values, allow_nan=False)) == values
 
 
 def test_a_written_summary_reads_back(one_second_run: Trajectory, tmp_path: Path) -> None:
-    path, values = tmp_path / "summary.json", summary(one_second_run, mode="twin")
+    path, values = tmp_path / "summary.json", RunAnalysis(one_second_run).summary
     write_summary(path, {"old": True})
     write_summary(path, values)
     assert parsed(path.read_text(encoding="utf-8")) == values

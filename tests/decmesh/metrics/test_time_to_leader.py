@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 import decmesh
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.consensus_summary import leader_summary
 from decmesh.metrics.election_latency import election_latency
-from decmesh.metrics.summary import summary
 from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
 from decmesh.recording.epochs import epochs
 from decmesh.recording.late_boards import LATE_TICKS_MAX
@@ -70,7 +70,7 @@ def test_a_figure_is_a_lower_bound_if_a_longer_run_could_raise_it():
 
 def test_more_rounds_improve_a_lossy_robot():
     few, many = (
-        summary(recordings.run("paper", "run.duration_s=2", LOSS, rounds), mode="twin")["consensus"]
+        RunAnalysis(recordings.run("paper", "run.duration_s=2", LOSS, rounds)).summary["consensus"]
         for rounds in ("election.rounds=2", "election.rounds=20")
     )
     assert few["latency_ms"]["p99"] < many["latency_ms"]["p99"]
@@ -91,7 +91,7 @@ def test_more_rounds_improve_a_lossy_robot():
 def test_exactly_the_failed_elections_outlast_their_epoch(name, settings):
     run = recordings.run(name, SHORT, *settings)
     (warning,) = (
-        v for v in summary(run, mode="twin")["verdicts"] if v["kind"] == "failed-elections"
+        v for v in RunAnalysis(run).summary["verdicts"] if v["kind"] == "failed-elections"
     )
     time_ms = time_to_leader(run, epochs(run)).time_ms
     assert (time_ms >= 100).sum() == int(warning["message"].split()[0])
@@ -152,7 +152,7 @@ def test_no_listed_overrun_exceeds_the_wait_for_a_decision():
 def test_an_overrun_delays_the_leader_and_the_recovery():
     run = recordings.run("paper", SHORT, CUT, overrun("ankle", range(302, 310)))
     assert time_to_leader(run, epochs(run)).time_ms.tolist() == [2.0, 210.0, 110.0, 10.0, 2.0]
-    assert summary(run, mode="twin")["heals"][0]["correct_election_s"] == 0.01
+    assert RunAnalysis(run).summary["heals"][0]["correct_election_s"] == 0.01
 
 
 @pytest.mark.slow

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from decmesh.api.run import run as run_script
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.growing_sway import growing_sway
-from decmesh.metrics.summary import summary
 from decmesh.report.compose import compose
 from decmesh.report.runs import analyse_recording
 from decmesh.scenario.reading import EMULATED
@@ -35,7 +35,7 @@ SHIPPED = {
 
 
 def kinds(run):
-    return {verdict["kind"] for verdict in summary(run, mode="twin")["verdicts"]}
+    return {verdict["kind"] for verdict in RunAnalysis(run).summary["verdicts"]}
 
 
 @pytest.mark.slow
@@ -75,13 +75,14 @@ SINE = Tilt(0.01, Sines((0.7,), (), 10.0, 0.5, 0))
     ],
 )
 def test_growing_sway_is_reported_only_without_an_external_cause(amplitude_deg, events, grows):
-    assert (growing_sway(swaying(amplitude_deg, events)) is not None) == grows
+    run = swaying(amplitude_deg, events)
+    assert (growing_sway(run, RunAnalysis(run).variables) is not None) == grows
 
 
 def test_a_death_and_a_divergence_are_verdicts():
     run = recordings.run("paper", "run.duration_s=0.2")
     run = replace(run, ending="diverged", events=[(12, Departure(1, "silent"))])
-    verdicts = summary(run, mode="twin")["verdicts"]
+    verdicts = RunAnalysis(run).summary["verdicts"]
     assert [(verdict["kind"], verdict["joint"]) for verdict in verdicts] == [
         ("divergence", None),
         ("board-death", "knee"),
@@ -90,10 +91,10 @@ def test_a_death_and_a_divergence_are_verdicts():
 
 def test_a_fall_is_at_the_top_of_the_report_and_has_no_settling_time():
     reported = analyse_recording(recordings.recording(recordings.run(*FALLS)), "limp")
-    fall = reported.summary["verdicts"][0]
+    fall = reported.analysis.summary["verdicts"][0]
     assert fall["kind"] == "fall"
     assert fall["message"] in compose([reported])[0].openings[0].warnings
-    for indices in reported.summary["indices"].values():
+    for indices in reported.analysis.summary["indices"].values():
         assert (indices["settling_paper_s"], indices["settling_band_s"]) == (None, None)
 
 

@@ -5,8 +5,9 @@ from functools import cache
 import numpy as np
 
 from decmesh.launch.twin import Twin
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.foot_margin import cop_m
-from decmesh.metrics.indices import controlled_variables, samples
+from decmesh.metrics.indices import samples
 from decmesh.recording.changing_body import bodies, measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, trajectory
@@ -56,7 +57,7 @@ def test_centre_of_mass_follows_the_changing_body() -> None:
 
 def test_body_sway_follows_the_changing_body() -> None:
     run, coms_m, _ = run_with_reference()
-    (sway,) = (variable for variable in controlled_variables(run) if variable.name == "BS")
+    (sway,) = (variable for variable in RunAnalysis(run).variables if variable.name == "BS")
     rows = samples(run).states
     np.testing.assert_allclose(sway.values_rad, np.arctan2(*coms_m[rows].T), atol=1e-12)
 

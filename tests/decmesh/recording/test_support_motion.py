@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
+from decmesh.metrics.event_timeline import event_entries, timeline
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.trajectory import trajectory
-from decmesh.report.sections.event_timeline import event_entries, timeline
 from decmesh.scenario.load import load
 from plant_server.body.body import Body
 from plant_server.session.record import TickRecord

@@ -5,10 +5,10 @@ from dataclasses import replace
 from matplotlib.figure import Figure
 
 from decmesh.live import recorded_run
+from decmesh.metrics.event_timeline import Span, SpanKind
 from decmesh.report.charts.timeline import draw_timeline
 from decmesh.report.runs import analyse_recording
 from decmesh.report.sections import motion_and_elections
-from decmesh.report.sections.event_timeline import Span, SpanKind
 from protocol.robot.events import Tipping
 from tests.decmesh.recordings import recording, run
 

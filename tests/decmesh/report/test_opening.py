@@ -42,7 +42,7 @@ def test_only_a_complete_run_without_warnings_is_good(scenario, changes, severit
 
 def test_the_headline_figures_agree_with_the_summary():
     lossy = run("lossy", "run.duration_s=2", "link.0.loss=0.4")
-    summary = reported(lossy).summary
+    summary = reported(lossy).analysis.summary
     _, latency, failed, leader, overshoot = values(lossy)
     (warning,) = (
         verdict for verdict in summary["verdicts"] if verdict["kind"] == "failed-elections"

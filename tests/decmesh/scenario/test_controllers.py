@@ -7,7 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.launch.twin import run_twin
-from decmesh.metrics.summary import summary
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
@@ -292,7 +292,7 @@ def test_a_controller_fault_appears_in_the_events_and_the_summary(folder: Path) 
     location = "my_servo.py:7 in torque_nm: return 1.0 / (seen.tick - 123)"
     events = [(tick, event) for tick, event in run.events if isinstance(event, BoardFault)]
     assert events == [(123, BoardFault(1, FaultCode.CONTROLLER_RAISED, f"{error}\n{location}"))]
-    result = summary(run, mode="twin")
+    result = RunAnalysis(run).summary
     assert result["ending"] == "complete"
     assert result["faults"] == [
         {"joint": "knee", "tick": 123, "code": 1, "text": f"{error}\n{location}"}

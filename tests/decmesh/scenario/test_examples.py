@@ -4,7 +4,7 @@ from math import degrees
 
 import pytest
 
-from decmesh.metrics.indices import all_indices, elections
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenarios.hysteresis import MARGIN, Hysteresis
 from module_agent.firmware.config import ElectionConfig
@@ -48,7 +48,7 @@ def test_hysteresis_switches_only_to_a_board_that_is_worse_by_the_margin() -> No
 def test_hysteresis_elects_exactly_one_board() -> None:
     trajectory = run("hysteresis")
     assert trajectory.ending == "complete"
-    counts = elections(trajectory)
+    counts = RunAnalysis(trajectory).elections
     assert counts is not None
     assert (counts.enabled_1, counts.enabled_0, counts.enabled_2_or_more) == (100, 0, 0)
     assert counts.rounds_to_agreement["never"] == 0
@@ -86,7 +86,7 @@ def test_computed_torque_raises_the_trunk_without_overshoot() -> None:
     """The hip's gains, 40 / s^2 and 12 / s, are close to critical damping."""
     trajectory = run("computed-torque")
     assert trajectory.ending == "complete"
-    trunk = all_indices(trajectory)["TS"]
+    trunk = RunAnalysis(trajectory).indices["TS"]
     assert trunk.overshoot_deg is not None
     assert trunk.overshoot_deg < 0.1
     assert trunk.rise_90_s is not None

@@ -3,14 +3,14 @@ import re
 import pytest
 from rich.console import Console
 
-from decmesh.metrics.summary import summary
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.text.overview import overview
 from tests.decmesh import recordings
 
 
 @pytest.fixture(scope="module")
 def run():
-    return summary(recordings.run("paper", "run.duration_s=0.5"), mode="twin")
+    return RunAnalysis(recordings.run("paper", "run.duration_s=0.5")).summary
 
 
 def rows(run, **changes):
@@ -60,7 +60,7 @@ def test_simulated_and_wall_clock_times_are_named(run):
 def test_the_time_to_leader_marks_its_lower_bounds(run):
     assert "≥" not in dict(rows(run))["Leader"]
     cut = 'event=[{at_s=0.3, do="cut", link="all"}]'
-    table = rows(summary(recordings.run("paper", "run.duration_s=0.5", cut), mode="twin"))
+    table = rows(RunAnalysis(recordings.run("paper", "run.duration_s=0.5", cut)).summary)
     row = [label for label, _ in table].index("Leader")
     assert table[row][1].startswith("p50 2, p99 ≥200, max ≥200 ms")
     assert "lower bound" in table[row + 1][1]

@@ -2,7 +2,8 @@ from copy import deepcopy
 
 import pytest
 
-from decmesh.metrics.summary import Summary, summary
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.summary import Summary
 from decmesh.text.table_ii import (
     DIFFERS_FROM_PAPER,
     NOT_SETTLED,
@@ -18,7 +19,7 @@ from tests.docs.documents import ROOT
 
 
 def run(*overrides: str) -> Summary:
-    return summary(recordings.run("paper", "run.duration_s=0.5", *overrides), mode="twin")
+    return RunAnalysis(recordings.run("paper", "run.duration_s=0.5", *overrides)).summary
 
 
 @pytest.fixture(scope="module")

@@ -13,6 +13,7 @@ from matplotlib.colors import LinearSegmentedColormap
 from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocator
 
+from decmesh.metrics.event_timeline import Span, SpanKind, absence_label
 from decmesh.metrics.link_counts import missed_share
 from decmesh.plots.decimation import (
     distinct_markers,
@@ -27,7 +28,6 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.report.charts.timeline import SPAN_STYLES, draw_timeline, lane_names
-from decmesh.report.sections.event_timeline import Span, SpanKind, absence_label
 from decmesh.tabular.columns import (
     Floats,
     blockwise,

@@ -11,12 +11,12 @@ from typing import Any
 
 from matplotlib.axes import Axes
 
+from decmesh.metrics.event_timeline import Span, SpanKind
 from decmesh.plots.decimation import (
     MARKER_BINS,
 )
 from decmesh.plots.drawing import INK
 from decmesh.plots.text_size import shortened, width_in
-from decmesh.report.sections.event_timeline import Span, SpanKind
 
 LABEL_SIZE = 5.5
 """The font size of a label, in points."""

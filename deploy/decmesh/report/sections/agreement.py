@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
-from decmesh.metrics.latency import decisions_ns
 from decmesh.plots.drawing import board_colour
 from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.report.charts import distributions as charts
@@ -33,7 +32,7 @@ QUANTITIES = {
     "messages_per_election": ("messages", ","),
     "bytes_per_election": ("bytes", ","),
 }
-"""Label and number format of each key of the summary's `consensus`."""
+"""Label and number format of each quantity in `LatencySummary`."""
 PER_BOARD_IN_REALTIME = "The Realtime section has the rounds and decision times of each board."
 
 
@@ -73,12 +72,10 @@ def agreement(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
 def _leader_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
     rows = []
     for run in runs:
-        consensus = run.summary["consensus"]
-        if consensus and consensus["time_to_leader_ms"]:
-            counts = (
-                consensus[f"time_to_leader_{key}"] for key in ("samples", "lower_bound_samples")
-            )
-            cells = [*leader_figures(consensus).values(), *(f"{count:,}" for count in counts)]
+        leader = run.analysis.leader_summary
+        if leader and leader.time_to_leader_ms:
+            counts = leader.time_to_leader_samples, leader.time_to_leader_lower_bound_samples
+            cells = [*leader_figures(leader).values(), *(f"{count:,}" for count in counts)]
             rows.append((run, ["time to leader, simulated (ms)", *cells]))
     if rows:
         yield run_table(
@@ -95,10 +92,12 @@ def _leader_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
 def _latency_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
     rows = []
     for run in runs:
-        consensus = run.summary["consensus"]
-        for key, (label, digits) in QUANTITIES.items() if consensus and consensus["epochs"] else ():
-            covered = f"{consensus['elections_covered'][key]:,} of {consensus['epochs']:,}"
-            if values := consensus[key]:
+        elections, latency = run.analysis.elections, run.analysis.latency_summary
+        if elections is None or latency is None or not elections.epochs:
+            continue
+        for key, (label, digits) in QUANTITIES.items():
+            covered = f"{latency.elections_covered[key]:,} of {elections.epochs:,}"
+            if values := latency.percentiles(key):
                 cells = [format(value, digits) for value in values.values()]
                 rows.append((run, [label, *cells, covered]))
             elif not key.startswith("wall_"):
@@ -148,8 +147,8 @@ def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[
 
 
 def _decisions_ms(run: ReportedRun) -> Floats:
-    assert run.epochs is not None
-    latency_ms: Floats = decisions_ns(run.recording, run.epochs) / NS_PER_MS
+    assert run.analysis.decisions_ns is not None
+    latency_ms: Floats = run.analysis.decisions_ns / NS_PER_MS
     return latency_ms
 
 

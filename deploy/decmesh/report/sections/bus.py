@@ -1,9 +1,8 @@
 """The report's section on the bus."""
 
 from collections.abc import Iterator, Sequence
-from typing import Any
 
-from decmesh.metrics.bus import bus_lines
+from decmesh.metrics.bus import BusLinkSummary, bus_lines
 from decmesh.recording.bus_history import BusHistory
 from decmesh.report.charts.bus import LINKS_SHOWN_MAX, TICKS_SHOWN_MAX, bus_load, bus_timeline
 from decmesh.report.page import Block, Section
@@ -17,13 +16,14 @@ HEADER = ("link", "queued", "delivered", "late", "dropped", "mean delay", "max d
 
 def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> Iterator[Section]:
     """Yield the section if any of the runs had a bus; `epoch` selects the election to draw."""
-    with_bus = [run for run in runs if run.recording.trajectory.bus and run.summary["bus"]["sent"]]
+    buses = {run: totals for run in runs if (totals := run.analysis.bus) and totals.sent}
+    with_bus = list(buses)
     if not with_bus:
         return
     blocks: list[Block] = [
         remark
         for run in with_bus
-        for remark in remarks(runs, [run], *bus_lines(run.summary["bus"]))
+        for remark in remarks(runs, [run], *bus_lines(buses[run]._asdict()))
     ]
     blocks += pictures.add_per_run(
         "bus-load",
@@ -57,7 +57,7 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
             "Delay is the time from queuing to arrival, and a gap is a time without any arrival. "
             "Link faults, such as loss, act after the bus and are not counted here.",
             HEADER,
-            [(run, _cells(link)) for run in with_bus for link in run.summary["bus"]["links"]],
+            [(run, _cells(link)) for run in with_bus for link in buses[run].links],
         )
     )
     yield Section("bus", "Bus", blocks)
@@ -68,11 +68,11 @@ def _history(run: ReportedRun) -> BusHistory:
     return run.recording.trajectory.bus
 
 
-def _cells(link: dict[str, Any]) -> list[str]:
-    times_ms = link["delay_mean_ms"], link["delay_max_ms"]
+def _cells(link: BusLinkSummary) -> list[str]:
+    times_ms = link.delay_mean_ms, link.delay_max_ms
     return [
-        f"{link['sender']} → {link['receiver']}",
-        *(f"{link[key]:,}" for key in ("sent", "delivered", "late", "dropped")),
+        f"{link.sender} → {link.receiver}",
+        *(f"{frames:,}" for frames in (link.sent, link.delivered, link.late, link.dropped)),
         *(NONE if time_ms is None else f"{time_ms:.3f}" for time_ms in times_ms),
-        f"{link['gap_max_ms']:,g}",
+        f"{link.gap_max_ms:,g}",
     ]

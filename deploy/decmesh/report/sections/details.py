@@ -5,10 +5,10 @@ from collections.abc import Callable, Sequence
 import numpy as np
 
 from decmesh.metrics.chatter import chatter_line
-from decmesh.metrics.latency import Distribution, decisions_ns, spread, ticks_ns
+from decmesh.metrics.indices import NEVER, Elections
+from decmesh.metrics.latency import Distribution, spread, ticks_ns
 from decmesh.metrics.link_counts import MISSED, total
 from decmesh.recording.delivery_status import DeliveryStatus
-from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.report.differences import differences
 from decmesh.report.page import Block, PageTable, Remark, Section
 from decmesh.report.runs import ReportedRun
@@ -16,7 +16,6 @@ from decmesh.report.sections.run_table import NONE
 from decmesh.text.overview import (
     MODES,
     coverage_text,
-    key_coverage_text,
     leader_text,
     lower_bound_text,
     percentile_text,
@@ -76,49 +75,36 @@ def differences_section(runs: Sequence[ReportedRun]) -> Section:
 
 
 def _ended(run: ReportedRun) -> str:
-    ending = str(run.summary["ending"])
-    return ending if run.recording.complete else f"{ending} (recording incomplete)"
+    return run.ending if run.recording.complete else f"{run.ending} (recording incomplete)"
 
 
 def _length(run: ReportedRun) -> str:
-    return f"{run.summary['simulated_s']:g} s, {run.summary['ticks']:,} ticks"
+    return f"{run.analysis.simulated_s:g} s, {run.recording.trajectory.ticks:,} ticks"
 
 
 def _speed(run: ReportedRun) -> str:
-    per_s, wall_s = run.summary["ticks_per_s"], run.summary["wall_s"]
+    per_s, wall_s = run.analysis.ticks_per_s, run.recording.trajectory.wall_s
     return NONE if per_s is None or run.is_excerpt else f"{wall_s:.1f} s, {per_s:,.0f} ticks/s"
 
 
 def _chatter(run: ReportedRun) -> str:
-    chatter = run.summary["chatter"]
+    chatter = run.analysis.chatter
     return chatter_line(chatter, run.end_s) if chatter else NONE
 
 
-def _election_count(run: ReportedRun, count: Callable[[ReportedRun], int]) -> str:
-    if run.epochs is None:
-        return NONE
-    return f"{count(run)} of {len(run.epochs.number)}"
+def _election_count(count: Callable[[Elections], int]) -> Callable[[ReportedRun], str]:
+    def cell(run: ReportedRun) -> str:
+        elections = run.analysis.elections
+        return NONE if elections is None else f"{count(elections)} of {elections.epochs}"
 
-
-def _enabled(run: ReportedRun, minimum: int, maximum: int) -> int:
-    assert run.epochs is not None
-    boards = run.epochs.enabled_boards
-    return int(((boards >= minimum) & (boards <= maximum)).sum())
-
-
-def _without_agreement(run: ReportedRun) -> int:
-    assert run.epochs is not None
-    return int((run.epochs.rounds_to_agreement == NOT_KNOWN).sum())
+    return cell
 
 
 def _rounds(run: ReportedRun) -> str:
-    if run.epochs is None:
+    elections, rounds = run.analysis.elections, run.analysis.rounds_to_agreement
+    if elections is None or rounds is None:
         return NONE
-    agreed = run.epochs.rounds_to_agreement
-    rounds = spread(agreed[agreed != NOT_KNOWN].astype(np.float64))
-    if rounds is None:
-        return NONE
-    coverage = coverage_text(rounds.samples, len(agreed))
+    coverage = coverage_text(rounds.samples, elections.epochs)
     return f"{rounds.p50:g} (p50), {rounds.maximum:g} (max); {coverage}"
 
 
@@ -136,17 +122,18 @@ def _tick(run: ReportedRun) -> str:
 
 
 def _simulated(run: ReportedRun, key: str) -> str:
-    consensus = run.summary["consensus"]
-    if not consensus or not consensus[key]:
+    elections, latency = run.analysis.elections, run.analysis.latency_summary
+    if elections is None or latency is None or not (values := latency.percentiles(key)):
         return NONE
-    return f"{percentile_text(consensus[key])} ms; {key_coverage_text(consensus, key)}"
+    coverage = coverage_text(latency.elections_covered[key], elections.epochs)
+    return f"{percentile_text(values)} ms; {coverage}"
 
 
 def _time_to_leader(run: ReportedRun) -> str:
-    consensus = run.summary["consensus"]
-    if not consensus or not consensus["time_to_leader_ms"]:
+    leader = run.analysis.leader_summary
+    if leader is None or not leader.time_to_leader_ms:
         return NONE
-    return f"{leader_text(consensus)} ms; {lower_bound_text(consensus) or 'all epochs'}"
+    return f"{leader_text(leader)} ms; {lower_bound_text(leader) or 'all epochs'}"
 
 
 def _decision(run: ReportedRun) -> str:
@@ -154,7 +141,8 @@ def _decision(run: ReportedRun) -> str:
         return NONE
     times = run.recording.realtime
     if times is None:
-        latency_ns = decisions_ns(run.recording, run.epochs)
+        latency_ns = run.analysis.decisions_ns
+        assert latency_ns is not None
         due = int(run.epochs.members.sum())
     else:
         latency_ns = np.concatenate([board.decision_ms for board in times.boards]) * 1e6
@@ -175,7 +163,7 @@ def _ms(distribution: Distribution | None) -> str:
 
 
 def _frames(run: ReportedRun, *statuses: DeliveryStatus) -> str:
-    sent, deliveries = total(run.links)
+    sent, deliveries = total(run.analysis.link_counts)
     if not sent:
         return NONE
     frames = sum(deliveries[delivery] for delivery in statuses)
@@ -187,33 +175,33 @@ def _versions(run: ReportedRun) -> str:
 
 
 FACTS: dict[str, Callable[[ReportedRun], str]] = {
-    "scenario": lambda run: f"{run.summary['scenario']}, seed {run.summary['seed']}",
-    "controller": lambda run: f"{run.summary['controller']} ({MODES.get(run.mode, run.mode)})",
+    "scenario": lambda run: f"{run.scenario.name}, seed {run.scenario.run.seed}",
+    "controller": lambda run: f"{run.analysis.controller} ({MODES.get(run.mode, run.mode)})",
     "boards": lambda run: ", ".join(run.joints),
     "result": _ended,
     "duration": _length,
     "wall time": _speed,
     "chatter": _chatter,
-    "energy, positive": lambda run: f"{run.summary['energy_j']['positive']:.2f} J",
+    "energy, positive": lambda run: f"{run.analysis.energy.positive:.2f} J",
     "rounds to agreement": _rounds,
-    "elections without agreement": lambda run: _election_count(run, _without_agreement),
-    "elections with no winner": lambda run: _election_count(
-        run, lambda reported: _enabled(reported, 0, 0)
+    "elections without agreement": _election_count(
+        lambda counts: counts.rounds_to_agreement[NEVER]
     ),
-    "elections with several winners": lambda run: _election_count(
-        run, lambda reported: _enabled(reported, 2, 10**6)
-    ),
+    "elections with no winner": _election_count(lambda counts: counts.enabled_0),
+    "elections with several winners": _election_count(lambda counts: counts.enabled_2_or_more),
     "time to agreement (simulated)": lambda run: _simulated(run, "latency_ms"),
     "time to decision (simulated)": lambda run: _simulated(run, "decision_ms"),
     "time to leader (simulated)": _time_to_leader,
     "time to decision per board (wall time)": _decision,
-    "frames sent": lambda run: NONE if run.in_realtime else f"{total(run.links)[0]:,}",
+    "frames sent": lambda run: (
+        NONE if run.in_realtime else f"{total(run.analysis.link_counts)[0]:,}"
+    ),
     "frames on time": lambda run: _frames(run, DeliveryStatus.HEARD),
     "frames late": lambda run: _frames(run, DeliveryStatus.LATE),
     "frames lost": lambda run: _frames(run, *MISSED),
     "wall time per tick": _tick,
     "deadlines missed": _missed,
-    "trajectory hash": lambda run: run.summary["state_sha256"][:DIGITS],
+    "trajectory hash": lambda run: run.recording.trajectory.state_sha256[:DIGITS],
     "logical hash": lambda run: run.recording.logical_sha256[:DIGITS],
     "started": lambda run: str(run.recording.facts.get("started", NONE)),
     "versions": _versions,

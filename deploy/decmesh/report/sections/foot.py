@@ -30,15 +30,15 @@ MARGIN = 0.2
 
 def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
     """Build the foot figures and the tipping margin table for the runs that have a foot."""
-    with_foot = [run for run in runs if run.summary["foot"] is not None]
+    with_foot = [run for run in runs if run.analysis.foot is not None]
     if not with_foot:
         return []
     rows = []
     for run in with_foot:
-        foot_summary = run.summary["foot"]
-        margin_m = foot_summary["margin_min_m"]
+        assert run.analysis.foot is not None
+        margin_m, tipping_ticks = run.analysis.foot
         margin_text = NONE if margin_m is None else f"{1e3 * margin_m:.1f}"
-        rows.append((run, ["sole", margin_text, f"{foot_summary['tipping_ticks']:,}"]))
+        rows.append((run, ["sole", margin_text, f"{tipping_ticks:,}"]))
     return [
         *pictures.add_per_run(
             "foot",

@@ -55,13 +55,13 @@ NOT_TIMED = "One-way latency is unavailable: the boards reported no timestamps."
 
 def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Build the section on delivery and one-way latency, with remarks on runs without such data."""
-    linked = [run for run in runs if any(link.sent for link in run.links)]
+    linked = [run for run in runs if any(link.sent for link in run.analysis.link_counts)]
     latencies = {run.number: by_link for run in linked if (by_link := _latencies_ms(run))}
     blocks: list[Block] = [
         *pictures.add_per_run(
             "fates",
             linked,
-            lambda run: charts.deliveries(run.links, run.joints),
+            lambda run: charts.deliveries(run.analysis.link_counts, run.joints),
             title="Frame delivery",
             reading=(
                 "Frames sent on each directed link, by delivery status. A frame is on time if it "
@@ -75,9 +75,9 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     if latencies:
         blocks.append(_latency_table(runs, latencies))
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
-    single_board = [run for run in runs if not run.links and not run.in_realtime]
+    single_board = [run for run in runs if not run.analysis.link_counts and not run.in_realtime]
     blocks += remarks(runs, single_board, "A robot with one board has no links.")
-    without_frames = [run for run in runs if run.links and run not in linked]
+    without_frames = [run for run in runs if run.analysis.link_counts and run not in linked]
     blocks += remarks(runs, without_frames, "The run ended before the first frame was sent.")
     untimed = [run for run in linked if run.number not in latencies]
     for reason in (NO_WALL_TIME, NO_SHARED_CLOCK, NOT_TIMED):
@@ -140,7 +140,7 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
     occurring = {
         delivery
         for run in linked
-        for link in run.links
+        for link in run.analysis.link_counts
         for delivery in SENT_STATUSES
         if link.deliveries[delivery]
     }
@@ -157,7 +157,7 @@ def _links_table(runs: Sequence[ReportedRun], linked: Sequence[ReportedRun]) -> 
             ],
         )
         for run in linked
-        for link in run.links
+        for link in run.analysis.link_counts
     ]
     return run_table(
         runs,

@@ -54,13 +54,13 @@ def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
 def _indices(runs: Sequence[ReportedRun]) -> PageTable:
     """Build the paper's Table II, with the published values for runs of its experiment."""
     columns = [
-        table.ColumnRun(int(run.summary["controller"] == "distributed"), run.summary)
+        table.ColumnRun(int(run.analysis.controller == "distributed"), run.analysis.summary)
         for run in runs
     ]
     with_published = [run for run in columns if run.summary["papers"]]
     header = ["variable", "index"]
     for run, column in zip(runs, columns, strict=True):
-        header += [f"published, {run.summary['controller']}"] * (column in with_published) + [
+        header += [f"published, {run.analysis.controller}"] * (column in with_published) + [
             run.label
         ]
     rows = []
@@ -78,7 +78,7 @@ def _indices(runs: Sequence[ReportedRun]) -> PageTable:
         "Overshoot, rise time and settling time of each controlled variable and the work of all "
         "joints, as in the paper's Table II, followed by the shape of the centre-of-mass (CoM) "
         "path. Smaller is better."
-        + explained(name for run in runs for name in run.summary["indices"]),
+        + explained(name for run in runs for name in run.analysis.indices),
         header,
         rows,
         notes=table.notes_on(columns),
@@ -89,7 +89,7 @@ def _indices(runs: Sequence[ReportedRun]) -> PageTable:
 
 def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Build the section on enabled boards, w, rounds, packet loss and faults over time."""
-    strip_data = {run.number: Strips(run.recording, run.epochs, run.spans) for run in runs}
+    strip_data = {run.number: Strips(run.recording, run.epochs, run.analysis.spans) for run in runs}
     shared_limits = limits(list(strip_data.values()))
     over_time = pictures.add_per_run(
         "elections",
@@ -168,7 +168,8 @@ def event_log(runs: Sequence[ReportedRun]) -> Section:
     for run in runs:
         tick_s = run.recording.trajectory.tick_s
         rows = [
-            [f"{tick * tick_s:.3f}", f"{tick:,}", text] for tick, text, _ in run.events[:EVENTS_MAX]
+            [f"{tick * tick_s:.3f}", f"{tick:,}", text]
+            for tick, text, _ in run.analysis.events[:EVENTS_MAX]
         ]
         if rows:
             blocks.append(
@@ -183,12 +184,12 @@ def event_log(runs: Sequence[ReportedRun]) -> Section:
                     folded=len(rows) > FOLDED_FROM,
                 )
             )
-        if len(run.events) > EVENTS_MAX:
+        if len(run.analysis.events) > EVENTS_MAX:
             omitted = (
-                f"The log shows the first {EVENTS_MAX:,} of {len(run.events):,} events. Select "
-                "later ones with --start, or list all with decmesh export."
+                f"The log shows the first {EVENTS_MAX:,} of {len(run.analysis.events):,} events. "
+                "Select later ones with --start, or list all with decmesh export."
             )
             blocks += remarks(runs, [run], omitted)
     no_events = "No commands or faults occurred, and no board joined or left."
-    blocks += remarks(runs, [run for run in runs if not run.events], no_events)
+    blocks += remarks(runs, [run for run in runs if not run.analysis.events], no_events)
     return Section("happenings", "Faults and commands", blocks)

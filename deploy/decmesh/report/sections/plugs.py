@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 
-from decmesh.metrics.heals import HealTiming
 from decmesh.metrics.plugs import PlugTiming
 from decmesh.report.page import PageTable, Section
 from decmesh.report.runs import ReportedRun
@@ -15,9 +14,9 @@ ROWS_MAX = 200
 def plugs(runs: Sequence[ReportedRun]) -> Iterator[Section]:
     """Yield the section if a board or module was plugged in during any of the runs."""
     rows = [
-        (run, _cells(PlugTiming(**plug), run.recording.trajectory.tick_s))
+        (run, _cells(plug, run.recording.trajectory.tick_s))
         for run in runs
-        for plug in run.summary["plugs"][:ROWS_MAX]
+        for plug in run.analysis.plugs[:ROWS_MAX]
     ]
     if not rows:
         return
@@ -26,7 +25,7 @@ def plugs(runs: Sequence[ReportedRun]) -> Iterator[Section]:
         "decision of the first election, and of the first correct one, that it took part in. A "
         "correct election has agreement and exactly one winner."
     )
-    if any(len(run.summary["plugs"]) > ROWS_MAX for run in runs):
+    if any(len(run.analysis.plugs) > ROWS_MAX for run in runs):
         caption += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
     header = [
         "joint",
@@ -53,15 +52,15 @@ def heal_tables(runs: Sequence[ReportedRun]) -> Iterator[PageTable]:
     """Yield the table of recovery times if a link was healed during a run with elections."""
     rows = []
     for run in runs:
-        for entry in run.summary["heals"][:ROWS_MAX] if run.epochs is not None else ():
-            heal, tick_s = HealTiming(**entry), run.recording.trajectory.tick_s
+        for heal in run.analysis.heals[:ROWS_MAX] if run.epochs is not None else ():
+            tick_s = run.recording.trajectory.tick_s
             links = ", ".join(heal.links) or "all"
             rows.append((run, [links, f"{heal.tick * tick_s:.3f}", _ms(heal.correct_election_s)]))
     caption = (
         "Simulated time from each heal until the next election was decided with agreement and "
         "exactly one winner."
     )
-    if any(len(run.summary["heals"]) > ROWS_MAX for run in runs):
+    if any(len(run.analysis.heals) > ROWS_MAX for run in runs):
         caption += f" The table shows the first {ROWS_MAX} of a run; summary.json has all."
     if rows:
         header = ["links", "time (s)", "correct election (ms)"]

@@ -100,7 +100,8 @@ def _verdicts(
     runs: Sequence[ReportedRun], realtime_runs: Sequence[ReportedRun]
 ) -> Iterator[Remark]:
     for run in realtime_runs:
-        yield from remarks(runs, [run], verdict(run.summary["realtime"]))
+        assert run.analysis.realtime is not None
+        yield from remarks(runs, [run], verdict(run.analysis.realtime))
 
 
 def _missed_figures(realtime_runs: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:

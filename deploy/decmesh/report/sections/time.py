@@ -100,7 +100,7 @@ def _waits_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> P
 def _resources_table(runs: Sequence[ReportedRun], timed: Sequence[ReportedRun]) -> list[PageTable]:
     rows = []
     for run in timed:
-        wall_s = run.summary["wall_s"]
+        wall_s = run.recording.trajectory.wall_s
         for name, (cpu_s, memory_mb) in run.recording.processes.items():
             share = f"{100.0 * cpu_s / wall_s:.0f} %" if wall_s and not run.is_excerpt else NONE
             rows.append((run, [name, f"{cpu_s:.2f}", share, f"{memory_mb:.1f}"]))

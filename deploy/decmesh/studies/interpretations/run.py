@@ -13,7 +13,8 @@ from typing import Any, NamedTuple
 
 from msgspec import convert
 
-from decmesh.metrics.summary import Summary, summary
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.summary import Summary
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.catalogue import (
@@ -145,7 +146,7 @@ def write_csv(results: Sequence[InterpretationResult], path: Path) -> None:
 
 def _run(settings: list[str]) -> Summary:
     scenario = load(SCENARIO, settings)
-    return summary(simulated(scenario), mode="twin")
+    return RunAnalysis(simulated(scenario)).summary
 
 
 def _csv_row(result: InterpretationResult) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.indices import SAMPLES_PER_S
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
@@ -158,7 +159,7 @@ def analyse_run(case: PostureCase, run: Trajectory) -> PostureResult:
     cycles = min(
         periodic.cycle.repeats, (run.ticks - periodic.first_tick) // periodic.ticks_per_cycle
     )
-    status = status_of(run)
+    status = status_of(RunAnalysis(run))
     is_measurable = status.ending == COMPLETE and cycles >= CYCLES_MIN
     angles, path = _analyse_angles(run, periodic, cycles) if is_measurable else ({}, None)
     return PostureResult(

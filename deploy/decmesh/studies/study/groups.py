@@ -8,9 +8,10 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
+from decmesh.metrics.measures import COVERED_BY, OUTCOME_MEASURES
 from decmesh.studies.fall_rate import FallRate, fall_rate
 from decmesh.studies.run_status import FAILED, status_in
-from decmesh.studies.study.measures import COVERED_BY, LOWER_BOUNDS, OutcomeMeasures
+from decmesh.studies.study.run import LOWER_BOUNDS
 from plant_server.session.record import COMPLETE, FELL
 
 
@@ -113,6 +114,6 @@ def _spread(name: str, valid: Sequence[dict[str, Any]], runs: int) -> MeasureSpr
         most=max(values),
         never=len(valid) - len(defined),
         left_out=runs - len(defined),
-        fallen=0 if name in OutcomeMeasures._fields else fallen,
+        fallen=0 if name in OUTCOME_MEASURES else fallen,
         lower_bound=any(is_lower_bound(run, name) for run in defined),
     )

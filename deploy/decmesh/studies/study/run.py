@@ -10,32 +10,29 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from math import isfinite
 from operator import attrgetter
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from decmesh.launch.emulation import check_emulation
-from decmesh.metrics.summary import summary
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.fault_free import first_baseline_differs
+from decmesh.metrics.measures import (
+    COVERED_BY,
+    FURTHER_MEASURES,
+    LATENCY_MEASURES,
+    OUTCOME_MEASURES,
+    RUN_MEASURES,
+    hardware_measure_names,
+    lower_bounds,
+    variable_measure_names,
+)
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.studies.run_status import FAILED, status_of, stored_status
 from decmesh.studies.study.design import Point, cell_of
-from decmesh.studies.study.fault_free import first_baseline_differs
 from decmesh.studies.study.journal import DIGEST, Entry
-from decmesh.studies.study.measures import (
-    COVERED_BY,
-    FurtherMeasures,
-    LatencyMeasures,
-    bus_measures,
-    further_measures,
-    latency_measures,
-    mcu_measures,
-    measures,
-    outcome_measures,
-    variable_measures,
-)
 from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.studies.sweep import Experiment, Sweep, journal_key
 from module_agent.firmware.config import Source
@@ -48,11 +45,13 @@ NOTES_MAX = 10
 SUMMARY = "summary"
 """Key of the optional run summary in a row. It is nested, so tables omit it."""
 SETTLING_TIMES = ("settling_paper_s", "settling_band_s")
-FURTHER = FurtherMeasures._fields
+LOWER_BOUNDS = "lower_bounds"
+"""The column that lists, separated by spaces, the measures of a run that are only lower bounds."""
+FURTHER = tuple(FURTHER_MEASURES)
 BASELINE = "baseline"
 """Key of a journal entry whose `FURTHER` measures compare with the run without any fault."""
 Row = dict[str, Any]
-"""One run: its varied values by key, followed by its results under the names in `measures`."""
+"""One run: its varied values by key, followed by its results under the names in `MEASURES`."""
 
 
 class StudyTask(NamedTuple):
@@ -179,27 +178,26 @@ class Study:
 def run_task(task: StudyTask) -> Row:
     """Run a scenario in-process and measure it."""
     try:
-        run = simulated(task.scenario)
-        status = status_of(run)
-        result = (
-            measures(run)._asdict()
-            | latency_measures(run)
-            | mcu_measures(run)
-            | bus_measures(run)
-            | variable_measures(run)
-        )
-        if task.further:
-            result |= further_measures(run)._asdict()
-        if task.summarise:
-            result[SUMMARY] = summary(run, mode="twin")
+        return _row(task, RunAnalysis(simulated(task.scenario)))
     except Exception as error:  # noqa: BLE001 - one failed run must not stop the others
         return failure_row(f"{type(error).__name__}: {error}")
-    numbers = {
-        name: None if isinstance(value, float) and not isfinite(value) else value
-        for name, value in result.items()
+
+
+def _row(task: StudyTask, run: RunAnalysis) -> Row:
+    def measured(*names: str) -> Row:
+        return {name: run.measure(name) for name in names}
+
+    status, bounds = status_of(run), lower_bounds(run)
+    row = {
+        "ending": status.ending,
+        **measured(*OUTCOME_MEASURES, *RUN_MEASURES, *LATENCY_MEASURES),
+        LOWER_BOUNDS: None if bounds is None else " ".join(bounds),
+        **measured(*hardware_measure_names(task.scenario), *variable_measure_names(run.indices)),
+        **(measured(*FURTHER) if task.further else {}),
+        **({SUMMARY: run.summary} if task.summarise else {}),
+        "state_sha256": run.trajectory.state_sha256,
+        "verdicts": status.verdicts,
     }
-    ended = {"ending": status.ending, **outcome_measures(run)._asdict()}
-    row = {**ended, **numbers, "state_sha256": run.state_sha256, "verdicts": status.verdicts}
     return row if status.failure is None else row | failure_row(status.failure)
 
 
@@ -218,7 +216,7 @@ def _decode(task: StudyTask, entry: Entry) -> Row:
     outdated = BASELINE not in entry and first_baseline_differs(task.scenario)
     dropped = (BASELINE, *(FURTHER if outdated else ()))
     entry = {name: value for name, value in entry.items() if name not in dropped}
-    latency = set(LatencyMeasures._fields).intersection(task.measured)
+    latency = set(LATENCY_MEASURES).intersection(task.measured)
     latency |= {COVERED_BY[name] for name in latency if name in COVERED_BY}
     if missing := {"ending", *latency, *(FURTHER if task.further else ())} - entry.keys():
         raise KeyError(missing)

@@ -14,11 +14,11 @@ import pytest
 from mcap.reader import make_reader
 from mcap.writer import CompressionType, Writer
 
+from decmesh.metrics.event_timeline import event_entries
 from decmesh.recording.mcap.channels import channels
 from decmesh.recording.mcap.log_time import log_time_ns
 from decmesh.recording.mcap.viewers import EARTH, SUPPORT
 from decmesh.recording.posture import joint_positions_m
-from decmesh.report.sections.event_timeline import event_entries
 from plant_server.spool.spool import Spool
 from protocol.robot.structure import in_line
 from tests.decmesh.recording.mcap.test_file import (

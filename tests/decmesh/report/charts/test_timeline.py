@@ -3,8 +3,8 @@
 import pytest
 from matplotlib.figure import Figure
 
+from decmesh.metrics.event_timeline import Span, SpanKind
 from decmesh.report.charts.timeline import draw_timeline
-from decmesh.report.sections.event_timeline import Span, SpanKind
 
 ABSENT, SYNCING, FAULT = (
     str(SpanKind.ABSENT),

@@ -54,7 +54,7 @@ def test_realtime_section_replaces_the_lockstep_sections() -> None:
         "Elections and consensus latency (ms)",
     } <= set(blocks(page))
     assert page.html()
-    assert not analyse_recording(realtime_recording(), "run").spans, (
+    assert not analyse_recording(realtime_recording(), "run").analysis.spans, (
         "the run has no faults or commands"
     )
 
@@ -71,7 +71,7 @@ def test_tables_match_the_summary() -> None:
     assert isinstance(deadlines, PageTable)
     assert isinstance(ages, PageTable)
     for row, (joint, board) in zip(
-        deadlines.rows, reported.summary["realtime"]["boards"].items(), strict=True
+        deadlines.rows, reported.analysis.summary["realtime"]["boards"].items(), strict=True
     ):
         late, skipped = board["late"], board["skipped"]
         assert row[:6] == [
@@ -80,7 +80,7 @@ def test_tables_match_the_summary() -> None:
             *map(str, (board["periods"], board["in_time"], late, skipped)),
         ]
         assert row[6] == f"{100 * board['missed_share']:.2f} %"
-    knee = reported.summary["realtime"]["boards"]["knee"]
+    knee = reported.analysis.summary["realtime"]["boards"]["knee"]
     by_name = {row[0]: row[1:] for row in ages.rows}
     assert float(by_name["knee: frame from hip"][1]) == knee["neighbour_age_ms"]["hip"]["p50"]
     assert float(by_name["plant: torque from knee"][4]) == knee["torque_age_ms"]["max"]

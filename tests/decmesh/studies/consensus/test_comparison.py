@@ -2,7 +2,7 @@ import json
 
 import pytest
 
-from decmesh.metrics.summary import summary
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.studies.consensus.comparison import with_variants
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
 from decmesh.studies.consensus.network import EpochBatch, run_batch, split_into_batches
@@ -78,7 +78,7 @@ def test_the_default_rounds_give_one_winner_without_loss(protocol, delay, switch
 
 def test_delay_gives_the_same_latency_and_traffic_as_on_the_robot():
     run = recordings.run("paper", "run.duration_s=0.5", "link.delay_ms=2", "election.rounds=6")
-    robot, result = summary(run, mode="twin")["consensus"], row(delay=2)
+    robot, result = RunAnalysis(run).summary["consensus"], row(delay=2)
     assert result.rounds == result.latency_ms.max == robot["latency_ms"]["max"] == 6
     assert result.messages_per_election == robot["messages_per_election"]["max"]
 

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import run_twin
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.indices import samples
-from decmesh.metrics.summary import summary
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.batch_simulation import FALLEN_RAD, Bodies, simulate
@@ -84,7 +84,7 @@ def test_a_falling_body_does_not_affect_the_others() -> None:
 @pytest.mark.slow
 def test_batch_score_matches_that_of_in_process_summaries() -> None:
     settings = "election.enabled=false", "election.enabled=true"
-    runs = [summary(recordings.run(SCENARIO, setting), mode="twin") for setting in settings]
+    runs = [RunAnalysis(recordings.run(SCENARIO, setting)).summary for setting in settings]
     expected, actual = score(*runs), next(scores(load(SCENARIO), INITIAL_GUESSES[:1], 10.0))
     assert (expected.figures, expected.shape, expected.energies) == (8, 2, 0)
     assert actual[:3] == expected[:3]

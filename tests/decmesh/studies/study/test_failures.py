@@ -9,6 +9,7 @@ from rich.table import Table
 from scipy.stats import binomtest
 
 from decmesh.cli.study_scenario import _best_rows
+from decmesh.metrics.fault_free import without_faults
 from decmesh.scenario.load import load
 from decmesh.studies import loss
 from decmesh.studies.fall_rate import clopper_pearson, fall_rate, rate_text
@@ -18,7 +19,6 @@ from decmesh.studies.posture.elections import ElectionSway, Spread
 from decmesh.studies.posture.elections_figure import elections_drawing
 from decmesh.studies.posture.elections_table import elections_table
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
-from decmesh.studies.study.fault_free import without_faults
 from decmesh.studies.study.figure import study_drawing, study_figure
 from decmesh.studies.study.groups import grouped
 from decmesh.studies.study.run import SCENARIO_RUNS, Row, StudyTask, run_task

@@ -3,8 +3,8 @@ from itertools import pairwise
 
 import pytest
 
+from decmesh.metrics.event_timeline import Span, SpanKind, event_entries, timeline
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.sections.event_timeline import Span, SpanKind, event_entries, timeline
 from protocol.robot.body_changes import Load, Refit, Swap
 from protocol.robot.events import (
     Admission,

@@ -1,0 +1,41 @@
+"""The analysis of one run, which every output reads: summary, report, playback, API and studies.
+
+Create one `RunAnalysis` per run and pass it on. Construction costs nothing, and each result
+computes only the results that it depends on. Callers share the results and must not modify them.
+"""
+
+from functools import cached_property
+
+from decmesh.metrics.measures import measure
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.metrics.summary import Summary, summary
+from decmesh.metrics.verdicts import RunVerdict, verdicts
+from decmesh.recording.arrays import Recording
+from decmesh.recording.trajectory import Trajectory
+
+
+class RunAnalysis(RunMetrics):
+    """The metrics of a run, with the verdicts, summary and measures derived from them."""
+
+    def __init__(self, run: Trajectory | Recording) -> None:
+        super().__init__(run)
+        self._measures: dict[str, float | None] = {}
+
+    @cached_property
+    def verdicts(self) -> list[RunVerdict]:
+        """All warnings; empty for a healthy run."""
+        return verdicts(self)
+
+    @cached_property
+    def summary(self) -> Summary:
+        """The contents of `summary.json`."""
+        return summary(self, self.verdicts)
+
+    def measure(self, name: str) -> float | None:
+        """Return a measure, e.g. `latency_p99_ms`; None if it is undefined or not finite.
+
+        `measure_names` lists those that apply to a scenario. Raises KeyError for an unknown name.
+        """
+        if name not in self._measures:
+            self._measures[name] = measure(self, name)
+        return self._measures[name]

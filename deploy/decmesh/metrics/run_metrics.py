@@ -1,0 +1,246 @@
+"""The numbers derived from one run. Each is computed on first use, and only once.
+
+Verdicts, summary and measures are functions of `RunMetrics`, so they cannot be part of it without
+an import cycle. Outputs use its subclass `RunAnalysis`, which adds them.
+"""
+
+from functools import cached_property
+from typing import Literal, NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.bus import BusSummary, bus_summary
+from decmesh.metrics.chatter import Chatter, chatter
+from decmesh.metrics.com_path import ComPath, com_path
+from decmesh.metrics.consensus_summary import (
+    LatencySummary,
+    LeaderSummary,
+    latency_summary,
+    leader_summary,
+)
+from decmesh.metrics.election_latency import ElectionLatency, election_latency
+from decmesh.metrics.event_timeline import EventEntry, Span, event_entries, timeline
+from decmesh.metrics.foot_margin import FootMargin, foot_margin
+from decmesh.metrics.heals import HealTiming, heal_timings
+from decmesh.metrics.indices import (
+    Elections,
+    Energy,
+    Indices,
+    Samples,
+    Variable,
+    all_indices,
+    controlled_variables,
+    count_elections,
+    energy,
+    samples,
+)
+from decmesh.metrics.latency import Distribution, decisions_ns, spread
+from decmesh.metrics.link_counts import LinkCounts, counts
+from decmesh.metrics.plugs import PlugTiming, plug_timings
+from decmesh.metrics.realtime_summary import RealtimeKeys, realtime_summary
+from decmesh.metrics.sole_needed import SoleNeeded, sole_needed
+from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
+from decmesh.recording.arrays import Recording
+from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
+from decmesh.recording.realtime_times import RealtimeTimes
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.column_statistics import matching_rows, parts
+from decmesh.tabular.columns import Floats
+
+Mode = Literal["processes", "twin"]
+
+
+class DegradedBoard(NamedTuple):
+    """A board that commanded a non-finite torque."""
+
+    joint: str
+    tick: int
+    """The first such tick."""
+    ticks: int
+    """The number of such ticks."""
+
+
+class RunMetrics:
+    """The cached results of one run. Results about elections are None if these are disabled."""
+
+    def __init__(self, run: Trajectory | Recording) -> None:
+        """Analyse a recording, or the trajectory of an in-process run.
+
+        Wall-clock latency, link counts and realtime statistics need a recording.
+        """
+        self.trajectory = run.trajectory if isinstance(run, Recording) else run
+        self.recording = run if isinstance(run, Recording) else None
+
+    # Execution
+
+    @property
+    def mode(self) -> Mode:
+        """`processes`, or `twin` for an in-process run."""
+        in_process = self.recording is None or self.recording.facts.get("mode") == "twin"
+        return "twin" if in_process else "processes"
+
+    @property
+    def controller(self) -> Literal["distributed", "original"]:
+        """`distributed` if the boards elect one joint to move, otherwise `original`."""
+        return "distributed" if self.trajectory.scenario.election.enabled else "original"
+
+    @property
+    def simulated_s(self) -> float:
+        """The simulated duration after the release of the body."""
+        return self.trajectory.ticks * self.trajectory.tick_s
+
+    @property
+    def ticks_per_s(self) -> float | None:
+        """Ticks per second of wall time; None if that was not recorded."""
+        run = self.trajectory
+        return run.ticks / run.wall_s if run.wall_s > 0.0 else None
+
+    @property
+    def realtime_times(self) -> RealtimeTimes | None:
+        """The timing of each loop iteration; None in lockstep."""
+        return None if self.recording is None else self.recording.realtime
+
+    @cached_property
+    def realtime(self) -> RealtimeKeys | None:
+        """The statistics of `realtime_times`."""
+        times = self.realtime_times
+        return None if times is None else realtime_summary(times, self.trajectory.joints)
+
+    # Motion
+
+    @cached_property
+    def samples(self) -> Samples:
+        """The body at 100 Hz."""
+        return samples(self.trajectory)
+
+    @cached_property
+    def variables(self) -> list[Variable]:
+        """The controlled variables in each of the `samples`, from the top down."""
+        return controlled_variables(self.trajectory, self.samples)
+
+    @cached_property
+    def indices(self) -> dict[str, Indices]:
+        """The indices of the paper's Table II, by controlled variable."""
+        return all_indices(self.trajectory, self.samples.times_s, self.variables)
+
+    @cached_property
+    def energy(self) -> Energy:
+        """The mechanical work of all joints."""
+        return energy(self.trajectory)
+
+    @cached_property
+    def com_path(self) -> ComPath:
+        """The shape of the centre-of-mass path."""
+        return com_path(self.trajectory, self.samples)
+
+    @cached_property
+    def chatter(self) -> list[Chatter]:
+        """The joints that chatter."""
+        return chatter(self.trajectory)
+
+    @cached_property
+    def sole_needed(self) -> SoleNeeded:
+        """The range of the centre of pressure."""
+        return sole_needed(self.trajectory)
+
+    @cached_property
+    def foot(self) -> FootMargin | None:
+        """The margin on the scenario's sole; None without one."""
+        return foot_margin(self.trajectory)
+
+    @cached_property
+    def degraded(self) -> list[DegradedBoard]:
+        """The boards that commanded a non-finite torque."""
+        run, boards = self.trajectory, []
+        for joint, commanded_nm in zip(run.joints, run.asked_nm.T, strict=True):
+            if rows := matching_rows(commanded_nm, lambda part: ~np.isfinite(part)):
+                ticks = sum(int((~np.isfinite(part)).sum()) for part in parts(commanded_nm))
+                boards.append(DegradedBoard(joint, run.start_tick + rows[0], ticks))
+        return boards
+
+    # Elections
+
+    @cached_property
+    def epochs(self) -> Epochs | None:
+        """The members, rounds and winners of each election."""
+        return epochs(self.trajectory) if self.recording is None else self.recording.epochs
+
+    @cached_property
+    def elections(self) -> Elections | None:
+        """The number of elections, by rounds to agreement and by number of winners."""
+        return None if self.epochs is None else count_elections(self.epochs)
+
+    @cached_property
+    def failed_elections(self) -> int:
+        """The number of failed elections; 0 if elections are disabled."""
+        election = self.trajectory.scenario.election
+        return 0 if self.epochs is None else int(self.epochs.failed(election).sum())
+
+    @cached_property
+    def rounds_to_agreement(self) -> Distribution | None:
+        """The rounds of the elections that reached agreement; None if none did."""
+        if self.epochs is None:
+            return None
+        rounds = self.epochs.rounds_to_agreement
+        return spread(rounds[rounds != NOT_KNOWN].astype(np.float64))
+
+    @cached_property
+    def latency(self) -> ElectionLatency | None:
+        """The times and traffic of each election."""
+        if self.epochs is None:
+            return None
+        return election_latency(self.trajectory, self.epochs, self.recording)
+
+    @cached_property
+    def latency_summary(self) -> LatencySummary | None:
+        """The percentiles of `latency`."""
+        return None if self.latency is None else latency_summary(self.latency)
+
+    @cached_property
+    def time_to_leader(self) -> TimeToLeader | None:
+        """The time from the start of each epoch to the next correct decision."""
+        return None if self.epochs is None else time_to_leader(self.trajectory, self.epochs)
+
+    @cached_property
+    def leader_summary(self) -> LeaderSummary | None:
+        """The percentiles of `time_to_leader`."""
+        return None if self.time_to_leader is None else leader_summary(self.time_to_leader)
+
+    @cached_property
+    def decisions_ns(self) -> Floats | None:
+        """The wall time to each board's decision in lockstep, (E, N); None without a recording."""
+        if self.recording is None or self.epochs is None:
+            return None
+        return decisions_ns(self.recording, self.epochs)
+
+    # Network and events
+
+    @cached_property
+    def bus(self) -> BusSummary | None:
+        """The statistics of the bus; None without one."""
+        return bus_summary(self.trajectory)
+
+    @cached_property
+    def link_counts(self) -> list[LinkCounts]:
+        """The frames of each directed link; empty in realtime or without a recording."""
+        return [] if self.recording is None else counts(self.recording)
+
+    @cached_property
+    def plugs(self) -> list[PlugTiming]:
+        """The start-up times of the boards and modules that were plugged in."""
+        return plug_timings(self.trajectory, self.epochs)
+
+    @cached_property
+    def heals(self) -> list[HealTiming]:
+        """The recovery times after links were healed."""
+        return heal_timings(self.trajectory, self.epochs)
+
+    @cached_property
+    def spans(self) -> list[Span]:
+        """The faults, absences and stimuli, as intervals of a timeline."""
+        return timeline(self.trajectory)
+
+    @cached_property
+    def events(self) -> list[EventEntry]:
+        """The events with their descriptions."""
+        return event_entries(self.trajectory)
