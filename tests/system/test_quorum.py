@@ -8,7 +8,7 @@ from msgspec import structs
 
 import decmesh
 from decmesh.launch.twin import Twin, run_twin
-from decmesh.metrics.verdicts import RunEvidence, verdicts
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
 from module_agent.assembly import assemble, build_board
@@ -84,7 +84,7 @@ def test_overlapping_leases_are_reported():
     result = run(run__duration_s=0.1)
     overlapping = result.ticks.enabled.copy()
     overlapping[50:53] = 1
-    reported = verdicts(RunEvidence(replace(result.ticks, enabled=overlapping), result.epochs))
+    reported = RunAnalysis(replace(result.ticks, enabled=overlapping)).verdicts
     message = next(verdict.message for verdict in reported if verdict.kind == "overlapping-leases")
     assert "3 ticks" in message
     assert "tick 50" in message

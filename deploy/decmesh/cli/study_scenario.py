@@ -178,9 +178,9 @@ def _needs_further_runs(request: StudyRequest) -> bool:
 
     Raises `ScenarioError` or `typer.BadParameter`.
     """
+    from decmesh.metrics.measures import FURTHER_MEASURES, measure_names
     from decmesh.scenario.load import load
     from decmesh.scenario.settings import hint
-    from decmesh.studies.study.measures import FurtherMeasures, measure_names
     from protocol.robot.scenario import lockstep_overrides
 
     scenario = load(request.scenario, list(request.settings))
@@ -194,7 +194,7 @@ def _needs_further_runs(request: StudyRequest) -> bool:
         if name not in available:
             line = f"unknown measure {name!r}; {hint(name, available)}"
             raise typer.BadParameter(line, param_hint="--measure")
-    return not set(request.measured).isdisjoint(FurtherMeasures._fields)
+    return not set(request.measured).isdisjoint(FURTHER_MEASURES)
 
 
 def _is_solution(point: "Point", rows: "Sequence[Row]", measure: str) -> bool:

@@ -17,6 +17,7 @@ import numpy as np
 from msgspec import structs
 
 from decmesh.launch.twin import run_twin
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import posture_verdicts
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.stability.closed_loop import ClosedLoop
@@ -98,7 +99,7 @@ def run_cost(run: Trajectory, penalty: float = 1.0) -> float:
     if run.ending != COMPLETE or faults:
         return FELL * (2.0 - max(0, min([run.ticks, *faults])) / run.scenario.run.ticks)
     penalty += PENALTY * max(0.0, _sole_share(run) - SOLE_SHARE)
-    penalty += PENALTY * any(posture_verdicts(run))
+    penalty += PENALTY * any(posture_verdicts(RunAnalysis(run)))
     cost = penalty * _deviation_deg(run)
     return min(cost, FELL) if isfinite(cost) else FELL
 
