@@ -10,6 +10,9 @@ from decmesh.studies.study.journal import JOURNAL
 from decmesh.studies.sweep import journal_key
 from tests.commands import decmesh
 
+COARSE = ("--set", "run.tick_ms=5", "--set", "run.substeps=auto")
+"""A fifth of the ticks; the journal does not depend on the quality of the motion."""
+
 
 def test_an_unused_input_keeps_the_key():
     paper = load("paper")
@@ -33,8 +36,9 @@ def test_the_key_covers_the_version_of_an_external_engine(monkeypatch):
     ],
 )
 def test_resuming_repeats_only_the_damaged_case(command, tmp_path):
-    argv = *command.split(), "--out", str(tmp_path), "--json"
+    argv = *command.split(), *COARSE, "--out", str(tmp_path), "--json"
     first = decmesh(*argv).stdout
+    assert {run["ending"] for run in json.loads(first)["runs"]} == {"complete"}
     tables = {path: path.read_bytes() for path in tmp_path.glob("*.csv")}
     lost, *kept = (tmp_path / JOURNAL).read_bytes().splitlines()
     only_key = lost.partition(b",")[0] + b"}"
