@@ -45,10 +45,10 @@ def test_axes_and_events_cover_the_range(runs):
     whole, part = runs
     for axes in (figure(part, "motion").axes[0], *figure(part, "elections").axes):
         assert axes.get_xlim() == pytest.approx((3.05, 6.0))
-    assert min(span.first_tick for span in part.spans) == 3050
-    assert max(span.end_tick for span in part.spans) == 6000
-    inside = [event for event in whole.events if 3050 <= event.tick < 6000]
-    assert [event for event in part.events if 0 < event.tick < 6000] == inside
+    assert min(span.first_tick for span in part.analysis.spans) == 3050
+    assert max(span.end_tick for span in part.analysis.spans) == 6000
+    inside = [event for event in whole.analysis.events if 3050 <= event.tick < 6000]
+    assert [event for event in part.analysis.events if 0 < event.tick < 6000] == inside
 
 
 def test_range_and_whole_run_have_the_same_robot_views(runs):
