@@ -159,6 +159,7 @@ def test_a_board_process_loads_nothing_heavy(module: str) -> None:
     assert not loaded & (heavy | EMULATOR | {"plant_server", "decmesh"})
 
 
+@pytest.mark.slow
 def test_command_line_imports_heavy_libraries_lazily() -> None:
     """Validation and numeric libraries are imported on first use, and Matplotlib only for figures.
 

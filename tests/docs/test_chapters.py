@@ -76,6 +76,7 @@ def test_documented_settings_are_valid() -> None:
     load("paper", sorted(settings))
 
 
+@pytest.mark.slow
 def test_example_scenarios_load_and_the_pole_balances(tmp_path: Path) -> None:
     examples = [block.text for block in blocks(CHAPTERS / "scenarios.md") if block.kind == "toml"]
     pole, faults, *others = examples

@@ -19,6 +19,7 @@ def leaves(value):
     return [leaf for item in value for leaf in leaves(item)] if isinstance(value, list) else [value]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["short-foot", "tilt-and-push", "backpack"])
 def test_summary_is_independent_of_block_size(name, monkeypatch):
     torques_nm, asked_nm = run(name).torques_nm.copy(), run(name).asked_nm.copy()

@@ -61,6 +61,7 @@ def test_decaying_oscillation_is_not_chatter(quiet: Trajectory, times_s: Floats)
     assert chatter(with_hip(quiet, ringing_nm)) == []
 
 
+@pytest.mark.slow
 def test_swing_below_half_a_degree_of_lean_is_not_chatter(
     quiet: Trajectory, times_s: Floats
 ) -> None:

@@ -56,6 +56,7 @@ def test_without_agreement_there_is_only_a_time_to_decision():
     assert (stats["latency_ms"], stats["decision_ms"]) == (None, constant_percentiles(2.0))
 
 
+@pytest.mark.slow
 def test_bytes_are_those_of_the_recorded_link_frames(tmp_path):
     result = run_with_rounds(2)
     links = read_recording(result.save(tmp_path / "run")).links.values()

@@ -16,6 +16,7 @@ LIFT = (
 )
 
 
+@pytest.mark.slow
 def test_a_flat_free_foot_needs_the_sole_of_a_fixed_one():
     free, fixed = recordings.run("paper", SHORT, FREE), recordings.run("paper", SHORT)
     assert sole_needed(free) == pytest.approx(sole_needed(fixed), abs=2e-3)

@@ -32,6 +32,7 @@ def warnings_of(run):
     return {(verdict.kind, verdict.joint) for verdict in posture_verdicts(RunAnalysis(run))}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "expected"),
     [
@@ -64,12 +65,14 @@ def test_posture_verdicts_of_simulated_robots(settings, expected):
     assert warnings_of(run) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(find_spec("mujoco") is None, reason="needs MuJoCo")
 def test_a_soft_stop_in_mujoco_counts():
     settings = "run.duration_s=2.5", "run.engine=mujoco", "board.hip.stops.low_deg=10"
     assert warnings_of(recordings.run("paper", *settings)) == {STOPPED}
 
 
+@pytest.mark.slow
 def test_a_module_is_checked_against_its_own_reference_and_limit():
     def with_module(limit_nm):
         module = (
@@ -141,6 +144,7 @@ def test_a_time_range_reports_absolute_times():
     assert warnings_of(part) == {OFF, SATURATED}
 
 
+@pytest.mark.slow
 def test_no_tool_approves_a_collapsed_robot():
     run = recordings.run("paper", SHORT, *WEAK_HIP)
     recording = recordings.recording(run)

@@ -68,6 +68,7 @@ def test_a_figure_is_a_lower_bound_if_a_longer_run_could_raise_it():
     assert all(leader_summary(leader).time_to_leader_lower_bound.values())
 
 
+@pytest.mark.slow
 def test_more_rounds_improve_a_lossy_robot():
     few, many = (
         RunAnalysis(recordings.run("paper", "run.duration_s=2", LOSS, rounds)).summary["consensus"]
@@ -125,6 +126,7 @@ def test_a_run_shorter_than_one_election_has_no_samples():
     assert leader_summary(samples("run.duration_s=0.002")) == (None, None, 0, 0)
 
 
+@pytest.mark.slow
 def test_a_result_has_the_samples_also_for_a_time_range(tmp_path):
     result = decmesh.run("paper", set={"run.duration_s": 0.5, "link.loss": 1})
     assert result.time_to_leader.time_ms.tolist() == [500.0, 400.0, 300.0, 200.0, 100.0]

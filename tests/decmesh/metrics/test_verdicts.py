@@ -45,6 +45,7 @@ def test_the_verdicts_of_the_shipped_scenarios(name):
     assert kinds(recordings.run(name, *shorter)) == SHIPPED.get(name, set())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("elections", "expected"), [("true", {"growing-sway"}), ("false", set())])
 def test_growing_sway_caused_by_elections_is_reported(elections, expected):
     run = recordings.run("paper", *GROWS, "run.duration_s=4", f"election.enabled={elections}")
@@ -98,6 +99,7 @@ def test_a_fall_is_at_the_top_of_the_report_and_has_no_settling_time():
         assert (indices["settling_paper_s"], indices["settling_band_s"]) == (None, None)
 
 
+@pytest.mark.slow
 def test_a_crashed_election_rule_prevents_agreement(tmp_path):
     (tmp_path / "crashing_rule.py").write_text(
         "class Rule:\n    def __init__(self, config): pass\n    def vote(self, now): 1 / 0\n"

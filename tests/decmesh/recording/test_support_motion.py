@@ -77,6 +77,7 @@ def test_truncated_recording_contains_the_support() -> None:
     assert support.tolist() == expected[: len(support)].tolist()
 
 
+@pytest.mark.slow
 def test_a_level_support_is_none_and_changes_nothing() -> None:
     still = run("paper", "run.duration_s=0.2")
     assert still.support is None

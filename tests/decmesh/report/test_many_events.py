@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import pytest
 from matplotlib.figure import Figure
 
 from decmesh.live import recorded_run
@@ -13,6 +14,7 @@ from protocol.robot.events import Tipping
 from tests.decmesh.recordings import recording, run
 
 
+@pytest.mark.slow
 def test_event_lists_are_bounded_and_count_the_rest():
     events = [(tick, Tipping(begins=True)) for tick in range(3000)]
     busy = recording(replace(run("paper", "run.duration_s=3"), events=events))

@@ -40,6 +40,7 @@ def test_only_a_complete_run_without_warnings_is_good(scenario, changes, severit
     assert scenario[0] in result.origin
 
 
+@pytest.mark.slow
 def test_the_headline_figures_agree_with_the_summary():
     lossy = run("lossy", "run.duration_s=2", "link.0.loss=0.4")
     summary = reported(lossy).analysis.summary
@@ -73,6 +74,7 @@ def test_the_report_marks_lower_bounds_and_states_the_elections_covered():
     assert "lower bound" in rows["time to leader (simulated)"][0]
 
 
+@pytest.mark.slow
 def test_inapplicable_figures_are_blank():
     assert values(run("paper", SHORT, "election.enabled=false"))[:4] == ["-"] * 4
     assert values(run(*FALLS))[4] == "-"

@@ -119,6 +119,7 @@ def test_an_election_rule_can_be_set_by_key_or_shorthand(
     assert election.period_ticks == 200
 
 
+@pytest.mark.slow
 def test_a_file_is_found_beside_the_scenario_that_names_it(folder: Path) -> None:
     """This also holds if a scenario in another folder extends it."""
     (folder / "mine.toml").write_text(f'controller = "{SERVO_CLASS}"\nextends = "paper"\n')
@@ -211,6 +212,7 @@ def test_an_unusable_class_is_rejected_with_the_reason(
     assert message in error
 
 
+@pytest.mark.slow
 def test_any_compatible_signature_is_accepted(folder: Path) -> None:
     """Default arguments, `*args` and inherited methods are all accepted."""
     text = "class Law:\n    def __init__(self, *things): pass\n"
@@ -222,6 +224,7 @@ def test_any_compatible_signature_is_accepted(folder: Path) -> None:
     }
 
 
+@pytest.mark.slow
 def test_an_unknown_joint_or_a_wrong_type_is_rejected(folder: Path) -> None:
     assert load_errors(folder, f"controller.elbow={SERVO_CLASS}") == [
         "controller.elbow: unknown joint; choose from ankle, knee, hip"
@@ -230,6 +233,7 @@ def test_an_unknown_joint_or_a_wrong_type_is_rejected(folder: Path) -> None:
     assert error.startswith("controller: must be a class, such as my_module:MyServo, or a table")
 
 
+@pytest.mark.slow
 def test_output_of_an_imported_file_goes_to_standard_error(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -259,6 +263,7 @@ def test_the_digest_covers_the_content_of_a_file_but_not_its_path(folder: Path) 
     assert digest != load(str(elsewhere / "mine.toml"), settings).digest
 
 
+@pytest.mark.slow
 def test_an_in_process_run_rejects_a_changed_controller_file(folder: Path) -> None:
     scenario = load(str(folder / "mine.toml"), [f"controller={SERVO_CLASS}"])
     ankle, *others = scenario.boards

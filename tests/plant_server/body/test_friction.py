@@ -80,6 +80,7 @@ def test_a_light_segment_does_not_creep_on_a_swinging_one(engine, creep_rad):
     assert np.abs(angles_rad[:, 1] - 0.3).max() <= creep_rad
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("structure", [None, Structure((-1, 0, 0))], ids=["line", "tree"])
 def test_sticking_and_sliding_agree_with_mujoco(structure):
     chain, paths = chain_of([HEAVY] * 3, structure=structure), []
@@ -134,6 +135,7 @@ def test_friction_and_impacts_account_for_all_lost_energy(seed):
     assert start_j + body.work_j - body.energy_j() == pytest.approx(lost_j, rel=2e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("solver", "structure"), [(Chain, None), (Tree, Structure((-1, 0, 0)))])
 def test_the_result_is_bit_identical_without_the_c_extensions(solver, structure):
     segments, paths = random_segments(3, seed=1, beside=0.2), []

@@ -70,6 +70,7 @@ def test_a_rate_is_never_rounded_to_0_or_100_percent() -> None:
     assert rate_text(fall_rate(0, 0)) == "-"
 
 
+@pytest.mark.slow
 def test_a_fall_is_measured() -> None:
     fallen = run_paper("run.duration_s=3", "board.*.servo.g_servo=0")
     assert (fallen["ending"], fallen["fell"]) == ("fell", 1)
@@ -103,6 +104,7 @@ def test_a_fall_beyond_the_last_line_is_reported() -> None:
     assert "1 of 61 runs fell" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sampled", [False, True])
 def test_the_figure_has_the_fall_rate_and_marks(sampled: bool, tmp_path: Path) -> None:
     rows = [row("complete", 1.0), row("fell", 5.0), row("fell", None)]
@@ -168,6 +170,7 @@ def test_astray_deg_is_measured_against_the_run_without_fault_events(fault: str)
     assert run_paper(events, further=True)["astray_deg"] > 0.0
 
 
+@pytest.mark.slow
 def test_pushes_and_sensor_noise_are_not_faults() -> None:
     noise = ("run.seed=5", "board.*.sensors.joint_rate_noise_deg_s_per_sqrt_hz=0.05")
     assert run_paper(*noise, f"event=[{PUSH}]", further=True)["astray_deg"] == 0.0
