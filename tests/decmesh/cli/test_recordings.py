@@ -90,7 +90,7 @@ def test_an_inconsistent_run_keeps_its_summary_and_spool(tmp_path: Path) -> None
     source = RecordSource(tmp_path)
     finished = results.summarise_run(source, collect(source))
     assert finished is not None
-    with pytest.raises(UnreadableError, match=r"invalid event Excuse"):
+    with pytest.raises(UnreadableError, match=r"invalid event FrameWaived"):
         list(results.write(finished, tmp_path, lambda _tick: None))
     assert {path.name for path in tmp_path.iterdir()} == {"run.spool", "summary.json"}
 
