@@ -9,6 +9,7 @@ from decmesh.metrics.heals import HealTiming
 from decmesh.metrics.indices import Elections, Energy, Indices
 from decmesh.metrics.plugs import PlugTiming
 from decmesh.metrics.realtime_summary import BoardKeys, RealtimeKeys
+from decmesh.metrics.requirements import RequirementResult
 from decmesh.metrics.sole_needed import SoleNeeded
 from decmesh.metrics.summary import SummaryKeys
 from decmesh.metrics.verdicts import RunVerdict, VerdictKind
@@ -19,6 +20,7 @@ from deploy.codegen.scenario_keys import unit
 PARTS: dict[str, type] = {
     "": SummaryKeys,
     "verdicts.0": RunVerdict,
+    "requirements.0": RequirementResult,
     "indices.TS": Indices,
     "energy_j": Energy,
     "com_path": ComPath,

@@ -45,6 +45,10 @@ class ExitCode(IntEnum):
     """With `--strict`: no other code applies, but a run has a warning or a run of a study failed.
 
     `summary.json` lists the warnings in `verdicts`."""
+    VIOLATED = 24
+    """A requirement is violated, and no other code but 23 applies.
+
+    `summary.json` lists the values and limits in `requirements`."""
     STOPPED = 130
     """Interrupted by Ctrl-C, SIGTERM, a closed terminal or the exit of the parent process."""
 

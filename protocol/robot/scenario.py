@@ -70,6 +70,8 @@ SCENARIO_BYTES_MAX = 64 << 20
 Name = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9_]{0,15}\Z")]
 """A joint, segment or rig name. The pattern makes it safe in keys, terminals and files."""
 Text = Annotated[str, Meta(max_length=TEXT_LENGTH_MAX)]
+REQUIREMENTS_MAX, REQUIREMENT_LENGTH_MAX = 64, 200
+Requirements = Annotated[tuple[Text, ...], Meta(max_length=REQUIREMENTS_MAX)]
 ProtocolName = Literal["max-consensus", "event-triggered", "quorum"]
 PARAMS_MAX, PARAM_LENGTH_MAX = 64, 64
 PARAM_NAME_PATTERN = r"^[A-Za-z_][A-Za-z0-9_]{0,63}\Z"
@@ -184,7 +186,7 @@ class Security(StrEnum):
 
 
 class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The robot's deployment: addresses, security and local files. Not part of the digest."""
+    """The settings outside the digest: addresses, security, local files and requirements."""
 
     name: Name
     host: Host
@@ -206,6 +208,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """The transport for periodic frames in realtime (`protocol.wire.datagrams`)."""
     firmware: Annotated[dict[Name, Text], ADDED] = {}
     """Path of each custom ELF file on this machine, by joint."""
+    requirements: Annotated[Requirements, ADDED] = ()
+    """Limits on the run's measures. Only the analysis reads them."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -383,6 +387,11 @@ class Scenario(
         return [board.joint for board in self.boards]
 
     @property
+    def requirements(self) -> tuple[str, ...]:
+        """Limits on the run's measures, e.g. `fell == 0`. They are not part of the digest."""
+        return self.rig.requirements
+
+    @property
     def sockets(self) -> frozenset[int]:
         """Indices of the free sockets."""
         return self.structure.sockets
@@ -432,7 +441,7 @@ class Scenario(
 
     @cached_property
     def digest(self) -> bytes:
-        """SHA-256 of the scenario without `rig`, which only describes the deployment."""
+        """SHA-256 of the scenario without `rig`, which does not affect the motion."""
         return hashlib.sha256(digest_input(self)).digest()
 
 

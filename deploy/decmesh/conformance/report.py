@@ -1,24 +1,21 @@
 """Conformance results as a terminal table, as JSON and as JUnit XML."""
 
-import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
-from xml.etree import ElementTree as ET
 
 from rich.table import Table
 from rich.text import Text
 
 from decmesh.conformance.comparison import ClauseResult, Verdict
 from decmesh.conformance.suite import ConformanceSuite
+from decmesh.tabular.junit import JunitCase, write_cases
 
 STYLES = {
     ClauseResult.PASSED: "green",
     ClauseResult.FAILED: "bold red",
     ClauseResult.NOT_TRIED: "dim",
 }
-_NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
-"""Characters that XML 1.0 forbids even as references. ElementTree writes them unchecked."""
 
 
 def verdict_table(verdicts: Sequence[Verdict]) -> Table:
@@ -55,27 +52,15 @@ def summary_line(suite: ConformanceSuite) -> str:
 
 def write_junit(verdicts: Sequence[Verdict], path: Path, *, name: str) -> None:
     """Write JUnit XML with one test case per clause. Raises OSError."""
-    results = [verdict.result for verdict in verdicts]
-    counts = {
-        "name": _xml_text(name),
-        "tests": str(len(results)),
-        "failures": str(results.count(ClauseResult.FAILED)),
-        "skipped": str(results.count(ClauseResult.NOT_TRIED)),
-    }
-    suite = ET.Element("testsuite", counts)
-    for clause, result, detail, sent in verdicts:
-        attributes = {
-            "classname": f"section {clause.section or 'all'}",
-            "name": _xml_text(clause.name),
-        }
-        case = ET.SubElement(suite, "testcase", attributes)
-        if result is ClauseResult.FAILED:
-            failure = ET.SubElement(case, "failure", message=_xml_text(detail))
-            failure.text = _xml_text(f"{clause.rule}\nsent: {sent}" if sent else clause.rule)
-        elif result is ClauseResult.NOT_TRIED:
-            ET.SubElement(case, "skipped", message=_xml_text(detail))
-    ET.ElementTree(suite).write(path, encoding="utf-8", xml_declaration=True)
+    write_cases([_junit_case(verdict) for verdict in verdicts], path, name=name)
 
 
-def _xml_text(text: str) -> str:
-    return _NOT_XML.sub(lambda match: ascii(match[0])[1:-1], text)
+def _junit_case(verdict: Verdict) -> JunitCase:
+    clause, result, detail, sent = verdict
+    group = f"section {clause.section or 'all'}"
+    if result is ClauseResult.FAILED:
+        rule = f"{clause.rule}\nsent: {sent}" if sent else clause.rule
+        return JunitCase(group, clause.name, "failure", detail, rule)
+    if result is ClauseResult.NOT_TRIED:
+        return JunitCase(group, clause.name, "skipped", detail)
+    return JunitCase(group, clause.name, "passed")

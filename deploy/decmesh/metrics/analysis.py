@@ -7,6 +7,7 @@ computes only the results that it depends on. Callers share the results and must
 from functools import cached_property
 
 from decmesh.metrics.measures import measure
+from decmesh.metrics.requirements import RequirementResult, requirement_results
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.summary import Summary, summary
 from decmesh.metrics.verdicts import RunVerdict, verdicts
@@ -15,7 +16,7 @@ from decmesh.recording.trajectory import Trajectory
 
 
 class RunAnalysis(RunMetrics):
-    """The metrics of a run, with the verdicts, summary and measures derived from them."""
+    """The metrics of a run, and the verdicts, requirements, summary and measures they give."""
 
     def __init__(self, run: Trajectory | Recording) -> None:
         super().__init__(run)
@@ -27,9 +28,14 @@ class RunAnalysis(RunMetrics):
         return verdicts(self)
 
     @cached_property
+    def requirements(self) -> list[RequirementResult]:
+        """The result of each of the scenario's requirements."""
+        return requirement_results(self, self.trajectory.scenario.requirements)
+
+    @cached_property
     def summary(self) -> Summary:
         """The contents of `summary.json`."""
-        return summary(self, self.verdicts)
+        return summary(self, self.verdicts, self.requirements)
 
     def measure(self, name: str) -> float | None:
         """Return a measure, e.g. `latency_p99_ms`; None if it is undefined or not finite.

@@ -13,6 +13,7 @@ from typing import Any, Literal, NamedTuple, TypedDict
 from decmesh.atomic_file import atomic_file
 from decmesh.metrics.paper_match import is_paper_experiment
 from decmesh.metrics.realtime_summary import RealtimeKeys
+from decmesh.metrics.requirements import RequirementResult
 from decmesh.metrics.run_metrics import Mode, RunMetrics
 from decmesh.metrics.verdicts import RunVerdict
 from plant_server.spool.facts import versions
@@ -37,6 +38,8 @@ class SummaryKeys(TypedDict):
     """Termination reason, e.g. `complete`, `fell`, `diverged`, `stopped`; `cut off` if unknown."""
     verdicts: list[dict[str, Any]]
     """All warnings about the run; empty if it is healthy."""
+    requirements: list[dict[str, Any]]
+    """Each [requirement](requirements.md) with its value and limit."""
     ticks: int
     """Ticks after the release of the body."""
     simulated_s: float
@@ -84,7 +87,9 @@ class SummaryKeys(TypedDict):
     """Versions of Python, decmesh and the libraries that affect the trajectory."""
 
 
-def summary(metrics: RunMetrics, verdicts: Iterable[RunVerdict]) -> Summary:
+def summary(
+    metrics: RunMetrics, verdicts: Iterable[RunVerdict], requirements: Iterable[RequirementResult]
+) -> Summary:
     """Convert the results of a run to JSON values; see `SummaryKeys`."""
     run, recording, bus = metrics.trajectory, metrics.recording, metrics.bus
     lost = run.lost
@@ -96,6 +101,7 @@ def summary(metrics: RunMetrics, verdicts: Iterable[RunVerdict]) -> Summary:
         "controller": metrics.controller,
         "ending": run.ending,
         "verdicts": _objects(verdicts),
+        "requirements": [result.as_json() for result in requirements],
         "ticks": run.ticks,
         "simulated_s": metrics.simulated_s,
         "wall_s": run.wall_s,

@@ -34,6 +34,7 @@ def scenario_tables(scenario: Scenario) -> Table:
     tables = {
         "format": CURRENT_FORMAT,
         "description": scenario.description,
+        "require": list(scenario.requirements),
         "run": table_of(RunTable, run, tick_ms, pace=None, mode=None, duration_s=None)
         | {"duration_s": duration(run.ticks, run.tick_s), "seed": run.seed},
         "election": _election(scenario),

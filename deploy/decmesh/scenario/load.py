@@ -257,6 +257,7 @@ def _resolve(
             security=Security(table.rig.security),
             keys=table.rig.keys,
             transport=table.rig.transport,
+            requirements=tuple(table.require),
             sources=_module_paths(sources),
             commands={board.joint: tuple(board.command) for board in table.board if board.command},
             firmware={

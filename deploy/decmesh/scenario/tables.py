@@ -33,6 +33,7 @@ from decmesh.scenario.mcu_table import McuTable
 from decmesh.scenario.params import ParamsTable
 from decmesh.scenario.programs import validate_command
 from decmesh.scenario.realtime_tables import Rate, RealtimeTable
+from decmesh.scenario.requirements import merged_requirements, normalised
 from decmesh.scenario.segment_tables import BodyLinkTable
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot.hardware import BOARDS_MAX, ServoGains
@@ -75,6 +76,19 @@ Command = Annotated[
     AfterValidator(validate_command),
 ]
 """A program and its arguments."""
+
+
+def _list_of_requirements(value: object) -> object:
+    if isinstance(value, str):
+        raise ValueError(f'{value!r:.80} is not a list; write e.g. ["fell == 0"]')  # noqa: TRY004 - pydantic reports only ValueError
+    return value
+
+
+Requirements = Annotated[
+    list[Annotated[str, AfterValidator(normalised)]],
+    BeforeValidator(_list_of_requirements),
+    AfterValidator(lambda texts: list(merged_requirements(texts))),
+]
 
 
 class StrictTable(BaseModel):
@@ -296,6 +310,9 @@ class ScenarioTable(StrictTable):
     are merged, lists replaced."""
     description: str = ""
     """One-line description, shown in reports. It is part of the scenario digest."""
+    require: Requirements = []
+    """[Requirements](requirements.md) on the measures of a run, e.g. `"fell == 0"`. They are not
+    part of the scenario digest."""
     run: RunTable = RunTable()
     rig: RigTable = RigTable()
     election: ElectionTable = ElectionTable()

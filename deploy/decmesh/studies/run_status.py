@@ -1,7 +1,7 @@
 """The status of a run in any study: its ending, its error and the kinds of its verdicts."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from decmesh.metrics.analysis import RunAnalysis
@@ -26,6 +26,11 @@ class RunStatus(NamedTuple):
     def kinds(self) -> list[str]:
         """The kinds of the verdicts."""
         return (self.verdicts or "").split()
+
+    def without(self, allowed: Container[str]) -> "RunStatus":
+        """Return the status without the verdicts of some kinds."""
+        kinds = joined_kinds(kind for kind in self.kinds if kind not in allowed)
+        return self if self.verdicts is None else self._replace(verdicts=kinds)
 
 
 def status_of(run: RunAnalysis) -> RunStatus:

@@ -1,0 +1,166 @@
+"""Judge a run against requirements on its measures.
+
+Leaving failures out must not help to meet a requirement. An undefined value violates it, and in a
+percentile over elections, each election without a result ranks as infinite.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from math import inf, isinf
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.consensus_summary import counted_percentiles
+from decmesh.metrics.measures import (
+    BUS_MEASURES,
+    FURTHER_MEASURES,
+    MCU_MEASURES,
+    measure,
+    measure_names,
+)
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.scenario.requirements import Requirement, exact_number, parse_requirement
+from decmesh.scenario.settings import hint
+from protocol.robot.scenario import Scenario, ScenarioError
+
+INFINITE_BECAUSE = {
+    "latency": "elections without agreement",
+    "decision": "elections without a decision",
+    "leader": "epochs that no correct decision followed",
+}
+RANKED = {
+    f"{family}_{rank}_ms": (family, rank)
+    for family in INFINITE_BECAUSE
+    for rank in ("p50", "p99", "max")
+}
+"""The family and rank of each measure in which a requirement ranks failures as infinite."""
+
+
+class RequirementResult(NamedTuple):
+    """One requirement, judged on one run."""
+
+    requirement: str
+    """The requirement, e.g. `leader_p99_ms <= 5`."""
+    measure: str
+    """Name of the measure."""
+    operator: str
+    """`<`, `<=`, `==`, `!=`, `>=` or `>`."""
+    limit: float
+    """The number with which the value is compared."""
+    value: float | None
+    """Value of the measure; None if it is undefined. In JSON, an infinite value is null too."""
+    infinite: bool
+    """Whether failed elections make the value infinite."""
+    met: bool
+    """Whether the value satisfies the requirement; false if it is undefined."""
+    message: str
+    """One line for the user; the wording may change between releases."""
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the entry of `summary.json`."""
+        return self._replace(value=None if self.infinite else self.value)._asdict()
+
+
+def check_requirements(scenario: Scenario, *, recorded: bool = False) -> None:
+    """Raise `ScenarioError`, with a line each, for requirements that no run could satisfy.
+
+    With `recorded`, the run is to be judged from its recording, as in `decmesh run`.
+    """
+    errors = []
+    for text in scenario.requirements:
+        try:
+            checked_requirement(text, scenario, recorded=recorded)
+        except ValueError as error:
+            errors.append(f"{scenario.name}: require: {error}")
+    if errors:
+        raise ScenarioError("\n".join(errors))
+
+
+def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False) -> Requirement:
+    """Parse a requirement on one of a scenario's measures. Raises ValueError."""
+    requirement, available = parse_requirement(text), measure_names(scenario)
+    name = requirement.measure
+    if name not in available:
+        if name in MCU_MEASURES | BUS_MEASURES:
+            table = "[bus]" if name in BUS_MEASURES else "[board.mcu]"
+            raise ValueError(f"{text!r}: {name} needs {table}; add it, or remove the requirement")
+        raise ValueError(f"{text!r}: unknown measure {name!r}; {hint(name, available)}")
+    if name in FURTHER_MEASURES and scenario.realtime is not None:
+        raise ValueError(f"{text!r}: {name} needs a second, deterministic run; use lockstep mode")
+    if name in FURTHER_MEASURES and recorded and _has_custom_code(scenario):
+        raise ValueError(
+            f"{text!r}: {name} needs a second run, and the analysis of a recording executes no"
+            " custom code; use decmesh study"
+        )
+    return requirement
+
+
+def requirement_results(run: RunMetrics, texts: Iterable[str]) -> list[RequirementResult]:
+    """Judge a run. A requirement that `check_requirements` rejects has an undefined value."""
+    results = []
+    for text in texts:
+        try:
+            requirement = checked_requirement(
+                text, run.trajectory.scenario, recorded=run.recording is not None
+            )
+        except ValueError as error:  # A recording can come from a later release.
+            results.append(RequirementResult(text, "", "==", 0.0, None, False, False, str(error)))
+        else:
+            results.append(judged(requirement, required_value(run, requirement.measure)))
+    return results
+
+
+def required_value(run: RunMetrics, name: str) -> float | None:
+    """Return a measure as requirements see it; it is infinite if failures reach its rank."""
+    if name in FURTHER_MEASURES:
+        try:
+            return None if run.trajectory.start_tick else measure(run, name)
+        except ScenarioError:  # This machine cannot simulate the recorded scenario.
+            return None
+    if name not in RANKED:
+        return measure(run, name)
+    family, rank = RANKED[name]
+    percentiles = counted_percentiles(_ranked_samples_ms(run, family))
+    return percentiles[rank] if percentiles else None
+
+
+def judged(requirement: Requirement, value: float | None) -> RequirementResult:
+    """Compare a value with a requirement."""
+    met, infinite = requirement.is_met_by(value), value is not None and isinf(value)
+    message = (
+        f"{requirement} is {'met' if met else 'violated'}: the value is"
+        f" {value_text(requirement, value)}"
+    )
+    if infinite:
+        message += f", because of {INFINITE_BECAUSE[RANKED[requirement.measure][0]]}"
+    return RequirementResult(str(requirement), *requirement, value, infinite, met, message)
+
+
+def value_text(requirement: Requirement, value: float | None) -> str:
+    """Format a value, with all its digits if rounding would move it to or across the limit."""
+    if value is None or isinf(value):
+        return "undefined" if value is None else "infinite"
+    rounded, limit = float(f"{value:.6g}"), requirement.limit
+    same_side = (rounded < limit, rounded > limit) == (value < limit, value > limit)
+    return exact_number(rounded if same_side else value)
+
+
+def violations(results: Sequence[RequirementResult]) -> list[RequirementResult]:
+    """Return the results that are not met."""
+    return [result for result in results if not result.met]
+
+
+def _ranked_samples_ms(run: RunMetrics, family: str) -> Counter[float]:
+    if run.latency is None or run.time_to_leader is None:
+        return Counter()
+    if family == "leader":
+        times_ms, failed = run.time_to_leader.time_ms, run.time_to_leader.lower_bound
+    else:
+        times_ms = run.latency.agreement_ms if family == "latency" else run.latency.decision_ms
+        failed = np.isnan(times_ms)
+    return Counter(np.where(failed, inf, times_ms).tolist())
+
+
+def _has_custom_code(scenario: Scenario) -> bool:
+    return bool(scenario.rig.sources or scenario.external)

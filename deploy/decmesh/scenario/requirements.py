@@ -1,0 +1,89 @@
+"""The syntax of a requirement: a measure, a comparison operator and a number.
+
+`decmesh.metrics.requirements` knows the measures, and judges a run.
+"""
+
+import operator
+import re
+from collections.abc import Callable, Iterable
+from math import isfinite
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from decmesh.scenario.pasted_text import plain_syntax
+from decmesh.scenario.settings import NUMBER
+from protocol.robot.scenario import REQUIREMENT_LENGTH_MAX, REQUIREMENTS_MAX, Scenario
+
+OPERATORS: dict[str, Callable[[float, float], bool]] = {
+    "<": operator.lt,
+    "<=": operator.le,
+    "==": operator.eq,
+    "!=": operator.ne,
+    ">=": operator.ge,
+    ">": operator.gt,
+}
+EXAMPLE = "leader_p99_ms <= 5"
+_TYPOGRAPHIC = str.maketrans({"≤": "<=", "≥": ">=", "≠": "!="})
+_PARTS = re.compile(r"\s*([A-Za-z][\w/.-]*)\s*([<>=!]+)\s*([^<>=!]*)", re.ASCII)
+
+
+class Requirement(NamedTuple):
+    """A limit on a measure."""
+
+    measure: str
+    operator: str
+    limit: float
+
+    def __str__(self) -> str:
+        return f"{self.measure} {self.operator} {exact_number(self.limit)}"
+
+    def is_met_by(self, value: float | None) -> bool:
+        """Return whether a value satisfies the requirement. An undefined value never does."""
+        return value is not None and bool(OPERATORS[self.operator](value, self.limit))
+
+
+def parse_requirement(text: str) -> Requirement:
+    """Parse e.g. `fell == 0`. Raises ValueError with the text, the problem and the fix."""
+    if len(text) > REQUIREMENT_LENGTH_MAX:
+        raise ValueError(
+            f"{text[:40]!r}… has more than {REQUIREMENT_LENGTH_MAX} characters; expected e.g."
+            f" {EXAMPLE!r}"
+        )
+    parts = _PARTS.fullmatch(plain_syntax(text.translate(_TYPOGRAPHIC)))
+    if parts is None:
+        raise ValueError(
+            f"{text!r} is not a valid requirement; expected one measure, operator and number, e.g."
+            f" {EXAMPLE!r}"
+        )
+    measure, sign, limit = (part.strip() for part in parts.groups())
+    if sign not in OPERATORS:
+        raise ValueError(f"{text!r}: unknown operator {sign!r}; choose from {', '.join(OPERATORS)}")
+    if not re.fullmatch(NUMBER, limit, re.ASCII) or not isfinite(float(limit)):
+        fix = "a fraction, e.g. 0.01 for 1%" if limit.endswith("%") else "one number without a unit"
+        raise ValueError(f"{text!r}: the limit {limit!r} is not a finite number; write {fix}")
+    return Requirement(measure, sign, float(limit))
+
+
+def normalised(text: str) -> str:
+    """Return the standard spelling of a requirement. Raises ValueError."""
+    return str(parse_requirement(text))
+
+
+def merged_requirements(*groups: Iterable[str]) -> tuple[str, ...]:
+    """Join requirements in their standard spelling, without duplicates. Raises ValueError."""
+    texts = tuple(dict.fromkeys(normalised(text) for group in groups for text in group))
+    if len(texts) > REQUIREMENTS_MAX:
+        raise ValueError(f"{len(texts)} requirements exceed the limit of {REQUIREMENTS_MAX}")
+    return texts
+
+
+def with_requirements(scenario: Scenario, texts: Iterable[str]) -> Scenario:
+    """Return a scenario with further requirements, and the same digest. Raises ValueError."""
+    requirements = merged_requirements(scenario.requirements, texts)
+    return replace(scenario, rig=replace(scenario.rig, requirements=requirements))
+
+
+def exact_number(value: float) -> str:
+    """Format a number with as few digits as identify it, e.g. `5` or `0.01`."""
+    return repr(float(value)).removesuffix(".0")

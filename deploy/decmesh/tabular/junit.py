@@ -1,0 +1,48 @@
+"""Test results as JUnit XML, which continuous integration services display."""
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Literal, NamedTuple
+from xml.etree import ElementTree as ET
+
+_NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+"""Characters that XML 1.0 forbids even as references. ElementTree writes them unchecked."""
+
+Outcome = Literal["passed", "failure", "skipped"]
+
+
+class JunitCase(NamedTuple):
+    """One test case."""
+
+    group: str
+    name: str
+    outcome: Outcome
+    message: str = ""
+    """The reason for a failure or skip, or the output of a case that passed."""
+    details: str = ""
+
+
+def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
+    """Write one test suite. Raises OSError."""
+    outcomes = [case.outcome for case in cases]
+    counts = {
+        "name": _xml_text(name),
+        "tests": str(len(cases)),
+        "failures": str(outcomes.count("failure")),
+        "skipped": str(outcomes.count("skipped")),
+    }
+    suite = ET.Element("testsuite", counts)
+    for case in cases:
+        attributes = {"classname": _xml_text(case.group), "name": _xml_text(case.name)}
+        element = ET.SubElement(suite, "testcase", attributes)
+        if case.outcome != "passed":
+            reason = ET.SubElement(element, case.outcome, message=_xml_text(case.message))
+            reason.text = _xml_text(case.details) or None
+        elif case.message:
+            ET.SubElement(element, "system-out").text = _xml_text(case.message)
+    ET.ElementTree(suite).write(path, encoding="utf-8", xml_declaration=True)
+
+
+def _xml_text(text: str) -> str:
+    return _NOT_XML.sub(lambda match: ascii(match[0])[1:-1], text)
