@@ -20,7 +20,7 @@ from decmesh.recording.mcap.channel import ChannelKind
 from decmesh.recording.mcap.channels import channels
 from decmesh.recording.mcap.log_time import RELEASE_NS, log_time_ns
 from decmesh.recording.mcap.messages import Series, single
-from decmesh.recording.mcap.non_finite import SUFFIX, find_non_finite, non_finite_schema
+from decmesh.recording.mcap.non_finite import find_non_finite, non_finite_schema
 from decmesh.recording.mcap.reader import FORMAT, METADATA, read_batches
 from decmesh.recording.mcap.viewer_messages import ViewerPublisher
 from decmesh.recording.mcap.writer import MessageWriter
@@ -125,7 +125,7 @@ class _DeclaredChannels:
             kind, schemas = self.kinds[topic], self._non_finite_schemas
             if kind not in schemas:
                 schemas[kind] = self._add_schema(non_finite_schema(self._schemas[kind]))
-            key = self._non_finite_keys[topic] = f"{topic} {SUFFIX}"
+            key = self._non_finite_keys[topic] = f"{topic} non-finite"
             self._writer.add_channel(topic, schemas[kind], key)
         return self._non_finite_keys[topic]
 

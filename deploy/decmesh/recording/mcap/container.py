@@ -21,7 +21,6 @@ from mcap.records import Channel, Chunk, Header, Metadata, Schema
 from zstandard import ZstdDecompressor, ZstdError, frame_content_size
 
 from decmesh.recording.files import MCAP_MAGIC
-from decmesh.recording.mcap.non_finite import SUFFIX
 from protocol.robot.scenario import SCENARIO_BYTES_MAX
 
 CHUNK_BYTES_MAX = 2 * SCENARIO_BYTES_MAX
@@ -177,7 +176,7 @@ class McapContainer:
     def _register(self, opcode: int, content: bytes) -> None:
         if opcode == Opcode.SCHEMA:
             schema = Schema.read(_stream(content))
-            self._schema_names[schema.id] = schema.name.removesuffix(SUFFIX)
+            self._schema_names[schema.id] = schema.name
         elif opcode == Opcode.CHANNEL:
             channel = Channel.read(_stream(content))
             name = self.schemas[channel.topic] = self._schema_names[channel.schema_id]
