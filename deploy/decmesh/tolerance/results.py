@@ -1,0 +1,135 @@
+"""The results of `decmesh stress`. `as_json` gives the output of `--json`."""
+
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from decmesh.tolerance.loss import LossPoint
+
+
+class Finding(NamedTuple):
+    """A failing run, saved as a scenario file."""
+
+    scenario: Path
+    """The file, which shows the same failure with `decmesh run`."""
+    faults: list[str]
+    """A description of each added fault."""
+    kinds: list[str]
+    """The kinds of its warnings, `requirement` for a violated one, or `error` for a crash."""
+    messages: list[str]
+    """The message of each warning or violation."""
+    minimal: bool | None = None
+    """For a combination: whether no event can be dropped or shortened. False: the runs ran out."""
+
+
+class Outage(NamedTuple):
+    """One tested outage."""
+
+    start_s: float
+    duration_s: float
+    failed: bool
+
+
+class ToleranceRow(NamedTuple):
+    """The shortest failing outage of one target."""
+
+    fault: str
+    """`cut`, `one-way`, `unplug` or `sensor`."""
+    target: str
+    """A link (sender first if one way), a joint, or a sensor such as `hip.imu`."""
+    fails_at_s: float | None
+    """The duration of the shortest outage that failed; None if none did."""
+    start_s: float | None
+    """Its start time."""
+    scenario: Path | None
+    """Its scenario file."""
+    sensor_fault: str | None
+    """Its fault type, for a sensor."""
+    kinds: list[str]
+    """As in `Finding`; empty without a failure."""
+    messages: list[str]
+    """As in `Finding`; empty without a failure."""
+    runs: int
+    """The number of outages that were tested."""
+    coverage: float
+    """The share of the scenario's duration that lay within at least one of them."""
+    outages: list[Outage]
+    """All of them."""
+
+
+class LossResult(NamedTuple):
+    """The tolerance of random loss on every link."""
+
+    tolerated: float | None
+    """The highest rate confirmed to fail with less than 5 % probability, at 95 % confidence over
+    all rates together; None if no rate was confirmed."""
+    runs_to_confirm: int
+    """The number of runs without a failure that confirm a rate."""
+    curve: list[LossPoint]
+    """Runs, failures and the 95 % interval of the failure probability at each rate."""
+    finding: Finding | None
+    """A failure at the lowest rate that had one."""
+
+
+class SearchResult(NamedTuple):
+    """The result of a search for fault combinations."""
+
+    faults: int
+    """Faults per plan."""
+    push_n: float
+    """The largest push."""
+    plans: int
+    """The number of plans that were tried, without the runs of shrinking."""
+    failures: int
+    """The number of those that failed."""
+    interval: tuple[float, float] | None
+    """The 95 % interval of the share of failing plans; None unless the plans were random."""
+    margin: float | None
+    """The least margin of a plan that passed: 1 minus the share of a limit that it used."""
+    findings: list[Finding]
+    """The smallest failure of each set of targets."""
+
+
+class StressResult(NamedTuple):
+    """All results of a stress test. The parts that were not requested are empty or None."""
+
+    scenario: str
+    """The name of the scenario."""
+    folder: Path
+    """The output folder."""
+    duration_s: float
+    """The duration of the scenario, within which faults start."""
+    longest_s: float
+    """The longest fault that was tested."""
+    runs: int
+    """The number of runs, including those reused from the journal."""
+    baseline: Finding | None
+    """The failure of the scenario without added faults, in which case nothing else was tested."""
+    tolerance: list[ToleranceRow]
+    """The tolerance table, worst first."""
+    loss: LossResult | None
+    """The tolerated loss rate."""
+    search: SearchResult | None
+    """The failing combinations."""
+    notes: list[str]
+    """Limitations of this test, one line each."""
+
+    @property
+    def has_findings(self) -> bool:
+        """Whether any run with added faults failed."""
+        in_table = any(row.scenario for row in self.tolerance)
+        return in_table or bool(
+            (self.loss and self.loss.finding) or (self.search and self.search.findings)
+        )
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the result as plain JSON values."""
+        values: dict[str, Any] = _plain(self)
+        return values
+
+
+def _plain(value: Any) -> Any:
+    if hasattr(value, "_asdict"):
+        return {name: _plain(field) for name, field in value._asdict().items()}
+    if isinstance(value, list | tuple):
+        return [_plain(item) for item in value]
+    return str(value) if isinstance(value, Path) else value

@@ -1,0 +1,111 @@
+"""The scenario under test, and its variant for each plan.
+
+A plan edits the scenario's tables, as a user would. The same tables give both the run of the search
+and the file of a finding, so the file shows the same failure.
+"""
+
+from collections.abc import Iterator
+from copy import deepcopy
+from math import ceil
+from pathlib import Path
+from typing import Any
+
+from decmesh.scenario.load import resolved
+from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.writing import scenario_text
+from decmesh.tolerance.faults import Fault, Plan, event_table, seconds
+from protocol.robot.events import Plug, Unplug
+from protocol.robot.modules import Attach
+from protocol.robot.scenario import Scenario
+
+TAIL_S = 4.0
+"""A run continues for at least this long after its last fault, so that a late fall is seen."""
+QUEUE_TICKS = 4
+"""Allowance for commands that share a tick, of which the plant executes one per tick."""
+SEEDS = 2**63
+
+
+class Subject:
+    """A scenario to which faults are added."""
+
+    def __init__(self, source: WrittenScenario, longest_s: float) -> None:
+        """Validate the scenario, for faults of up to `longest_s`. Raises `ScenarioError`."""
+        self._source = source
+        self.scenario = resolved(source._replace(tree=deepcopy(source.tree)))
+        self.tick_s = self.scenario.run.tick_s
+        self.ticks = self.scenario.run.ticks
+        self.longest_ticks = max(1, round(longest_s / self.tick_s))
+        self._tail_ticks = ceil(TAIL_S / self.tick_s)
+        self.extended_ticks = self.ticks + self.longest_ticks + self._tail_ticks
+        """The duration of a run with a late fault. Both durations are checked without faults."""
+
+    def permits(self, plan: Plan) -> bool:
+        """Return whether all faults lie within the run and find their boards present."""
+        return all(
+            0 <= fault.start_tick < self.ticks
+            and fault.ticks > 0
+            and self._busy_until(fault) < self.extended_ticks
+            and not self._meets_absence(fault, plan)
+            for fault in plan.faults
+        )
+
+    def scenario_of(self, plan: Plan) -> Scenario:
+        """Resolve the scenario of a plan. Its custom classes have been checked already."""
+        return resolved(self._source._replace(tree=self._tables(plan)), (), lambda _source: False)
+
+    def file_text(self, plan: Plan, folder: Path) -> str:
+        """Return the scenario file of a plan, to be saved in `folder`."""
+        base = self._source.path if self._source.path.is_file() else None
+        return scenario_text(self._tables(plan), base, folder)
+
+    def _tables(self, plan: Plan) -> dict[str, Any]:
+        tables = deepcopy(self._source.tree)
+        late = any(fault.end_tick + self._tail_ticks > self.ticks for fault in plan.faults)
+        if (late or plan.extended) and self.extended_ticks > self.ticks:
+            tables.setdefault("run", {})["duration_s"] = seconds(self.extended_ticks, self.tick_s)
+        if plan.seed_offset:
+            seed = (self.scenario.run.seed + plan.seed_offset) % SEEDS
+            tables.setdefault("run", {})["seed"] = seed
+        if plan.loss is not None:
+            tables.setdefault("link", []).append({"link": "all", "loss": plan.loss})
+        for fault in sorted(plan.faults, key=lambda fault: fault.start_tick):
+            tables.setdefault("event", []).append(event_table(fault, self.tick_s))
+        return tables
+
+    def _meets_absence(self, fault: Fault, plan: Plan) -> bool:
+        """Return whether a fault would hit an absent board, or unplug one twice."""
+        unplugs = fault.target.kind == "unplug"
+        end_tick = self._busy_until(fault) if unplugs else fault.start_tick
+        absences = [span for board in fault.target.boards for span in self._absences(board)]
+        if unplugs:
+            absences += [
+                (other.start_tick, self._busy_until(other))
+                for other in plan.faults
+                if other is not fault and other.target == fault.target
+            ]
+        return any(first <= end_tick and fault.start_tick <= last for first, last in absences)
+
+    def _absences(self, board: int) -> Iterator[tuple[int, int]]:
+        """Yield the first and last tick of each absence of a board in the scenario itself."""
+        since = 0 if board in self.scenario.sockets else None
+        for event in self.scenario.events:
+            command = event.command
+            if not isinstance(command, Unplug | Plug | Attach) or command.board != board:
+                continue
+            if isinstance(command, Unplug):
+                since = event.tick if since is None else since
+            elif since is not None:
+                yield since, event.tick + self._start_up_ticks(board)
+                since = None
+        if since is not None:
+            yield since, self.extended_ticks
+
+    def _busy_until(self, fault: Fault) -> int:
+        """Return the tick by which a fault has ended and a replugged board has started."""
+        if fault.target.kind != "unplug":
+            return fault.end_tick
+        return fault.end_tick + self._start_up_ticks(fault.target.boards[0])
+
+    def _start_up_ticks(self, board: int) -> int:
+        clock = self.scenario.boards[board].clock
+        return clock.start_up_ticks + clock.start_up_jitter_ticks + QUEUE_TICKS

@@ -1,0 +1,139 @@
+"""One run of a fault search, as a case of the sweep runner."""
+
+from collections.abc import Iterable
+from operator import attrgetter
+from typing import NamedTuple, Self
+
+import numpy as np
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.verdicts import VerdictKind
+from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.studies.study.journal import Entry
+from decmesh.studies.sweep import Experiment, journal_key
+from decmesh.tabular.columns import Floats
+from plant_server.session.record import COMPLETE
+from protocol.robot.hardware import GRAVITY_M_S2
+from protocol.robot.scenario import Scenario
+from protocol.robot.sole import plausible_sole
+
+REQUIREMENT, ERROR = "requirement", "error"
+"""Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
+MOTION_BINS = 200
+LOAD_MAX = 1e3
+
+
+class Trial(NamedTuple):
+    """A scenario to run."""
+
+    scenario: Scenario
+    first_tick: int | None
+    """The start of the first added fault; None if there is no timed fault."""
+
+
+class Problem(NamedTuple):
+    """A warning, a violated requirement or an error."""
+
+    kind: str
+    message: str
+
+
+class Outcome(NamedTuple):
+    """The result of a trial."""
+
+    complete: bool
+    problems: tuple[Problem, ...]
+    load: float = 0.0
+    """The largest share of a limit that the run used, from its first fault on; 1 is the limit.
+
+    The limits are the ankle torque that the sole can take, and those of the requirements.
+    """
+    onset_tick: int | None = None
+    """The first tick in which the ankle demanded too much, or else an early end of the run."""
+    motion: tuple[float, ...] = ()
+    """Without a timed fault: the mean joint speed in equal parts of the run, in rad/s."""
+
+    @property
+    def failed(self) -> bool:
+        """Whether the run ended early or has a problem."""
+        return not self.complete or bool(self.problems)
+
+    def without(self, allowed: Iterable[str]) -> Self:
+        """Drop failed elections and, unless the run ended early, the allowed warnings."""
+        dropped = {VerdictKind.FAILED_ELECTIONS, *(allowed if self.complete else ())}
+        problems = (problem for problem in self.problems if problem.kind not in dropped)
+        return self._replace(problems=tuple(problems))
+
+
+def run_trial(trial: Trial) -> Outcome:
+    """Run a scenario in-process and evaluate it."""
+    try:
+        run = simulated(trial.scenario)
+        analysis = RunAnalysis(run)
+        problems = [Problem(verdict.kind, verdict.message) for verdict in analysis.verdicts]
+        requirements = analysis.requirements
+    except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
+        return _crash(f"{type(error).__name__}: {error}")
+    problems += [Problem(REQUIREMENT, result.message) for result in requirements if not result.met]
+    complete, first_tick = run.ending == COMPLETE, trial.first_tick or 0
+    ankle_load = _ankle_load(run)[first_tick:]
+    shares = [
+        result.value / result.limit
+        for result in requirements
+        if result.operator in ("<", "<=") and result.limit > 0.0 and result.value is not None
+    ]
+    overloads = (first_tick + np.flatnonzero(ankle_load > 1.0)[:1]).tolist()
+    return Outcome(
+        complete,
+        tuple(problems),
+        load=min(max([float(ankle_load.max(initial=0.0)), *shares]), LOAD_MAX),
+        onset_tick=next(iter(overloads), None if complete else run.end_tick),
+        motion=_motion(run) if trial.first_tick is None else (),
+    )
+
+
+def _ankle_load(run: Trajectory) -> Floats:
+    """Return the commanded ankle torque of each tick as a share of the sole's static capacity."""
+    boards = run.scenario.boards
+    sole = boards[0].foot or plausible_sole(boards)
+    weight_n = GRAVITY_M_S2 * sum(board.link.mass_kg for board in boards)
+    cop_m = -np.nan_to_num(run.asked_nm[:, 0], posinf=0.0, neginf=0.0) / weight_n
+    reach_m = np.where(cop_m > 0.0, sole.ahead_m, sole.behind_m)
+    load: Floats = np.abs(cop_m) / np.maximum(reach_m, 1e-6)
+    return load
+
+
+def _motion(run: Trajectory) -> tuple[float, ...]:
+    speeds = np.nan_to_num(np.abs(run.rates_rad_s), posinf=0.0).mean(axis=1)
+    parts = np.array_split(speeds, min(MOTION_BINS, len(speeds)))
+    return tuple(float(f"{part.mean():.3g}") for part in parts)
+
+
+def _crash(text: str) -> Outcome:
+    return Outcome(complete=False, problems=(Problem(ERROR, " ".join(text.split())),))
+
+
+def _key(trial: Trial) -> str:
+    requirements = list(trial.scenario.requirements)
+    return journal_key(trial.scenario, stress=[trial.first_tick, requirements])
+
+
+def _encode(outcome: Outcome) -> Entry | None:
+    crashed = any(problem.kind == ERROR for problem in outcome.problems)
+    return None if crashed else outcome._asdict()
+
+
+def _decode(_trial: Trial, entry: Entry) -> Outcome:
+    stored = Outcome(**entry)
+    problems = tuple(Problem(*problem) for problem in stored.problems)
+    return stored._replace(problems=problems, motion=tuple(stored.motion))
+
+
+TRIALS = Experiment[Trial, Outcome](
+    task=run_trial,
+    scenario=attrgetter("scenario"),
+    key=_key,
+    encode=_encode,
+    decode=_decode,
+    lost=lambda _trial, error: _crash(str(error)),
+)

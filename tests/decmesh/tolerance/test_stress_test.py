@@ -1,0 +1,164 @@
+"""Whole stress tests on real runs, with a weakness hidden in a custom controller."""
+
+import pytest
+
+from decmesh.failure import FailedError
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import read_scenario, tree_of
+from decmesh.studies.study.journal import Journal, study_folder
+from decmesh.studies.sweep import Sweep
+from decmesh.tolerance import subject
+from decmesh.tolerance.options import StressOptions, divide_runs
+from decmesh.tolerance.stress_test import StressTest
+from decmesh.tolerance.trial import TRIALS, Outcome, Problem
+from protocol.process.stop_signals import StoppedError
+from protocol.robot.scenario import ScenarioError
+
+POLE = """
+controller = "servo:Servo"
+run.duration_s = 0.3
+run.tick_ms = 5
+election.enabled = false
+[[board]]
+joint = "ankle"
+controls = "body-sway"
+lumped_delay_ms = 5
+imu = true
+link = {name = "pole", mass_kg = 60, length_m = 1.6, com_m = 0.9}
+"""
+SERVO = """
+class Servo:
+    '''Crashes after three invalid IMU readings between ticks 41 and 47.'''
+
+    def __init__(self, config):
+        self.invalid = 0
+
+    def torque_nm(self, seen):
+        imu_rad = seen.observation.readings.imu_rad
+        self.invalid += 41 <= seen.tick <= 47 and imu_rad != imu_rad
+        assert self.invalid < 3
+        return -900.0 * seen.error_rad - 200.0 * seen.rate_rad_s
+"""
+
+
+class Pool:
+    """Runs trials in this process, and is interrupted after a given number."""
+
+    def __init__(self, runs_max=10_000):
+        self.runs, self._runs_max = 0, runs_max
+
+    def run_tasks(self, tasks, on_result, _on_lost):
+        for task in tasks:
+            if self.runs == self._runs_max:
+                return [], False
+            self.runs += 1
+            on_result(TRIALS.work(task))
+        return [], True
+
+
+@pytest.fixture
+def stress(tmp_path, monkeypatch):
+    monkeypatch.setattr(subject, "TAIL_S", 0.1)
+    (tmp_path / "servo.py").write_text(SERVO, encoding="utf-8")
+    (file := tmp_path / "pole.toml").write_text(POLE, encoding="utf-8")
+
+    def run(*settings, pool=None, out="out", **options):
+        source = read_scenario(str(file))._replace(tree=tree_of(str(file), settings))
+        test = StressTest(source, StressOptions(**options))
+        with Journal(study_folder(tmp_path / out, "pole")) as journal:
+            return test.run(Sweep(TRIALS, journal, pool or Pool()), lambda: None)
+
+    return run
+
+
+@pytest.mark.slow
+def test_a_hidden_weakness_is_found_and_its_file_shows_it(stress):
+    result = stress(longest_s=0.05, runs=82)
+    worst, *others = result.tolerance
+    assert (worst.target, worst.fails_at_s, worst.kinds) == (
+        "ankle.imu",
+        0.015,
+        ["controller-fault"],
+    )
+    assert 0.205 <= worst.start_s <= 0.225
+    assert [(row.fails_at_s, row.coverage) for row in others] == [(None, 1.0)] * 3
+    assert result.runs <= 82
+    verdicts = RunAnalysis(simulated(load(str(worst.scenario)))).verdicts
+    assert [verdict.message for verdict in verdicts] == worst.messages
+
+
+@pytest.mark.slow
+def test_a_resumed_test_repeats_no_run_and_gives_the_same_result(stress):
+    whole = stress(runs=14, out="whole")
+    with pytest.raises(StoppedError):
+        stress(runs=14, pool=Pool(runs_max=9))
+    resumed = stress(runs=14, pool=(pool := Pool()))
+    assert pool.runs == whole.runs - 9
+    assert [row.outages for row in resumed.tolerance] == [row.outages for row in whole.tolerance]
+
+
+@pytest.mark.slow
+def test_an_allowed_warning_fails_no_run(stress):
+    options = {"faults": 0, "push_n": 1000.0, "runs": 6}
+    (finding,) = stress(**options).search.findings
+    assert finding.kinds == ["sole-exceeded"]
+    assert not stress(**options, allow=frozenset(finding.kinds)).has_findings
+
+
+def test_a_run_that_ends_early_fails_whatever_is_allowed():
+    outcome = Outcome(complete=False, problems=(Problem("fall", "the body fell"),))
+    assert outcome.without({"fall"}) == outcome
+    assert outcome.failed
+
+
+@pytest.mark.slow
+def test_a_violated_requirement_is_a_finding(stress):
+    result = stress('require=["lean_deg < 0.001"]', faults=0, push_n=20.0, runs=20)
+    (finding,) = result.search.findings
+    assert finding.kinds == ["requirement"]
+    assert load(str(finding.scenario)).requirements == ("lean_deg < 0.001",)
+
+
+@pytest.mark.slow
+def test_a_scenario_that_fails_without_faults_is_not_searched(stress):
+    result = stress('require=["fell == 1"]')
+    assert (result.baseline.kinds, result.tolerance, result.runs) == (["requirement"], [], 2)
+
+
+@pytest.mark.slow
+def test_runs_are_not_extended_if_that_alone_fails(stress):
+    result = stress('require=["ended_s <= 0.31"]', runs=10, longest_s=0.05)
+    assert not result.has_findings
+    assert "0.45 s" in result.notes[0]
+
+
+def test_realtime_is_rejected_by_name(stress):
+    with pytest.raises(ScenarioError, match=r"realtime.*run\.mode=lockstep"):
+        stress("run.mode=realtime", "run.tick_ms=1", "board.0.lumped_delay_ms=10")
+
+
+@pytest.mark.parametrize(
+    ("options", "named"),
+    [
+        ({"runs": 3}, "--runs 6"),
+        ({"faults": 9}, "--faults 9"),
+        ({"faults": 0}, "--push"),
+        ({"push_n": float("nan")}, "--push nan"),
+        ({"only": "loss", "faults": 1}, "--only"),
+        ({"random": 100, "runs": 50}, "--runs 102"),
+    ],
+)
+def test_invalid_options_are_named(stress, options, named):
+    with pytest.raises(FailedError, match=named):
+        stress(**options)
+
+
+@pytest.mark.parametrize("targets", [4, 16, 40, 500])
+@pytest.mark.parametrize("runs", [None, 600, 10_000])
+def test_the_parts_stay_within_the_budget(targets, runs):
+    shares = divide_runs(StressOptions(runs=runs), targets, 12)
+    assert 2 + targets * shares.per_target + shares.loss <= shares.total <= (runs or 3000)
+    assert shares.per_target >= 1
+    assert shares.loss >= 12
