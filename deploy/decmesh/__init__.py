@@ -6,6 +6,7 @@
     result.ticks.angles_rad, result.indices["TS"].overshoot_deg
 
     run, load     run a scenario; read a recording
+    stress        search for the smallest faults that fail a scenario
     Scenario      build, edit, validate and save a scenario
     Robot         step a simulation tick by tick and inject events
     Result        the data of a run, as arrays
@@ -32,8 +33,10 @@ if TYPE_CHECKING:
         Robot,
         Scenario,
         ScenarioError,
+        StressResult,
         load,
         run,
+        stress,
     )
     from decmesh.controller import (
         BoardConfig,
@@ -64,9 +67,11 @@ __all__ = [
     "ScenarioError",
     "ServoInput",
     "State",
+    "StressResult",
     "Vote",
     "load",
     "run",
+    "stress",
 ]
 
 

@@ -4,7 +4,9 @@ from decmesh.api.result import Result
 from decmesh.api.robot import Robot
 from decmesh.api.run import load, run
 from decmesh.api.scenario import EditableScenario as Scenario
+from decmesh.api.stress import stress
 from decmesh.failure import FailedError
+from decmesh.tolerance.results import StressResult
 from protocol.robot.events import EventError
 from protocol.robot.scenario import ScenarioError
 
@@ -15,6 +17,8 @@ __all__ = [
     "Robot",
     "Scenario",
     "ScenarioError",
+    "StressResult",
     "load",
     "run",
+    "stress",
 ]

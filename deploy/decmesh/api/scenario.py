@@ -11,6 +11,7 @@ from traceback import walk_stack
 from typing import TYPE_CHECKING, Any, Self
 
 from decmesh.atomic_file import atomic_text
+from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.class_objects import replace_classes, require_importable
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import WrittenScenario, read_scenario
@@ -96,8 +97,10 @@ class EditableScenario:
             ScenarioError: The scenario is invalid; the message has one line per error.
 
         """
-        tables = deepcopy(self.tables)
-        return resolved(WrittenScenario(self._file or UNNAMED, tables, self._folders))
+        return resolved(self._written())
+
+    def _written(self) -> WrittenScenario:
+        return WrittenScenario(self._file or UNNAMED, deepcopy(self.tables), self._folders)
 
     def check(self) -> "Stability":
         """Validate the scenario and analyse its closed loop, as `decmesh check` does.
@@ -115,8 +118,7 @@ class EditableScenario:
         return stability_with_advice(_warn_about_stimuli(self.resolved()), self._resolve_with)
 
     def _resolve_with(self, overrides: Sequence[str]) -> Scenario:
-        source = WrittenScenario(self._file or UNNAMED, deepcopy(self.tables), self._folders)
-        return resolved(source, overrides, lambda _source: False)
+        return resolved(self._written(), overrides, lambda _source: False)
 
     def save(self, path: str | PathLike[str]) -> Path:
         """Write the scenario as TOML to `path`, and return that path.
@@ -153,6 +155,26 @@ def resolve(
     else:
         edited = EditableScenario(scenario, changes)
     return _warn_about_stimuli(edited.resolved()), replace_classes(edited.tables)
+
+
+def importable_tables(
+    scenario: str | PathLike[str] | EditableScenario,
+    changes: Changes | None,
+    seed: int | None,
+    require: Sequence[str],
+) -> WrittenScenario:
+    """Return validated tables with further requirements, for use in other processes and in files.
+
+    Class objects are replaced by their references. Raises `ScenarioError`.
+    """
+    editable = scenario if isinstance(scenario, EditableScenario) else EditableScenario(scenario)
+    edited = editable.changed({**(changes or {}), **({} if seed is None else {"run.seed": seed})})
+    source = edited._written()  # noqa: SLF001 - a function of this module
+    require_importable(replace_classes(source.tree), "used by worker processes")
+    if require and isinstance(stated := source.tree.get("require", []), list):
+        source.tree["require"] = [*stated, *require]
+    check_requirements(_warn_about_stimuli(resolved(source, (), lambda _source: False)))
+    return source
 
 
 def _warn_about_stimuli(scenario: Scenario) -> Scenario:

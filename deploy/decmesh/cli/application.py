@@ -21,6 +21,7 @@ from decmesh.cli import (
     report,
     run,
     scenarios,
+    stress,
     study,
     top,
     tune,
@@ -160,6 +161,7 @@ def doctor(as_json: JsonOption = False) -> None:
     raise typer.Exit(ExitCode.OK if diagnosis.can_run(checks) else ExitCode.UNFIT)
 
 
+app.command(rich_help_panel=MEASURE)(stress.stress)
 app.command(rich_help_panel=MEASURE)(conform.conform)
 app.command(rich_help_panel=MEASURE)(firmware.firmware)
 for viewer in (live_page.live, top.top):

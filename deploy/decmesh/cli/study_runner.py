@@ -57,7 +57,7 @@ def open_study(
     check_run_count(runs * seeds)
     load(source, list(settings))
     with (
-        _open_sweep(SCENARIO_RUNS, out_folder, name, scheduler) as sweep,
+        open_sweep(SCENARIO_RUNS, out_folder, name, scheduler) as sweep,
         progress(name, runs * seeds) as advance,
     ):
         study = Study(
@@ -114,13 +114,21 @@ def warnings_of(runs: "Sequence[RunStatus]") -> list[str]:
     return list(verdict_counts(runs))
 
 
-def close_study(study: "Study", *, strict: bool) -> None:
+def close_study(
+    study: "Study", *, strict: bool, allow: Sequence[str] | None = None, violated: bool = False
+) -> None:
     """End the command of a study with rows; see `require_complete` and `close_runs`."""
     require_complete(study)
-    close_runs(statuses_of(study), strict=strict)
+    close_runs(statuses_of(study), strict=strict, allow=allow, violated=violated)
 
 
-def close_runs(runs: "Sequence[RunStatus]", *, strict: bool) -> None:
+def close_runs(
+    runs: "Sequence[RunStatus]",
+    *,
+    strict: bool,
+    allow: Sequence[str] | None = None,
+    violated: bool = False,
+) -> None:
     """Print the errors of a study's runs. Raises `typer.Exit` unless the study succeeded."""
     from decmesh.studies.run_status import FAILED, error_lines
 
@@ -130,7 +138,8 @@ def close_runs(runs: "Sequence[RunStatus]", *, strict: bool) -> None:
     code = ExitCode.OK
     if runs and all(run.ending == FAILED for run in runs):
         code = ExitCode.FAULTED if any(run.verdicts for run in runs) else ExitCode.BAD_INPUT
-    if exit_code := strict_code(code, strict=strict, warned=bool(errors or warnings_of(runs))):
+    warned = bool(errors or warnings_of([run.without(allow or ()) for run in runs]))
+    if exit_code := strict_code(code, strict=strict, warned=warned, violated=violated):
         raise typer.Exit(exit_code)
 
 
@@ -159,7 +168,7 @@ def run_sweep(
 ) -> SweepOutcome[Result]:
     """Run or resume a fixed list of cases; `cost` weights them in the progress bar."""
     with (
-        _open_sweep(experiment, out_folder, name, scheduler) as sweep,
+        open_sweep(experiment, out_folder, name, scheduler) as sweep,
         progress(name, sum(map(cost, cases))) as advance,
     ):
         results = sweep.run(cases, lambda case, _result: advance(cost(case)))
@@ -167,9 +176,10 @@ def run_sweep(
 
 
 @contextmanager
-def _open_sweep(
+def open_sweep(
     experiment: Experiment[Work, Result], out_folder: Path | None, name: str, scheduler: str | None
 ) -> Iterator[Sweep[Work, Result]]:
+    """Yield a sweep on local workers or a cluster, in a locked folder that is new or resumed."""
     work = experiment.work
     with (
         LocalPool(work) if scheduler is None else ClusterPool(work, scheduler) as pool,

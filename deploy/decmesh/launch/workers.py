@@ -9,13 +9,15 @@
 
 import os
 import signal
+import sys
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from itertools import chain, islice
 from multiprocessing import get_context, parent_process, resource_tracker
 from multiprocessing.connection import Connection, wait
 from multiprocessing.context import SpawnProcess
 from threading import Thread
+from types import ModuleType
 from typing import Any, Generic, Protocol, Self, TypeVar
 
 from decmesh.failure import FailedError
@@ -69,8 +71,13 @@ class WorkerPool(Protocol[Work, Result]):
 class LocalPool(Generic[Work, Result]):
     """A pool with up to one worker process per core of this machine, started on demand."""
 
-    def __init__(self, work: Callable[[Work], Result]) -> None:
+    def __init__(self, work: Callable[[Work], Result], *, import_main: bool = True) -> None:
+        """Without `import_main`, workers do not execute the main script, which needs no guard.
+
+        Function and tasks must then refer to nothing that the script defines.
+        """
         self._work = work
+        self._import_main = import_main
         self._workers: dict[Any, SpawnProcess] = {}
         self._idle: list[Any] = []
         self._busy: dict[Any, tuple[Work, int]] = {}
@@ -144,11 +151,22 @@ class LocalPool(Generic[Work, Result]):
         context = get_context("spawn")
         parent_end, child_end = context.Pipe()
         worker = context.Process(target=_serve, args=(self._work, child_end), daemon=True)
-        with interrupts_blocked():
+        with interrupts_blocked(), nullcontext() if self._import_main else _main_hidden():
             worker.start()
         child_end.close()
         self._workers[parent_end] = worker
         return parent_end
+
+
+@contextmanager
+def _main_hidden() -> Iterator[None]:
+    """Hide the main module, which a spawned process would otherwise execute again."""
+    main = sys.modules["__main__"]
+    sys.modules["__main__"] = ModuleType("__main__")
+    try:
+        yield
+    finally:
+        sys.modules["__main__"] = main
 
 
 def _drain(tasks: list[Work]) -> Iterator[Work]:

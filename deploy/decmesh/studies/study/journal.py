@@ -2,7 +2,8 @@
 
 import json
 import os
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Self
 
@@ -38,6 +39,18 @@ def study_folder(out: Path | None, name: str, *, exclusive: bool = False) -> Pat
         # The journal now keeps runs out, and a claim would outlast a killed study.
         (folder / CLAIM).unlink(missing_ok=True)
     return folder
+
+
+@contextmanager
+def locked_folder(out: Path | None, name: str) -> Iterator[Path]:
+    """Yield an exclusive `study_folder`, and unlock it on exit, for a process that lives on."""
+    folder = study_folder(out, name, exclusive=True)
+    descriptor = _LOCKS[-1]
+    try:
+        yield folder
+    finally:
+        _LOCKS.remove(descriptor)
+        os.close(descriptor)
 
 
 def _lock(folder: Path) -> None:

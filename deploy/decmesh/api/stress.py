@@ -1,0 +1,103 @@
+"""`decmesh.stress`: search for the smallest faults that fail a scenario."""
+
+from collections.abc import Iterable
+from os import PathLike, fspath
+from pathlib import Path
+from typing import Literal
+
+from decmesh.api.scenario import Changes, EditableScenario, importable_tables
+from decmesh.failure import FailedError, writing
+from decmesh.launch.cluster import ClusterPool
+from decmesh.launch.workers import LocalPool
+from decmesh.metrics.verdicts import VerdictKind
+from decmesh.scenario.settings import hint
+from decmesh.studies.study.journal import Journal, locked_folder
+from decmesh.studies.sweep import Sweep
+from decmesh.tolerance.options import StressOptions
+from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
+from decmesh.tolerance.results import StressResult
+from decmesh.tolerance.stress_test import StressTest
+from decmesh.tolerance.trial import TRIALS
+from protocol.process.exit_codes import ExitCode
+
+
+def stress(
+    scenario: str | PathLike[str] | EditableScenario,
+    *,
+    set: Changes | None = None,  # noqa: A002 - as on the command line
+    seed: int | None = None,
+    require: str | Iterable[str] = (),
+    allow: str | Iterable[str] = (),
+    runs: int | None = None,
+    longest_s: float | None = None,
+    only: Literal["table", "loss"] | None = None,
+    faults: int | None = None,
+    push_n: float | None = None,
+    random: int | None = None,
+    out: str | PathLike[str] | None = None,
+    scheduler: str | None = None,
+) -> StressResult:
+    """Search for the smallest faults that make a scenario fail, as `decmesh stress` does.
+
+        worst = decmesh.stress("paper", only="table").tolerance[0]
+
+    Args:
+        scenario: A built-in scenario's name, a TOML file or a `decmesh.Scenario`.
+        set: Overrides by key, as for `--set`. A class object must come from an importable module.
+        seed: Overrides `run.seed`, which also seeds the search.
+        require: Requirements besides those of the scenario, e.g. `"leader_p99_ms <= 5"`.
+        allow: Kinds of warnings that do not fail a run.
+        runs: The budget. Default: by the size of the robot, at most 3,000.
+        longest_s: The longest fault. Default: 1 s, or 0.3 s in a combination.
+        only: Run only the tolerance table, or only the loss curve.
+        faults: Search for combinations of this many faults instead.
+        push_n: Add a push of up to this force to each combination.
+        random: Sample this many combinations, and estimate the share that fails.
+        out: The output folder; runs already in it are reused. Default: a new folder in `runs/`.
+        scheduler: The address of a Dask scheduler. Default: all cores of this machine.
+
+    Returns:
+        The result, even if the scenario fails without added faults (see `StressResult.baseline`).
+
+    Raises:
+        ScenarioError: The scenario or a requirement is invalid, or a class is not importable.
+        FailedError: An option is invalid, or the folder is in use or cannot be written.
+
+    """
+    if not isinstance(scenario, EditableScenario):
+        require_tables(fspath(scenario))
+    source = importable_tables(scenario, set, seed, _texts(require))
+    options = StressOptions(runs, _kinds(allow), longest_s, only, faults, push_n, random)
+    return _run(StressTest(source, options), None if out is None else Path(out), scheduler)
+
+
+def _texts(values: str | Iterable[str]) -> list[str]:
+    return [values] if isinstance(values, str) else list(values)
+
+
+def _kinds(allow: str | Iterable[str]) -> frozenset[str]:
+    kinds, known = _texts(allow), [kind.value for kind in VerdictKind]
+    for kind in kinds:
+        if kind not in known:
+            line = f"allow: unknown kind of warning {kind!r}; {hint(str(kind), known)}"
+            raise FailedError(ExitCode.BAD_INPUT, line)
+    return frozenset(kinds)
+
+
+def _run(test: StressTest, out: Path | None, scheduler: str | None) -> StressResult:
+    work = TRIALS.work
+    with (
+        LocalPool(work, import_main=False)
+        if scheduler is None
+        else ClusterPool(work, scheduler) as pool,
+        locked_folder(out, folder_name(test)) as folder,
+        Journal(folder) as journal,
+    ):
+        try:
+            result = run_with_progress(test, Sweep(TRIALS, journal, pool))
+        except KeyboardInterrupt as interrupt:
+            interrupt.add_note(f"To resume, repeat the call with out={str(folder)!r}.")
+            raise
+        with writing(folder):
+            write_results(result)
+    return result

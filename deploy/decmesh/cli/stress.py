@@ -1,0 +1,207 @@
+"""`decmesh stress SCENARIO`: search for the smallest faults that fail a scenario."""
+
+from argparse import ArgumentTypeError
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Literal
+
+import typer
+from rich.table import Table
+
+from decmesh.cli.control.faults import quantity
+from decmesh.cli.requirements import JunitOption, with_require_setting, write_junit
+from decmesh.cli.run import SeedOption
+from decmesh.cli.scenarios import ScenarioArgument
+from decmesh.cli.strict import AllowOption, strict_code
+from decmesh.cli.study_runner import SchedulerOption, open_sweep, stop_with_hint
+from decmesh.cli.terminal import (
+    JsonOption,
+    OutOption,
+    SetOption,
+    log,
+    out,
+    print_files,
+    print_json,
+    print_table,
+)
+from decmesh.failure import writing
+from protocol.process.durations import duration_s
+from protocol.process.exit_codes import ExitCode
+from protocol.process.stop_signals import StoppedError
+
+if TYPE_CHECKING:
+    from decmesh.scenario.reading import WrittenScenario
+    from decmesh.tolerance.results import StressResult
+    from decmesh.tolerance.stress_test import StressTest
+
+COMBINATIONS = "Combinations, in place of the table and the loss curve"
+
+
+def _duration_s(text: str) -> float:
+    try:
+        return duration_s(text)
+    except ArgumentTypeError as error:
+        raise typer.BadParameter(str(error)) from error
+
+
+def _force_n(text: str) -> float:
+    with suppress(ValueError):
+        return float(text)
+    return quantity(text, "force")
+
+
+RequireOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--require",
+        metavar="CONDITION",
+        help="Also fail a run that violates this, e.g. 'leader_p99_ms <= 5'. Repeatable.",
+    ),
+]
+RunsOption = Annotated[
+    int | None,
+    typer.Option(
+        metavar="N", help="Budget of runs. Default: by the size of the robot, at most 3,000."
+    ),
+]
+LongestOption = Annotated[
+    float | None,
+    typer.Option(
+        metavar="TIME",
+        parser=_duration_s,
+        help="Longest fault to test, e.g. 500ms. Default: 1s, or 300ms in a combination.",
+    ),
+]
+OnlyOption = Annotated[
+    Literal["table", "loss"] | None,
+    typer.Option(help="Run only the tolerance table, or only the loss curve."),
+]
+FaultsOption = Annotated[
+    int | None,
+    typer.Option(
+        metavar="N",
+        help="Combine this many faults in each plan. Default with --push or --random: 1.",
+        rich_help_panel=COMBINATIONS,
+    ),
+]
+PushOption = Annotated[
+    float | None,
+    typer.Option(
+        metavar="FORCE",
+        parser=_force_n,
+        help="Add a push of up to this force to each plan, e.g. 30N.",
+        rich_help_panel=COMBINATIONS,
+    ),
+]
+RandomOption = Annotated[
+    int | None,
+    typer.Option(
+        metavar="N",
+        help="Sample this many random plans, and estimate the share that fails.",
+        rich_help_panel=COMBINATIONS,
+    ),
+]
+StrictOption = Annotated[
+    bool,
+    typer.Option("--strict", help=f"Exit with code {ExitCode.WARNED:d} if there is a finding."),
+]
+
+
+def stress(
+    scenario: ScenarioArgument,
+    settings: SetOption = None,
+    seed: SeedOption = None,
+    require: RequireOption = None,
+    allow: AllowOption = None,
+    runs: RunsOption = None,
+    longest: LongestOption = None,
+    only: OnlyOption = None,
+    faults: FaultsOption = None,
+    push: PushOption = None,
+    random: RandomOption = None,
+    out_folder: OutOption = None,
+    scheduler: SchedulerOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+    junit: JunitOption = None,
+) -> None:
+    """Search for the smallest faults that make a scenario fail.
+
+    Finds the shortest failing outage of each link, board and sensor, and the
+    tolerated loss rate. A run fails if it ends early, violates a requirement
+    or has a warning. Every finding is saved as a scenario file. To resume,
+    repeat the command with the same --out.
+
+    Example: decmesh stress paper --set run.engine=mujoco
+    """
+    from decmesh.tolerance.junit import junit_cases
+    from decmesh.tolerance.options import StressOptions
+    from decmesh.tolerance.output import write_results
+    from decmesh.tolerance.stress_test import StressTest
+
+    overrides = [*(settings or []), *([] if seed is None else [f"run.seed={seed}"])]
+    options = StressOptions(runs, frozenset(allow or ()), longest, only, faults, push, random)
+    test = StressTest(_edited_scenario(scenario, overrides, require), options)
+    result = _run(test, out_folder, scheduler)
+    files: list[Path] = []
+    try:
+        with writing(result.folder):
+            files += write_results(result)
+        if junit is not None:
+            cases = list(junit_cases(result, strict=strict))
+            write_junit(cases, junit, name=f"decmesh stress {result.scenario}")
+            files.append(junit)
+    finally:  # A result that cannot be written is still printed.
+        _print(result, files, as_json=as_json)
+    violated = result.baseline is not None
+    raise typer.Exit(
+        strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)
+    )
+
+
+def _edited_scenario(
+    name: str, settings: Sequence[str], require: Sequence[str] | None
+) -> "WrittenScenario":
+    """Return the tables with settings and requirements, so that every finding contains them."""
+    from decmesh.scenario.load import resolved
+    from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.stimulus_notes import stimulus_notes
+    from decmesh.tolerance.output import require_tables
+
+    require_tables(name)
+    settings = with_require_setting(name, settings, require)
+    source = read_scenario(name)
+    for note in stimulus_notes(resolved(source, settings, lambda _source: False)):
+        log(note)
+    return source
+
+
+def _run(test: "StressTest", out_folder: Path | None, scheduler: str | None) -> "StressResult":
+    """Run or resume the test. Raises `StoppedError` after printing how to resume it."""
+    from decmesh.tolerance.output import folder_name, run_with_progress
+    from decmesh.tolerance.trial import TRIALS
+    from decmesh.tolerance.wording import counted
+
+    with open_sweep(TRIALS, out_folder, folder_name(test), scheduler) as sweep:
+        try:
+            return run_with_progress(test, sweep)
+        except StoppedError:
+            stop_with_hint(counted(test.runs, "run"), sweep.folder)
+
+
+def _print(result: "StressResult", files: list[Path], *, as_json: bool) -> None:
+    from decmesh.tolerance.text import stress_output
+
+    if as_json:
+        for message in result.baseline.messages if result.baseline else ():
+            log(f"the scenario fails without added faults: {message}")
+        print_json({**result.as_json(), "files": files})
+        return
+    for part in stress_output(result):
+        if isinstance(part, Table):
+            print_table(part)
+        else:
+            out.print_line(str(part), style=None if isinstance(part, str) else "bold")
+    out.line()
+    print_files(files)

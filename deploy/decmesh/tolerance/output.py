@@ -1,0 +1,52 @@
+"""The steps that the command and `decmesh.stress` share: input check, progress and files."""
+
+import json
+from pathlib import Path
+
+from decmesh.atomic_file import atomic_text
+from decmesh.failure import writing
+from decmesh.progress import progress
+from decmesh.studies.sweep import Sweep
+from decmesh.tolerance.results import StressResult
+from decmesh.tolerance.stress_test import StressTest
+from decmesh.tolerance.trial import Outcome, Trial
+from protocol.process.scenario_loader import is_resolved
+from protocol.robot.scenario import ScenarioError
+
+JSON, PAGE = "stress.json", "stress.html"
+
+
+def require_tables(source: str) -> None:
+    """Raise `ScenarioError` for a resolved scenario, to which no faults can be added."""
+    if is_resolved(source):
+        raise ScenarioError(
+            f"{source}: stress cannot add faults to a resolved scenario; name its TOML file"
+        )
+
+
+def folder_name(test: StressTest) -> str:
+    """Return the name of a new output folder, without its time stamp."""
+    return f"stress-{test.scenario.name}"
+
+
+def run_with_progress(test: StressTest, sweep: Sweep[Trial, Outcome]) -> StressResult:
+    """Run a test as `StressTest.run` does, with a progress bar.
+
+    An earlier test's results are removed first, because the findings that they name are replaced.
+    """
+    for name in (JSON, PAGE):
+        with writing(sweep.folder / name):
+            (sweep.folder / name).unlink(missing_ok=True)
+    with progress(folder_name(test), test.shares.total) as advance:
+        return test.run(sweep, lambda: advance(1))
+
+
+def write_results(result: StressResult) -> list[Path]:
+    """Write the JSON file and the page, and return their paths. Raises OSError."""
+    from decmesh.tolerance.page import stress_page  # noqa: PLC0415 - imports Matplotlib
+
+    with atomic_text(result.folder / JSON) as file:
+        file.write(json.dumps(result.as_json(), indent=2) + "\n")
+    with atomic_text(result.folder / PAGE) as file:
+        file.write(stress_page(result).html())
+    return [result.folder / JSON, result.folder / PAGE]

@@ -1,0 +1,210 @@
+"""The HTML page of a stress test."""
+
+from collections.abc import Iterator
+
+from matplotlib import style
+from matplotlib.figure import Figure as Drawing
+
+from decmesh.plots.figures import STYLE, encode_figure
+from decmesh.report.page import (
+    SVG_BYTES_MAX,
+    Block,
+    Figure,
+    Headline,
+    Image,
+    Opening,
+    Page,
+    PageTable,
+    Remark,
+    Section,
+)
+from decmesh.tolerance import charts, wording
+from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
+from protocol.version import RELEASE
+
+
+def stress_page(result: StressResult) -> Page:
+    """Compose the page and draw its figures."""
+    with style.context(["default", STYLE]):
+        sections = [
+            Section(anchor, title, blocks)
+            for anchor, title, part in (
+                ("tolerance", "Tolerance", _tolerance(result)),
+                ("outages", "Tested outages", _outages(result)),
+                ("loss", "Loss", _loss(result.loss) if result.loss else ()),
+                ("combinations", "Combinations", _combinations(result)),
+                ("findings", "Running a finding", _command(result)),
+            )
+            if (blocks := list(part))
+        ]
+    return Page(
+        title=f"Stress test of {result.scenario}",
+        subtitle=(
+            f"Faults were added to a scenario of {wording.duration(result.duration_s)}. A run fails"
+            " if it ends early, violates a requirement or has a warning that is not allowed."
+        ),
+        sections=sections,
+        warnings=result.notes,
+        footer=f"Written by decmesh {RELEASE}. stress.json has all values.",
+        openings=[_opening(result)],
+    )
+
+
+def _opening(result: StressResult) -> Opening:
+    runs, headlines = wording.counted(result.runs, "run"), list(_headlines(result))
+    if (baseline := result.baseline) is not None:
+        headlines = [Headline("Fails with", wording.failure_kinds(baseline), "", alarming=True)]
+        verdict, origin = "Fails without added faults", "No fault was tested."
+        return Opening("", "failure", verdict, origin, baseline.messages, headlines)
+    if result.has_findings:
+        return Opening("", "caution", "Failures found", f"in {runs}", (), headlines)
+    return Opening("", "good", "No failure found", f"in {runs}", (), headlines)
+
+
+def _headlines(result: StressResult) -> Iterator[Headline]:
+    if rows := result.tolerance:
+        if (worst := rows[0]).fails_at_s is not None:
+            time, name = wording.duration(worst.fails_at_s), wording.row_name(worst)
+            yield Headline("Shortest failing outage", time, name, alarming=True)
+        failing = sum(row.fails_at_s is not None for row in rows)
+        limit = f"outages of up to {wording.duration(result.longest_s)}"
+        yield Headline("Targets with a failure", f"{failing} of {len(rows)}", limit)
+    if loss := result.loss:
+        if loss.tolerated is None:
+            yield Headline("Tolerated loss", "none", "no rate confirmed")
+        else:
+            yield Headline("Tolerated loss", wording.percent(loss.tolerated), "on every link")
+    if search := result.search:
+        method = "guided search" if search.interval is None else "random sample"
+        yield Headline("Failing plans", f"{search.failures:,} of {search.plans:,}", method)
+        yield Headline("Findings", str(len(search.findings)), "one per set of targets")
+
+
+def _tolerance(result: StressResult) -> Iterator[Block]:
+    failing = [row for row in result.tolerance if row.fails_at_s is not None]
+    others = [row for row in result.tolerance if row.fails_at_s is None]
+    if failing:
+        yield PageTable(
+            "Shortest failing outages found",
+            "Worst first. A longer outage can pass, and an untested shorter one can fail.",
+            ("Outage", "Duration", "Start", "Sensor fault", "Failure", "Runs", "File"),
+            [_failing_cells(row) for row in failing],
+            text_columns=frozenset({0, 3, 4, 6}),
+        )
+    if others:
+        yield PageTable(
+            "No failing outage found",
+            "This is the extent of the search, and no guarantee.",
+            ("Outage", "Result"),
+            [(wording.row_name(row), wording.row_result(row, result.longest_s)) for row in others],
+            text_columns=frozenset({0, 1}),
+        )
+    yield from map(Remark, wording.table_notes(result))
+    if failing:
+        yield _messages([(wording.row_name(row), row.messages) for row in failing])
+
+
+def _failing_cells(row: ToleranceRow) -> tuple[str, ...]:
+    assert row.fails_at_s is not None
+    assert row.scenario is not None
+    return (
+        wording.row_name(row),
+        wording.duration(row.fails_at_s),
+        f"{row.start_s:.9g} s",
+        row.sensor_fault or "",
+        ", ".join(row.kinds),
+        f"{row.runs:,}",
+        row.scenario.name,
+    )
+
+
+def _messages(findings: list[tuple[str, list[str]]]) -> PageTable:
+    return PageTable(
+        "Failure messages",
+        "The warnings and violated requirements of each finding.",
+        ("Finding", "Message"),
+        [(name, message) for name, messages in findings for message in messages],
+        text_columns=frozenset({0, 1}),
+        folded=True,
+    )
+
+
+def _outages(result: StressResult) -> Iterator[Block]:
+    if rows := [row for row in result.tolerance if row.outages]:
+        yield Remark(
+            "Each mark is one run. A grey dot passed, a red cross failed, and the ring marks the"
+            " shortest failure."
+        )
+        images = [_image(charts.outage_map(row, result), _panel_title(row)) for row in rows]
+        caption = "All panels have the same scales. The duration is logarithmic."
+        yield Figure("Start and duration of every tested outage", caption, images)
+
+
+def _panel_title(row: ToleranceRow) -> str:
+    shortest = "no failure found" if row.fails_at_s is None else wording.duration(row.fails_at_s)
+    return f"{wording.row_name(row)}: {shortest}"
+
+
+def _loss(loss: LossResult) -> Iterator[Block]:
+    yield Remark(wording.loss_result(loss))
+    yield Figure(
+        "Failure probability against loss",
+        "Every link loses frames at random throughout the run, and each run has its own seed."
+        " Each interval holds for its own rate.",
+        [_image(charts.loss_curve(loss))],
+    )
+    if (finding := loss.finding) is not None:
+        yield Remark(
+            f"{finding.scenario.name} fails with {'; '.join(finding.faults)}:"
+            f" {wording.failure_kinds(finding)}."
+        )
+    yield PageTable(
+        "Runs at each loss rate",
+        "The intervals of the failure probability are Clopper-Pearson intervals.",
+        [name.capitalize() for name in wording.LOSS_HEADER],
+        [wording.loss_cells(point) for point in loss.curve],
+        text_columns=frozenset(),
+        folded=True,
+    )
+
+
+def _combinations(result: StressResult) -> Iterator[Block]:
+    if (search := result.search) is None:
+        return
+    space = wording.search_space(search, result.longest_s)
+    yield Remark(f"Each plan has {space}. {wording.search_result(search)}")
+    yield from map(Remark, wording.search_margin(search))
+    if search.findings:
+        yield _combination_table(search)
+        yield _messages([(finding.scenario.name, finding.messages) for finding in search.findings])
+
+
+def _combination_table(search: SearchResult) -> PageTable:
+    return PageTable(
+        "Failing combinations",
+        "Each was shrunk until no event could be dropped or shortened, unless marked otherwise.",
+        ("File", "Event", "Failure"),
+        [cells for finding in search.findings for cells in _event_rows(finding)],
+        text_columns=frozenset({0, 1, 2}),
+    )
+
+
+def _event_rows(finding: Finding) -> Iterator[tuple[str, str, str]]:
+    for number, fault in enumerate(finding.faults):
+        yield finding.scenario.name, fault, "" if number else wording.failure_kinds(finding)
+
+
+def _command(result: StressResult) -> Iterator[Block]:
+    if (file := wording.first_finding(result)) is not None:
+        yield PageTable(
+            "Every finding is a scenario file",
+            f"Run it from the folder of this page. {wording.LIVE}",
+            ("Command for the first finding",),
+            [(wording.run_command(file.relative_to(result.folder)),)],
+        )
+
+
+def _image(drawing: Drawing, label: str = "") -> Image:
+    svg = encode_figure(drawing, "svg")
+    png = encode_figure(drawing, "png") if len(svg) > SVG_BYTES_MAX else b""
+    return Image("", label, svg, png)

@@ -1,0 +1,113 @@
+"""The terminal output of a stress test, laid out for 80 columns."""
+
+from collections.abc import Iterator
+
+from rich.table import Table
+from rich.text import Text
+
+from decmesh.studies.tables import titled_table
+from decmesh.tolerance import wording
+from decmesh.tolerance.results import LossResult, SearchResult, StressResult, ToleranceRow
+
+KINDS_SHOWN = 2
+"""Kinds of failure per row of the table. The page and the JSON have all of them."""
+Part = Table | Text | str
+"""A table, a heading or a line."""
+
+
+def stress_output(result: StressResult) -> Iterator[Part]:
+    """Yield the whole output, with a blank line between its sections."""
+    runs = wording.counted(result.runs, "run")
+    yield _heading(f"Stress test of {result.scenario}: {runs}")
+    sections = [
+        _baseline(result),
+        _failing_rows(result),
+        _other_rows(result),
+        wording.table_notes(result),
+        _loss(result.loss) if result.loss else (),
+        _search(result.search, result.longest_s) if result.search else (),
+        (f"Note: {note}" for note in result.notes),
+        _command(result),
+    ]
+    for section in sections:
+        if parts := list(section):
+            yield ""
+            yield from parts
+
+
+def _heading(text: str) -> Text:
+    return Text(text, style="bold")
+
+
+def _baseline(result: StressResult) -> Iterator[Part]:
+    if result.baseline is not None:
+        yield _heading("The scenario fails without added faults, so no fault was tested:")
+        for message in result.baseline.messages:
+            yield f"  {message}"
+        yield f"Fails with: {wording.failure_kinds(result.baseline)}."
+        yield "Correct the scenario, or accept a warning with --allow KIND."
+
+
+def _failing_rows(result: StressResult) -> Iterator[Part]:
+    rows = [row for row in result.tolerance if row.fails_at_s is not None]
+    if not rows:
+        return
+    table = _table("target", "fault", ">duration", ">start", "failure")
+    for row in rows:
+        assert row.fails_at_s is not None
+        times = wording.duration(row.fails_at_s), f"{row.start_s:.9g} s"
+        table.add_row(row.target, row.sensor_fault or row.fault, *times, _kinds(row))
+    yield _heading("Shortest failing outages found, worst first")
+    yield table
+    for message in rows[0].messages[:1]:
+        yield f"{rows[0].target}: {message}"
+
+
+def _kinds(row: ToleranceRow) -> str:
+    more = len(row.kinds) - KINDS_SHOWN
+    return ", ".join(row.kinds[:KINDS_SHOWN]) + (f" +{more}" if more > 0 else "")
+
+
+def _other_rows(result: StressResult) -> Iterator[Part]:
+    if rows := [row for row in result.tolerance if row.fails_at_s is None]:
+        table = _table("target", "fault", "result")
+        for row in rows:
+            table.add_row(row.target, row.fault, wording.row_result(row, result.longest_s))
+        yield _heading("No failing outage found")
+        yield table
+
+
+def _loss(loss: LossResult) -> Iterator[Part]:
+    table = _table(*(f">{name}" for name in wording.LOSS_HEADER))
+    for point in loss.curve:
+        table.add_row(*wording.loss_cells(point))
+    yield _heading("Failure probability with random loss on every link")
+    yield table
+    yield wording.loss_result(loss)
+
+
+def _search(search: SearchResult, longest_s: float) -> Iterator[Part]:
+    yield _heading(f"Plans with {wording.search_space(search, longest_s)}")
+    yield wording.search_result(search)
+    yield from wording.search_margin(search)
+    for finding in search.findings:
+        yield ""
+        yield f"{finding.scenario.name}: {wording.failure_kinds(finding)}"
+        for fault in finding.faults:
+            yield f"  {fault}"
+
+
+def _command(result: StressResult) -> Iterator[Part]:
+    if (file := wording.first_finding(result)) is not None:
+        yield "Every finding is a scenario file. This runs the first one:"
+        yield f"  {wording.run_command(file)}"
+        yield wording.LIVE
+
+
+def _table(*headers: str) -> Table:
+    """Return an empty table. A header that starts with `>` is that of a right-aligned column."""
+    table = titled_table("")
+    for header in headers:
+        right = header.startswith(">")
+        table.add_column(header.lstrip(">"), justify="right" if right else "left", no_wrap=True)
+    return table

@@ -1,0 +1,148 @@
+"""The results of a stress test in words, shared by the terminal, the page and the JUnit file."""
+
+from collections.abc import Iterator
+from math import ceil, floor
+from pathlib import Path
+from shlex import quote
+
+from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY, RATES, LossPoint
+from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
+
+LOSS_HEADER = ("loss", "runs", "failed", "95 % interval")
+ONE_WAY = "A one-way cut names the sender first."
+LIVE = "Add --live to watch it in a browser."
+
+
+def duration(time_s: float) -> str:
+    """Format a duration without rounding it, e.g. `42 ms` or `1 s`."""
+    return f"{time_s:.9g} s" if time_s >= 1.0 else f"{1e3 * time_s:.9g} ms"
+
+
+def percent(share: float) -> str:
+    """Format a share, e.g. `12.5 %`."""
+    return f"{100 * share:.3g} %"
+
+
+def interval(low: float, high: float) -> str:
+    """Format an interval of shares. It is rounded outwards, so that it keeps its confidence."""
+    return f"{floor(round(1e3 * low, 6)) / 10:g} to {ceil(round(1e3 * high, 6)) / 10:g} %"
+
+
+def counted(count: int, noun: str) -> str:
+    """Return e.g. `1 run` or `1,200 runs`."""
+    return f"{count:,} {noun}{'s' * (count != 1)}"
+
+
+def row_name(row: ToleranceRow) -> str:
+    """Name a row of the tolerance table, e.g. `cut knee-hip`."""
+    return f"{row.fault} {row.target}"
+
+
+def row_result(row: ToleranceRow, longest_s: float) -> str:
+    """Describe the shortest failure of a row, or else the extent of its search."""
+    if row.fails_at_s is not None:
+        fault_type = f" ({row.sensor_fault})" if row.sensor_fault else ""
+        return f"fails with {duration(row.fails_at_s)} at {row.start_s:.9g} s{fault_type}"
+    if not row.runs:
+        return "not tested: no runs"
+    # A budget can end before the longest outage is possible, e.g. around an absent board.
+    tested_s = max((outage.duration_s for outage in row.outages), default=longest_s)
+    text = f"no failure up to {duration(tested_s)} in {counted(row.runs, 'run')}"
+    return text if row.coverage >= 1.0 else f"{text}, {_coverage(row)} coverage"
+
+
+def _coverage(row: ToleranceRow) -> str:
+    return f"{floor(round(100 * row.coverage, 6))} %"
+
+
+def table_notes(result: StressResult) -> Iterator[str]:
+    """Yield the lines that explain the tolerance table."""
+    rows = result.tolerance
+    if any(row.fault == "one-way" for row in rows):
+        yield ONE_WAY
+    if partial := [row for row in rows if row.coverage < 1.0]:
+        lowest = _coverage(min(partial, key=lambda row: row.coverage))
+        yield (
+            "Coverage is the share of the scenario that lay within a tested outage. It is"
+            f" incomplete for {len(partial)} of {counted(len(rows), 'row')} (lowest: {lowest})."
+            " More --runs raise it, unless a board is absent for part of the scenario."
+        )
+
+
+def loss_result(loss: LossResult) -> str:
+    """State the tolerated loss rate and its meaning."""
+    claim = (
+        f"a run fails with less than {percent(FAILURE_PROBABILITY)} probability, at"
+        f" {percent(CONFIDENCE)} confidence over all {len(RATES)} rates together"
+    )
+    if loss.tolerated is None:
+        return f"Tolerated loss: no rate confirmed. At a confirmed rate, {claim}."
+    highest = ", the highest rate tested" if loss.tolerated == RATES[-1] else ""
+    return (
+        f"Tolerated loss: {percent(loss.tolerated)} on every link{highest}. At this rate, {claim}"
+        f" (no failure in {counted(loss.runs_to_confirm, 'run')})."
+    )
+
+
+def loss_cells(point: LossPoint) -> tuple[str, ...]:
+    """Return a row of the loss table; see `LOSS_HEADER`."""
+    counts = f"{point.runs:,}", f"{point.failures:,}"
+    return percent(point.loss), *counts, interval(point.low, point.high)
+
+
+def search_space(search: SearchResult, longest_s: float) -> str:
+    """Describe the plans of a search, e.g. `2 faults of up to 300 ms`."""
+    parts = [f"{counted(search.faults, 'fault')} of up to {duration(longest_s)}"] * bool(
+        search.faults
+    )
+    parts += [f"a push of up to {search.push_n:g} N"] * bool(search.push_n)
+    return " and ".join(parts)
+
+
+def search_result(search: SearchResult) -> str:
+    """State how many plans failed. Only random plans give an estimate of the failing share."""
+    if not search.plans:
+        return "Not tested: no such plan is possible in this scenario."
+    if search.interval is not None:
+        return (
+            f"{search.failures:,} of {counted(search.plans, 'random plan')} failed:"
+            f" {percent(search.failures / search.plans)}"
+            f" (95 % interval {interval(*search.interval)})."
+        )
+    if search.failures:
+        return (
+            f"{search.failures:,} of {counted(search.plans, 'plan')} failed. The search seeks"
+            " failures, so this is not a failure rate; --random measures one."
+        )
+    return f"No failure in {counted(search.plans, 'plan')}."
+
+
+def search_margin(search: SearchResult) -> Iterator[str]:
+    """Yield the closest approach to a limit, if no plan failed."""
+    if search.margin is not None and not search.findings:
+        yield (
+            f"The closest plan used {percent(1.0 - search.margin)} of a limit: the ankle torque"
+            " that the sole can take, or a requirement."
+        )
+
+
+def failure_kinds(finding: Finding) -> str:
+    """List the kinds of a finding's failure, and mark it if its shrinking was not finished."""
+    return ", ".join(finding.kinds) + (" (not fully shrunk)" if finding.minimal is False else "")
+
+
+def first_finding(result: StressResult) -> Path | None:
+    """Return the scenario file of the worst finding, if there is one."""
+    findings = [
+        result.baseline,
+        *result.tolerance,
+        *(result.search.findings if result.search else ()),
+        result.loss.finding if result.loss else None,
+    ]
+    return next((finding.scenario for finding in findings if finding and finding.scenario), None)
+
+
+def run_command(file: Path) -> str:
+    """Return the shell command that shows a finding."""
+    name = str(file)
+    return f"decmesh run {quote(f'./{name}' if name.startswith('-') else name)}"
