@@ -14,6 +14,13 @@ from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.election_latency import ElectionLatency
 from decmesh.metrics.indices import Indices
+from decmesh.metrics.requirements import (
+    RequirementResult,
+    checked_requirement,
+    requirement_results,
+    violation_count_text,
+    violations,
+)
 from decmesh.metrics.results import FinishedRun, write
 from decmesh.metrics.summary import Summary, write_summary
 from decmesh.metrics.time_to_leader import TimeToLeader
@@ -57,6 +64,7 @@ class Result:
     Returned by `decmesh.run`, `decmesh.load` and `Robot.result`.
 
         result.verdicts         warnings, e.g. a fall or growing sway; empty for a healthy run
+        result.requirements     the scenario's requirements, each with `value` and `met`
         result.ticks            arrays per tick: `angles_rad`, `torques_nm`, `enabled`, …
         result.epochs           arrays per election: `w_rad`, `rounds_to_agreement`, `enabled`, …
         result.latency          arrays per election: `agreement_ms`, `decision_ms`, `messages`, …
@@ -99,6 +107,32 @@ class Result:
     def verdicts(self) -> list[RunVerdict]:
         """All warnings, each with `kind`, `message` and `joint`; empty for a healthy run."""
         return list(self._analysis.verdicts)
+
+    @property
+    def requirements(self) -> list[RequirementResult]:
+        """The scenario's requirements, each with `value`, `limit`, `met` and `message`."""
+        return list(self._analysis.requirements)
+
+    def require(self, *requirements: str) -> None:
+        """Assert that the run meets requirements, e.g. `result.require("leader_p99_ms <= 5")`.
+
+        Args:
+            *requirements: Each is a measure, an operator and a number. Default: the scenario's.
+
+        Raises:
+            AssertionError: A requirement is violated; the message has a line for each.
+            ValueError: A requirement is invalid, or there is none to check.
+
+        """
+        __tracebackhide__ = True  # pytest then shows the caller's line.
+        for text in requirements:
+            checked_requirement(text, self.scenario, recorded=True)
+        results = requirement_results(self._analysis, requirements) or self.requirements
+        if not results:
+            raise ValueError("the scenario has no requirements; pass one, e.g. 'fell == 0'")
+        if violated := violations(results):
+            lines = [f"requirement {result.message}" for result in violated]
+            raise AssertionError("\n".join([*lines, f"in {self!r}"]))
 
     @property
     def ticks(self) -> Trajectory:
@@ -195,6 +229,8 @@ class Result:
         termination = f"{run.ending} after {run.ticks * run.tick_s:g} s"
         kinds = ", ".join(dict.fromkeys(verdict.kind for verdict in self.verdicts))
         warnings = f"; warnings: {kinds}" if kinds else ""
+        if violated := violation_count_text(self.requirements):
+            warnings += f"; {violated}"
         return f"<Result of {self.scenario.name}: {termination}, {run.ticks:,} ticks{warnings}>"
 
     def _repr_html_(self) -> str:

@@ -7,7 +7,7 @@ import typer
 
 from decmesh.cli.measure_consensus import consensus
 from decmesh.cli.measure_posture import posture
-from decmesh.cli.strict import StrictOption
+from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     close_study,
@@ -39,6 +39,7 @@ def te(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
     strict: StrictOption = False,
+    allow: AllowOption = None,
 ) -> None:
     """Measure how the election period T_e affects the paper's Table II.
 
@@ -81,7 +82,7 @@ def te(
         facts = {"complete": study.complete, "runs": te_runs(study.rows)}
         warnings = warnings_of(statuses_of(study))
         print_result(facts, [te_table(study.rows), *warnings], write, as_json=as_json)
-    close_study(study, strict=strict)
+    close_study(study, strict=strict, allow=allow)
 
 
 app.command()(posture)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from decmesh.cli.strict import StrictOption
+from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     close_runs,
@@ -71,6 +71,7 @@ def posture(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
     strict: StrictOption = False,
+    allow: AllowOption = None,
 ) -> None:
     """Measure the response to a moving support and compare it with humans.
 
@@ -103,7 +104,7 @@ def posture(
         )
     else:
         raise typer.BadParameter("--sines cannot be combined with --raised-cosine")
-    close_runs(runs, strict=strict)
+    close_runs(runs, strict=strict, allow=allow)
 
 
 def _periodic_cases(

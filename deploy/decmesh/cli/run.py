@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 import typer
 
+from decmesh.cli.requirements import JunitOption, RequireOption, required, write_junit
 from decmesh.cli.run_page import run_page
 from decmesh.cli.scenarios import ScenarioArgument
-from decmesh.cli.strict import StrictOption, strict_code
+from decmesh.cli.strict import AllowOption, StrictOption, strict_code
 from decmesh.cli.terminal import (
     JsonOption,
     OutOption,
@@ -143,6 +144,7 @@ def paper(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
     strict: StrictOption = False,
+    allow: AllowOption = None,
 ) -> None:
     """Run the paper's experiment and compare the results with its Table II.
 
@@ -157,6 +159,7 @@ def paper(
         load(scenario, [*(settings or []), f"election.enabled={enabled}"])
         for enabled in ("false", "true")
     ]
+    required(scenarios[0], None, recorded=True)
     check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
     run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
@@ -183,9 +186,7 @@ def paper(
 
         out.print(paper_output(first.summary, second.summary))
         print_files(files)
-    warned = any(summary["verdicts"] for summary in summaries.values())
-    code = max(original.code, distributed.code)
-    raise typer.Exit(strict_code(code, strict=strict, warned=warned))
+    raise typer.Exit(_exit_code(runs, strict=strict, allow=allow))
 
 
 def run(
@@ -195,7 +196,10 @@ def run(
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    require: RequireOption = None,
     strict: StrictOption = False,
+    allow: AllowOption = None,
+    junit: JunitOption = None,
     patience: TimeoutOption = None,
     realtime: RealtimeOption = False,
     pace: PaceOption = None,
@@ -217,7 +221,7 @@ def run(
 
     overrides = [*(settings or []), *([] if seed is None else [f"run.seed={seed}"])]
     overrides += ["run.mode=realtime"] if realtime else []
-    resolved = load(scenario, overrides)
+    resolved = required(load(scenario, overrides), require, recorded=True)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
@@ -239,13 +243,52 @@ def run(
         label=name,
         plant_options=options,
     )
+    if junit is not None:
+        launch = partial(_with_junit, launch, junit, (allow or []) if strict else None)
     if live:
         outcome = _run_with_page(launch, folder, as_json=as_json)
     else:
         outcome = launch(folder)
         _print_result(outcome, as_json=as_json)
-    warned = bool(outcome.finished.summary["verdicts"])
-    raise typer.Exit(strict_code(outcome.code, strict=strict, warned=warned))
+    raise typer.Exit(_exit_code([outcome], strict=strict, allow=allow))
+
+
+def _exit_code(runs: "Sequence[_RunOutcome]", *, strict: bool, allow: Sequence[str] | None) -> int:
+    results = [entry for run in runs for entry in run.finished.summary["requirements"]]
+    return strict_code(
+        max(run.code for run in runs),
+        strict=strict,
+        warned=any(_warnings(run, allow or ()) for run in runs),
+        violated=not all(entry["met"] for entry in results),
+    )
+
+
+def _warnings(outcome: "_RunOutcome", allowed: Sequence[str]) -> list[str]:
+    verdicts = outcome.finished.summary["verdicts"]
+    return [f"{one['kind']}: {one['message']}" for one in verdicts if one["kind"] not in allowed]
+
+
+def _with_junit(
+    launch: "Callable[[Path], _RunOutcome]", path: Path, allowed: Sequence[str] | None, folder: Path
+) -> "_RunOutcome":
+    """Run, then write JUnit XML. `allowed` is None if warnings are not tested."""
+    outcome = launch(folder)
+    from decmesh.metrics.requirements import RequirementResult, junit_cases
+    from decmesh.tabular.junit import checked_case
+
+    summary, code = outcome.finished.summary, outcome.code
+    name = summary["scenario"]
+    problems = [f"exit code {code:d}, ending {summary['ending']}", *_warnings(outcome, ())]
+    cases = [checked_case(name, "complete", "; ".join(problems) if code else "")]
+    cases += junit_cases(name, (RequirementResult(**entry) for entry in summary["requirements"]))
+    if allowed is not None:
+        cases.append(checked_case(name, "no warnings", "; ".join(_warnings(outcome, allowed))))
+    try:
+        write_junit(cases, path, name=f"decmesh run {name}")
+    except FailedError as error:  # The result is still printed.
+        log(str(error))
+        return outcome._replace(code=code or ExitCode.NO_OUTPUT)
+    return outcome._replace(files=[*outcome.files, path]) if outcome.stop is None else outcome
 
 
 def _pace_options(pace: float | None, *, wait_for_page: bool) -> list[str]:
@@ -327,6 +370,9 @@ def _print_losses(*runs: "FinishedRun") -> None:
     for finished in runs:
         for line in finished.trajectory.lost.lines(finished.trajectory.tick_s):
             log(line)
+        for entry in finished.summary["requirements"]:
+            if not entry["met"]:
+                log(f"requirement {entry['message']}")
 
 
 def _zenoh_options(scenario: Scenario, file: Path) -> list[str]:

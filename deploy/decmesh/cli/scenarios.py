@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from decmesh.cli.requirements import required
 from decmesh.cli.terminal import JsonOption, SetOption, log, out, print_json, print_table
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
 from decmesh.launch.emulation import check_emulation
@@ -102,7 +103,7 @@ def check(
         return not no_import
 
     try:
-        loaded = load(scenario, settings or [], may_import)
+        loaded = required(load(scenario, settings or [], may_import), None, recorded=False)
         if not (resolved or no_import):
             check_emulation(loaded)
     except ScenarioError as error:
@@ -152,6 +153,7 @@ def _print_report(
         details: dict[str, Any] = {"boards": scenario.joints, "digest": scenario.digest.hex()}
         details |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
         details |= {"backends": backends, "recording": size, "bus": forecast}
+        details["requirements"] = scenario.requirements
         print_json({"scenario": name, "fine": True, **details})
         return
     status = "valid, with warnings" if warnings else "valid"
@@ -166,6 +168,7 @@ def _print_report(
     for line in (
         headline,
         *warnings,
+        *(f"requirement: {text}" for text in scenario.requirements),
         *([bus.forecast_line(forecast, rounds)] if forecast else ()),
         *stability_text.agreement_lines(loop),
         *size_notes(size),

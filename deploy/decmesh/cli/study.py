@@ -8,7 +8,7 @@ from typer.core import TyperGroup
 
 from decmesh.cli import study_scenario
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.strict import StrictOption
+from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     check_run_count,
@@ -67,6 +67,7 @@ def loss(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
     strict: StrictOption = False,
+    allow: AllowOption = None,
 ) -> None:
     """Measure agreement and balance at 0 to 50 % frame loss.
 
@@ -104,7 +105,7 @@ def loss(
         facts = {"complete": study.complete, "groups": groups, "means": means}
         tables = [loss_table(groups), *fall_tables(groups)]
         print_result(facts, [*tables, *warnings_of(statuses_of(study))], write, as_json=as_json)
-    close_study(study, strict=strict)
+    close_study(study, strict=strict, allow=allow)
 
 
 @app.command()
@@ -123,6 +124,7 @@ def readings(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
     strict: StrictOption = False,
+    allow: AllowOption = None,
 ) -> None:
     """Fit the parameters that the paper omits, per interpretation of its text.
 
@@ -160,7 +162,7 @@ def readings(
         print_result(facts, [table.interpretations_table(results), *notes], write, as_json=as_json)
     if not complete:
         stop_with_hint(f"{len(results)} of {len(cases)} interpretations", folder)
-    close_runs(runs, strict=strict)
+    close_runs(runs, strict=strict, allow=allow)
 
 
 @app.command()
@@ -179,6 +181,7 @@ def posture(
     out_folder: OutOption = None,
     as_json: JsonOption = False,
     strict: StrictOption = False,
+    allow: AllowOption = None,
 ) -> None:
     """Compare control with and without elections on a moving support.
 
@@ -220,7 +223,7 @@ def posture(
         stop_with_hint(f"{len(results)} of {len(cases)} runs", folder)
     if not rows:
         raise _no_baseline(scenario, results[0].failure)
-    close_runs(runs, strict=strict)
+    close_runs(runs, strict=strict, allow=allow)
 
 
 def _no_baseline(scenario: str, failure: str | None) -> FailedError:

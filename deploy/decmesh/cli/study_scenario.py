@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple
 import typer
 from rich.table import Table
 
+from decmesh.cli.requirements import JunitOption, RequireOption, with_require_setting, write_junit
 from decmesh.cli.scenarios import ScenarioArgument
-from decmesh.cli.strict import StrictOption
+from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     close_study,
@@ -24,6 +25,7 @@ from protocol.process.exit_codes import ExitCode
 if TYPE_CHECKING:
     from decmesh.studies.study.design import Point, ValueRange
     from decmesh.studies.study.run import Row, Study
+    from decmesh.tabular.junit import JunitCase
 
 DEFAULT_MEASURES = "overshoot_deg,settling_band_s,energy_j,several_enabled"
 CANDIDATES = 200
@@ -88,7 +90,10 @@ def study(
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    require: RequireOption = None,
     strict: StrictOption = False,
+    allow: AllowOption = None,
+    junit: JunitOption = None,
 ) -> None:
     """Run a parameter sweep of a scenario.
 
@@ -97,13 +102,11 @@ def study(
 
     Example: decmesh study paper --vary link.loss=0:0.4:0.2 --seeds 3
     """
-    from decmesh.studies.study.optimise import minimise
-
     names = [*([optimise] if optimise else []), *measure.split(",")]
     sample_count = samples or (CANDIDATES if optimise else None)
     request = _parse_request(
         scenario,
-        settings or [],
+        with_require_setting(scenario, settings, require),
         vary,
         names,
         sample_count,
@@ -127,9 +130,58 @@ def study(
         if optimise is None:
             sweep.run(request.points)
         else:
-            best = minimise(optimise, request.ranges, sweep.run, candidates=runs, seed=1)
-    _print_results(request, sweep, best, as_json=as_json)
-    close_study(sweep, strict=strict)
+            best = _optimise(request, sweep, runs)
+    try:
+        _print_results(request, sweep, best, as_json=as_json)
+    finally:
+        if junit is not None:
+            cases = _junit_cases(request, sweep, best, (allow or []) if strict else None)
+            write_junit(cases, junit, name=f"decmesh study {scenario}")
+    close_study(sweep, strict=strict, allow=allow, violated=_is_violated(request, sweep, best))
+
+
+def _optimise(request: StudyRequest, study: "Study", candidates: int) -> "tuple[Point, float]":
+    from decmesh.studies.study.optimise import minimise
+
+    return minimise(
+        request.measured[0],
+        request.ranges,
+        study.run,
+        candidates=candidates,
+        seed=1,
+        constrained=bool(study.requirements),
+    )
+
+
+def _is_violated(request: StudyRequest, study: "Study", best: "tuple[Point, float] | None") -> bool:
+    """Return whether a run violates a requirement, unless an optimisation found a solution."""
+    from decmesh.studies.study.requirements import violates
+
+    solved = best is not None and _is_solution(request, study, best[0])
+    return not solved and any(map(violates, study.rows))
+
+
+def _junit_cases(
+    request: StudyRequest,
+    study: "Study",
+    best: "tuple[Point, float] | None",
+    allowed: Sequence[str] | None,
+) -> "list[JunitCase]":
+    """Return the cases of each run; for an optimisation, only those of the best candidate.
+
+    `allowed` is None if warnings are not tested.
+    """
+    from decmesh.studies.study.junit_cases import row_cases
+    from decmesh.tabular.junit import checked_case
+
+    cases = [checked_case("study", "complete", "" if study.complete else "it was interrupted")]
+    if not request.ranges:
+        return [*cases, *row_cases(study.rows, request.keys, allowed)]
+    if best is None:
+        return cases
+    solved, reason = _is_solution(request, study, best[0]), _best_line(request.measured[0], None)
+    cases.append(checked_case("study", "solution", "" if solved else reason))
+    return [*cases, *row_cases(_rows_at(best[0], study.rows), request.keys, allowed)]
 
 
 def _parse_request(
@@ -197,14 +249,21 @@ def _needs_further_runs(request: StudyRequest) -> bool:
     return not set(request.measured).isdisjoint(FURTHER_MEASURES)
 
 
-def _is_solution(point: "Point", rows: "Sequence[Row]", measure: str) -> bool:
-    """Return whether the runs of all seeds at a point are valid for the optimisation."""
+def _rows_at(point: "Point", rows: "Sequence[Row]") -> "list[Row]":
+    """Return the run of each seed at a point, once."""
     from decmesh.studies.study.design import cell_of
-    from decmesh.studies.study.optimise import NEVER, cost
+    from decmesh.studies.study.run import SEED
 
     values = {key: cell_of(text) for key, text in point.items()}
-    point_rows = [row for row in rows if all(row[key] == value for key, value in values.items())]
-    return all(cost(row, measure) < NEVER for row in point_rows)
+    matching = (row for row in rows if all(row[key] == value for key, value in values.items()))
+    return list({row.get(SEED): row for row in matching}.values())
+
+
+def _is_solution(request: StudyRequest, study: "Study", point: "Point") -> bool:
+    """Return whether the runs of all seeds at a point are valid for the optimisation."""
+    from decmesh.studies.study.optimise import NEVER, cost
+
+    return all(cost(row, request.measured[0]) < NEVER for row in _rows_at(point, study.rows))
 
 
 def _best_rows(rows: "Sequence[Row]", keys: Sequence[str], measure: str) -> "list[Row]":
@@ -224,8 +283,9 @@ def _best_rows(rows: "Sequence[Row]", keys: Sequence[str], measure: str) -> "lis
 def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
     if best is None:
         return (
-            "No solution: every candidate failed, fell, lost its posture, was unstable or had no"
-            f" {measure}. Change the --vary ranges or increase run.duration_s."
+            "No solution: every candidate failed, fell, lost its posture, was unstable, violated a"
+            f" requirement or had no {measure}. Change the --vary ranges or increase"
+            " run.duration_s."
         )
     point, minimum = best
     setting = " ".join(f"{key}={value}" for key, value in point.items())
@@ -240,6 +300,7 @@ def _print_results(
     from decmesh.studies.study.figure import study_figure
     from decmesh.studies.study.files import write_rows, write_scenario
     from decmesh.studies.study.groups import grouped
+    from decmesh.studies.study.requirements import tallies, tally_lines
     from decmesh.studies.study.table import study_table, table_notes
 
     rows, title, notes = study.rows, f"{len(study.rows):,} runs", list[str]()
@@ -253,9 +314,10 @@ def _print_results(
     if best is not None:
         rows = _best_rows(rows, request.keys, request.measured[0])
         title = f"The best of {title}"
-        best = best if _is_solution(best[0], study.rows, request.measured[0]) else None
+        best = best if _is_solution(request, study, best[0]) else None
         notes = [_best_line(request.measured[0], best), ""]
         facts |= dict(zip(("best", "least"), best or (None, None), strict=True))
+    judged = study.rows if best is None else _rows_at(best[0], study.rows)
     groups = grouped(rows, request.keys, request.measured)
 
     def write() -> list[Path]:
@@ -271,4 +333,6 @@ def _print_results(
 
     renderables: list[Table | str] = [study_table(title, request.keys, request.measured, groups)]
     renderables += [*table_notes(groups), *notes, *warnings_of(statuses_of(study))]
+    renderables += tally_lines(judged)
+    facts["requirements"] = tallies(judged)
     print_result({**facts, "groups": groups}, renderables, write, as_json=as_json)

@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from decmesh.live.server import Request, Routes
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.requirements import violation_count_text
 from decmesh.metrics.verdicts import (
     POSTURE_KINDS,
     VerdictKind,
@@ -28,6 +29,13 @@ HEADLINES = {
 IN_HEADLINE = (VerdictKind.FALL, VerdictKind.DIVERGENCE)
 
 
+class RequirementView(Struct, frozen=True):
+    """The result of a requirement."""
+
+    message: str
+    met: bool
+
+
 class OutcomeView(Struct, frozen=True):
     """The outcome of a run."""
 
@@ -36,10 +44,11 @@ class OutcomeView(Struct, frozen=True):
     warnings: list[str]
     can_save: bool
     can_repeat: bool
+    requirements: list[RequirementView]
 
 
 def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeView:
-    """Describe the end of a run, with the same warnings as its summary."""
+    """Describe the end of a run, with the same warnings and requirements as its summary."""
     run, run_verdicts = analysis.trajectory, analysis.verdicts
     warnings = list(
         warning_lines(verdict for verdict in run_verdicts if verdict.kind not in IN_HEADLINE)
@@ -48,12 +57,15 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
     failed = run.ending in (FELL, DIVERGED, CUT_OFF) or any(
         verdict.kind in POSTURE_KINDS for verdict in run_verdicts
     )
+    if violated := violation_count_text(analysis.requirements):
+        headline, failed = f"{headline}; {violated}", True
     return OutcomeView(
         headline=headline.format(f"{run.end_tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
         severity="bad" if failed else "warned" if warnings else "good",
         warnings=warnings,
         can_save=run.scenario.realtime is None,
         can_repeat=can_repeat,
+        requirements=[RequirementView(one.message, one.met) for one in analysis.requirements],
     )
 
 

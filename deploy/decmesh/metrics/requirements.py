@@ -22,6 +22,7 @@ from decmesh.metrics.measures import (
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, exact_number, parse_requirement
 from decmesh.scenario.settings import hint
+from decmesh.tabular.junit import JunitCase
 from protocol.robot.scenario import Scenario, ScenarioError
 
 INFINITE_BECAUSE = {
@@ -149,6 +150,20 @@ def value_text(requirement: Requirement, value: float | None) -> str:
 def violations(results: Sequence[RequirementResult]) -> list[RequirementResult]:
     """Return the results that are not met."""
     return [result for result in results if not result.met]
+
+
+def violation_count_text(results: Sequence[RequirementResult]) -> str:
+    """Return e.g. `1 of 3 requirements violated`; empty if all are met."""
+    count, noun = len(violations(results)), "requirement" if len(results) == 1 else "requirements"
+    return f"{count} of {len(results)} {noun} violated" if count else ""
+
+
+def junit_cases(group: str, results: Iterable[RequirementResult]) -> list[JunitCase]:
+    """Return a test case for each requirement."""
+    return [
+        JunitCase(group, result.requirement, "passed" if result.met else "failure", result.message)
+        for result in results
+    ]
 
 
 def _ranked_samples_ms(run: RunMetrics, family: str) -> Counter[float]:

@@ -1,5 +1,6 @@
-"""The top of a report: each run's verdict, its warnings and five headline figures."""
+"""The top of a report: each run's verdict, its requirements, warnings and five headline figures."""
 
+from decmesh.metrics.requirements import violation_count_text
 from decmesh.metrics.verdicts import VerdictKind, warning_lines
 from decmesh.report.page import Headline, Opening, Severity
 from decmesh.report.runs import ReportedRun
@@ -23,6 +24,8 @@ LEADER = "Time to leader"
 def opening(run: ReportedRun, *, several: bool) -> Opening:
     """Summarise one run; in a comparison, under its label."""
     severity, verdict = _verdict(run)
+    if violated := violation_count_text(run.analysis.requirements):
+        severity, verdict = "failure", f"{verdict}; {violated}"
     settings = f"{run.scenario.name}, seed {run.scenario.run.seed}, {MODES.get(run.mode, run.mode)}"
     return Opening(
         label=run.label if several else "",
@@ -31,6 +34,7 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         origin=f"Scenario {settings}; folder {run.folder}",
         warnings=list(warning_lines(run.analysis.verdicts)),
         headlines=[*_elections(run), _time_to_leader(run), _overshoot(run)],
+        requirements=run.analysis.requirements,
     )
 
 

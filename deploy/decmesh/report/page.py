@@ -13,6 +13,8 @@ from typing import Literal
 
 from jinja2 import Environment, StrictUndefined
 
+from decmesh.metrics.requirements import RequirementResult
+
 SVG_BYTES_MAX = 300_000
 """A larger SVG is embedded as PNG instead, if the PNG is smaller."""
 NARROW_MAX = 3
@@ -147,6 +149,7 @@ class Opening:
     origin: str
     warnings: Sequence[str]
     headlines: Sequence[Headline]
+    requirements: Sequence[RequirementResult] = ()
 
 
 @dataclass(frozen=True, slots=True)

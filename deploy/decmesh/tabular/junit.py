@@ -23,6 +23,11 @@ class JunitCase(NamedTuple):
     details: str = ""
 
 
+def checked_case(group: str, name: str, problem: str) -> JunitCase:
+    """Return a case that fails if there is a problem."""
+    return JunitCase(group, name, "failure" if problem else "passed", problem)
+
+
 def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
     """Write one test suite. Raises OSError."""
     outcomes = [case.outcome for case in cases]

@@ -29,6 +29,8 @@ def overview(run: Summary, title: str = "Result") -> Table:
     grid.add_row(title, Text(ending))
     for warning in warning_lines(RunVerdict(**entry) for entry in run["verdicts"]):
         grid.add_row("Warning", Text(warning), style="yellow")
+    for entry in run.get("requirements", []):
+        grid.add_row("Requirement", Text(entry["message"]), style=None if entry["met"] else "red")
     for label, line in _consensus_rows(run):
         grid.add_row(label, line)
     tick_s = run["simulated_s"] / max(run["ticks"], 1)

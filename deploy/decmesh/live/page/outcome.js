@@ -16,6 +16,11 @@ async function request(route, options) {
   return answer;
 }
 
+function requirementLine({ message, met }) {
+  const textContent = `${met ? "✓" : "✕"} Requirement ${message}`;
+  return Object.assign(document.createElement("p"), { className: met ? "met" : "violated", textContent });
+}
+
 function describe(robot, outcome) {
   const { events, start_tick: startTick, ticks, tick_s: tickS } = robot.about;
   const last = events.findLast(({ kind, tick }) => kind !== "election" && tick < startTick + ticks);
@@ -26,6 +31,8 @@ function describe(robot, outcome) {
   robot.find(".outcome details").hidden = !count;
   robot.find(".outcome summary").textContent = `${count} warning${count === 1 ? "" : "s"}`;
   robot.find(".outcome ul").append(...outcome.warnings.map((textContent) => Object.assign(document.createElement("li"), { textContent })));
+  robot.find(".requirements").hidden = !outcome.requirements.length;
+  robot.find(".requirements").append(...outcome.requirements.map(requirementLine));
   robot.find("[data-action=again]").hidden = !outcome.can_repeat;
   robot.find("[data-action=save]").hidden = !outcome.can_save;
 }

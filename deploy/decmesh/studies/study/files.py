@@ -9,6 +9,7 @@ from decmesh.atomic_file import atomic_text
 from decmesh.recording.table_files import Column, sparse, write_tables
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.scenario.writing import scenario_text
+from decmesh.studies.study.requirements import requirement_columns
 from decmesh.studies.study.run import SUMMARY, Study
 
 RUNS = "runs"
@@ -23,8 +24,9 @@ def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
 
 def write_rows(study: Study) -> list[Path]:
     """Write all rows as CSV and, if pyarrow is installed, as Parquet. Raises OSError."""
-    names = dict.fromkeys(name for row in study.rows for name in row if name != SUMMARY)
-    table = {name: _column([row.get(name) for row in study.rows]) for name in names}
+    rows = [row | requirement_columns(row) for row in study.rows]
+    names = dict.fromkeys(name for row in rows for name in row if name != SUMMARY)
+    table = {name: _column([row.get(name) for row in rows]) for name in names}
     extensions = ["csv", *(["parquet"] if find_spec("pyarrow") else [])]
     return [
         file

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from decmesh.metrics.measures import COVERED_BY, OUTCOME_MEASURES
 from decmesh.studies.fall_rate import FallRate, fall_rate
 from decmesh.studies.run_status import FAILED, status_in
-from decmesh.studies.study.run import LOWER_BOUNDS
+from decmesh.studies.study.requirements import LOWER_BOUNDS, RequirementTally, tallies
 from plant_server.session.record import COMPLETE, FELL
 
 
@@ -53,6 +53,8 @@ class StudyGroup(NamedTuple):
     """Elections in the runs that completed or fell."""
     elections_covered: dict[str, int]
     """For each latency measure that skips elections, the number that it covers."""
+    requirements: list[RequirementTally]
+    """For each requirement, the number of violations and the worst value."""
 
 
 def grouped(
@@ -89,6 +91,7 @@ def group_of(
             for name in measured
             if name in COVERED_BY
         },
+        requirements=tallies(runs),
     )
 
 

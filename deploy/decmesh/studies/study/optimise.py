@@ -2,28 +2,34 @@
 
 The method needs no derivatives, evaluates a whole generation in parallel and tolerates falls.
 
-A run that fails, falls, loses its posture, chatters, has growing sway or lacks the measure costs
-more than any other. A late fall costs less than an early one, and a failed run costs most.
+A run that fails, falls, loses its posture, chatters, has growing sway, lacks the measure or
+violates a requirement costs more than any other. A late fall costs less than an early one, and a
+failed run costs most. A violation costs more the further its value is from the limit, which guides
+the search to the region that meets the requirements.
 
 The same seed requests the same runs, so an interrupted optimisation resumes from its journal.
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from math import ceil
+from math import ceil, isinf
 from typing import Any
 
 import scipy  # Submodules load on first use; most studies optimise nothing.
 
+from decmesh.metrics.requirements import RequirementResult, violations
 from decmesh.metrics.verdicts import POSTURE_KINDS, VerdictKind
 from decmesh.studies.run_status import status_in
 from decmesh.studies.study.design import Point, ValueRange
+from decmesh.studies.study.requirements import excess, results_in
 from decmesh.studies.study.run import Row
 from plant_server.session.record import COMPLETE
 
 CANDIDATES_PER_KEY = 5
 """Candidates per generation, for each varied key."""
 NEVER, FELL, FAILED = 1e6, 2e6, 3e6
-"""Upper bounds on the cost of a run that is disqualified, falls or fails."""
+"""The least cost of a disqualified run, and upper bounds for one that falls or fails."""
+VIOLATION_MAX = 5e5
+"""The most that violated requirements add to `NEVER`."""
 DISQUALIFYING = frozenset({VerdictKind.GROWING_SWAY, *POSTURE_KINDS})
 
 RunAll = Callable[[list[Point]], list[Row]]
@@ -31,11 +37,18 @@ RunAll = Callable[[list[Point]], list[Row]]
 
 
 def minimise(
-    measure: str, ranges: dict[str, ValueRange], run_all: RunAll, *, candidates: int, seed: int
+    measure: str,
+    ranges: dict[str, ValueRange],
+    run_all: RunAll,
+    *,
+    candidates: int,
+    seed: int,
+    constrained: bool = False,
 ) -> tuple[Point, float]:
     """Return the point that minimises a measure, and its cost, using about `candidates` points.
 
-    `run_all` may be called with the same point twice.
+    `run_all` may be called with the same point twice. If requirements make the search
+    `constrained`, similar costs do not end it, because all violations cost about `NEVER`.
     """
     size = max(CANDIDATES_PER_KEY, min(CANDIDATES_PER_KEY * len(ranges), candidates))
 
@@ -64,6 +77,7 @@ def minimise(
         init=scipy.stats.qmc.LatinHypercube(len(ranges), rng=seed).random(size),
         maxiter=max(1, ceil(candidates / size) - 1),
         rng=seed,
+        tol=0.0 if constrained else 0.01,
         polish=False,
         updating="deferred",
         workers=costs,
@@ -77,5 +91,16 @@ def cost(row: Row, measure: str) -> float:
     if status.ending == COMPLETE:
         value: float | None = row[measure]
         disqualified = row["chatter_nm"] or DISQUALIFYING.intersection(status.kinds)
-        return NEVER if value is None or disqualified else value
+        results = results_in(row)
+        if value is None or disqualified:
+            return NEVER + VIOLATION_MAX * bool(results)
+        if violated := violations(results):
+            return NEVER + VIOLATION_MAX * sum(map(_severity, violated)) / len(results)
+        return value
     return FELL - row["ended_s"] if status.failure is None else FAILED
+
+
+def _severity(result: RequirementResult) -> float:
+    """Map a violation to the range from 0, at the limit, to 1."""
+    distance = excess(result)
+    return 1.0 if isinf(distance) else distance / (distance + (abs(result.limit) or 1.0))

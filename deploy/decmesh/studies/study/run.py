@@ -9,7 +9,7 @@
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from functools import cached_property, partial
 from operator import attrgetter
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -27,13 +27,22 @@ from decmesh.metrics.measures import (
     lower_bounds,
     variable_measure_names,
 )
+from decmesh.metrics.requirements import check_requirements
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from decmesh.scenario.requirements import parse_requirement
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.studies.run_status import FAILED, status_of, stored_status
 from decmesh.studies.study.design import Point, cell_of
 from decmesh.studies.study.journal import DIGEST, Entry
 from decmesh.studies.study.overlaps import SettingOrder
+from decmesh.studies.study.requirements import (
+    LOWER_BOUNDS,
+    RANKED_VALUES,
+    REQUIREMENTS,
+    ranked_values,
+    row_results,
+)
 from decmesh.studies.sweep import Experiment, Sweep, journal_key
 from module_agent.firmware.config import Source
 from plant_server.session.record import DIVERGED, FELL
@@ -45,8 +54,6 @@ NOTES_MAX = 10
 SUMMARY = "summary"
 """Key of the optional run summary in a row. It is nested, so tables omit it."""
 SETTLING_TIMES = ("settling_paper_s", "settling_band_s")
-LOWER_BOUNDS = "lower_bounds"
-"""The column that lists, separated by spaces, the measures of a run that are only lower bounds."""
 FURTHER = tuple(FURTHER_MEASURES)
 BASELINE = "baseline"
 """Key of a journal entry whose `FURTHER` measures compare with the run without any fault."""
@@ -68,6 +75,12 @@ class StudyTask(NamedTuple):
     """The measures that the user asked for. A stored result without one is computed again."""
     optimising: bool = False
     """Whether the verdicts select a solution, so that those of earlier releases do not suffice."""
+
+    @property
+    def needs_further(self) -> bool:
+        """Whether the study or a requirement needs a measure that takes a second run."""
+        required = (parse_requirement(text).measure for text in self.scenario.requirements)
+        return self.further or any(name in FURTHER for name in required)
 
 
 class Study:
@@ -119,6 +132,14 @@ class Study:
         """The output folder."""
         return self._sweep.folder
 
+    @cached_property
+    def requirements(self) -> tuple[str, ...]:
+        """The requirements before any variation. They also apply to a point that is invalid."""
+        try:
+            return load(self._source, self._settings, self._may_import).requirements
+        except ScenarioError:
+            return ()
+
     def run(self, points: Sequence[Point]) -> list[Row]:
         """Return a row for each point and seed, running those that are not in the journal.
 
@@ -130,16 +151,21 @@ class Study:
             points = [{**point, SEED: str(seed)} for point in points for seed in seeds]
         by_number: dict[int, Row] = {}
 
-        def keep(number: int, result: Row, digest: str | None = None) -> None:
+        def keep(number: int, result: Row, scenario: Scenario | None = None) -> None:
             varied = {key: cell_of(value) for key, value in points[number].items()}
-            by_number[number] = {**varied, **result, DIGEST: digest}
-            self._on_row(by_number[number])
+            row = {**varied, **result, DIGEST: scenario and scenario.digest.hex()}
+            if texts := scenario.requirements if scenario else self.requirements:
+                row[REQUIREMENTS] = row_results(texts, result)
+            row.pop(RANKED_VALUES, None)
+            by_number[number] = row
+            self._on_row(row)
 
         def tasks() -> Iterator[StudyTask]:
             """Validate each scenario lazily, when a worker is free to run it."""
             for number, point in enumerate(points):
                 try:
                     scenario = load(self._source, self.settings_of(point), self._may_import)
+                    check_requirements(scenario)
                     check_emulation(scenario)
                 except ScenarioError as error:
                     keep(number, failure_row(str(error)))
@@ -147,9 +173,7 @@ class Study:
                 self._report_notes(scenario)
                 yield self._make_task(number, scenario)
 
-        self._sweep.run(
-            tasks(), lambda task, row: keep(task.number, row, task.scenario.digest.hex())
-        )
+        self._sweep.run(tasks(), lambda task, row: keep(task.number, row, task.scenario))
         self.complete = self._sweep.complete
         rows = [by_number[number] for number in sorted(by_number)]
         self.rows += rows
@@ -193,11 +217,12 @@ def _row(task: StudyTask, run: RunAnalysis) -> Row:
         **measured(*OUTCOME_MEASURES, *RUN_MEASURES, *LATENCY_MEASURES),
         LOWER_BOUNDS: None if bounds is None else " ".join(bounds),
         **measured(*hardware_measure_names(task.scenario), *variable_measure_names(run.indices)),
-        **(measured(*FURTHER) if task.further else {}),
+        **(measured(*FURTHER) if task.needs_further else {}),
         **({SUMMARY: run.summary} if task.summarise else {}),
         "state_sha256": run.trajectory.state_sha256,
         "verdicts": status.verdicts,
     }
+    row[RANKED_VALUES] = ranked_values(run, row)
     return row if status.failure is None else row | failure_row(status.failure)
 
 
@@ -218,14 +243,16 @@ def _decode(task: StudyTask, entry: Entry) -> Row:
     entry = {name: value for name, value in entry.items() if name not in dropped}
     latency = set(LATENCY_MEASURES).intersection(task.measured)
     latency |= {COVERED_BY[name] for name in latency if name in COVERED_BY}
-    if missing := {"ending", *latency, *(FURTHER if task.further else ())} - entry.keys():
+    if missing := {"ending", *latency, *(FURTHER if task.needs_further else ())} - entry.keys():
         raise KeyError(missing)
     if task.optimising and "fell" not in entry:  # Its release did not detect a collapsed posture.
         raise KeyError("fell")
     status = stored_status(task.scenario, entry)
     if status.ending in (FELL, DIVERGED):  # Earlier releases stored settling times for these.
         entry = entry | {name: None for name in entry if name.endswith(SETTLING_TIMES)}
-    return entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
+    row = entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
+    row_results(task.scenario.requirements, row)  # Raises KeyError if a value is missing.
+    return row
 
 
 SCENARIO_RUNS = Experiment[StudyTask, Row](

@@ -28,9 +28,11 @@ def study_table(
     falls = any(group.fell for group in groups)
     headings = [key.replace(".", ".\n") for key in keys]
     headings += [name.replace("_", "_\n", 1) for name in measured]
-    for heading in (*headings, *([HEADING] if falls else []), "complete"):
-        table.add_column(heading, justify="right", overflow="fold")
     shown = groups[:LINES_MAX]
+    required = dict.fromkeys(tally.requirement for group in shown for tally in group.requirements)
+    limits = [text.replace(" ", "\n", 1) for text in required]
+    for heading in (*headings, *([HEADING] if falls else []), *limits, "complete"):
+        table.add_column(heading, justify="right", overflow="fold")
     warned = any(group.failed or group.verdicts for group in shown)
     if warned:
         table.add_column("warnings")
@@ -39,6 +41,7 @@ def study_table(
             *map(str, group.values.values()),
             *(_cell(group, name) for name in measured),
             *([rate_cell(group)] if falls else []),
+            *(_requirement_cell(group, text) for text in required),
             f"{group.complete}/{group.runs}",
             *([_warnings(group)] if warned else []),
         )
@@ -94,6 +97,15 @@ def _warnings(group: StudyGroup) -> str:
         for kind, count in counts.items()
         if count
     )
+
+
+def _requirement_cell(group: StudyGroup, text: str) -> str:
+    """Format the worst value, and the number of violations unless it is none or all."""
+    tally = next((tally for tally in group.requirements if tally.requirement == text), None)
+    if tally is None:
+        return "-"
+    count = f" ({tally.violated})" if 0 < tally.violated < tally.runs else ""
+    return f"{'violated' if tally.violated else 'met'}{count}: {tally.worst_text}"
 
 
 def _cell(group: StudyGroup, name: str) -> str:

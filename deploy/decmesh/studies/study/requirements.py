@@ -1,0 +1,154 @@
+"""Requirements in a study: judge each row, and summarise the results of several.
+
+A journal stores measures and no results, so a reused run is judged under the current requirements.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from math import inf, isinf
+from typing import Any, NamedTuple
+
+from decmesh.metrics.measures import COVERED_BY
+from decmesh.metrics.requirements import (
+    RANKED,
+    RequirementResult,
+    judged,
+    required_value,
+    value_text,
+)
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.scenario.requirements import Requirement, parse_requirement
+from decmesh.tabular.percentiles import nearest_rank_index
+from plant_server.session.record import COMPLETE, FELL
+
+REQUIREMENTS = "requirements"
+"""Key of the list of `RequirementResult` in a row; absent without requirements."""
+RANKED_VALUES = "ranked"
+"""Key of `ranked_values` in a journal entry."""
+LOWER_BOUNDS = "lower_bounds"
+"""The column that lists, separated by spaces, the measures of a run that are only lower bounds."""
+PERCENTS = {"p50": 50, "p99": 99, "max": 100}
+
+
+class RequirementTally(NamedTuple):
+    """The results of one requirement in several runs."""
+
+    requirement: str
+    limit: float
+    runs: int
+    violated: int
+    """Runs that violate it, including those without a value."""
+    worst: float | None
+    """The value furthest on the wrong side of the limit; None if it is undefined in any run."""
+    worst_text: str
+    """That value for display, e.g. `4.2`, `infinite` or `undefined`."""
+
+
+def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | None]:
+    """Return the percentiles that change when failures rank as infinite. None is infinite."""
+    values = {name: required_value(run, name) for name in RANKED}
+    return {
+        name: None if isinf(value) else value
+        for name, value in values.items()
+        if value is not None and value != row[name]
+    }
+
+
+def row_results(texts: Iterable[str], row: dict[str, Any]) -> list[RequirementResult]:
+    """Judge a row. A run that failed or diverged has no valid values, and violates everything.
+
+    Raises KeyError if a row of an earlier release lacks a value.
+    """
+    valid = row["ending"] in (COMPLETE, FELL)
+    return [
+        judged(requirement, _stored_value(row, requirement.measure) if valid else None)
+        for requirement in map(parse_requirement, texts)
+    ]
+
+
+def results_in(row: dict[str, Any]) -> list[RequirementResult]:
+    """Return the results that a row contains."""
+    results: list[RequirementResult] = row.get(REQUIREMENTS, [])
+    return results
+
+
+def violates(row: dict[str, Any]) -> bool:
+    """Return whether a run violates a requirement."""
+    return not all(result.met for result in results_in(row))
+
+
+def requirement_columns(row: dict[str, Any]) -> dict[str, Any]:
+    """Return a row's results as cells: whether all are met, their messages, and each value."""
+    if not (results := results_in(row)):
+        return {}
+    return {
+        "requirements_met": int(not violates(row)),
+        REQUIREMENTS: "; ".join(result.message for result in results),
+        **{result.requirement: result.value for result in results},
+    }
+
+
+def excess(result: RequirementResult) -> float:
+    """Return how far a value is on the wrong side of its limit; negative if it has room."""
+    if result.value is None:
+        return inf
+    above = result.value - result.limit
+    return {"<": above, ">": -above, "=": abs(above), "!": -abs(above)}[result.operator[0]]
+
+
+def tallies(rows: Iterable[dict[str, Any]]) -> list[RequirementTally]:
+    """Summarise each requirement over the runs that have it."""
+    by_text: dict[str, list[RequirementResult]] = {}
+    for row in rows:
+        for result in results_in(row):
+            by_text.setdefault(result.requirement, []).append(result)
+    return [_tally(results) for results in by_text.values()]
+
+
+def tally_lines(rows: Iterable[dict[str, Any]]) -> Iterator[str]:
+    """Yield a closing line for each requirement."""
+    for tally in tallies(rows):
+        outcome = "violated" if tally.violated else "met"
+        yield (
+            f"Requirement {tally.requirement} is {outcome} in {tally.violated or tally.runs:,} of"
+            f" {tally.runs:,} runs; the worst value is {tally.worst_text}"
+        )
+
+
+def _tally(results: Sequence[RequirementResult]) -> RequirementTally:
+    worst = max(results, key=lambda result: (result.value is None, excess(result)))
+    return RequirementTally(
+        requirement=worst.requirement,
+        limit=worst.limit,
+        runs=len(results),
+        violated=sum(not result.met for result in results),
+        worst=worst.value,
+        worst_text=value_text(Requirement(worst.measure, worst.operator, worst.limit), worst.value),
+    )
+
+
+def _stored_value(row: dict[str, Any], name: str) -> float | None:
+    value: float | None = row[name]
+    if name not in RANKED:
+        return value
+    if RANKED_VALUES not in row:
+        return _inferred_value(row, name)
+    if name in row[RANKED_VALUES]:
+        value = row[RANKED_VALUES][name]
+        return inf if value is None else value
+    return value
+
+
+def _inferred_value(row: dict[str, Any], name: str) -> float | None:
+    """Derive a ranked value from a row that has none. Raises KeyError if that is impossible."""
+    value: float | None = row[name]
+    rank = RANKED[name][1]
+    if name not in COVERED_BY:
+        if name not in (row[LOWER_BOUNDS] or "").split():
+            return value
+        if rank == "max":
+            return inf
+    elif not row["epochs"] or row[COVERED_BY[name]] == row["epochs"]:
+        return value
+    elif nearest_rank_index(row["epochs"], PERCENTS[rank]) >= row[COVERED_BY[name]]:
+        return inf
+    raise KeyError(name)
