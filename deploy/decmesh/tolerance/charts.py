@@ -18,7 +18,7 @@ DECADES_S = [10.0**exponent for exponent in range(-6, 4)]
 
 def outage_map(row: ToleranceRow, result: StressResult) -> Figure:
     """Draw the outages of one target by start time and duration. All targets share their scales."""
-    axes = _axes((2.7, 1.6), (0.2, 0.23, 0.77, 0.74))
+    axes = _axes((2.7, 1.6), (0.235, 0.23, 0.735, 0.74))
     styles = {
         False: {"marker": "o", "markersize": 2.6, "markeredgewidth": 0.0, "color": PASSED},
         True: {"marker": "x", "markersize": 3.2, "markeredgewidth": 0.8, "color": FAILED},
@@ -56,7 +56,7 @@ def loss_curve(loss: LossResult) -> Figure:
     highs = [100 * point.high for point in loss.curve]
     shares = [100 * point.failures / point.runs for point in loss.curve]
     axes.plot(rates, shares, "o-", color=INK, markersize=2.8, linewidth=0.8, label="measured")
-    axes.vlines(rates, lows, highs, color=PASSED, linewidth=1.4, label="95 % interval")
+    axes.vlines(rates, lows, highs, color=PASSED, linewidth=1.4, zorder=1, label="95 % interval")
     limit = f"{wording.percent(FAILURE_PROBABILITY)} limit"
     axes.axhline(100 * FAILURE_PROBABILITY, color=FAILED, linewidth=0.8, ls="--", label=limit)
     if loss.tolerated is not None:

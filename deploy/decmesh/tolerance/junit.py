@@ -10,13 +10,20 @@ from decmesh.tolerance.results import LossResult, SearchResult, StressResult
 
 def junit_cases(result: StressResult, *, strict: bool) -> Iterator[JunitCase]:
     """Yield one case per result. As for the exit code, a finding fails only with `strict`."""
+    for case in _cases(result, "failure" if strict else "passed"):
+        if case.outcome == "passed" and case.details:  # A passed case has only one text.
+            yield case._replace(message=f"{case.message}\n{case.details}", details="")
+        else:
+            yield case
+
+
+def _cases(result: StressResult, found: Outcome) -> Iterator[JunitCase]:
     if (baseline := result.baseline) is not None:
         message = f"fails with {wording.failure_kinds(baseline)}"
         details = _details(baseline.messages, baseline.scenario)
         yield JunitCase("baseline", "without added faults", "failure", message, details)
         return
     yield JunitCase("baseline", "without added faults", "passed")
-    found: Outcome = "failure" if strict else "passed"
     for row in result.tolerance:
         name, message = wording.row_name(row), wording.row_result(row, result.longest_s)
         if row.scenario is None:

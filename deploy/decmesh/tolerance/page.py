@@ -22,6 +22,8 @@ from decmesh.tolerance import charts, wording
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
 from protocol.version import RELEASE
 
+NO_BREAK = "\N{NO-BREAK SPACE}"
+
 
 def stress_page(result: StressResult) -> Page:
     """Compose the page and draw its figures."""
@@ -58,6 +60,11 @@ def _opening(result: StressResult) -> Opening:
         return Opening("", "failure", verdict, origin, baseline.messages, headlines)
     if result.has_findings:
         return Opening("", "caution", "Failures found", f"in {runs}", (), headlines)
+    if result.notes or any(row.coverage < 1.0 for row in result.tolerance):
+        origin = f"in {runs}, but the search is incomplete"
+        return Opening("", "caution", "No failure found", origin, (), headlines)
+    if result.search and not result.search.plans:
+        return Opening("", "caution", "Nothing tested", "No plan was possible.", (), headlines)
     return Opening("", "good", "No failure found", f"in {runs}", (), headlines)
 
 
@@ -71,7 +78,7 @@ def _headlines(result: StressResult) -> Iterator[Headline]:
         yield Headline("Targets with a failure", f"{failing} of {len(rows)}", limit)
     if loss := result.loss:
         if loss.tolerated is None:
-            yield Headline("Tolerated loss", "none", "no rate confirmed")
+            yield Headline("Tolerated loss", "unknown", "no rate confirmed")
         else:
             yield Headline("Tolerated loss", wording.percent(loss.tolerated), "on every link")
     if search := result.search:
@@ -94,7 +101,7 @@ def _tolerance(result: StressResult) -> Iterator[Block]:
     if others:
         yield PageTable(
             "No failing outage found",
-            "This is the extent of the search, and no guarantee.",
+            "An outage that was not tested can still fail.",
             ("Outage", "Result"),
             [(wording.row_name(row), wording.row_result(row, result.longest_s)) for row in others],
             text_columns=frozenset({0, 1}),
@@ -142,7 +149,7 @@ def _outages(result: StressResult) -> Iterator[Block]:
 
 def _panel_title(row: ToleranceRow) -> str:
     shortest = "no failure found" if row.fails_at_s is None else wording.duration(row.fails_at_s)
-    return f"{wording.row_name(row)}: {shortest}"
+    return f"{wording.row_name(row)}: {shortest.replace(' ', NO_BREAK)}"
 
 
 def _loss(loss: LossResult) -> Iterator[Block]:
@@ -198,9 +205,9 @@ def _command(result: StressResult) -> Iterator[Block]:
     if (file := wording.first_finding(result)) is not None:
         yield PageTable(
             "Every finding is a scenario file",
-            f"Run it from the folder of this page. {wording.LIVE}",
+            f"Run it from the working folder of the test. {wording.LIVE}",
             ("Command for the first finding",),
-            [(wording.run_command(file.relative_to(result.folder)),)],
+            [(wording.run_command(file),)],
         )
 
 

@@ -9,8 +9,8 @@ from decmesh.studies.tables import titled_table
 from decmesh.tolerance import wording
 from decmesh.tolerance.results import LossResult, SearchResult, StressResult, ToleranceRow
 
-KINDS_SHOWN = 2
-"""Kinds of failure per row of the table. The page and the JSON have all of them."""
+KINDS_WIDTH = 24
+"""Characters for the kinds of a failure. Further kinds are only counted; the page has them all."""
 Part = Table | Text | str
 """A table, a heading or a line."""
 
@@ -44,8 +44,8 @@ def _baseline(result: StressResult) -> Iterator[Part]:
         yield _heading("The scenario fails without added faults, so no fault was tested:")
         for message in result.baseline.messages:
             yield f"  {message}"
-        yield f"Fails with: {wording.failure_kinds(result.baseline)}."
-        yield "Correct the scenario, or accept a warning with --allow KIND."
+        yield f"Fails with: {wording.failure_kinds(result.baseline)}"
+        yield "Correct the scenario or its requirements. --allow KIND accepts a warning."
 
 
 def _failing_rows(result: StressResult) -> Iterator[Part]:
@@ -60,12 +60,15 @@ def _failing_rows(result: StressResult) -> Iterator[Part]:
     yield _heading("Shortest failing outages found, worst first")
     yield table
     for message in rows[0].messages[:1]:
-        yield f"{rows[0].target}: {message}"
+        yield f"Worst ({wording.row_name(rows[0])}): {message}"
 
 
 def _kinds(row: ToleranceRow) -> str:
-    more = len(row.kinds) - KINDS_SHOWN
-    return ", ".join(row.kinds[:KINDS_SHOWN]) + (f" +{more}" if more > 0 else "")
+    shown = len(row.kinds)
+    while shown > 1 and len(", ".join(row.kinds[:shown])) > KINDS_WIDTH:
+        shown -= 1
+    more = len(row.kinds) - shown
+    return ", ".join(row.kinds[:shown]) + (f" +{more}" if more else "")
 
 
 def _other_rows(result: StressResult) -> Iterator[Part]:

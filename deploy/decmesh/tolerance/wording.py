@@ -45,7 +45,7 @@ def row_result(row: ToleranceRow, longest_s: float) -> str:
         return f"fails with {duration(row.fails_at_s)} at {row.start_s:.9g} s{fault_type}"
     if not row.runs:
         return "not tested: no runs"
-    # A budget can end before the longest outage is possible, e.g. around an absent board.
+    # The longest outage can be impossible, e.g. between two absences of a board.
     tested_s = max((outage.duration_s for outage in row.outages), default=longest_s)
     text = f"no failure up to {duration(tested_s)} in {counted(row.runs, 'run')}"
     return text if row.coverage >= 1.0 else f"{text}, {_coverage(row)} coverage"
@@ -92,10 +92,11 @@ def loss_cells(point: LossPoint) -> tuple[str, ...]:
 
 def search_space(search: SearchResult, longest_s: float) -> str:
     """Describe the plans of a search, e.g. `2 faults of up to 300 ms`."""
-    parts = [f"{counted(search.faults, 'fault')} of up to {duration(longest_s)}"] * bool(
-        search.faults
-    )
-    parts += [f"a push of up to {search.push_n:g} N"] * bool(search.push_n)
+    parts = []
+    if search.faults:
+        parts.append(f"{counted(search.faults, 'fault')} of up to {duration(longest_s)}")
+    if search.push_n:
+        parts.append(f"a push of up to {search.push_n:g} N")
     return " and ".join(parts)
 
 

@@ -1,0 +1,86 @@
+"""`decmesh stress`, with budgets of a few runs."""
+
+import json
+import re
+import shlex
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from decmesh.scenario.load import load
+from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
+
+pytestmark = pytest.mark.slow
+
+SHORT = ("paper", "--set", "run.duration_s=0.1")
+
+
+@pytest.mark.parametrize(
+    ("options", "named"),
+    [
+        (["--push", "3x"], "'3x'"),
+        (["--push", "1000kN"], "--push 1e+06"),
+        (["--push", "0"], "--push 0"),
+        (["--longest", "3"], "'3'"),
+        (["--runs", "3"], "at least --runs"),
+        (["--allow", "fal"], "'fall'"),
+        (["--require", "fel == 0"], "'fell'"),
+        (["--only", "loss", "--faults", "2"], "--only"),
+    ],
+)
+def test_an_invalid_option_is_one_line_and_leaves_no_folder(
+    options: list[str], named: str, tmp_path: Path
+) -> None:
+    done = decmesh("stress", *SHORT, *options, cwd=tmp_path)
+    assert done.returncode == ExitCode.BAD_INPUT
+    (line,) = done.stderr.splitlines()
+    assert named in line
+    assert not list(tmp_path.iterdir())
+
+
+def test_a_resolved_scenario_is_rejected_by_name(tmp_path: Path) -> None:
+    (tmp_path / "scenario.json").write_text("{}", encoding="utf-8")
+    done = decmesh("stress", "scenario.json", cwd=tmp_path)
+    assert done.returncode == ExitCode.BAD_INPUT
+    assert re.fullmatch(r"scenario\.json: .*resolved.*TOML.*\n", done.stderr)
+
+
+@pytest.mark.processes
+def test_a_failure_without_faults_exits_with_24_and_its_file_has_the_options(
+    tmp_path: Path,
+) -> None:
+    options = ("--seed", "7", "--require", "fell == 1", "--out", "my test", "--junit", "j.xml")
+    done = decmesh("stress", *SHORT, *options, "--strict", cwd=tmp_path)
+    assert done.returncode == ExitCode.VIOLATED
+    assert "fell == 1 is violated" in done.stdout
+    (command,) = re.findall(r"decmesh run .*", done.stdout)
+    scenario = load(str(tmp_path / shlex.split(command)[-1]))
+    assert (scenario.run.seed, scenario.run.ticks) == (7, 100)
+    assert scenario.requirements == ("fell == 1",)
+    assert ET.parse(tmp_path / "j.xml").getroot().get("failures") == "1"  # noqa: S314 - own file
+
+
+@pytest.mark.processes
+def test_findings_exit_with_0_or_23_and_a_second_call_resumes(tmp_path: Path) -> None:
+    command = ("stress", *SHORT, "--faults", "0", "--push", "9kN", "--runs", "4", "--out", "x")
+    first = decmesh(*command, "--json", cwd=tmp_path)
+    assert first.returncode == ExitCode.OK, first.stderr
+    values, journal = json.loads(first.stdout), (tmp_path / "x/runs.jsonl").read_bytes()
+    assert values.pop("files") == ["x/stress.json", "x/stress.html"]
+    assert values == json.loads((tmp_path / "x/stress.json").read_bytes())
+    finding = values["search"]["findings"][0]
+
+    (tmp_path / "x/stress.html").unlink()
+    second = decmesh(*command, "--strict", cwd=tmp_path)
+    assert second.returncode == ExitCode.WARNED
+    assert "reused" in second.stderr
+    assert (tmp_path / "x/runs.jsonl").read_bytes() == journal
+    assert finding["faults"][0] in second.stdout
+    assert finding["faults"][0] in (tmp_path / "x/stress.html").read_text("utf-8")
+
+    shown = decmesh("run", finding["scenario"], "--twin", "--json", cwd=tmp_path)
+    assert set(finding["kinds"]) <= {
+        entry["kind"] for entry in json.loads(shown.stdout)["verdicts"]
+    }

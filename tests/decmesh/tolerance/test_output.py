@@ -1,0 +1,176 @@
+"""The terminal output, the page and the JUnit cases of a stress test."""
+
+import re
+import shlex
+from html import escape
+from io import StringIO
+from pathlib import Path
+
+import pytest
+from matplotlib import style
+
+from decmesh.plots.figures import STYLE
+from decmesh.progress import PlainConsole
+from decmesh.tolerance import charts, wording
+from decmesh.tolerance.junit import junit_cases
+from decmesh.tolerance.page import stress_page
+from decmesh.tolerance.results import StressResult
+from decmesh.tolerance.text import stress_output
+from tests.decmesh.tolerance.examples import (
+    FELL,
+    TABLE,
+    failing_row,
+    finding,
+    loss,
+    passing_row,
+    result,
+    search,
+)
+
+BASELINE = result(baseline=finding("no-fault"))
+
+
+def printed(stress: StressResult) -> str:
+    file = StringIO()
+    console = PlainConsole(file=file, width=1000)
+    for part in stress_output(stress):
+        console.print(part)
+    return file.getvalue()
+
+
+def test_a_failing_row_has_its_duration_start_fault_type_and_failure() -> None:
+    text = printed(TABLE)
+    assert re.search(
+        r"hip\.imu +stuck +11 ms +0\.125 s +fall *\nknee-hip +cut +42 ms +0\.125 s +fall", text
+    )
+    assert "no failure up to 1 s in 64 runs" in text
+    assert TABLE.notes[0] in text
+    assert "safe" not in text.lower()
+    assert "coverage" not in text.lower()
+
+
+def test_the_widest_row_of_a_human_body_fits_80_columns() -> None:
+    kinds = ["off-reference", "sole-exceeded", "foot-slip"]
+    row = failing_row("sensor", "ankle.gyroscope", 0.123, sensor_fault="intermittent", kinds=kinds)
+    (line,) = re.findall(r"^ankle\.gyroscope .*", printed(result(tolerance=[row])), re.MULTILINE)
+    assert len(line) <= 80
+    assert "off-reference +2" in line
+
+
+def test_incomplete_rows_do_not_look_complete() -> None:
+    rows = [passing_row("cut", "a-b", coverage=0.999), passing_row("unplug", "c", 0, 0.0)]
+    text = printed(result(tolerance=rows))
+    assert re.search(r"a-b .* in 3 runs, 99 % coverage", text)
+    assert re.search(r"c +unplug +not tested", text)
+    assert "2 of 2 rows" in text
+    assert "decmesh run" not in text
+
+
+def test_a_row_claims_only_the_longest_outage_that_was_run() -> None:
+    assert "up to 1 s" in wording.row_result(passing_row("cut", "a-b"), longest_s=2.0)
+
+
+def test_the_tolerated_loss_comes_with_its_meaning_and_its_curve() -> None:
+    text = printed(result(loss=loss()))
+    assert re.search(r"loss: 20 %.*less than 5 % probability.*95 % confidence.*107 runs", text)
+    assert re.search(r"50 % +8 +3 +8\.5 to 75\.6 %", text)
+    assert "no rate confirmed" in printed(result(loss=loss(None)))
+
+
+def test_intervals_are_rounded_outwards() -> None:
+    assert wording.interval(0.01299, 0.05001) == "1.2 to 5.1 %"
+    assert wording.interval(0.0, 1.0) == "0 to 100 %"
+
+
+def test_only_random_plans_give_a_failing_share() -> None:
+    guided = printed(result(search=search()))
+    assert "25 of 48 plans" in guided
+    assert "52.1 %" not in guided
+    assert "  cut knee-hip for 42 ms at 0.1 s\n  -12.5 N push" in guided
+    assert re.findall(r"(\S+): fall \(not fully shrunk\)", guided) == ["combination-2.toml"]
+    sampled = printed(result(search=search(interval=(0.372, 0.667))))
+    assert "52.1 % (95 % interval 37.2 to 66.7 %)" in sampled
+
+
+def test_a_search_without_a_failure_reports_its_closest_plan() -> None:
+    text = printed(result(search=search(failures=0, findings=[])))
+    assert "No failure in 48 plans" in text
+    assert "80 % of a limit" in text
+    assert "Not tested" in printed(result(search=search(plans=0, failures=0, findings=[])))
+
+
+@pytest.mark.parametrize(
+    ("stress", "name"),
+    [
+        (TABLE, "sensor-hip-imu"),
+        (BASELINE, "no-fault"),
+        (result(loss=loss()), "loss"),
+        (result(search=search()), "combination-1"),
+    ],
+)
+def test_the_command_of_the_worst_finding_can_be_pasted(stress: StressResult, name: str) -> None:
+    text = printed(stress)
+    (line,) = re.findall(r"decmesh run .*", text)
+    assert shlex.split(line) == ["decmesh", "run", f"my runs/findings/{name}.toml"]
+    assert "--live" in text
+
+
+def test_a_path_is_not_mistaken_for_an_option() -> None:
+    assert wording.run_command(Path("-x/a.toml")) == "decmesh run ./-x/a.toml"
+
+
+def test_findings_fail_junit_cases_only_if_strict() -> None:
+    def failed(stress: StressResult, *, strict: bool) -> list[str]:
+        cases = junit_cases(stress, strict=strict)
+        return [case.name for case in cases if case.outcome == "failure"]
+
+    assert failed(TABLE, strict=False) == []
+    assert failed(TABLE, strict=True) == ["sensor hip.imu", "cut knee-hip", "loss on every link"]
+    assert failed(result(search=search()), strict=True) == ["combination-1", "combination-2"]
+    assert failed(BASELINE, strict=False) == ["without added faults"]
+    assert "cut-knee-hip.toml" in list(junit_cases(TABLE, strict=False))[2].message
+
+
+def test_an_untested_row_is_a_skipped_junit_case() -> None:
+    stress = result(tolerance=[passing_row("cut", "a-b", 0, 0.0)])
+    assert [case.outcome for case in junit_cases(stress, strict=True)] == ["passed", "skipped"]
+
+
+def test_the_map_shows_every_outage_and_marks_the_shortest_failure() -> None:
+    row = TABLE.tolerance[0]
+    with style.context(["default", STYLE]):
+        (axes,) = charts.outage_map(row, TABLE).axes
+    passed, failed, _level, ring = axes.lines
+    assert (len(passed.get_xdata()), len(failed.get_xdata())) == (3, 2)
+    assert ring.get_xydata().tolist() == [[0.125, 0.011]]
+    assert axes.get_yscale() == "log"
+    assert axes.get_ylim()[0] < 0.011
+
+
+@pytest.mark.slow
+def test_the_page_is_self_contained_and_user_text_stays_text() -> None:
+    name = "<i>$x^$"
+    rows = [failing_row("cut", name, 0.042, messages=["<script>"]), passing_row("unplug", "hip")]
+    html = stress_page(result(scenario=name, tolerance=rows, loss=loss(), notes=[name])).html()
+    assert escape(name) in html
+    assert not re.search("<i>|<script", html)
+    assert re.findall(r'src="([^;]*)', html) == ["data:image/svg+xml"] * 3
+    for text in ("42 ms", "no failure up to 1 s in 3 runs", "Tolerated loss: 20 %", "decmesh run"):
+        assert text in html
+
+
+def test_the_page_shows_combinations_or_the_failure_without_faults() -> None:
+    html = stress_page(result(search=search())).html()
+    assert "cut knee-hip for 42 ms at 0.1 s" in html
+    assert "not fully shrunk" in html
+    (opening,) = stress_page(BASELINE).openings
+    assert (opening.severity, opening.warnings) == ("failure", [FELL])
+
+
+def test_an_incomplete_search_does_not_get_a_green_page() -> None:
+    def severity(stress: StressResult) -> str:
+        return stress_page(stress).openings[0].severity
+
+    assert severity(result(search=search(failures=0, findings=[]))) == "good"
+    assert severity(result(search=search(plans=0, failures=0, findings=[]))) == "caution"
+    assert severity(result(tolerance=[passing_row("cut", "a-b", 0, 0.0)])) == "caution"
