@@ -97,7 +97,9 @@ class EditableScenario:
             ScenarioError: The scenario is invalid; the message has one line per error.
 
         """
-        return resolved(self._written())
+        scenario = resolved(self._written())
+        check_requirements(scenario)
+        return scenario
 
     def _written(self) -> WrittenScenario:
         return WrittenScenario(self._file or UNNAMED, deepcopy(self.tables), self._folders)
