@@ -14,6 +14,7 @@ from decmesh.tolerance.loss import RATES, LossSearch
 from decmesh.tolerance.options import StressOptions, divide_runs
 from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.plan_space import PlanSpace, Push
+from decmesh.tolerance.recovery import Checkpoints, can_end_early
 from decmesh.tolerance.results import StressResult
 from decmesh.tolerance.start_times import StartTimes
 from decmesh.tolerance.subject import Subject
@@ -60,9 +61,10 @@ class StressTest:
         Raises `StoppedError` if it is interrupted, or `FailedError` if a file cannot be written.
         """
         subject = self.subject
+        expected: Checkpoints = ()
 
         def run_plans(plans: list[Plan]) -> list[Outcome]:
-            trials = (Trial(subject.scenario_of(plan), plan.first_tick) for plan in plans)
+            trials = (Trial(subject.scenario_of(plan), plan, expected) for plan in plans)
             outcomes = sweep.run(trials, count_run)
             if not sweep.complete:
                 raise StoppedError
@@ -90,6 +92,8 @@ class StressTest:
             return result._replace(baseline=findings.save("no-fault", Plan(), baseline))
         if extended.failed:
             result.notes.append(self._stop_extending(extended))
+        if can_end_early(self.scenario):
+            expected = (baseline if extended.failed else extended).checkpoints
         event_ticks = [event.tick for event in self.scenario.events]
         times = StartTimes(subject.ticks, baseline.motion, event_ticks)
         if self.options.combines:

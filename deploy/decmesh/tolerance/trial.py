@@ -12,7 +12,9 @@ from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.studies.study.journal import Entry
 from decmesh.studies.sweep import Experiment, journal_key
 from decmesh.tabular.columns import Floats
-from plant_server.session.record import COMPLETE
+from decmesh.tolerance.faults import Plan
+from decmesh.tolerance.recovery import Checkpoints, checkpoints, run_until_recovered
+from plant_server.session.record import COMPLETE, CUT_OFF
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
@@ -27,8 +29,10 @@ class Trial(NamedTuple):
     """A scenario to run."""
 
     scenario: Scenario
-    first_tick: int | None
-    """The start of the first added fault; None if there is no timed fault."""
+    plan: Plan
+    """The changes that the scenario already contains."""
+    expected: Checkpoints = ()
+    """The fault-free motion. If it is given, the run ends when it has returned to that."""
 
 
 class Problem(NamedTuple):
@@ -51,7 +55,9 @@ class Outcome(NamedTuple):
     onset_tick: int | None = None
     """The first tick in which the ankle demanded too much, or else an early end of the run."""
     motion: tuple[float, ...] = ()
-    """Without a timed fault: the mean joint speed in equal parts of the run, in rad/s."""
+    """In a fault-free run, the mean joint speed in equal parts of the run, in rad/s."""
+    checkpoints: Checkpoints = ()
+    """In a fault-free run, samples of its state."""
 
     @property
     def failed(self) -> bool:
@@ -68,14 +74,15 @@ class Outcome(NamedTuple):
 def run_trial(trial: Trial) -> Outcome:
     """Run a scenario in-process and evaluate it."""
     try:
-        run = simulated(trial.scenario)
-        analysis = RunAnalysis(run)
+        analysis = _simulate(trial)
         problems = [Problem(verdict.kind, verdict.message) for verdict in analysis.verdicts]
         requirements = analysis.requirements
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
         return _crash(f"{type(error).__name__}: {error}")
     problems += [Problem(REQUIREMENT, result.message) for result in requirements if not result.met]
-    complete, first_tick = run.ending == COMPLETE, trial.first_tick or 0
+    run, first_tick = analysis.trajectory, trial.plan.first_tick or 0
+    complete = run.ending in (COMPLETE, CUT_OFF)
+    is_fault_free = not trial.plan.faults and trial.plan.loss is None
     ankle_load = _ankle_load(run)[first_tick:]
     shares = [
         result.value / result.limit
@@ -88,8 +95,16 @@ def run_trial(trial: Trial) -> Outcome:
         tuple(problems),
         load=min(max([float(ankle_load.max(initial=0.0)), *shares]), LOAD_MAX),
         onset_tick=next(iter(overloads), None if complete else run.end_tick),
-        motion=_motion(run) if trial.first_tick is None else (),
+        motion=_motion(run) if is_fault_free else (),
+        checkpoints=checkpoints(run) if is_fault_free and complete else (),
     )
+
+
+def _simulate(trial: Trial) -> RunAnalysis:
+    if not (trial.expected and trial.plan.faults):
+        return RunAnalysis(simulated(trial.scenario))
+    end_tick = max(fault.end_tick for fault in trial.plan.faults)
+    return run_until_recovered(trial.scenario, end_tick, trial.expected)
 
 
 def _ankle_load(run: Trajectory) -> Floats:
@@ -115,7 +130,7 @@ def _crash(text: str) -> Outcome:
 
 def _key(trial: Trial) -> str:
     requirements = list(trial.scenario.requirements)
-    return journal_key(trial.scenario, stress=[trial.first_tick, requirements])
+    return journal_key(trial.scenario, stress=[trial.plan.first_tick, requirements])
 
 
 def _encode(outcome: Outcome) -> Entry | None:
@@ -126,7 +141,8 @@ def _encode(outcome: Outcome) -> Entry | None:
 def _decode(_trial: Trial, entry: Entry) -> Outcome:
     stored = Outcome(**entry)
     problems = tuple(Problem(*problem) for problem in stored.problems)
-    return stored._replace(problems=problems, motion=tuple(stored.motion))
+    states = tuple(map(tuple, stored.checkpoints))
+    return stored._replace(problems=problems, motion=tuple(stored.motion), checkpoints=states)
 
 
 TRIALS = Experiment[Trial, Outcome](

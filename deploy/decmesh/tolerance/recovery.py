@@ -1,0 +1,78 @@
+"""The early end of a run that has returned to the fault-free motion.
+
+Most outages leave no trace, and the rest of such a run would repeat the fault-free one. A run ends
+early only after its last event, and only if its future follows from its motion: requirements cover
+the whole run, and custom code or firmware can hide state.
+"""
+
+from math import ceil, radians
+
+import numpy as np
+
+from decmesh.launch.twin import Twin
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.verdicts import VerdictKind
+from decmesh.recording.trajectory import Trajectory, trajectory
+from module_agent.assembly import build_board
+from plant_server.session.record import CUT_OFF, TickRecord
+from protocol.robot.scenario import Scenario
+from protocol.robot.states import State
+
+Checkpoints = tuple[tuple[float, ...], ...]
+"""The joint angles and then the joint rates of the fault-free run, every `INTERVAL_S`."""
+INTERVAL_S, MATCHES = 0.125, 8
+"""A run has recovered if this many consecutive checkpoints match, which takes a second."""
+ANGLE_RAD, RATE_RAD_S = radians(1.5), radians(15.0)
+"""The largest differences that match. Another order of elections causes nearly as much."""
+FINAL_KINDS = (VerdictKind.SOLE_EXCEEDED, VerdictKind.FOOT_SLIP, VerdictKind.FAILED_ELECTIONS)
+"""Warnings that the rest of a run cannot take back. Any other makes the run continue."""
+
+
+def can_end_early(scenario: Scenario) -> bool:
+    """Return whether runs of a scenario may end when they have recovered."""
+    return not (scenario.requirements or scenario.rig.sources or scenario.emulated)
+
+
+def checkpoints(run: Trajectory) -> Checkpoints:
+    """Sample the fault-free run."""
+    states = np.hstack([run.angles_rad, run.rates_rad_s])[:: _interval_ticks(run.scenario)]
+    return tuple(map(tuple, np.round(states, 6).tolist()))
+
+
+def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints) -> RunAnalysis:
+    """Run a scenario whose added faults end at `end_tick`. An early end is `CUT_OFF`."""
+    twin, interval = Twin(scenario, build_board), _interval_ticks(scenario)
+    plant = twin.lockstep.plant
+    quiet_tick = max(end_tick, *(event.tick for event in scenario.events))
+    records: list[TickRecord] = []
+    matches = 0
+    for record in twin.run():
+        records.append(record)
+        number, rest = divmod(record.tick, interval)
+        if rest or record.tick <= quiet_tick or number >= len(expected) or plant.over:
+            continue
+        matches = matches + 1 if _matches(record, expected[number]) else 0
+        if matches == MATCHES:
+            analysis = RunAnalysis(trajectory(scenario, records, plant.outcome(0.0, CUT_OFF)))
+            if _is_settled(analysis):
+                return analysis
+    return RunAnalysis(trajectory(scenario, records, plant.outcome(0.0)))
+
+
+def _interval_ticks(scenario: Scenario) -> int:
+    return ceil(INTERVAL_S / scenario.run.tick_s)
+
+
+def _matches(record: TickRecord, expected: tuple[float, ...]) -> bool:
+    angles_rad, rates_rad_s = np.split(np.array(expected), 2)
+    return bool(
+        np.all(np.abs(angles_rad - record.angles_rad) < ANGLE_RAD)
+        and np.all(np.abs(rates_rad_s - record.rates_rad_s) < RATE_RAD_S)
+    )
+
+
+def _is_settled(analysis: RunAnalysis) -> bool:
+    """Return whether all boards run normally, since a balanced body stands briefly without one."""
+    run = analysis.trajectory
+    running = np.all(run.state[-1, run.scenario.built_in] == State.RUNNING)
+    return bool(running) and all(verdict.kind in FINAL_KINDS for verdict in analysis.verdicts)
