@@ -206,7 +206,7 @@ def test_a_range_of_an_hour_reads_only_its_own_rows_and_zoom_adds_detail():
             for name in (*STATES, *PER_TICK)
         },
     )
-    columns = ("sent", "fate", "heard_tick")
+    columns = ("sent", "delivery", "consumed_tick")
     links = {
         pair: replace(link, **{name: Column(getattr(link, name), hour, log) for name in columns})
         for pair, link in short.links.items()

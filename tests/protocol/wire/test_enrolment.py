@@ -34,6 +34,7 @@ REQUESTS = st.builds(
     length_m=st.floats(allow_nan=False),
     com_m=st.floats(allow_nan=False),
     inertia_kg_m2=st.floats(allow_nan=False),
+    features=INTS,
 )
 REPLIES = st.builds(
     EnrolmentReply,
