@@ -228,10 +228,9 @@ def run(
     )
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     check_emulation(resolved)
-    name = resolved.name
     options = [] if patience is None else ["--patience", patience]
     options += [] if zenoh_config is None else _zenoh_options(resolved, zenoh_config)
-    folder = new_folder(out_folder, name)
+    folder = new_folder(out_folder, resolved.name)
     options += _pace_options(pace, wait_for_page=live and resolved.realtime is None)
     launch = partial(
         _run,
@@ -240,16 +239,12 @@ def run(
         by_hand=by_hand,
         namespaces=namespaces,
         cable_losses=losses,
-        label=name,
+        label=resolved.name,
         plant_options=options,
     )
     if junit is not None:
         launch = partial(_with_junit, launch, junit, (allow or []) if strict else None)
-    if live:
-        outcome = _run_with_page(launch, folder, as_json=as_json)
-    else:
-        outcome = launch(folder)
-        _print_result(outcome, as_json=as_json)
+    outcome = (_run_with_page if live else _run_once)(launch, folder, as_json=as_json)
     raise typer.Exit(_exit_code([outcome], strict=strict, allow=allow))
 
 
@@ -299,6 +294,15 @@ def _pace_options(pace: float | None, *, wait_for_page: bool) -> list[str]:
 
 class _StopCommandError(StoppedError):
     """The run was ended by `decmesh stop`; the launcher itself received no signal."""
+
+
+def _run_once(
+    launch: "Callable[[Path], _RunOutcome]", folder: Path, *, as_json: bool
+) -> "_RunOutcome":
+    """Run and print the result. Raises `StoppedError`."""
+    outcome = launch(folder)
+    _print_result(outcome, as_json=as_json)
+    return outcome
 
 
 def _run_with_page(

@@ -104,15 +104,9 @@ def study(
     """
     names = [*([optimise] if optimise else []), *measure.split(",")]
     sample_count = samples or (CANDIDATES if optimise else None)
+    settings = with_require_setting(scenario, settings, require)
     request = _parse_request(
-        scenario,
-        with_require_setting(scenario, settings, require),
-        vary,
-        names,
-        sample_count,
-        sampling,
-        seeds=seeds,
-        search=bool(optimise),
+        scenario, settings, vary, names, sample_count, sampling, seeds=seeds, search=bool(optimise)
     )
     runs, best = len(request.points) or sample_count or 0, None
     with open_study(

@@ -1,0 +1,221 @@
+"""Requirements: their syntax, their values, and their way into every output."""
+
+import csv
+import json
+from math import inf
+from xml.etree import ElementTree as ET
+
+import pytest
+
+import decmesh as api
+from decmesh.live.finished_runs import outcome_view
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.requirements import RANKED, check_requirements, judged, required_value
+from decmesh.recording.as_scenario import saved_scenario
+from decmesh.recording.reading import read_recording
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+from decmesh.scenario.requirements import parse_requirement, with_requirements
+from decmesh.studies.study.optimise import NEVER, cost
+from decmesh.studies.study.requirements import RANKED_VALUES, REQUIREMENTS, row_results
+from decmesh.studies.study.run import SCENARIO_RUNS, StudyTask, run_task
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.scenario import ScenarioError, canonical, decode
+from tests.commands import decmesh
+
+SHORT = ("--set", "run.duration_s=0.3")
+LATE_CUT = 'event=[{at_s=0.7, do="cut", link="knee-hip"}]'
+"""Over one second, it leaves three elections of ten without agreement."""
+HARD_PUSH = 'event=[{at_s=0.0, do="push", segment="trunk", force_n=9000.0, duration_s=0.3}]'
+DELAYED = ("--set", "link.delay_ms=2")
+"""It gives the warning `failed-elections`."""
+
+
+def failures(path):
+    cases = ET.parse(path).iter("testcase")  # noqa: S314 - written by the test
+    return [case.get("name") for case in cases if case.find("failure") is not None]
+
+
+def rows_of(folder):
+    with (folder / "runs.csv").open(newline="") as file:
+        return list(csv.DictReader(file))
+
+
+@pytest.mark.parametrize(
+    ("text", "standard"),
+    [
+        ("fell==0", "fell == 0"),
+        ("  agreed ≥ .990 ", "agreed >= 0.99"),
+        ("energy_net_j>-1e3", "energy_net_j > -1000"),
+        ("hip/joint-angle_rise_s != 0.1", "hip/joint-angle_rise_s != 0.1"),
+    ],
+)
+def test_a_requirement_has_one_standard_spelling(text, standard):
+    assert str(parse_requirement(text)) == standard == str(parse_requirement(standard))
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["", "fell", "fell = 0", "fell <", "0 < fell < 1", "fell < nan", "fell < 1e999", "fell < 1%",
+     "fell < 1 or 1", "fell < epochs", "abs(fell) < 1", "fell < " + "1" * 300],
+)  # fmt: skip
+def test_anything_but_one_comparison_is_rejected(text):
+    with pytest.raises(ScenarioError, match=r"require\.0"):
+        load("paper", [f"require={json.dumps([text])}"])
+
+
+@pytest.mark.parametrize(
+    ("scenario", "text", "expected"),
+    [
+        ([], "leader_p99 < 5", "'leader_p99_ms'"),
+        ([], "bus_load < 1", r"\[bus\]"),
+        (["run.mode=realtime"], "astray_deg < 1", "lockstep"),
+    ],
+)
+def test_a_measure_that_the_scenario_lacks_is_an_error(scenario, text, expected):
+    with pytest.raises(ScenarioError, match=expected):
+        check_requirements(with_requirements(load("paper", scenario), [text]))
+
+
+def test_requirements_are_stored_but_do_not_change_the_digest():
+    plain, required = load("paper"), load("paper", ['require=["fell==0", "fell == 0"]'])
+    assert decode(canonical(required)).requirements == ("fell == 0",)
+    assert required.digest == plain.digest
+    assert b"require" not in canonical(plain)
+
+
+def test_requirements_are_inherited_and_saved(tmp_path):
+    api.Scenario("paper", {"require": ["fell == 0"]}).save(tmp_path / "base.toml")
+    (tmp_path / "child.toml").write_text('extends = "base.toml"\n')
+    assert load(str(tmp_path / "child.toml")).requirements == ("fell == 0",)
+    assert load(str(tmp_path / "child.toml"), ["require=[]"]).requirements == ()
+
+
+@pytest.mark.parametrize("operator", ["<", "<=", "==", "!=", ">=", ">"])
+def test_an_undefined_value_violates_every_operator(operator):
+    assert not judged(parse_requirement(f"rise_s {operator} 1"), None).met
+
+
+def test_rounding_never_hides_a_violation():
+    assert judged(parse_requirement("rise_s <= 5"), 5.00000001).message.endswith("5.00000001")
+
+
+def test_failed_elections_rank_as_infinite():
+    run = RunAnalysis(simulated(load("paper", ["run.duration_s=1", LATE_CUT])))
+    for family in ("latency", "leader"):
+        assert run.measure(f"{family}_p99_ms") < inf
+        assert required_value(run, f"{family}_p99_ms") == inf
+        assert required_value(run, f"{family}_p50_ms") == run.measure(f"{family}_p50_ms") == 2
+
+
+@pytest.mark.parametrize("fault", ["link.loss=0", "link.loss=0.2", "link.loss=0.5", LATE_CUT])
+def test_a_stored_run_gives_the_values_of_a_new_one_or_is_repeated(fault):
+    scenario = load("paper", ["run.duration_s=1", fault])
+    run, row = RunAnalysis(simulated(scenario)), run_task(StudyTask(0, scenario, further=False))
+    entry = json.loads(json.dumps(SCENARIO_RUNS.encode(row), allow_nan=False))
+    earlier = {key: value for key, value in entry.items() if key != RANKED_VALUES}
+    for name in RANKED:
+        texts, expected = [f"{name} < 5"], required_value(run, name)
+        task = StudyTask(0, with_requirements(scenario, texts), further=False)
+        assert row_results(texts, SCENARIO_RUNS.decode(task, entry))[0].value == expected
+        try:
+            assert row_results(texts, SCENARIO_RUNS.decode(task, earlier))[0].value == expected
+        except KeyError:
+            assert fault != "link.loss=0"
+            assert not name.endswith("_max_ms")
+
+
+def test_a_violation_costs_more_than_any_solution_and_grows_with_its_distance():
+    def cost_at(lean_deg):
+        row = {"ending": "complete", "chatter_nm": 0, "energy_j": 9.0, "lean_deg": lean_deg}
+        return cost(row | {REQUIREMENTS: row_results(["lean_deg < 2"], row)}, "energy_j")
+
+    assert cost_at(1) == 9 < NEVER <= cost_at(2) < cost_at(3) < cost_at(30) < cost_at(None)
+
+
+def test_result_require_explains_each_violation():
+    result = api.run("paper", set={"run.duration_s": 0.3, "require": ["epochs > 7"]})
+    result.require("fell == 0")
+    with pytest.raises(AssertionError, match=r"leader_p99_ms < 1.* 2\n.*standing_deg.*undefined"):
+        result.require("leader_p99_ms < 1", "fell == 0", "standing_deg < 1")
+    with pytest.raises(AssertionError, match="epochs > 7"):
+        result.require()
+    with pytest.raises(ValueError, match="'fell'"):
+        result.require("fel == 0")
+    with pytest.raises(ScenarioError, match="'fell'"):
+        api.run("paper", set={"require": ["fel == 0"]})
+
+
+@pytest.mark.slow
+def test_a_violation_reaches_every_output_and_changes_no_hash(tmp_path):
+    folder, junit = tmp_path / "run", tmp_path / "new" / "junit.xml"
+    options = ("--set", "run.duration_s=1", "--set", LATE_CUT, "--set", 'require=["fell == 0"]')
+    required = ("--require", "latency_p99_ms<=5", "--junit", junit, "--strict")
+    done = decmesh("run", "paper", "--twin", *options, *required, "--out", folder)
+    assert done.returncode == ExitCode.VIOLATED
+    assert "latency_p99_ms <= 5" in done.stdout
+    assert failures(junit) == ["latency_p99_ms <= 5", "no warnings"]
+    summary = json.loads((folder / "summary.json").read_text())
+    values = [[one[key] for key in ("limit", "value", "met")] for one in summary["requirements"]]
+    assert values == [[0, 0, True], [5, None, False]]
+    plain = api.run(api.Scenario("paper", {"run.duration_s": 1, "event": [
+        {"at_s": 0.7, "do": "cut", "link": "knee-hip"}]})).summary  # fmt: skip
+    assert all(summary[key] == plain[key] for key in ("state_sha256", "logical_sha256"))
+    view = outcome_view(RunAnalysis(read_recording(folder)))
+    assert (view.severity, [one.met for one in view.requirements]) == ("bad", [True, False])
+    assert saved_scenario(folder).simulable.requirements == ("fell == 0", "latency_p99_ms <= 5")
+    assert decmesh("report", folder, cwd=tmp_path).returncode == ExitCode.OK
+    (report,) = tmp_path.rglob("report.html")
+    assert "latency_p99_ms &lt;= 5" in report.read_text().partition("<nav")[0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [
+        ((*DELAYED, "--strict", "--require", "fell == 0"), ExitCode.WARNED),
+        ((*DELAYED, "--strict", "--allow", "chatter,failed-elections"), ExitCode.OK),
+        (("--strict", "--allow", "chater"), ExitCode.BAD_INPUT),
+        (("--require", "fel == 0"), ExitCode.BAD_INPUT),
+        (("--junit", "."), ExitCode.BAD_INPUT),
+        (("--set", HARD_PUSH, "--require", "fell == 0"), ExitCode.FELL),
+    ],
+)
+def test_exit_code_of_a_run(tmp_path, options, code):
+    assert decmesh("run", "paper", "--twin", *SHORT, *options, cwd=tmp_path).returncode == code
+
+
+@pytest.mark.slow
+def test_check_rejects_an_unknown_measure():
+    done = decmesh("check", "paper", "--set", 'require=["fel == 0"]')
+    assert (done.returncode, "'fell'" in done.stderr) == (ExitCode.BAD_INPUT, True)
+
+
+@pytest.mark.slow
+def test_a_resumed_study_is_judged_again_and_repeats_only_runs_that_lack_a_measure(tmp_path):
+    folder, junit = tmp_path / "study", tmp_path / "junit.xml"
+
+    def study(*options):
+        vary = ("--vary", "link.delay_ms=0,2", "--measure", "agreed")
+        done = decmesh("study", "paper", *SHORT, *vary, "--out", folder, *options)
+        return done.returncode, len((folder / "runs.jsonl").read_text().splitlines())
+
+    assert study("--strict", "--allow", "failed-elections") == (ExitCode.OK, 2)
+    assert study("--require", "latency_p99_ms <= 5", "--junit", junit) == (ExitCode.VIOLATED, 2)
+    cells = [(row["requirements_met"], row["latency_p99_ms <= 5"]) for row in rows_of(folder)]
+    assert cells == [("1", "2.0"), ("0", "inf")]
+    assert failures(junit) == ["latency_p99_ms <= 5"]
+    assert study("--require", "astray_deg < 90") == (ExitCode.OK, 4)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("limit", "code"), [(3, ExitCode.OK), (99, ExitCode.VIOLATED)])
+def test_an_optimisation_selects_no_violating_candidate(tmp_path, limit, code):
+    search = ("--vary", "election.rounds=2:6:1", "--optimise", "decision_max_ms", "--samples", "10")
+    require = ("--require", f"decision_max_ms > {limit}", "--measure", "agreed")
+    done = decmesh("study", "paper", *SHORT, *search, *require, "--json", "--out", tmp_path)
+    assert done.returncode == code
+    assert json.loads(done.stdout)["least"] == (None if code else 4)
+    if not code:
+        assert load(str(tmp_path / "best.toml")).requirements == ("decision_max_ms > 3",)
+    assert (tmp_path / "best.toml").exists() == (not code)
