@@ -16,7 +16,6 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any
 
-import decmesh
 import module_agent
 import plant_server
 import protocol
@@ -131,7 +130,8 @@ def _observer() -> _Observer:
 def _installation() -> tuple[Path, ...]:
     """Return the folders of Python, installed libraries, decmesh and the operating system."""
     python = (sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
-    product = (package.__path__[0] for package in (decmesh, module_agent, plant_server, protocol))
+    others = (package.__path__[0] for package in (module_agent, plant_server, protocol))
+    product = (str(Path(__file__).parents[1]), *others)
     return tuple(Path(folder).resolve() for folder in (*python, *product, *SYSTEM_FOLDERS))
 
 

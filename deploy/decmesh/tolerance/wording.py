@@ -58,6 +58,12 @@ def _coverage(row: ToleranceRow) -> str:
 def table_notes(result: StressResult) -> Iterator[str]:
     """Yield the lines that explain the tolerance table."""
     rows = result.tolerance
+    if runs := sorted(row.runs for row in rows if row.fails_at_s is not None):
+        fewest = "" if runs[0] == runs[-1] else f"{runs[0]:,} to "
+        yield (
+            f"Each failing row had {fewest}{counted(runs[-1], 'run')}."
+            " More --runs may find shorter outages."
+        )
     if any(row.fault == "one-way" for row in rows):
         yield ONE_WAY
     if partial := [row for row in rows if row.coverage < 1.0]:

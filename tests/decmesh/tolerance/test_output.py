@@ -44,6 +44,7 @@ def test_a_failing_row_has_its_duration_start_fault_type_and_failure() -> None:
         r"hip\.imu +stuck +11 ms +0\.125 s +fall *\nknee-hip +cut +42 ms +0\.125 s +fall", text
     )
     assert "no failure up to 1 s in 64 runs" in text
+    assert "failing row had 5 runs" in text
     assert TABLE.notes[0] in text
     assert "safe" not in text.lower()
     assert "coverage" not in text.lower()
