@@ -71,7 +71,8 @@ class Shares(NamedTuple):
     """The runs that each part of a stress test may use."""
 
     total: int
-    per_target: int = 0
+    targets: tuple[int, ...] = ()
+    """The runs of each row of the table."""
     loss: int = 0
     search: int = 0
 
@@ -93,7 +94,7 @@ def divide_runs(options: StressOptions, targets: int, loss_rates: int) -> Shares
     # Unless the user has cut the budget, a large robot keeps enough runs to confirm a loss rate.
     loss = runs * loss_default // default if options.runs else loss_default
     loss = min(max(loss, loss_rates), runs - targets)
-    return Shares(total, (runs - loss) // targets if targets else 0, loss)
+    return Shares(total, tuple((runs - loss + row) // targets for row in range(targets)), loss)
 
 
 def _require(runs: int, needed: int) -> None:

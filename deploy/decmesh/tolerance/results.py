@@ -115,9 +115,9 @@ class StressResult(NamedTuple):
 
     @property
     def has_findings(self) -> bool:
-        """Whether any run with added faults failed."""
-        in_table = any(row.scenario for row in self.tolerance)
-        return in_table or bool(
+        """Whether any run failed, with or without added faults."""
+        failed = self.baseline is not None or any(row.scenario for row in self.tolerance)
+        return failed or bool(
             (self.loss and self.loss.finding) or (self.search and self.search.findings)
         )
 

@@ -126,10 +126,10 @@ class StressTest:
                 target,
                 times,
                 subject.longest_ticks,
-                Budget(shares.per_target, subject.permits),
+                Budget(runs, subject.permits),
                 self.scenario.run.seed,
             )
-            for target in (self._targets if shares.per_target else ())
+            for target, runs in zip(self._targets, shares.targets, strict=False)
         ]
         loss = LossSearch(Budget(shares.loss)) if shares.loss else None
         searches = [search.run() for search in outages] + ([loss.run()] if loss else [])

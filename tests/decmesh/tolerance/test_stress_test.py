@@ -159,6 +159,7 @@ def test_invalid_options_are_named(stress, options, named):
 @pytest.mark.parametrize("runs", [None, 600, 10_000])
 def test_the_parts_stay_within_the_budget(targets, runs):
     shares = divide_runs(StressOptions(runs=runs), targets, 12)
-    assert 2 + targets * shares.per_target + shares.loss <= shares.total <= (runs or 3000)
-    assert shares.per_target >= 1
+    assert 2 + sum(shares.targets) + shares.loss == shares.total <= (runs or 3000)
+    assert len(shares.targets) == targets
+    assert max(shares.targets) - 1 <= min(shares.targets) >= 1
     assert shares.loss >= 12
