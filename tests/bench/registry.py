@@ -92,6 +92,8 @@ KINDS = {
     "elections": Kind("elections", 0),
     "failed_elections": Kind("elections without exactly one winner", 0),
     "s_per_s": Kind("s of the wall per s of the body", 3),
+    "runs_to_failure": Kind("runs until the first failure", 1),
+    "searches_without_failure": Kind("searches that found none", 0),
     "ratio": Kind("ratio", 2, more_is_better=True),
     "resident_mb": Kind("resident, MB", 1),
     "peak_mb": Kind("peak resident, MB", 0),

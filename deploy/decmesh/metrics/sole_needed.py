@@ -29,18 +29,28 @@ class SoleNeeded(NamedTuple):
 
 def sole_needed(run: Trajectory) -> SoleNeeded:
     """Find the extremes of the centre of pressure over all ticks without an impact."""
-    least_n = LOADED_MIN * GRAVITY_M_S2 * sum(board.link.mass_kg for board in run.scenario.boards)
     ahead_m, behind_m, unloaded_ticks = 0.0, 0.0, 0
     for part in run.blocks():
-        ankle_nm, normal_n = ground_reaction(part)
-        ankle_nm += _withheld_nm(part, ankle_nm)
-        valid = np.isfinite(ankle_nm) & np.isfinite(normal_n) & ~_impacts(part)
-        loaded = valid & (normal_n >= least_n)
-        cop_m = -ankle_nm[loaded] / normal_n[loaded]
+        cop_m, unloaded = centre_of_pressure(part)
         ahead_m = max(ahead_m, float(cop_m.max(initial=0.0)))
         behind_m = max(behind_m, -float(cop_m.min(initial=0.0)))
-        unloaded_ticks += int((valid & ~loaded).sum())
+        unloaded_ticks += int(unloaded.sum())
     return SoleNeeded(ahead_m, behind_m, unloaded_ticks)
+
+
+def centre_of_pressure(run: Trajectory) -> tuple[Floats, Flags]:
+    """Return the centre of pressure that each tick needs, and whether the foot is unloaded, (T,).
+
+    The position is 0 in a tick with an unloaded foot, an impact or a non-finite state.
+    """
+    least_n = LOADED_MIN * GRAVITY_M_S2 * sum(board.link.mass_kg for board in run.scenario.boards)
+    ankle_nm, normal_n = ground_reaction(run)
+    ankle_nm += _withheld_nm(run, ankle_nm)
+    valid = np.isfinite(ankle_nm) & np.isfinite(normal_n) & ~_impacts(run)
+    loaded = valid & (normal_n >= least_n)
+    cop_m = np.zeros(run.ticks)
+    cop_m[loaded] = -ankle_nm[loaded] / normal_n[loaded]
+    return cop_m, valid & ~loaded
 
 
 def _impacts(run: Trajectory) -> Flags:

@@ -7,6 +7,7 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.sole_needed import centre_of_pressure
 from decmesh.metrics.verdicts import VerdictKind
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.studies.study.journal import Entry
@@ -15,7 +16,6 @@ from decmesh.tabular.columns import Floats
 from decmesh.tolerance.faults import Plan
 from decmesh.tolerance.recovery import Checkpoints, checkpoints, run_until_recovered
 from plant_server.session.record import COMPLETE, CUT_OFF
-from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 
@@ -23,6 +23,8 @@ REQUIREMENT, ERROR = "requirement", "error"
 """Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
 MOTION_BINS = 200
 LOAD_MAX = 1e3
+EDGE = 0.999
+"""The load from which a tick is at the edge of the sole. A free foot tips instead of passing 1."""
 
 
 class Trial(NamedTuple):
@@ -50,10 +52,10 @@ class Outcome(NamedTuple):
     load: float = 0.0
     """The largest share of a limit that the run used, from its first fault on; 1 is the limit.
 
-    The limits are the ankle torque that the sole can take, and those of the requirements.
+    The limits are the edges of the sole, and those of the requirements.
     """
     onset_tick: int | None = None
-    """The first tick in which the ankle demanded too much, or else an early end of the run."""
+    """The first tick that exceeded the sole, or else an early end of the run."""
     motion: tuple[float, ...] = ()
     """In a fault-free run, the mean joint speed in equal parts of the run, in rad/s."""
     checkpoints: Checkpoints = ()
@@ -83,17 +85,17 @@ def run_trial(trial: Trial) -> Outcome:
     run, first_tick = analysis.trajectory, trial.plan.first_tick or 0
     complete = run.ending in (COMPLETE, CUT_OFF)
     is_fault_free = not trial.plan.faults and trial.plan.loss is None
-    ankle_load = _ankle_load(run)[first_tick:]
+    sole_load = _sole_load(run)[first_tick:]
     shares = [
         result.value / result.limit
         for result in requirements
         if result.operator in ("<", "<=") and result.limit > 0.0 and result.value is not None
     ]
-    overloads = (first_tick + np.flatnonzero(ankle_load > 1.0)[:1]).tolist()
+    overloads = (first_tick + np.flatnonzero(sole_load >= EDGE)[:1]).tolist()
     return Outcome(
         complete,
         tuple(problems),
-        load=min(max([float(ankle_load.max(initial=0.0)), *shares]), LOAD_MAX),
+        load=min(max([float(sole_load.max(initial=0.0)), *shares]), LOAD_MAX),
         onset_tick=next(iter(overloads), None if complete else run.end_tick),
         motion=_motion(run) if is_fault_free else (),
         checkpoints=checkpoints(run) if is_fault_free and complete else (),
@@ -107,15 +109,13 @@ def _simulate(trial: Trial) -> RunAnalysis:
     return run_until_recovered(trial.scenario, end_tick, trial.expected)
 
 
-def _ankle_load(run: Trajectory) -> Floats:
-    """Return the commanded ankle torque of each tick as a share of the sole's static capacity."""
+def _sole_load(run: Trajectory) -> Floats:
+    """Return the share of the sole that each tick needs."""
     boards = run.scenario.boards
     sole = boards[0].foot or plausible_sole(boards)
-    weight_n = GRAVITY_M_S2 * sum(board.link.mass_kg for board in boards)
-    cop_m = -np.nan_to_num(run.asked_nm[:, 0], posinf=0.0, neginf=0.0) / weight_n
+    cop_m, unloaded = centre_of_pressure(run)
     reach_m = np.where(cop_m > 0.0, sole.ahead_m, sole.behind_m)
-    load: Floats = np.abs(cop_m) / np.maximum(reach_m, 1e-6)
-    return load
+    return np.where(unloaded, LOAD_MAX, np.abs(cop_m) / np.maximum(reach_m, 1e-6))
 
 
 def _motion(run: Trajectory) -> tuple[float, ...]:
