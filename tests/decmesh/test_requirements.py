@@ -156,13 +156,15 @@ def test_a_violation_reaches_every_output_and_changes_no_hash(tmp_path):
     assert "latency_p99_ms <= 5" in done.stdout
     assert failures(junit) == ["latency_p99_ms <= 5", "no warnings"]
     summary = json.loads((folder / "summary.json").read_text())
-    values = [[one[key] for key in ("limit", "value", "met")] for one in summary["requirements"]]
+    values = [
+        [entry[key] for key in ("limit", "value", "met")] for entry in summary["requirements"]
+    ]
     assert values == [[0, 0, True], [5, None, False]]
     plain = api.run(api.Scenario("paper", {"run.duration_s": 1, "event": [
         {"at_s": 0.7, "do": "cut", "link": "knee-hip"}]})).summary  # fmt: skip
     assert all(summary[key] == plain[key] for key in ("state_sha256", "logical_sha256"))
     view = outcome_view(RunAnalysis(read_recording(folder)))
-    assert (view.severity, [one.met for one in view.requirements]) == ("bad", [True, False])
+    assert (view.severity, [line.met for line in view.requirements]) == ("bad", [True, False])
     assert saved_scenario(folder).simulable.requirements == ("fell == 0", "latency_p99_ms <= 5")
     assert decmesh("report", folder, cwd=tmp_path).returncode == ExitCode.OK
     (report,) = tmp_path.rglob("report.html")

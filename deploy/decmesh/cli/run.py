@@ -260,7 +260,9 @@ def _exit_code(runs: "Sequence[_RunOutcome]", *, strict: bool, allow: Sequence[s
 
 def _warnings(outcome: "_RunOutcome", allowed: Sequence[str]) -> list[str]:
     verdicts = outcome.finished.summary["verdicts"]
-    return [f"{one['kind']}: {one['message']}" for one in verdicts if one["kind"] not in allowed]
+    return [
+        f"{entry['kind']}: {entry['message']}" for entry in verdicts if entry["kind"] not in allowed
+    ]
 
 
 def _with_junit(

@@ -180,8 +180,8 @@ def _edited_scenario(
 def _run(test: "StressTest", out_folder: Path | None, scheduler: str | None) -> "StressResult":
     """Run or resume the test. Raises `StoppedError` after printing how to resume it."""
     from decmesh.tolerance.output import folder_name, run_with_progress
+    from decmesh.tolerance.result_text import counted
     from decmesh.tolerance.trial import TRIALS
-    from decmesh.tolerance.wording import counted
 
     with open_sweep(TRIALS, out_folder, folder_name(test), scheduler) as sweep:
         try:

@@ -65,7 +65,9 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
         warnings=warnings,
         can_save=run.scenario.realtime is None,
         can_repeat=can_repeat,
-        requirements=[RequirementView(one.message, one.met) for one in analysis.requirements],
+        requirements=[
+            RequirementView(result.message, result.met) for result in analysis.requirements
+        ],
     )
 
 

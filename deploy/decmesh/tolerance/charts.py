@@ -5,7 +5,7 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import FixedLocator, FuncFormatter, MaxNLocator, NullLocator
 
 from decmesh.plots.legends import add_legend
-from decmesh.tolerance import wording
+from decmesh.tolerance import result_text
 from decmesh.tolerance.loss import FAILURE_PROBABILITY
 from decmesh.tolerance.results import LossResult, StressResult, ToleranceRow
 
@@ -40,7 +40,7 @@ def outage_map(row: ToleranceRow, result: StressResult) -> Figure:
     axes.set_yscale("log")
     axes.yaxis.set_major_locator(FixedLocator(DECADES_S))
     axes.yaxis.set_minor_locator(NullLocator())
-    axes.yaxis.set_major_formatter(FuncFormatter(lambda time_s, _: wording.duration(time_s)))
+    axes.yaxis.set_major_formatter(FuncFormatter(lambda time_s, _: result_text.duration(time_s)))
     axes.xaxis.set_major_locator(MaxNLocator(5, steps=[1, 2, 5, 10]))
     axes.set_xlim(-0.04 * result.duration_s, 1.04 * result.duration_s)
     axes.set_ylim(shortest_s / 1.6, result.longest_s * 1.6)
@@ -57,7 +57,7 @@ def loss_curve(loss: LossResult) -> Figure:
     shares = [100 * point.failures / point.runs for point in loss.curve]
     axes.plot(rates, shares, "o-", color=INK, markersize=2.8, linewidth=0.8, label="measured")
     axes.vlines(rates, lows, highs, color=PASSED, linewidth=1.4, zorder=1, label="95 % interval")
-    limit = f"{wording.percent(FAILURE_PROBABILITY)} limit"
+    limit = f"{result_text.percent(FAILURE_PROBABILITY)} limit"
     axes.axhline(100 * FAILURE_PROBABILITY, color=FAILED, linewidth=0.8, ls="--", label=limit)
     if loss.tolerated is not None:
         axes.plot(

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from decmesh.tabular.junit import JunitCase, Outcome
-from decmesh.tolerance import wording
+from decmesh.tolerance import result_text
 from decmesh.tolerance.results import LossResult, SearchResult, StressResult
 
 
@@ -17,41 +17,49 @@ def junit_cases(result: StressResult, *, strict: bool) -> Iterator[JunitCase]:
             yield case
 
 
-def _cases(result: StressResult, found: Outcome) -> Iterator[JunitCase]:
+def _cases(result: StressResult, finding_status: Outcome) -> Iterator[JunitCase]:
     if (baseline := result.baseline) is not None:
-        message = f"fails with {wording.failure_kinds(baseline)}"
+        message = f"fails with {result_text.failure_kinds(baseline)}"
         details = _details(baseline.messages, baseline.scenario)
         yield JunitCase("baseline", "without added faults", "failure", message, details)
         return
     yield JunitCase("baseline", "without added faults", "passed")
     for row in result.tolerance:
-        name, message = wording.row_name(row), wording.row_result(row, result.longest_s)
+        name, message = result_text.row_name(row), result_text.row_result(row, result.longest_s)
         if row.scenario is None:
             yield JunitCase("tolerance", name, "passed" if row.runs else "skipped", message)
         else:
-            yield JunitCase("tolerance", name, found, message, _details(row.messages, row.scenario))
+            yield JunitCase(
+                "tolerance", name, finding_status, message, _details(row.messages, row.scenario)
+            )
     if result.loss is not None:
-        yield _loss_case(result.loss, found)
+        yield _loss_case(result.loss, finding_status)
     if result.search is not None:
-        yield from _search_cases(result.search, result.longest_s, found)
+        yield from _search_cases(result.search, result.longest_s, finding_status)
 
 
-def _loss_case(loss: LossResult, found: Outcome) -> JunitCase:
-    name, message = "loss on every link", wording.loss_result(loss)
+def _loss_case(loss: LossResult, finding_status: Outcome) -> JunitCase:
+    name, message = "loss on every link", result_text.loss_result(loss)
     if (finding := loss.finding) is None:
         return JunitCase("loss", name, "skipped" if loss.tolerated is None else "passed", message)
     message = f"Fails with {'; '.join(finding.faults)}. {message}"
-    return JunitCase("loss", name, found, message, _details(finding.messages, finding.scenario))
+    return JunitCase(
+        "loss", name, finding_status, message, _details(finding.messages, finding.scenario)
+    )
 
 
-def _search_cases(search: SearchResult, longest_s: float, found: Outcome) -> Iterator[JunitCase]:
-    name, message = wording.search_space(search, longest_s), wording.search_result(search)
+def _search_cases(
+    search: SearchResult, longest_s: float, finding_status: Outcome
+) -> Iterator[JunitCase]:
+    name, message = result_text.search_space(search, longest_s), result_text.search_result(search)
     if not search.findings:
         yield JunitCase("search", name, "passed" if search.plans else "skipped", message)
     for finding in search.findings:
         details = _details([message, *finding.messages], finding.scenario)
-        yield JunitCase("search", finding.scenario.stem, found, "; ".join(finding.faults), details)
+        yield JunitCase(
+            "search", finding.scenario.stem, finding_status, "; ".join(finding.faults), details
+        )
 
 
 def _details(messages: Sequence[str], file: Path) -> str:
-    return "\n".join([*messages, wording.run_command(file)])
+    return "\n".join([*messages, result_text.run_command(file)])

@@ -18,7 +18,7 @@ from decmesh.report.page import (
     Remark,
     Section,
 )
-from decmesh.tolerance import charts, wording
+from decmesh.tolerance import charts, result_text
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
 from protocol.version import RELEASE
 
@@ -42,7 +42,7 @@ def stress_page(result: StressResult) -> Page:
     return Page(
         title=f"Stress test of {result.scenario}",
         subtitle=(
-            f"Faults were added to a scenario of {wording.duration(result.duration_s)}. A run fails"
+            f"Faults were added to a scenario of {result_text.duration(result.duration_s)}. A run fails"
             " if it ends early, violates a requirement or has a warning that is not allowed."
         ),
         sections=sections,
@@ -53,9 +53,9 @@ def stress_page(result: StressResult) -> Page:
 
 
 def _opening(result: StressResult) -> Opening:
-    runs, headlines = wording.counted(result.runs, "run"), list(_headlines(result))
+    runs, headlines = result_text.counted(result.runs, "run"), list(_headlines(result))
     if (baseline := result.baseline) is not None:
-        headlines = [Headline("Fails with", wording.failure_kinds(baseline), "", alarming=True)]
+        headlines = [Headline("Fails with", result_text.failure_kinds(baseline), "", alarming=True)]
         verdict, origin = "Fails without added faults", "No fault was tested."
         return Opening("", "failure", verdict, origin, baseline.messages, headlines)
     if result.has_findings:
@@ -71,16 +71,16 @@ def _opening(result: StressResult) -> Opening:
 def _headlines(result: StressResult) -> Iterator[Headline]:
     if rows := result.tolerance:
         if (worst := rows[0]).fails_at_s is not None:
-            time, name = wording.duration(worst.fails_at_s), wording.row_name(worst)
+            time, name = result_text.duration(worst.fails_at_s), result_text.row_name(worst)
             yield Headline("Shortest failing outage", time, name, alarming=True)
         failing = sum(row.fails_at_s is not None for row in rows)
-        limit = f"outages of up to {wording.duration(result.longest_s)}"
+        limit = f"outages of up to {result_text.duration(result.longest_s)}"
         yield Headline("Targets with a failure", f"{failing} of {len(rows)}", limit)
     if loss := result.loss:
         if loss.tolerated is None:
             yield Headline("Tolerated loss", "unknown", "no rate confirmed")
         else:
-            yield Headline("Tolerated loss", wording.percent(loss.tolerated), "on every link")
+            yield Headline("Tolerated loss", result_text.percent(loss.tolerated), "on every link")
     if search := result.search:
         method = "guided search" if search.interval is None else "random sample"
         yield Headline("Failing plans", f"{search.failures:,} of {search.plans:,}", method)
@@ -103,20 +103,23 @@ def _tolerance(result: StressResult) -> Iterator[Block]:
             "No failing outage found",
             "An outage that was not tested can still fail.",
             ("Outage", "Result"),
-            [(wording.row_name(row), wording.row_result(row, result.longest_s)) for row in others],
+            [
+                (result_text.row_name(row), result_text.row_result(row, result.longest_s))
+                for row in others
+            ],
             text_columns=frozenset({0, 1}),
         )
-    yield from map(Remark, wording.table_notes(result))
+    yield from map(Remark, result_text.table_notes(result))
     if failing:
-        yield _messages([(wording.row_name(row), row.messages) for row in failing])
+        yield _messages([(result_text.row_name(row), row.messages) for row in failing])
 
 
 def _failing_cells(row: ToleranceRow) -> tuple[str, ...]:
     assert row.fails_at_s is not None
     assert row.scenario is not None
     return (
-        wording.row_name(row),
-        wording.duration(row.fails_at_s),
+        result_text.row_name(row),
+        result_text.duration(row.fails_at_s),
         f"{row.start_s:.9g} s",
         row.sensor_fault or "",
         ", ".join(row.kinds),
@@ -148,12 +151,14 @@ def _outages(result: StressResult) -> Iterator[Block]:
 
 
 def _panel_title(row: ToleranceRow) -> str:
-    shortest = "no failure found" if row.fails_at_s is None else wording.duration(row.fails_at_s)
-    return f"{wording.row_name(row)}: {shortest.replace(' ', NO_BREAK)}"
+    shortest = (
+        "no failure found" if row.fails_at_s is None else result_text.duration(row.fails_at_s)
+    )
+    return f"{result_text.row_name(row)}: {shortest.replace(' ', NO_BREAK)}"
 
 
 def _loss(loss: LossResult) -> Iterator[Block]:
-    yield Remark(wording.loss_result(loss))
+    yield Remark(result_text.loss_result(loss))
     yield Figure(
         "Failure probability against loss",
         "Every link loses frames at random throughout the run, and each run has its own seed."
@@ -163,13 +168,13 @@ def _loss(loss: LossResult) -> Iterator[Block]:
     if (finding := loss.finding) is not None:
         yield Remark(
             f"{finding.scenario.name} fails with {'; '.join(finding.faults)}:"
-            f" {wording.failure_kinds(finding)}."
+            f" {result_text.failure_kinds(finding)}."
         )
     yield PageTable(
         "Runs at each loss rate",
         "The intervals of the failure probability are Clopper-Pearson intervals.",
-        [name.capitalize() for name in wording.LOSS_HEADER],
-        [wording.loss_cells(point) for point in loss.curve],
+        [name.capitalize() for name in result_text.LOSS_HEADER],
+        [result_text.loss_cells(point) for point in loss.curve],
         text_columns=frozenset(),
         folded=True,
     )
@@ -178,9 +183,9 @@ def _loss(loss: LossResult) -> Iterator[Block]:
 def _combinations(result: StressResult) -> Iterator[Block]:
     if (search := result.search) is None:
         return
-    space = wording.search_space(search, result.longest_s)
-    yield Remark(f"Each plan has {space}. {wording.search_result(search)}")
-    yield from map(Remark, wording.search_margin(search))
+    space = result_text.search_space(search, result.longest_s)
+    yield Remark(f"Each plan has {space}. {result_text.search_result(search)}")
+    yield from map(Remark, result_text.search_margin(search))
     if search.findings:
         yield _combination_table(search)
         yield _messages([(finding.scenario.name, finding.messages) for finding in search.findings])
@@ -198,16 +203,16 @@ def _combination_table(search: SearchResult) -> PageTable:
 
 def _event_rows(finding: Finding) -> Iterator[tuple[str, str, str]]:
     for number, fault in enumerate(finding.faults):
-        yield finding.scenario.name, fault, "" if number else wording.failure_kinds(finding)
+        yield finding.scenario.name, fault, "" if number else result_text.failure_kinds(finding)
 
 
 def _command(result: StressResult) -> Iterator[Block]:
-    if (file := wording.first_finding(result)) is not None:
+    if (file := result_text.first_finding(result)) is not None:
         yield PageTable(
             "Every finding is a scenario file",
-            f"Run it from the working folder of the test. {wording.LIVE}",
+            f"Run it from the working folder of the test. {result_text.LIVE}",
             ("Command for the first finding",),
-            [(wording.run_command(file),)],
+            [(result_text.run_command(file),)],
         )
 
 

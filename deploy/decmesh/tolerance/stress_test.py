@@ -9,7 +9,7 @@ from decmesh.studies.sweep import Sweep
 from decmesh.tolerance.budget import Budget, drive, together
 from decmesh.tolerance.combinations import CombinationSearch
 from decmesh.tolerance.faults import Plan, outage_targets, push_target, seconds
-from decmesh.tolerance.findings import Findings
+from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.loss import RATES, LossSearch
 from decmesh.tolerance.options import StressOptions, divide_runs
 from decmesh.tolerance.outages import OutageSearch

@@ -6,7 +6,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.studies.tables import titled_table
-from decmesh.tolerance import wording
+from decmesh.tolerance import result_text
 from decmesh.tolerance.results import LossResult, SearchResult, StressResult, ToleranceRow
 
 KINDS_WIDTH = 24
@@ -17,13 +17,13 @@ Part = Table | Text | str
 
 def stress_output(result: StressResult) -> Iterator[Part]:
     """Yield the whole output, with a blank line between its sections."""
-    runs = wording.counted(result.runs, "run")
+    runs = result_text.counted(result.runs, "run")
     yield _heading(f"Stress test of {result.scenario}: {runs}")
     sections = [
         _baseline(result),
         _failing_rows(result),
         _other_rows(result),
-        wording.table_notes(result),
+        result_text.table_notes(result),
         _loss(result.loss) if result.loss else (),
         _search(result.search, result.longest_s) if result.search else (),
         (f"Note: {note}" for note in result.notes),
@@ -44,7 +44,7 @@ def _baseline(result: StressResult) -> Iterator[Part]:
         yield _heading("The scenario fails without added faults, so no fault was tested:")
         for message in result.baseline.messages:
             yield f"  {message}"
-        yield f"Fails with: {wording.failure_kinds(result.baseline)}"
+        yield f"Fails with: {result_text.failure_kinds(result.baseline)}"
         yield "Correct the scenario or its requirements. --allow KIND accepts a warning."
 
 
@@ -55,12 +55,12 @@ def _failing_rows(result: StressResult) -> Iterator[Part]:
     table = _table("target", "fault", ">duration", ">start", "failure")
     for row in rows:
         assert row.fails_at_s is not None
-        times = wording.duration(row.fails_at_s), f"{row.start_s:.9g} s"
+        times = result_text.duration(row.fails_at_s), f"{row.start_s:.9g} s"
         table.add_row(row.target, row.sensor_fault or row.fault, *times, _kinds(row))
     yield _heading("Shortest failing outages found, worst first")
     yield table
     for message in rows[0].messages[:1]:
-        yield f"Worst ({wording.row_name(rows[0])}): {message}"
+        yield f"Worst ({result_text.row_name(rows[0])}): {message}"
 
 
 def _kinds(row: ToleranceRow) -> str:
@@ -75,36 +75,36 @@ def _other_rows(result: StressResult) -> Iterator[Part]:
     if rows := [row for row in result.tolerance if row.fails_at_s is None]:
         table = _table("target", "fault", "result")
         for row in rows:
-            table.add_row(row.target, row.fault, wording.row_result(row, result.longest_s))
+            table.add_row(row.target, row.fault, result_text.row_result(row, result.longest_s))
         yield _heading("No failing outage found")
         yield table
 
 
 def _loss(loss: LossResult) -> Iterator[Part]:
-    table = _table(*(f">{name}" for name in wording.LOSS_HEADER))
+    table = _table(*(f">{name}" for name in result_text.LOSS_HEADER))
     for point in loss.curve:
-        table.add_row(*wording.loss_cells(point))
+        table.add_row(*result_text.loss_cells(point))
     yield _heading("Failure probability with random loss on every link")
     yield table
-    yield wording.loss_result(loss)
+    yield result_text.loss_result(loss)
 
 
 def _search(search: SearchResult, longest_s: float) -> Iterator[Part]:
-    yield _heading(f"Plans with {wording.search_space(search, longest_s)}")
-    yield wording.search_result(search)
-    yield from wording.search_margin(search)
+    yield _heading(f"Plans with {result_text.search_space(search, longest_s)}")
+    yield result_text.search_result(search)
+    yield from result_text.search_margin(search)
     for finding in search.findings:
         yield ""
-        yield f"{finding.scenario.name}: {wording.failure_kinds(finding)}"
+        yield f"{finding.scenario.name}: {result_text.failure_kinds(finding)}"
         for fault in finding.faults:
             yield f"  {fault}"
 
 
 def _command(result: StressResult) -> Iterator[Part]:
-    if (file := wording.first_finding(result)) is not None:
+    if (file := result_text.first_finding(result)) is not None:
         yield "Every finding is a scenario file. This runs the first one:"
-        yield f"  {wording.run_command(file)}"
-        yield wording.LIVE
+        yield f"  {result_text.run_command(file)}"
+        yield result_text.LIVE
 
 
 def _table(*headers: str) -> Table:

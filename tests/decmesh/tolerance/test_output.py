@@ -11,7 +11,7 @@ from matplotlib import style
 
 from decmesh.plots.figures import STYLE
 from decmesh.progress import PlainConsole
-from decmesh.tolerance import charts, wording
+from decmesh.tolerance import charts, result_text
 from decmesh.tolerance.junit import junit_cases
 from decmesh.tolerance.page import stress_page
 from decmesh.tolerance.results import StressResult
@@ -68,7 +68,7 @@ def test_incomplete_rows_do_not_look_complete() -> None:
 
 
 def test_a_row_claims_only_the_longest_outage_that_was_run() -> None:
-    assert "up to 1 s" in wording.row_result(passing_row("cut", "a-b"), longest_s=2.0)
+    assert "up to 1 s" in result_text.row_result(passing_row("cut", "a-b"), longest_s=2.0)
 
 
 def test_the_tolerated_loss_comes_with_its_meaning_and_its_curve() -> None:
@@ -79,8 +79,8 @@ def test_the_tolerated_loss_comes_with_its_meaning_and_its_curve() -> None:
 
 
 def test_intervals_are_rounded_outwards() -> None:
-    assert wording.interval(0.01299, 0.05001) == "1.2 to 5.1 %"
-    assert wording.interval(0.0, 1.0) == "0 to 100 %"
+    assert result_text.interval(0.01299, 0.05001) == "1.2 to 5.1 %"
+    assert result_text.interval(0.0, 1.0) == "0 to 100 %"
 
 
 def test_only_random_plans_give_a_failing_share() -> None:
@@ -117,7 +117,7 @@ def test_the_command_of_the_worst_finding_can_be_pasted(stress: StressResult, na
 
 
 def test_a_path_is_not_mistaken_for_an_option() -> None:
-    assert wording.run_command(Path("-x/a.toml")) == "decmesh run ./-x/a.toml"
+    assert result_text.run_command(Path("-x/a.toml")) == "decmesh run ./-x/a.toml"
 
 
 def test_findings_fail_junit_cases_only_if_strict() -> None:

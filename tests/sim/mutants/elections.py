@@ -46,7 +46,7 @@ class ClaimsOthersUrgency(MaxConsensus):
         return cast._replace(best=Candidate(cast.best.urgency, self.board))
 
 
-def everybody_is_elected(board: Board) -> None:
+def all_boards_are_elected(board: Board) -> None:
     _election(board).rule = ElectsItself(board.config)
 
 
@@ -135,7 +135,7 @@ def _election(board: Board) -> Any:
 
 
 ALL = (
-    everybody_is_elected,
+    all_boards_are_elected,
     urgency_is_made_up,
     tie_break_is_reversed,
     gossip_of_the_round_before_is_forgotten,

@@ -13,7 +13,7 @@ from protocol.wire.frames import LinkFrame, Neighbour
 from tests.sim.mutants.mutant import Method, modify_statement, wrap_method
 
 
-def any_incarnation_is_heard(board: Board) -> None:
+def any_incarnation_is_accepted(board: Board) -> None:
     def wrap(receiver: LinkReceiver, take: Method) -> Method:
         def mutated(tick: int, neighbour: Neighbour) -> Any:
             for sent_tick, incarnation in receiver._waiting:
@@ -118,7 +118,7 @@ def answer_is_of_the_next_tick(board: Board) -> None:
     wrap_method(board.writer, "to_plant", wrap)
 
 
-def counters_are_told_under_another_name(board: Board) -> None:
+def counters_are_reported_under_another_name(board: Board) -> None:
     def wrap(to_plant: Method) -> Method:
         def mutated(tick: int, statement: TickOutput, *, counter: int, **rest: Any) -> Any:
             return to_plant(tick, statement, counter=(counter + 1) % len(COUNTERS), **rest)
@@ -148,7 +148,7 @@ def _receivers(board: Board) -> list[LinkReceiver]:
 
 
 ALL = (
-    any_incarnation_is_heard,
+    any_incarnation_is_accepted,
     nothing_has_come,
     ticks_need_not_be_completed,
     late_frames_outlive_their_sender,
@@ -159,6 +159,6 @@ ALL = (
     torque_is_no_number,
     gossip_is_of_the_epoch_before,
     answer_is_of_the_next_tick,
-    counters_are_told_under_another_name,
+    counters_are_reported_under_another_name,
     newest_frame_is_not_noted,
 )

@@ -66,7 +66,7 @@ def ticks_count_as_completed_by_the_dead(lockstep: Lockstep) -> None:
     wrap_method(plant.roster, "neighbours_of", wrap)
 
 
-def newcomers_are_not_told_of_links(lockstep: Lockstep) -> None:
+def new_boards_get_no_link_faults(lockstep: Lockstep) -> None:
     roster = lockstep.plant.roster
 
     def wrap(admit: Method) -> Method:
@@ -117,7 +117,7 @@ def body_is_released_a_tick_early(lockstep: Lockstep) -> None:
     wrap_method(plant, "start_tick", wrap)
 
 
-def excuses_are_not_told(lockstep: Lockstep) -> None:
+def waived_frames_are_not_announced(lockstep: Lockstep) -> None:
     def wrap(waive: Method) -> Method:
         def mutated(sender: int, receiver: int) -> Any:
             before = lockstep.observation(receiver)
@@ -135,9 +135,9 @@ ALL = (
     answers_of_any_incarnation_count,
     brakes_do_not_hold,
     ticks_count_as_completed_by_the_dead,
-    newcomers_are_not_told_of_links,
+    new_boards_get_no_link_faults,
     sensors_show_the_tick_before,
     two_commands_are_obeyed_in_a_tick,
     body_is_released_a_tick_early,
-    excuses_are_not_told,
+    waived_frames_are_not_announced,
 )

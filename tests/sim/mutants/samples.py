@@ -93,7 +93,7 @@ def samples_are_kept_for_ever(board: Board) -> None:
     board.view._next_cleanup_tick = 2**31
 
 
-def velocity_is_told_backwards(board: Board) -> None:
+def velocity_is_sent_negated(board: Board) -> None:
     def wrap(known_body: Method) -> Method:
         def mutated(state: State) -> BodyData:
             tick, validity, (rad, rad_s, mass, x_m, y_m, x_m_s, *rest) = known_body(state)
@@ -154,7 +154,7 @@ ALL = (
     sample_of_another_tick_is_joined,
     one_branch_stands_for_all,
     samples_are_kept_for_ever,
-    velocity_is_told_backwards,
+    velocity_is_sent_negated,
     sample_is_named_a_tick_early,
     nonsense_is_believed_for_ever,
     sensors_are_believed_again_at_once,

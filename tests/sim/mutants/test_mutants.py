@@ -5,7 +5,7 @@ import pytest
 from tests.sim.mutants.detection import detect
 
 QUICK_MUTANTS = {
-    "everybody_is_elected": "S12",
+    "all_boards_are_elected": "S12",
     "tie_break_is_reversed": "S11",
     "latch_is_a_round_early": "S11",
     "sample_is_extrapolated_a_tick_too_long": "S9",

@@ -128,8 +128,8 @@ def search_margin(search: SearchResult) -> Iterator[str]:
     """Yield the closest approach to a limit, if no plan failed."""
     if search.margin is not None and not search.findings:
         yield (
-            f"The closest plan used {percent(1.0 - search.margin)} of a limit: the ankle torque"
-            " that the sole can take, or a requirement."
+            f"The closest plan used {percent(1.0 - search.margin)} of a limit: the length of"
+            " the sole, or a requirement."
         )
 
 
