@@ -42,8 +42,9 @@ def stress_page(result: StressResult) -> Page:
     return Page(
         title=f"Stress test of {result.scenario}",
         subtitle=(
-            f"Faults were added to a scenario of {result_text.duration(result.duration_s)}. A run fails"
-            " if it ends early, violates a requirement or has a warning that is not allowed."
+            f"Faults were added to a scenario of {result_text.duration(result.duration_s)}. A"
+            " run fails if it ends early, violates a requirement or has a warning that is not"
+            " allowed."
         ),
         sections=sections,
         warnings=result.notes,

@@ -59,7 +59,7 @@ def test_a_second_call_reuses_the_runs_of_the_same_folder() -> None:
     assert is_unlocked(result.folder)
     assert scenario["require"] == ["ended_s > 0"]
     finding = decmesh.Scenario(result.search.findings[0].scenario).resolved()
-    assert (finding.run.seed, found.requirements) == (5, ("ended_s > 0", "fell == 0"))
+    assert (finding.run.seed, finding.requirements) == (5, ("ended_s > 0", "fell == 0"))
 
     journal = Path("x", JOURNAL).read_bytes()
     assert decmesh.stress(scenario, seed=5, require=["fell == 0"], **options) == result
