@@ -13,7 +13,7 @@ from decmesh.studies.consensus import run as consensus
 from decmesh.tabular.percentiles import histogram_percentiles, nearest_rank_index, percentiles
 from tests.commands import decmesh
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 REALTIME = ROOT / "tests/compatibility/recordings/f50a14a/realtime"
 PERCENTS = (50, 90, 99, 100)
 
