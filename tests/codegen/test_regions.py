@@ -12,6 +12,7 @@ from deploy.codegen.regions import ROOT, TABLES, documents, regenerate
 from deploy.codegen.scenario_keys import unit
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", documents(), ids=lambda path: path.relative_to(ROOT).as_posix())
 def test_regions_are_up_to_date(path: Path) -> None:
     text = path.read_text(encoding="utf-8")

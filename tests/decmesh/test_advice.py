@@ -88,6 +88,7 @@ def test_the_advised_rounds_are_accepted_and_sufficient(settings):
     assert not agreement(load("paper", [*settings, *fix])).fails
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "settings"),
     [

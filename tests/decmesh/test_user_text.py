@@ -104,6 +104,7 @@ def test_names_in_shell_scripts_and_systemd_units_need_no_escaping(key, name):
         load("paper", [f'{key}="{name}"'])
 
 
+@pytest.mark.slow
 def test_a_study_handles_hostile_text_and_list_values(tmp_path):
     vary = ["--vary", f"description={inline(HOSTILE)},=1+1", "--vary", "link=[{loss=.1}],[]"]
     short = ["--set", "run.duration_s=.02", "--measure", "energy_j"]
@@ -117,6 +118,7 @@ def test_a_study_handles_hostile_text_and_list_values(tmp_path):
     ET.parse(tmp_path / "runs.svg")  # noqa: S314 - the test wrote this file
 
 
+@pytest.mark.slow
 def test_a_report_escapes_a_hostile_run_name(tmp_path):
     name = HOSTILE.replace("/", "")
     decmesh("run", "paper", "--twin", "--set", "run.duration_s=.1", "--out", name, cwd=tmp_path)

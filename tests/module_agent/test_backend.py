@@ -13,6 +13,7 @@ from module_agent.firmware.config import board_config
 pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not built")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "settings", "backend", "reason"),
     [
@@ -29,6 +30,7 @@ def test_reason_names_the_feature(name, settings, backend, reason):
     assert {choice.backend for choice in choices if reason in choice.reason} == {backend}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(set(available()) - {"computed-torque", "hysteresis"}))
 def test_shipped_scenarios_without_custom_code_run_in_c(name):
     scenario = load(name)

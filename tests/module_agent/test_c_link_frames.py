@@ -75,6 +75,7 @@ def test_the_vectors_of_the_specification(in_c):
         assert in_c(payload, compact=False) == (None, encode(frame_of(vector["received"])))
 
 
+@pytest.mark.slow
 def test_rounding_is_identical_around_binary16_ties(in_c):
     for bits in (*range(0, 0x7BFF, 37), 0x3FF, 0x400, 0x7FF, 0x7BFE):
         low, high = struct.unpack("<2e", struct.pack("<2H", bits, bits + 1))

@@ -199,6 +199,7 @@ def test_proposition_1_kappa_bar_is_two(order: tuple[float, ...]) -> None:
     assert (history[1] == [largest] * 3) == (order.index(0.3) == 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [2, 3, 4])
 def test_proposition_1_holds_for_every_connected_topology(size: int) -> None:
     """Prop. 1: consensus after a number of steps that depends on the topology alone.

@@ -51,6 +51,7 @@ def averaging(rule, **overrides):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("tolerance", "rounds"), [(0.01, ROUNDS), (2.0, 0), (1e-6, -1)])
 def test_average_consensus_on_negative_values_agrees_by_its_own_tolerance(tolerance, rounds):
     result = decmesh.run(averaging(notebook_class()), set={"election.params.tolerance": tolerance})

@@ -31,6 +31,7 @@ def test_a_table_that_fits_is_unchanged() -> None:
     assert fitted(table, natural_width(table)) == [table]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("width", [40, 80, 120])
 def test_each_block_repeats_the_columns_that_identify_a_row(width: int) -> None:
     table = grid_of_measures()

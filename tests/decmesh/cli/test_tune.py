@@ -76,6 +76,7 @@ def test_a_failing_controller_is_named_and_its_output_stays_out_of_the_json():
     assert load("a-tuned.toml").boards[0].controller is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("argv", [["tune", "paper"], ["new", "--tune"]])
 @pytest.mark.parametrize("name", ["mine.toml", "missing/new.toml"])
 def test_an_unusable_output_is_rejected_before_the_search(argv, name, monkeypatch):
@@ -87,6 +88,7 @@ def test_an_unusable_output_is_rejected_before_the_search(argv, name, monkeypatc
     assert Path("mine.toml").read_text() == "# Mine."
 
 
+@pytest.mark.slow
 def test_realtime_and_unknown_gains_are_rejected():
     error = decmesh("tune", "paper", "--set", "run.mode=realtime").exception
     assert error.code == ExitCode.BAD_INPUT

@@ -35,6 +35,7 @@ def test_summary_is_independent_of_block_size(name, monkeypatch):
     assert leaves(RunAnalysis(disturbed).summary) == pytest.approx(leaves(whole), abs=1e-9)
 
 
+@pytest.mark.slow
 def test_a_range_has_the_samples_and_loads_of_the_whole_run():
     whole = run("backpack")
     for first in range(0, whole.ticks - 1500, 1500):
@@ -45,6 +46,7 @@ def test_a_range_has_the_samples_and_loads_of_the_whole_run():
         assert cop_m(part)[1:] == pytest.approx(cop_m(whole)[first + 1 : first + 1500])
 
 
+@pytest.mark.slow
 def test_tipping_ticks_of_ranges_add_up():
     whole = run("short-foot")
     ticks = [

@@ -67,6 +67,7 @@ def test_bytes_are_those_of_the_recorded_link_frames(tmp_path):
     assert election_latency(part.trajectory, part.epochs).bytes.tolist() == expected[2:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("frame", ["full", "compact"])
 @pytest.mark.parametrize("protocol", ["event-triggered", "quorum"])
 def test_bytes_follow_the_protocol_and_the_frame(tmp_path, protocol, frame):
@@ -137,6 +138,7 @@ def test_a_heal_that_leaves_another_cut_has_no_recovery(tmp_path):
     assert RunAnalysis(run).measure("recovery_ms") is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("plug_s", [0.15, 0.289, 0.29, 0.291])
 def test_a_plugged_board_counts_from_the_end_of_its_start_up(tmp_path, plug_s):
     events = '{at_s = 0.05, do = "unplug", joint = "knee"}, '

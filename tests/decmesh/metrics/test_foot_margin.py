@@ -36,6 +36,7 @@ def test_without_a_foot_there_is_no_margin() -> None:
     assert RunAnalysis(run).summary["foot"] is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stiffness", [0.0, 200.0])
 def test_centre_of_pressure_matches_the_force_plate(stiffness: float) -> None:
     """The margin uses the previous tick's force, which causes an error below a millimetre."""

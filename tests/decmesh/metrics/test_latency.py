@@ -97,6 +97,7 @@ def test_waits_identify_the_last_board_and_its_lag(hotplug: Trajectory) -> None:
     assert 2 not in counts.last_board[3000:5000]  # The hip's board is unplugged.
 
 
+@pytest.mark.slow
 def test_tick_duration_and_gap_add_up_to_the_tick_interval(hotplug: Trajectory) -> None:
     recorded = recording(hotplug)
     assert np.array_equal(ticks_ns(recorded)[:-1] + gaps_ns(recorded), np.diff(recorded.opened_ns))

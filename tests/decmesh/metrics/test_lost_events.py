@@ -107,6 +107,7 @@ def test_a_shortened_verification_loses_no_events():
     assert not any("event" in line for line in (*verdict.problems, *verdict.notes))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", available())
 def test_built_in_scenarios_lose_no_events(name):
     assert list(event_warnings(load(name))) == []

@@ -108,6 +108,7 @@ def never(t):
 STEPS = [(tick, ReferenceChange(2, 0.01 * (tick % 1000 > 0))) for tick in range(0, 10_000, 500)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("trunk_deg", "enabled", "events", "lost"),
     [
@@ -131,6 +132,7 @@ def test_a_holding_board_is_checked_against_its_held_value(trunk_deg, enabled, e
     assert warnings_of(with_trunk(trunk_deg, enabled, events)) == ({OFF} if lost else set())
 
 
+@pytest.mark.slow
 def test_the_result_does_not_depend_on_the_block_size(monkeypatch):
     run = recordings.run("paper", SHORT, *WEAK_HIP, "board.hip.stops.high_deg=60")
     expected, blocks = list(posture_verdicts(RunAnalysis(run))), lost_posture.blocks

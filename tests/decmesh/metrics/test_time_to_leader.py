@@ -79,6 +79,7 @@ def test_more_rounds_improve_a_lossy_robot():
     assert few["elections_covered"]["latency_ms"] == 20 - few["rounds_to_agreement"]["never"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "settings"),
     [
@@ -137,6 +138,7 @@ def test_a_result_has_the_samples_also_for_a_time_range(tmp_path):
     assert off.time_to_leader is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rounds", [2, 8, 12])
 @pytest.mark.parametrize("late", [range(2, 10), range(2, 150), range(1, 4), range(3, 20)], ids=str)
 @pytest.mark.parametrize("joint", ["ankle", "knee", "hip"])

@@ -228,6 +228,7 @@ def test_recordings_of_earlier_releases(release):
     assert failure.value.code == ExitCode.BAD_INPUT
 
 
+@pytest.mark.slow
 def test_the_command_reports_another_motion_and_overwrites_nothing(tmp_path):
     argv = "save", str(RELEASES / "02fa7b8" / "motor-lag"), "--out", "old.toml"
     done = commands.decmesh(*argv, cwd=tmp_path)

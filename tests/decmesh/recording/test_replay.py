@@ -132,6 +132,7 @@ def in_frame(**values: Any) -> Callable[[TickRecord], TickRecord]:
     return change
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "name"),
     [

@@ -389,6 +389,7 @@ def test_a_body_may_have_any_number_of_segments(links: int, tmp_path: Path) -> N
     assert [board.imu for board in scenario.boards] == [False] * (links - 1) + [True]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", available(emulated=True))
 def test_every_built_in_scenario_is_valid_and_has_a_description(name: str) -> None:
     scenario = load(name)

@@ -26,6 +26,7 @@ def boards(count: int) -> str:
     return "".join(BOARD.format(joint=f"j{i}") for i in range(count))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "line"),
     [

@@ -78,6 +78,7 @@ def test_dynamics_too_fast_for_any_substeps_are_rejected(substeps: str) -> None:
     assert f"{SUBSTEPS_MAX}; reduce run.tick_ms" in line
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", available(emulated=True))
 def test_built_in_scenarios_use_the_minimum_substeps(name: str) -> None:
     scenario = load(name)

@@ -60,6 +60,7 @@ def test_the_advised_rounds_and_delays_cover_a_scheduled_module():
     assert (epochs(simulated(load("add-module", advised))).enabled_boards == 1).all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "bus", "fix"),
     [
@@ -118,6 +119,7 @@ def test_no_stability_is_claimed_if_a_servo_gets_no_data():
     assert "knee → ankle" in result.hindrance
 
 
+@pytest.mark.slow
 def test_check_reports_an_overload_and_the_starved_link():
     report = json.loads(decmesh("check", "can-fd", "--set", "run.link_frame=full", "--json").stdout)
     assert report["bus"]["load"] == pytest.approx(1.90, abs=0.01)

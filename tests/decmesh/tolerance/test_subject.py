@@ -28,6 +28,7 @@ def test_every_link_board_and_monitored_sensor_is_a_target():
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["two-arms", "add-module", "wireless", "hardware", "can-fd"])
 def test_every_target_gives_a_valid_scenario(name):
     subject = subject_of(name)

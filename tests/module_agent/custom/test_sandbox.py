@@ -169,6 +169,7 @@ FAILURES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "fault_code", "message"), FAILURES, ids=[case[0] for case in FAILURES]
 )

@@ -54,6 +54,7 @@ def test_every_method_in_c_is_compared() -> None:
     assert in_c == {*method_arguments(random.Random(0), 1), "take_constants"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", range(1, SEGMENTS_MAX + 1))
@@ -69,6 +70,7 @@ def test_chain_methods_are_bit_identical(size: int, beside: float, math) -> None
             assert repr(getattr(in_c, name)(*arguments)) == repr(expected), (name, arguments)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", [1, 2, 5, 9, 40])

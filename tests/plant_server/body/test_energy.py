@@ -53,6 +53,7 @@ def test_energy_gain_equals_the_work_of_motors_and_pushes(seed: int) -> None:
     assert not body.diverged
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_brakes_springs_and_dampers_add_no_energy(seed: int) -> None:
     """The balance holds for any sequence of joint modes."""

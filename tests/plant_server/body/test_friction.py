@@ -112,6 +112,7 @@ def random_hanging_body(chain, seed):
     return body, np.array(friction_nm), rng
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_friction_and_impacts_account_for_all_lost_energy(seed):
     structure = random_structure(4, seed=seed) if seed % 2 else None

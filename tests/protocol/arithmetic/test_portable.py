@@ -77,6 +77,7 @@ def test_error_is_within_2_ulp(name):
     assert worst_error_ulp(name, 2000) <= 2.0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", IN_C)
 def test_c_is_bit_identical_to_python(name):
     in_c = pytest.importorskip("protocol.arithmetic.portable_core")

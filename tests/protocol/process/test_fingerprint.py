@@ -44,6 +44,7 @@ def test_fingerprint_is_deterministic() -> None:
     assert len(fingerprint()) == DIGITS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n", range(len(FUNCTIONS)))
 @pytest.mark.parametrize("call_number", [1, SAMPLES // 2, SAMPLES])
 def test_one_bit_in_one_result_changes_the_fingerprint(n: int, call_number: int) -> None:
@@ -71,6 +72,7 @@ def test_every_function_is_covered():
     assert {field.name for field in fields(LIBM)} == {*ALL_FUNCTIONS, "portable"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ALL_FUNCTIONS)
 def test_plant_and_boards_are_compared_separately(name):
     local_facts = facts("twin", load("paper"))

@@ -86,6 +86,7 @@ def test_other_errors_keep_their_traceback(error: Exception) -> None:
     assert classify_system_error(error) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("script", "body", "code", "message"),
     [

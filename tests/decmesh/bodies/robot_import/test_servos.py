@@ -70,6 +70,7 @@ def test_the_delay_suits_the_body(segments, delay_ms, tmp_path):
     assert_stands_within_limits(resolved)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("delay_ms", "tick_ms"), [(3, 1), (2.5, 0.5), (1, 0.5), (0.3, 0.1)])
 def test_a_given_delay_is_kept_and_gets_a_matching_tick(delay_ms, tick_ms, tmp_path):
     resolved = loaded(standing_robot(chain(LIGHT_LEGS), delay_ms), tmp_path)

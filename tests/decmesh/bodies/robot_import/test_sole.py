@@ -22,6 +22,7 @@ BALL = '<geom size="0.02" pos="{} 0 {}"/>'
 PLAUSIBLE = (sole_for_height(1.0).ahead_m, sole_for_height(1.0).behind_m)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("shapes", "forward", "expected_m"),
     [
@@ -48,6 +49,7 @@ def test_sole_is_derived_from_the_lowest_contact_points(shapes, forward, expecte
     assert ("assumed" in robot.sole.note) == (expected_m == PLAUSIBLE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("toes_down_deg", [-20, 10, 45])
 def test_a_pitched_foot_is_laid_flat_and_its_stops_are_shifted(toes_down_deg):
     shapes = f'<frame euler="0 {toes_down_deg} 0">{BOX}</frame>'

@@ -196,6 +196,7 @@ def test_a_custom_protocol_is_measured_again_when_its_code_changes(tmp_path, mon
     assert "ZeroDivisionError" in process.stderr
 
 
+@pytest.mark.slow
 def test_json_states_how_a_graph_file_was_read(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "g.txt").write_text("a b 0.5\nb c 2\n")

@@ -125,6 +125,7 @@ def test_a_deadline_is_missed_when_a_period_ends_without_its_torque(
     assert late == len(simulation.sent) - in_time
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seed", "catches_up"), CASES)
 def test_each_period_is_run_or_traced_as_skipped(seed: int, catches_up: bool) -> None:
     simulation = SimulatedRun(seed, catches_up=catches_up)

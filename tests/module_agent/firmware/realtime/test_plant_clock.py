@@ -39,6 +39,7 @@ def estimate_errors(
     return errors
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ppm", [0.0, 500.0, -500.0])
 @pytest.mark.parametrize("loss", [0.0, 0.3, 0.9])
 def test_error_stays_within_a_tick_under_loss_and_drift(ppm: float, loss: float) -> None:
