@@ -57,6 +57,10 @@ def test_robot_do_accepts_a_fault_that_outlasts_the_run(kind, keys):
     robot = decmesh.Robot("paper", set={"run.duration_s": 0.05})
     robot.step(40)
     robot.do(kind, duration_s=0.02, **keys)
+    robot.step(10)
+    result = robot.result()
+    assert result.ending == "complete"
+    assert any(event.tick == 40 for event in result.events)
 
 
 def test_a_rejected_plug_does_not_replace_the_segment():
