@@ -106,11 +106,13 @@ class BoardProcesses:
         self.driver.plant.admit(board, self.enrolment.seats[board].incarnation)
 
     def admit_connected(self) -> None:
-        """Admit connected boards that enrolled between ticks and await no scheduled plug."""
+        """Admit connected boards that were requested, or that await no scheduled plug."""
         for board in sorted(self._awaiting_admission) if self._awaiting_admission else ():
-            due = self.connected(board) and not self.driver.plant.command_queue.expects_plug(board)
-            if due and self._offers.prepare(board):
-                self.plugs.started_by_hand.add(board)
+            requested = self.plugs.starting(board)
+            due = requested or not self.driver.plant.command_queue.expects_plug(board)
+            if due and self.connected(board) and self._offers.prepare(board):
+                if not requested:
+                    self.plugs.started_by_hand.add(board)
                 self.admit(board)
                 self._log_admission(board)
 

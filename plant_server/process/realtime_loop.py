@@ -4,6 +4,8 @@ Rule 1: the main thread sleeps between ticks, and handles the queued events when
 Rule 2: a run on a slow host continues to its end, and the lag is reported.
 Rule 3: boards start, stop, join and leave while the body moves. A board has left when its
         liveliness token disappears or its lease expires.
+Rule 4: plugs and unplugs of a joint keep their order. They wait while the launcher starts its
+        board, and while its previous module is still attached.
 """
 
 import time
@@ -68,10 +70,12 @@ class PlantRealtimeLoop:
     def _between_ticks(self) -> None:
         """Apply the command that is due and admit boards, without waiting for any process."""
         plant, boards = self.driver.plant, self.boards
-        match plant.begin():
+        match plant.begin(self._busy() if boards.plugs.waited_for else ()):
             case Unplug(board) if plant.roster.present(board):
                 self._replugged.discard(board)
                 boards.kill(board)
+            case Unplug(board):
+                boards.plugs.end(board)  # The user has not started it in time.
             case Plug(board) if boards.plugs.ending(board):
                 self._replugged.add(board)
             case Plug(board) if not plant.roster.present(board):
@@ -82,6 +86,15 @@ class PlantRealtimeLoop:
         if self._replugged:
             self._start_replugged()
         boards.admit_connected()
+
+    def _busy(self) -> list[int]:
+        """Return the boards whose next plug or unplug must wait for a process (rule 4)."""
+        plugs, sockets = self.boards.plugs, self.driver.plant.sockets.boards
+        return [
+            board
+            for board in plugs.waited_for
+            if (plugs.launched if plugs.starting(board) else board in sockets)
+        ]
 
     def _start_replugged(self) -> None:
         """Start each board that had to wait for its previous process to end."""

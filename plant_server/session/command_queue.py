@@ -9,13 +9,13 @@ the process starts. The initial boards of a run have no start-up time.
 """
 
 from bisect import bisect, insort
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
 from plant_server.session.config import PlantConfig
 from protocol.robot.clocks import Clock
-from protocol.robot.events import Plug, Ready, Scheduled
+from protocol.robot.events import LinkCommand, Plug, Plugging, Ready, Scheduled, boards_of
 from protocol.robot.modules import Attach
 
 
@@ -110,10 +110,21 @@ class CommandQueue:
         """Remove all entries that equal a command."""
         self._entries = [entry for entry in self._entries if entry.command != command]
 
-    def due(self, tick: int) -> Scheduled | None:
-        """Remove and return the command for this tick, if there is one."""
-        if self._entries and self._entries[0].tick <= tick:
-            return self._entries.pop(0).command
+    def due(self, tick: int, busy: Collection[int] = ()) -> Scheduled | None:
+        """Remove and return the command for this tick, if there is one.
+
+        A plug or unplug of a `busy` board stays queued, and so do the board's later commands.
+        """
+        if not self._entries or self._entries[0].tick > tick:
+            return None
+        blocked: set[int] = set()
+        for place, (due_tick, _, command) in enumerate(self._entries):
+            if due_tick > tick:
+                break
+            if isinstance(command, Plugging | Attach) and command.board in busy:
+                blocked.add(command.board)
+            elif isinstance(command, LinkCommand) or blocked.isdisjoint(boards_of(command)):
+                return self._entries.pop(place).command
         return None
 
 

@@ -16,7 +16,7 @@ Rule 3: torque frames with out-of-range values are rejected, to protect later re
 """
 
 from collections import Counter, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import assert_never
 
@@ -147,10 +147,13 @@ class Plant:
         """Whether all ticks have run, or the body has fallen or diverged."""
         return self.tick >= self._ticks or self.body.ended
 
-    def begin(self) -> Plugging | None:
-        """Apply the command that is due before the tick, if any; return as `apply_command`."""
+    def begin(self, busy: Collection[int] = ()) -> Plugging | None:
+        """Apply the command that is due before the tick, if any; return as `apply_command`.
+
+        Plugs and unplugs of the `busy` boards stay queued.
+        """
         self.next_command_tick = self.tick + 1
-        command = self.command_queue.due(self.tick)
+        command = self.command_queue.due(self.tick, busy)
         return None if command is None else self.apply_command(command)
 
     def apply_command(self, command: Scheduled) -> Plugging | None:

@@ -577,8 +577,6 @@ def _socket_conflicts(scenario: Scenario) -> Iterator[str]:
     for i in sorted(scenario.sockets):
         if i in built_in or scenario.structure.parents[i] not in built_in:
             yield f"board.{i}.socket: a socket must come after all boards and stand on one of them"
-        if scenario.realtime is not None:
-            yield f"board.{i}.socket: not allowed in realtime"
 
 
 def _rig_conflicts(scenario: Scenario, joints: list[str]) -> Iterator[str]:

@@ -59,7 +59,7 @@ def find_conflicts(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[st
     boards = [_if_valid(BoardTable, entry) for entry in entries] if _is_list(entries) else []
     rig = _if_valid(RigTable, tree.get("rig", {}))
     valid_boards = [board for board in boards if board is not None]
-    socket_errors, with_all_sockets = _sockets(tree, boards, run or RunTable())
+    socket_errors, with_all_sockets = _sockets(tree, boards)
     yield from socket_errors
     if rig is not None and all(boards):
         yield from _rig_conflicts(rig, with_all_sockets or valid_boards)
@@ -88,7 +88,7 @@ def find_conflicts(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[st
 
 
 def _sockets(
-    tree: dict[str, Any], boards: list[BoardTable | None], run: RunTable
+    tree: dict[str, Any], boards: list[BoardTable | None]
 ) -> tuple[list[str], list[BoardTable] | None]:
     """Return the errors of the sockets, and boards plus sockets if all of them are valid."""
     entries = tree.get("socket")
@@ -96,8 +96,7 @@ def _sockets(
     if not (all(boards) and all(tables)):
         return [], None
     valid, sockets = list(filter(None, boards)), list(filter(None, tables))
-    transport = rig.get("transport") if isinstance(rig := tree.get("rig"), dict) else None
-    errors = list(socket_conflicts(sockets, valid, run, transport)) if sockets else []
+    errors = list(socket_conflicts(sockets, valid)) if sockets else []
     return errors, None if errors else with_sockets(valid, sockets)
 
 
@@ -171,7 +170,7 @@ def _transport_conflicts(
     if rig.transport != "datagram":
         return
     if run is not None and run.mode != "realtime":
-        needs_lockstep = any(tree.get(key) for key in ("bus", "socket")) or run.pace is not None
+        needs_lockstep = bool(tree.get("bus")) or run.pace is not None
         needs_stream = needs_lockstep or any(board.mcu or board.command for board in boards)
         yield (
             'rig.transport: "datagram" cannot be used in lockstep, which needs every frame; set'

@@ -6,25 +6,18 @@ from decmesh.scenario.parents import structure_from
 from decmesh.scenario.tables import (
     BoardTable,
     LinkTable,
-    RunTable,
     ServoTable,
     SocketTable,
     UnattendedTable,
 )
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.modules import PLACEHOLDER
-from protocol.robot.scenario import lockstep_overrides
 from protocol.robot.structure import NEIGHBOURS_MAX
 from protocol.wire.access import PLANT
 
 
-def socket_conflicts(
-    sockets: Sequence[SocketTable], boards: Sequence[BoardTable], run: RunTable, transport: object
-) -> Iterator[str]:
+def socket_conflicts(sockets: Sequence[SocketTable], boards: Sequence[BoardTable]) -> Iterator[str]:
     """Yield the errors of the sockets, each as `path: reason`."""
-    if sockets and run.mode == "realtime":
-        fix = " and ".join(lockstep_overrides(transport))
-        yield f"socket: sockets are not supported in realtime mode; set {fix}"
     if len(sockets) + len(boards) > BOARDS_MAX:
         yield f"socket: boards and sockets together exceed the limit of {BOARDS_MAX}"
         return
@@ -67,6 +60,7 @@ def _placeholder(socket: SocketTable, parent: BoardTable) -> BoardTable:
         controls="joint-angle",
         initial_deg=parent.initial_deg,
         lumped_delay_ms=0.0,
+        rate_hz=parent.rate_hz,
         imu=True,
         servo=ServoTable(kp_nm_rad=0.0),
         unattended=UnattendedTable(how="braked"),

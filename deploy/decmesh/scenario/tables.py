@@ -286,7 +286,7 @@ class BoardTable(StrictTable, BoardHardware):
 
 
 class SocketTable(StrictTable):
-    """A free socket, to which a module can be attached during the run. Lockstep only."""
+    """A free socket, to which a module can be attached during the run."""
 
     name: Name
     """Name of the joint that a module forms here. Events also use it for the module's segment."""

@@ -145,7 +145,6 @@ def test_a_module_that_cannot_work_is_rejected_and_the_run_continues(settings, m
 @pytest.mark.parametrize(
     ("setting", "key"),
     [
-        ("run.mode=realtime", "socket"),
         ("socket.0.segment=arm", "socket.0.segment"),
         ("socket.0.name=hip", "socket.0.name"),
         ('board.hip.command=["true"]', "socket.0.segment"),

@@ -12,19 +12,21 @@ A board that was killed loses the trace of its last iterations, up to one trace 
 frames that it sent in them are taken from the copies that its neighbours forwarded.
 """
 
-from collections import deque
-from collections.abc import Iterator
+from collections import defaultdict, deque
+from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import NamedTuple, assert_never
 
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
 from decmesh.recording.replay.custom import NotRecordedError, RecordedParts
 from decmesh.recording.replay.deviation import Deviation, on_track
+from decmesh.recording.replay.engine import ImpossibleRunError
 from decmesh.recording.replay.external_boards import FrameOrigin, forwarded_frames
 from decmesh.recording.replay.window import history_ticks
 from decmesh.upgrade.origin import Origin
-from module_agent.assembly import CustomParts, assemble_realtime
+from module_agent.assembly import assemble_realtime
 from module_agent.firmware.config import board_config
+from module_agent.firmware.realtime.board import RealtimeBoard
 from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant
 from plant_server.session.realtime import RealtimeDriver
@@ -41,6 +43,7 @@ from protocol.robot.events import (
     StaleTorque,
     check_event,
 )
+from protocol.robot.modules import Module
 from protocol.robot.scenario import run_id
 from protocol.wire.frames import (
     NO_TICK,
@@ -88,6 +91,8 @@ class PlantReplay:
         self.running = RealtimeDriver(Plant(plant_config(scenario), run_id=run_id(scenario.digest)))
         self.difference: str | None = None
         self.deviation = Deviation()
+        self.modules: dict[BoardInstance, Module] = {}
+        """The module of each board that has been admitted to a socket."""
 
     def preview(self, chunk: RecordChunk) -> None:
         """Adopt the recorded run identifier; a restarted plant does not use the default one."""
@@ -122,7 +127,7 @@ class PlantReplay:
         if isinstance(event, Scheduled):
             plant.apply_command(event)
         elif isinstance(event, Admission):
-            plant.admit(event.board, event.incarnation)
+            self._admit(BoardInstance(event.board, event.incarnation))
         elif isinstance(event, Departure):
             self.running.remove(event.board, event.why)
         elif isinstance(event, StaleTorque):
@@ -132,6 +137,14 @@ class PlantReplay:
         else:
             assert_never(event)
 
+    def _admit(self, instance: BoardInstance) -> None:
+        plant, board = self.running.plant, instance.board
+        if plant.sockets.is_empty(board):
+            raise ImpossibleRunError(f"board {board} is admitted to an empty socket")
+        if board in plant.sockets.modules:
+            self.modules[instance] = plant.sockets.modules[board]
+        plant.admit(*instance)
+
 
 class BoardReplays:
     """All built-in boards of a run, replayed from their traces behind the plant."""
@@ -139,6 +152,8 @@ class BoardReplays:
     def __init__(self, head: Spool, plant: PlantReplay, custom: RecordedParts) -> None:
         self._head, self._plant, self._custom = head, plant, custom
         self._boards: dict[BoardInstance, _BoardReplay] = {}
+        self._early: defaultdict[BoardInstance, list[TickTrace]] = defaultdict(list)
+        """Iterations of modules whose admission the plant has not replayed yet."""
         self._frames: Frames = {}
         self._ticks = 0
 
@@ -147,9 +162,13 @@ class BoardReplays:
         self._custom.preview(chunk)
         self._frames.update(forwarded_frames(chunk))
         for board, trace in chunk.traces:
-            if isinstance(trace, Trace) and (replay := self._board(board, trace.incarnation)):
-                replay.iterations += trace.lived
-                replay.recorded += len(trace.lived)
+            if not isinstance(trace, Trace):
+                continue
+            instance = BoardInstance(board, trace.incarnation)
+            if self._awaits_module(instance):
+                self._early[instance] += trace.lived
+            elif replay := self._board(*instance):
+                replay.add_iterations(trace.lived)
 
     def add(self, tick: int, observations: dict[int, bytes], torques: list[TorqueFrame]) -> None:
         """Store the observations and the torque frames in force of the tick just replayed."""
@@ -183,19 +202,27 @@ class BoardReplays:
             ticks=self._ticks,
             periods=sum(board.replayed for board in boards),
             torques=sum(board.compared for board in boards),
-            unreplayed=sum(board.recorded - board.replayed for board in boards),
+            unreplayed=sum(board.recorded - board.replayed for board in boards)
+            + sum(map(len, self._early.values())),
             differences=tuple(filter(None, differences)),
             deviation=plant.deviation,
         )
+
+    def _awaits_module(self, instance: BoardInstance) -> bool:
+        return instance.board in self._head.scenario.sockets and instance not in self._plant.modules
 
     def _board(self, board: int, incarnation: int) -> "_BoardReplay | None":
         """Return the replay of a board; None for an external one, whose frames are forwarded."""
         instance, scenario = BoardInstance(board, incarnation), self._head.scenario
         if instance not in self._boards and board not in scenario.external:
-            run = self._plant.running.plant.run_id
-            self._boards[instance] = _BoardReplay(
-                self._head, run, instance, self._frames, self._custom
+            module, run = self._plant.modules.get(instance), self._plant.running.plant.run_id
+            config = board_config(scenario, scenario.joints[board], module)
+            firmware = assemble_realtime(
+                config, run_id=run, incarnation=incarnation, custom=self._custom
             )
+            replay = _BoardReplay(firmware, instance, self._frames, Origin(self._head.facts))
+            replay.add_iterations(self._early.pop(instance, ()))
+            self._boards[instance] = replay
         return self._boards.get(instance)
 
 
@@ -203,13 +230,10 @@ class _BoardReplay:
     """The replay of one incarnation of a board."""
 
     def __init__(
-        self, head: Spool, run: int, instance: BoardInstance, frames: Frames, custom: CustomParts
+        self, board: RealtimeBoard, instance: BoardInstance, frames: Frames, origin: Origin
     ) -> None:
-        config = board_config(head.scenario, head.scenario.joints[instance.board])
-        self.instance, self.neighbours = instance, config.neighbours
-        self.board = assemble_realtime(
-            config, run_id=run, incarnation=instance.incarnation, custom=custom
-        )
+        self.board, self.instance = board, instance
+        self.neighbours = board.board.config.neighbours
         self.iterations: deque[TickTrace] = deque()
         self.observations: deque[tuple[int, bytes]] = deque()
         self.in_force: dict[int, TorqueFrame] = {}
@@ -217,10 +241,15 @@ class _BoardReplay:
         self.recorded = self.replayed = self.compared = 0
         self._sent: dict[int, bytes] = {}
         self._mismatches, self._first_mismatch = 0, TICK_MAX
-        self._frames, self._origin = frames, Origin(head.facts)
+        self._frames, self._origin = frames, origin
         self._lost = False
         self._roster: tuple[Neighbour, ...] = ()
-        self._taken = [NO_TICK] * len(config.neighbours)
+        self._taken = [NO_TICK] * len(self.neighbours)
+
+    def add_iterations(self, iterations: Sequence[TickTrace]) -> None:
+        """Queue recorded iterations for replay."""
+        self.iterations += iterations
+        self.recorded += len(iterations)
 
     def advance(self, plant_tick: int) -> bool:
         """Replay the iterations whose inputs are known. Return whether there were any."""
