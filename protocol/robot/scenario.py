@@ -37,6 +37,7 @@ from protocol.robot.events import (
     check_event,
     with_changes,
 )
+from protocol.robot.failsafe import BASIC, FailsafeSettings
 from protocol.robot.hardware import (
     BOARDS_MAX,
     LUMPED_DELAY_TICKS_MAX,
@@ -375,6 +376,7 @@ class Scenario(
     """None in lockstep."""
     bus: Annotated[BusSettings | None, ADDED] = None
     """None: links have unlimited bandwidth."""
+    failsafe: Annotated[FailsafeSettings, ADDED] = BASIC
 
     def __post_init__(self) -> None:
         """Raise ValueError for the first conflict between values."""

@@ -29,11 +29,20 @@ class State(IntEnum):
     """Starting; not yet connected."""
     ENROLLING = 9
     """Requests admission and waits for the first observation."""
+    ISOLATED = 10
+    """Fail-operational: cut off from the ground. Disabled, and holds still (S28)."""
+    PREDICTING = 11
+    """Fail-operational: predicts the missing data from above, before it starts reckoning (S29)."""
+    RECONSTRUCTING = 12
+    """Fail-operational: replaces a failed sensor with the neighbours' data (S30)."""
 
 
 ON_WIRE = tuple(state for state in State if state not in (State.BOOT, State.ENROLLING))
 """States that a torque frame can report."""
-DRIVING = (State.RUNNING, State.HOLDING, State.EXTRAPOLATING, State.RECKONING)
+BASIC_DRIVING = (State.RUNNING, State.HOLDING, State.EXTRAPOLATING, State.RECKONING)
+FAIL_OPERATIONAL = (State.ISOLATED, State.PREDICTING, State.RECONSTRUCTING)
+"""States that occur only in fail-operational mode."""
+DRIVING = (*BASIC_DRIVING, *FAIL_OPERATIONAL)
 """States in which the servo is asked for a torque."""
 
 
@@ -88,6 +97,22 @@ TRANSITIONS = (
         (State.RUNNING, State.HOLDING),
         State.RECKONING,
         "as 6, after skipped loop iterations in realtime",
+    ),
+    *(
+        Transition(
+            tuple(state for state in (State.SYNCING, *DRIVING, State.SAFE) if state is not after),
+            after,
+            cause,
+        )
+        for after, cause in (
+            (State.ISOLATED, "the board below has not answered with new data for the timeout"),
+            (State.PREDICTING, "as 6, during the first 150 ms"),
+            (State.RECONSTRUCTING, "as 3, but one sensor has failed and is replaced"),
+        )
+    ),
+    *(
+        Transition(FAIL_OPERATIONAL, after, f"the cause has ended, and {number} applies")
+        for number, after in enumerate(BASIC_DRIVING, 3)
     ),
 )
 _LEGAL = frozenset((before, row.after) for row in TRANSITIONS for before in row.before)

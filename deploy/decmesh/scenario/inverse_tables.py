@@ -39,6 +39,7 @@ def scenario_tables(scenario: Scenario) -> Table:
         | {"duration_s": duration(run.ticks, run.tick_s), "seed": run.seed},
         "election": _election(scenario),
         "bus": scenario.bus and _bus(scenario.bus),
+        "failsafe": scenario.failsafe.operational and {"mode": scenario.failsafe.mode},
         "board": [_board(scenario, board) for board in scenario.built_in],
         "socket": [
             {"name": names[socket], "segment": names[scenario.structure.parents[socket]]}

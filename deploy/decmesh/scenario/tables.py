@@ -28,6 +28,7 @@ from decmesh.scenario.event_tables import (
     AnyEvent,
     InitialLinkFaultTable,
 )
+from decmesh.scenario.failsafe_table import FailsafeTable
 from decmesh.scenario.formats import FIRST_FORMAT, supported_format
 from decmesh.scenario.mcu_table import McuTable
 from decmesh.scenario.params import ParamsTable
@@ -318,6 +319,7 @@ class ScenarioTable(StrictTable):
     election: ElectionTable = ElectionTable()
     realtime: RealtimeTable = RealtimeTable()
     bus: BusTable | None = None
+    failsafe: FailsafeTable = FailsafeTable()
     unattended: UnattendedTable = UnattendedTable()
     """The default for boards without an `unattended` table."""
     controller: ControllerReferences = None
