@@ -81,6 +81,8 @@ class PlantConfig(NamedTuple):
     """None if links have unlimited bandwidth."""
     friction_nm: tuple[float, ...] = ()
     """Dry friction of each joint."""
+    fail_operational: bool = False
+    """Whether the joint of a board that has shut down or failed is undriven (S17)."""
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
@@ -117,6 +119,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         election_hops=hops if election.enabled else None,
         bus=bus_layout(scenario),
         friction_nm=tuple(board.friction_nm for board in boards),
+        fail_operational=scenario.failsafe.operational,
     )
 
 

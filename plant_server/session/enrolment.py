@@ -27,6 +27,8 @@ class Seat:
     links_up: int = 0
     known_run: int = 0
     """The run ID in the last reply to the board."""
+    features: int = 0
+    """The mask of the features that the board has declared."""
 
 
 class Enrolment:
@@ -77,7 +79,7 @@ class Enrolment:
             if seat.boot != request.boot:
                 seat.incarnation += 1
                 seat.boot = request.boot
-            seat.links_up = request.links_up
+            seat.links_up, seat.features = request.links_up, request.features
             if request.former_run == self.run_id and not self.begun:
                 self.run_id = next_run_id(self.run_id)
             seat.known_run = self.run_id

@@ -46,6 +46,7 @@ from protocol.robot.body_changes import (
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import (
     Admission,
+    BasicBoard,
     BoardFault,
     Departure,
     DepartureCause,
@@ -78,6 +79,7 @@ from protocol.wire.frames import (
 )
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import decode_trace_message
+from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
 
 EVENTS_KEPT = 32
 RECORDED_IMPACT_J_MIN = 1e-6
@@ -220,6 +222,13 @@ class Plant:
             self._undriven_joints.drive(board)
         self.events.append(Admission(board, incarnation))
 
+    def check_features(self, board: int, declared: int) -> bool:
+        """Record if a newly admitted board lacks the failsafe mode; return whether it has it."""
+        if self.config.fail_operational and not declared & FAIL_OPERATIONAL_BIT:
+            self.events.append(BasicBoard(board))
+            return False
+        return True
+
     def remove(self, board: int, why: DepartureCause, *, midway: bool) -> None:
         """Remove a board from the roster; `midway` means that a tick is open."""
         self.roster.remove(board)
@@ -308,8 +317,8 @@ class Plant:
         body, actuators, tick = self.body, self.actuators, self.tick
         angles, rates, foot = tuple(body.angles_rad), tuple(body.rates_rad_s), body.foot
         undriven = self._undriven_joints.undriven_since
-        if undriven or self._departed:
-            self._update_joint_modes()
+        if undriven or self._departed or self.config.fail_operational:
+            self._update_joint_modes(answers)
         if tick < 0:
             applied = [0.0] * self.size
         else:
@@ -373,11 +382,14 @@ class Plant:
         body.step(torques_nm)
         body.support = body.support.with_state_of(goal)  # Removes rounding errors.
 
-    def _update_joint_modes(self) -> None:
-        """Release the joints of boards that left in this tick, and engage newly ready boards."""
+    def _update_joint_modes(self, answers: Sequence[bytes]) -> None:
+        """Release the joints of boards that stopped in this tick, and engage newly ready boards."""
         for board, why in sorted(self._departed.items()):
             self._abandon_joint(board, why)
         self._departed.clear()
+        if self.config.fail_operational:
+            self.events += self._undriven_joints.follow_states(self.latest, answers, self.tick)
+            return
         for board in sorted(self._undriven_joints.undriven_since):
             self._undriven_joints.drive_if_ready(board, self.latest[board])
 

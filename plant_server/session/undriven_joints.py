@@ -1,16 +1,25 @@
 """Tracks the joints that no board drives, and sets them limp, braked or passive (S17)."""
 
+from collections.abc import Iterator, Sequence
+
 from plant_server.body.interface import SimulatedBody
 from plant_server.session.config import PlantConfig
 from plant_server.session.record import UndrivenJoint
 from plant_server.session.roster import Roster
 from protocol.robot.events import EnergyLoss
 from protocol.robot.hardware import UnattendedJoint
-from protocol.robot.states import State
+from protocol.robot.states import DRIVING, State
 from protocol.wire.frames import TorqueFrame
 
 NOT_READY_STATES = (State.SYNCING, State.FAULT)
 """A board does not take over an undriven joint while it is in one of these states."""
+SHUT_DOWN_STATES = (State.SAFE, State.FAULT)
+"""In fail-operational mode, a board gives up its joint while it is in one of these states."""
+
+
+def undriven_states(*, fail_operational: bool) -> tuple[int, ...]:
+    """Return the recorded states in which a joint is in its unattended mode; 0 is no board."""
+    return 0, State.SYNCING, *(SHUT_DOWN_STATES if fail_operational else ())
 
 
 class UndrivenJoints:
@@ -44,8 +53,26 @@ class UndrivenJoints:
         if frame is not None and frame.state not in NOT_READY_STATES:
             self.drive(board)
 
+    def follow_states(
+        self, frames: Sequence[TorqueFrame | None], answers: Sequence[bytes], tick: int
+    ) -> Iterator[EnergyLoss]:
+        """Fail-operational: take joints from the boards that have shut down, and hand them back.
+
+        Only the frames in `answers` count. An expired one is not recorded, so replay lacks it.
+        """
+        for board, frame in enumerate(frames):
+            if frame is None or not answers[board]:
+                continue
+            if frame.state in SHUT_DOWN_STATES:
+                if loss := self.leave(board, tick):
+                    yield loss
+            elif board in self.undriven_since and frame.state in DRIVING:
+                self.drive(board)
+
     def leave(self, board: int, tick: int) -> EnergyLoss | None:
         """Put a joint into its unattended mode; return the energy loss if it is braked."""
+        if self.config.fail_operational and board in self.undriven_since:
+            return None  # A passive joint keeps its rest angle.
         self.undriven_since.setdefault(board, tick)
         match self.config.unattended[board]:
             case UnattendedJoint(how="braked"):

@@ -239,6 +239,12 @@ class Admission(_Array, frozen=True, tag="admitted"):
     incarnation: Annotated[int, Meta(ge=1, lt=2**32, description="boot count of this joint")]
 
 
+class BasicBoard(_Array, frozen=True, tag="basic_board"):
+    """A board that was just admitted does not declare the scenario's fail-operational mode."""
+
+    board: Board
+
+
 DepartureCause = Annotated[
     Literal["unplugged", "died", "silent"],
     Meta(description="cause: the board was unplugged, exited or was evicted"),
@@ -324,7 +330,7 @@ Command = (
 """The events that scenarios and control clients may request."""
 Scheduled = Command | Ready
 """The events that can wait in the plant's command queue."""
-BetweenTicks = Scheduled | Admission | Departure
+BetweenTicks = Scheduled | Admission | BasicBoard | Departure
 Midway = MidwayDeparture | FrameWaived
 Consequence = (
     EnergyLoss | Refit | BoardFault | Sides | Tipping | StaleTorque | FreshTorque | ModuleRejection

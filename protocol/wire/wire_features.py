@@ -1,6 +1,8 @@
-"""Features that change the frames of wire version 3, and that a board declares when it enrols.
+"""The features that a board declares when it enrols.
 
 A board that ignored one of them would still complete its ticks, so the run would be silently wrong.
+The plant rejects a board that lacks a feature that changes the frames. Fail-operational mode does
+not change them, so a board without it is admitted, and the run records that.
 """
 
 from functools import reduce
@@ -25,6 +27,9 @@ BUS = WireFeature(2, Feature.BUS, "[bus]")
 QUORUM = WireFeature(4, Feature.QUORUM, "election.protocol")
 CUSTOM_RULE = WireFeature(8, Feature.CUSTOM_RULE, "election.protocol")
 WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE)
+FAIL_OPERATIONAL_BIT = 16
+"""Optional: the board implements `failsafe.mode = "fail-operational"`."""
+BASIC_BOARD_NOTE = "does not declare fail-operational mode and runs in basic mode"
 
 
 def required_features(scenario: Scenario) -> int:
@@ -41,6 +46,12 @@ def required_features(scenario: Scenario) -> int:
         CUSTOM_RULE: election.enabled and new_rule,
     }
     return reduce(or_, (feature.bit for feature, is_used in used.items() if is_used), 0)
+
+
+def declared_features(scenario: Scenario) -> int:
+    """Return the mask that a built-in board declares: all features that the scenario uses."""
+    optional = FAIL_OPERATIONAL_BIT if scenario.failsafe.operational else 0
+    return required_features(scenario) | optional
 
 
 def missing_features(required: int, declared: int) -> str | None:

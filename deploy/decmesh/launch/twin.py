@@ -11,6 +11,8 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Generic, Protocol, TypeVar
 
+from msgspec.structs import replace
+
 from decmesh.launch.twin_reports import TwinReports
 from module_agent.assembly import SANDBOXED, CustomParts, assemble, build_board
 from module_agent.custom import sandbox
@@ -22,6 +24,7 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.record import Outcome, TickRecord
 from protocol.robot.events import DepartureCause, Plug, Unplug
+from protocol.robot.failsafe import BASIC
 from protocol.robot.scenario import Scenario, run_id
 from protocol.wire.frames import Observation, Report, decode_report
 
@@ -143,7 +146,9 @@ class Twin(Generic[F]):
     def plug(self, board: int) -> None:
         """Boot and admit a new board, unless the joint already has one."""
         if self.boards[board] is None:
-            self.admit(self.boot(board))
+            firmware = self.boot(board)
+            self.admit(firmware)
+            self.lockstep.plant.check_features(board, firmware.config.wire_features)
 
     def boot(self, board: int) -> F:
         """Build the next incarnation of a joint's board without admitting it."""
@@ -151,11 +156,13 @@ class Twin(Generic[F]):
         self.current_board = board
         return self.build_incarnation(board, self._incarnations[board])
 
-    def build_incarnation(self, board: int, incarnation: int) -> F:
-        """Build the given incarnation of a joint's board."""
+    def build_incarnation(self, board: int, incarnation: int, *, basic: bool = False) -> F:
+        """Build the given incarnation of a joint's board; with `basic`, in that failsafe mode."""
         config, plant = self._configs[board], self.lockstep.plant
-        if module := plant.sockets.modules.get(board):
-            config = board_config(self.scenario, config.joint, module)
+        module = plant.sockets.modules.get(board)
+        if module or basic:
+            scenario = replace(self.scenario, failsafe=BASIC) if basic else self.scenario
+            config = board_config(scenario, config.joint, module)
         return self._factory(config, plant.run_id, incarnation)
 
     def admit(self, firmware: F) -> None:

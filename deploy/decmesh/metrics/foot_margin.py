@@ -13,13 +13,9 @@ from decmesh.recording.changing_body import Boards, bodies
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
 from decmesh.tabular.columns import Floats, blockwise
+from plant_server.session.undriven_joints import undriven_states
 from protocol.robot.events import Tipping
 from protocol.robot.hardware import GRAVITY_M_S2
-from protocol.robot.states import State
-
-NOT_DRIVING = (0, int(State.SYNCING))
-"""States of an absent or syncing board. A brake may then transmit an unrecorded torque."""
-
 
 STOP_RAD = 1e-8
 """A joint within this angle of an end stop rests on it."""
@@ -57,7 +53,8 @@ def _cop_m(run: Trajectory) -> Floats:
     torque_nm = torque_nm - passive.stiffness_nm_rad * (angle_rad - passive.rest_rad)
     if friction_nm := run.scenario.boards[0].friction_nm:  # Unknown while the ankle sticks.
         torque_nm = torque_nm - friction_nm * np.sign(rate_rad_s)
-    driven = ~np.isin(run.state[:, 0], NOT_DRIVING)
+    undriven = undriven_states(fail_operational=run.scenario.failsafe.operational)
+    driven = ~np.isin(run.state[:, 0], undriven)  # A brake transmits an unrecorded torque.
     stops = run.scenario.boards[0].stops
     if stops is not None and stops.low_rad is not None:
         driven &= angle_rad > stops.low_rad + STOP_RAD

@@ -24,16 +24,16 @@ import numpy as np
 from decmesh.metrics.indices import SAMPLES_PER_S, Samples, Variable
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, Integers, blocks
+from plant_server.session.undriven_joints import undriven_states
 from protocol.robot.events import ReferenceChange, Unplug
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.scenario import Controls
-from protocol.robot.states import DRIVING, State
+from protocol.robot.states import DRIVING
 
 FAR_RAD, SAGGED_RAD, COLLAPSED_RAD = radians(15.0), radians(30.0), radians(45.0)
 SUSTAINED_S = 2.0
 PROGRESS = 0.75
 """An error that falls to this fraction of its value at the start of the timer is progress."""
-NO_BOARD = 0
 
 
 class Activity(IntEnum):
@@ -199,8 +199,9 @@ class _Timer:
 def _activity(run: Trajectory, board: int, rows: Integers) -> Integers:
     state = run.state[rows, board]
     braked = run.scenario.boards[board].unattended.how == "braked"
+    undriven = undriven_states(fail_operational=run.scenario.failsafe.operational)
     return np.select(
-        [np.isin(state, DRIVING), braked & np.isin(state, (NO_BOARD, State.SYNCING))],
+        [np.isin(state, DRIVING), braked & np.isin(state, undriven)],
         [
             np.where(run.enabled[rows, board] > 0, Activity.TRACKING, Activity.WAITING),
             Activity.BRAKED,

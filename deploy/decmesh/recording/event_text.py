@@ -12,6 +12,7 @@ from protocol.robot.events import (
     IN_TICKS,
     PERFECT,
     Admission,
+    BasicBoard,
     BoardFault,
     Departure,
     Disturbance,
@@ -45,6 +46,7 @@ from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 from protocol.robot.structure import all_pairs
+from protocol.wire.wire_features import BASIC_BOARD_NOTE
 
 ALL_LINKS, PARTITIONED, NO_BOARD = "all links", "partitioned", "no board"
 Pair = tuple[int, int]
@@ -55,6 +57,7 @@ ProblemEvent = (
 BoardEvent = (
     Ready
     | Admission
+    | BasicBoard
     | Departure
     | MidwayDeparture
     | EnergyLoss
@@ -64,6 +67,12 @@ BoardEvent = (
     | ModuleRejection
 )
 """Events that concern one board, except commands."""
+FIXED_TEXTS: dict[type[BoardEvent], str] = {
+    Ready: "start-up complete",
+    BasicBoard: f"its board {BASIC_BOARD_NOTE}",
+    StaleTorque: "torque command expired; applying 0 N m",
+    FreshTorque: "torque commands resumed",
+}
 
 
 class EventFormatter:
@@ -204,8 +213,8 @@ class EventFormatter:
 
 def _board_text(event: BoardEvent) -> str:
     match event:
-        case Ready():
-            description = "start-up complete"
+        case Ready() | BasicBoard() | StaleTorque() | FreshTorque():
+            description = FIXED_TEXTS[type(event)]
         case Admission(_, incarnation):
             description = f"admitted, incarnation {incarnation}"
         case Departure(_, reason):
@@ -218,10 +227,6 @@ def _board_text(event: BoardEvent) -> str:
             description = f"fault {code} ({code.title}): {'; '.join(text.splitlines())}"
         case ModuleRejection(_, text):
             description = f"module rejected: {text}"
-        case StaleTorque():
-            description = "torque command expired; applying 0 N m"
-        case FreshTorque():
-            description = "torque commands resumed"
         case _:
             assert_never(event)
     return description

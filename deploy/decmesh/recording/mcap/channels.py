@@ -127,7 +127,7 @@ class UndrivenMessage(ChannelMessage):
     joint: Annotated[str, doc("name of the joint")]
     since_tick: Annotated[int, doc("first tick without a driving board")]
     how: Annotated[str, doc("limp, braked or passive")]
-    has_board: Annotated[int, doc("1 if a board was admitted but had not driven yet")]
+    has_board: Annotated[int, doc("1 if it had a board that was syncing or shut down")]
 
 
 class OutcomeMessage(ChannelMessage):

@@ -28,6 +28,7 @@ from plant_server.bus.robot_bus import BusTick
 from plant_server.session.record import TickRecord
 from protocol.robot.events import (
     Admission,
+    BasicBoard,
     BetweenTicks,
     BoardFault,
     Departure,
@@ -140,7 +141,7 @@ class Replay:
         for event in recorded.events:
             self._check(event)
             if isinstance(event, BetweenTicks):
-                self._apply_between_ticks(event)
+                self._apply_between_ticks(event, recorded)
         admitted = frozenset(roster.just_admitted)
         observations = dict(lockstep.open())
         incarnations = tuple(roster.incarnations)
@@ -200,7 +201,7 @@ class Replay:
         except EventError as error:
             raise ImpossibleRunError(f"invalid event {event!r}: {error}") from error
 
-    def _apply_between_ticks(self, event: BetweenTicks) -> None:
+    def _apply_between_ticks(self, event: BetweenTicks, recorded: TickRecord) -> None:
         """Apply an event that occurred between two ticks."""
         if isinstance(event, Scheduled):
             # Admissions and departures have events of their own.
@@ -208,7 +209,9 @@ class Replay:
             return
         match event:
             case Admission(board, incarnation):
-                self._admit(board, incarnation)
+                self._admit(board, incarnation, basic=BasicBoard(board) in recorded.events)
+            case BasicBoard():
+                self.twin.lockstep.plant.events.append(event)
             case Departure(board, reason):
                 self._remove(board, reason)
             case _:
@@ -228,10 +231,10 @@ class Replay:
             case _:
                 assert_never(event)
 
-    def _admit(self, board: int, incarnation: int) -> None:
+    def _admit(self, board: int, incarnation: int, *, basic: bool) -> None:
         if self.twin.lockstep.plant.sockets.is_empty(board):
             raise ImpossibleRunError(f"board {board} is admitted to an empty socket")
-        firmware = self.twin.build_incarnation(board, incarnation)
+        firmware = self.twin.build_incarnation(board, incarnation, basic=basic)
         if isinstance(firmware, Board):
             self._watch_links(board, firmware)
         if firmware.config.mcu is not None:
