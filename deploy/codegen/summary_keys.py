@@ -4,6 +4,7 @@ from decmesh.metrics.bus import BusLinkSummary, BusSummary
 from decmesh.metrics.chatter import Chatter
 from decmesh.metrics.com_path import ComPath
 from decmesh.metrics.consensus_summary import LatencySummary, LeaderSummary
+from decmesh.metrics.failsafe import FailsafeSummary
 from decmesh.metrics.foot_margin import FootMargin
 from decmesh.metrics.heals import HealTiming
 from decmesh.metrics.indices import Elections, Energy, Indices
@@ -28,6 +29,7 @@ PARTS: dict[str, type] = {
     "plugs.0": PlugTiming,
     "heals.0": HealTiming,
     "chatter.0": Chatter,
+    "failsafe": FailsafeSummary,
     "foot": FootMargin,
     "sole_needed": SoleNeeded,
     "mcu.knee": McuLoad,

@@ -143,7 +143,7 @@ class TorqueFrame(NamedTuple):
         int,
         field(
             ", ".join(f"{state.value} {state.name.lower()}" for state in ON_WIRE)
-            + "; torque 0 in 1, 6 and 7",
+            + "; 8 and 9 are out of range; torque 0 in 1, 6 and 7",
             ge=int(min(ON_WIRE)),
             le=int(max(ON_WIRE)),
         ),
@@ -309,6 +309,8 @@ def _decoder(kind: int, fields: Any) -> Any:
 
 _decoders = {frame: _decoder(kind, frame) for frame, kind in KINDS.items()}
 _lenient = {frame: _decoder(kind, without_bounds(frame)) for frame, kind in KINDS.items()}
+_STATES_ON_WIRE = frozenset(map(int, ON_WIRE))
+"""The numbers have a gap, which the bounds of the field cannot express."""
 _array = msgspec.msgpack.Decoder(tuple[Any, ...])
 
 
@@ -427,6 +429,8 @@ def receive(expected: type[Frame], payload: bytes) -> tuple[Frame, ProtocolError
         if out_of_range is None:
             raise rejection from error
         return out_of_range, rejection
+    if type(frame) is TorqueFrame and frame.state not in _STATES_ON_WIRE:
+        return frame, ProtocolError(Reason.RANGE, f"TorqueFrame: state {frame.state} is never sent")
     return frame, None
 
 

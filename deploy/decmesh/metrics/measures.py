@@ -262,6 +262,18 @@ RUN_MEASURES = {
         "Fraction of board ticks that estimated the orientation from the foot up (dead reckoning).",
         _state_fraction(State.RECKONING),
     ),
+    "predicting": Measure(
+        "Fraction of board ticks that predicted missing data from above (fail-operational).",
+        _state_fraction(State.PREDICTING),
+    ),
+    "isolated": Measure(
+        "Fraction of board ticks that held still, cut off from the ground (fail-operational).",
+        _state_fraction(State.ISOLATED),
+    ),
+    "reconstructing": Measure(
+        "Fraction of board ticks that replaced a failed sensor (fail-operational).",
+        _state_fraction(State.RECONSTRUCTING),
+    ),
 }
 """Measures of one run. Indices refer to the worst controlled variable."""
 

@@ -18,9 +18,8 @@ from decmesh.tabular.columns import BLOCK_ROWS
 from protocol.robot.body_changes import Refit
 from protocol.robot.events import Admission, Departure, MidwayDeparture, Plug, Unplug
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
-from protocol.robot.states import State
+from protocol.robot.states import DRIVING
 
-DRIVING = (State.RUNNING, State.HOLDING, State.EXTRAPOLATING, State.RECKONING)
 SHOWN_MAX = 8
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple, TypedDict
 
 from decmesh.atomic_file import atomic_file
+from decmesh.metrics.failsafe import failsafe_summary
 from decmesh.metrics.paper_match import is_paper_experiment
 from decmesh.metrics.realtime_summary import RealtimeKeys
 from decmesh.metrics.requirements import RequirementResult
@@ -79,6 +80,8 @@ class SummaryKeys(TypedDict):
     """Joints with a sustained, regular torque oscillation."""
     degraded: list[dict[str, Any]]
     """Boards that commanded a non-finite torque: joint, first tick, number of ticks."""
+    failsafe: dict[str, Any]
+    """The [failsafe mode](failsafe.md), and each board's time in each state."""
     foot: dict[str, Any] | None
     """Tipping margin of the foot; null if the body has no foot."""
     sole_needed: dict[str, Any]
@@ -121,6 +124,7 @@ def summary(
         "heals": _objects(metrics.heals),
         "chatter": _objects(metrics.chatter),
         "degraded": _objects(metrics.degraded),
+        "failsafe": failsafe_summary(run)._asdict(),
         "foot": metrics.foot and metrics.foot._asdict(),
         "sole_needed": metrics.sole_needed._asdict(),
         "versions": versions(),

@@ -9,6 +9,7 @@ from rich.text import Text
 
 from decmesh.metrics.bus import bus_lines
 from decmesh.metrics.consensus_summary import LeaderSummary, Percentiles
+from decmesh.metrics.failsafe import basic_board_lines, failsafe_of, state_lines
 from decmesh.metrics.heals import heal_lines
 from decmesh.metrics.indices import NEVER
 from decmesh.metrics.plugs import plug_lines
@@ -31,6 +32,8 @@ def overview(run: Summary, title: str = "Result") -> Table:
         grid.add_row("Warning", Text(warning), style="yellow")
     for entry in run.get("requirements", []):
         grid.add_row("Requirement", Text(entry["message"]), style=None if entry["met"] else "red")
+    for label, line in _failsafe_rows(run):
+        grid.add_row(label, Text(line))
     for label, line in _consensus_rows(run):
         grid.add_row(label, line)
     tick_s = run["simulated_s"] / max(run["ticks"], 1)
@@ -45,6 +48,13 @@ def overview(run: Summary, title: str = "Result") -> Table:
     if run["ticks_per_s"] is not None:
         grid.add_row("Speed", f"{run['ticks_per_s']:,.0f} ticks/s, {MODES[run['mode']]}")
     return grid
+
+
+def _failsafe_rows(run: Summary) -> Iterator[tuple[str, str]]:
+    failsafe = failsafe_of(run)
+    yield from (("Note", line) for line in basic_board_lines(failsafe))
+    for number, line in enumerate(state_lines(failsafe)):
+        yield "" if number else "Degraded", line
 
 
 def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:

@@ -17,7 +17,7 @@ KEYS = {
     "scenario", "papers", "seed", "mode", "controller", "ending", "ticks", "simulated_s", "wall_s",
     "ticks_per_s", "state_sha256", "logical_sha256", "indices", "energy_j", "com_path",
     "consensus", "realtime", "deaths", "faults", "degraded", "foot", "chatter", "versions",
-    "sole_needed", "verdicts", "requirements", "plugs", "heals", "mcu", "bus",
+    "sole_needed", "verdicts", "requirements", "plugs", "heals", "mcu", "bus", "failsafe",
 }  # fmt: skip
 
 

@@ -17,6 +17,7 @@ from protocol.robot.states import (
 )
 from protocol.wire import frames
 from protocol.wire.frames import Reason
+from tests.plant_server.plant import torque_frame
 from tests.protocol import states_drawn
 
 README = Path(frames.__file__).parents[1].joinpath("README.md").read_text(encoding="utf-8")
@@ -44,6 +45,9 @@ def test_numbers_on_the_wire_keep_their_meaning() -> None:
         (5, "RECKONING"),
         (6, "SAFE"),
         (7, "FAULT"),
+        (10, "ISOLATED"),
+        (11, "PREDICTING"),
+        (12, "RECONSTRUCTING"),
     ]
     assert [(int(code), code.title) for code in FaultCode] == [
         (1, "controller raised"),
@@ -60,6 +64,16 @@ def test_only_listed_transitions_are_allowed(before: State, after: State) -> Non
     else:
         with pytest.raises(AssertionError, match=f"from {before.name} to {after.name}"):
             entered(before, after)
+
+
+@pytest.mark.parametrize("number", range(max(State) + 2))
+def test_a_torque_frame_is_valid_only_with_a_state_on_the_wire(number: int) -> None:
+    frame = torque_frame(0)._replace(state=number)
+    received, error = frames.receive(frames.TorqueFrame, frames.encode(frame))
+    assert received.state == number
+    assert (error and error.reason) == (
+        None if number in (*range(1, 8), 10, 11, 12) else Reason.RANGE
+    )
 
 
 def test_no_transition_is_listed_twice() -> None:

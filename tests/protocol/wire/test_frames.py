@@ -10,6 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from protocol.robot.sensors import Readings
+from protocol.robot.states import ON_WIRE
 from protocol.wire.enrolment import (
     EnrolmentReply,
     EnrolmentRequest,
@@ -85,6 +86,8 @@ def _strategy(message: Any) -> st.SearchStrategy[Any]:
 def _values(field: Field) -> st.SearchStrategy[Any]:
     if field.repeats:
         return st.lists(_values(field._replace(repeats=False)), max_size=2).map(tuple)
+    if field.name == "state":
+        return st.sampled_from([int(state) for state in ON_WIRE])
     if field.type is int:
         minimum, maximum = (
             -(2**63) if field.ge is None else field.ge,

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from math import cos, isfinite, sin
 from typing import Any, NamedTuple
 
-from protocol.robot.states import State
+from protocol.robot.states import DRIVING, State
 from protocol.robot.structure import GROUND
 
 EARTH, SUPPORT = "earth-fixed", "support-surface"
@@ -27,8 +27,8 @@ _IMPAIRED, _FAILED, _WAITING = (0.9, 0.62, 0.0, 1.0), (0.75, 0.2, 0.11, 1.0), (0
 BOARD_COLOURS: dict[int, Colour] = {
     0: (1.0, 1.0, 1.0, 1.0),
     **dict.fromkeys((State.BOOT, State.ENROLLING, State.SYNCING), _WAITING),
+    **dict.fromkeys(DRIVING, _IMPAIRED),
     State.RUNNING: (0.0, 0.45, 0.7, 1.0),
-    **dict.fromkeys((State.HOLDING, State.EXTRAPOLATING, State.RECKONING), _IMPAIRED),
     **dict.fromkeys((State.SAFE, State.FAULT), _FAILED),
 }
 """Colour of each state, as on the page of `decmesh live`. State 0 means no board."""

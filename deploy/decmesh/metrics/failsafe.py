@@ -1,0 +1,79 @@
+"""The boards' response to faults: the time in each state, and boards that lack the failsafe mode.
+
+Times are counted from the recorded states, so they also cover boards that have left.
+"""
+
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from decmesh.recording.trajectory import Trajectory
+from protocol.robot.events import BasicBoard
+from protocol.robot.failsafe import FailsafeMode
+from protocol.robot.states import ON_WIRE, State
+from protocol.wire.wire_features import BASIC_BOARD_NOTE
+
+SHOWN_MAX = 8
+NORMAL_STATES = ("syncing", "running")
+
+
+class FailsafeSummary(NamedTuple):
+    """The failsafe mode of a run, and the states of its boards."""
+
+    mode: FailsafeMode
+    """The scenario's `failsafe.mode`."""
+    basic_boards: list[str]
+    """Joints whose external board or custom ELF did not declare fail-operational mode."""
+    state_times_s: dict[str, dict[str, float]]
+    """By joint, the time in each board state that occurred."""
+
+
+def failsafe_summary(run: Trajectory) -> FailsafeSummary:
+    """Summarise the states of a run."""
+    ticks = np.zeros((len(run.joints), max(State) + 1), np.int64)
+    for part in run.blocks():
+        for board, states in enumerate(part.state.T):
+            ticks[board] += np.bincount(states, minlength=ticks.shape[1])
+    times_s = {
+        joint: {
+            state.name.lower(): round(int(counts[state]) * run.tick_s, 9)
+            for state in ON_WIRE
+            if counts[state]
+        }
+        for joint, counts in zip(run.joints, ticks, strict=True)
+    }
+    basic = sorted({event.board for _, event in run.events if isinstance(event, BasicBoard)})
+    return FailsafeSummary(run.scenario.failsafe.mode, [run.joints[i] for i in basic], times_s)
+
+
+def basic_board_lines(failsafe: FailsafeSummary) -> Iterator[str]:
+    """Yield a note for each board that ran in basic mode although the scenario did not."""
+    for joint in failsafe.basic_boards:
+        yield f"the board of {joint} {BASIC_BOARD_NOTE}"
+
+
+def state_lines(failsafe: FailsafeSummary) -> Iterator[str]:
+    """In fail-operational mode, describe the degraded times of at most `SHOWN_MAX` boards."""
+    if failsafe.mode == "basic":
+        return
+    lines = [
+        f"{joint}: {text}"
+        for joint, times_s in failsafe.state_times_s.items()
+        if (text := _degraded_text(times_s))
+    ]
+    yield from lines[:SHOWN_MAX]
+    if len(lines) > SHOWN_MAX:
+        yield f"{len(lines) - SHOWN_MAX} more; see summary.json"
+
+
+def failsafe_of(summary: dict[str, Any]) -> FailsafeSummary:
+    """Return the `failsafe` of a summary. Earlier releases wrote none."""
+    return FailsafeSummary(**summary.get("failsafe") or FailsafeSummary("basic", [], {})._asdict())
+
+
+def _degraded_text(times_s: dict[str, float]) -> str:
+    longest_first = sorted(times_s.items(), key=lambda entry: -entry[1])
+    return ", ".join(
+        f"{state} {time_s:.3f} s" for state, time_s in longest_first if state not in NORMAL_STATES
+    )
