@@ -1,5 +1,6 @@
 """The results of a run: a record of each tick, and the outcome."""
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from plant_server.body.foot_state import FootState
@@ -85,8 +86,13 @@ def last_line(outcome: Outcome, tick_s: float) -> str:
         return f"{at}: {DIVERGENCE_HINT}"
     if outcome.ending != FELL:
         return outcome.ending
-    sentences = [at]
-    for joint, since_tick, mode, has_board in outcome.undriven:
+    return "; ".join([at, *undriven_clauses(outcome.undriven, tick_s)])
+
+
+def undriven_clauses(undriven: Iterable[UndrivenJoint], tick_s: float) -> list[str]:
+    """Describe each joint that no board was driving when the body fell."""
+    clauses = []
+    for joint, since_tick, mode, has_board in undriven:
         lacked = "not been driven" if has_board else "had no board"
-        sentences.append(f"{joint} had {lacked} since {since_tick * tick_s:.2f} s and was {mode}")
-    return "; ".join(sentences)
+        clauses.append(f"{joint} had {lacked} since {since_tick * tick_s:.2f} s and was {mode}")
+    return clauses

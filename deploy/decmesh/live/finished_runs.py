@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from decmesh.live.server import Request, Routes
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.faults import fall_cause
 from decmesh.metrics.requirements import violation_count_text
 from decmesh.metrics.verdicts import (
     POSTURE_KINDS,
@@ -40,6 +41,8 @@ class OutcomeView(Struct, frozen=True):
     """The outcome of a run."""
 
     headline: str
+    cause: str
+    """The cause of a fall; empty without a fall, or if no fault preceded it."""
     severity: Literal["good", "warned", "bad"]
     warnings: list[str]
     can_save: bool
@@ -61,6 +64,7 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
         headline, failed = f"{headline}; {violated}", True
     return OutcomeView(
         headline=headline.format(f"{run.end_tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
+        cause=fall_cause(run),
         severity="bad" if failed else "warned" if warnings else "good",
         warnings=warnings,
         can_save=run.scenario.realtime is None,

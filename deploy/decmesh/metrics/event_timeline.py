@@ -4,7 +4,7 @@ Link faults are derived from the recorded commands, and board states and absence
 torque frames. Only the initial conditions are taken from the scenario.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from enum import StrEnum
 from math import ceil, degrees
 from typing import NamedTuple
@@ -48,6 +48,8 @@ from protocol.robot.states import State
 from protocol.robot.structure import all_pairs
 
 PUSHED, SUPPORT, REFERENCE, MASS = "pushed", "support", "reference", "mass"
+LinkFilter = Callable[[LinkParameters], LinkParameters]
+"""A function that keeps the parameters of interest, and resets the others."""
 
 
 class SpanKind(StrEnum):
@@ -118,6 +120,19 @@ def timeline(trajectory: Trajectory) -> list[Span]:
     ]
 
 
+def commanded_spans(trajectory: Trajectory) -> list[Span]:
+    """Return the link faults, sensor faults and stimuli, including those before the time range.
+
+    A cut does not interrupt the span of the link's other faults, such as a constant loss.
+    """
+    return [
+        *_link_spans(trajectory, lambda link: link._replace(cut=PERFECT.cut)),
+        *_link_spans(trajectory, lambda link: PERFECT._replace(cut=link.cut)),
+        *_sensor_spans(trajectory),
+        *_moments_and_pushes(trajectory),
+    ]
+
+
 def _in_range(trajectory: Trajectory, tick: int) -> bool:
     """Return whether a tick is in the time range; the warm-up counts as tick 0."""
     return trajectory.start_tick <= max(tick, 0) <= trajectory.end_tick
@@ -142,13 +157,13 @@ def event_entries(trajectory: Trajectory) -> list[EventEntry]:
     return entries
 
 
-def _link_spans(trajectory: Trajectory) -> Iterator[Span]:
+def _link_spans(trajectory: Trajectory, select: LinkFilter = lambda link: link) -> Iterator[Span]:
     """Yield link fault spans, combining links that have the same faults at the same time."""
     joints = trajectory.scenario.joints
     pairs_by_fault: dict[tuple[int, int, LinkParameters], list[Pair]] = {}
     pairs = list(all_pairs(trajectory.scenario.adjacency))
     for pair in pairs:
-        for fault in link_faults(trajectory, pair):
+        for fault in link_faults(trajectory, pair, select):
             pairs_by_fault.setdefault(fault, []).append(pair)
     rows = []
     for (first, end, parameters), faulty in pairs_by_fault.items():
@@ -159,15 +174,17 @@ def _link_spans(trajectory: Trajectory) -> Iterator[Span]:
     yield from (span for _order, span in sorted(rows))
 
 
-def link_faults(trajectory: Trajectory, pair: Pair) -> Iterator[tuple[int, int, LinkParameters]]:
+def link_faults(
+    trajectory: Trajectory, pair: Pair, select: LinkFilter = lambda link: link
+) -> Iterator[tuple[int, int, LinkParameters]]:
     """Yield the first tick, end tick and parameters of each faulty interval of a directed link."""
-    current = trajectory.scenario.initial_link_parameters(*pair)
-    since = 0
+    parameters = trajectory.scenario.initial_link_parameters(*pair)
+    current, since = select(parameters), 0
     for tick, event in trajectory.events:
         if not isinstance(event, LinkCommand) or not applies_to(event, *pair):
             continue
-        updated = parameters_after(event, current)
-        if updated != current:
+        parameters = parameters_after(event, parameters)
+        if (updated := select(parameters)) != current:
             if current != PERFECT and tick > since:
                 yield since, tick, current
             current, since = updated, max(tick, 0)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.metrics.chatter import chatter_line
+from decmesh.metrics.faults import fall_cause
 from decmesh.metrics.growing_sway import growing_sway
 from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
@@ -114,7 +115,8 @@ def _ending(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     when = _at(run, run.end_tick)
     if run.ending == FELL:
-        yield RunVerdict(VerdictKind.FALL.value, f"the body fell {when}{_not_reached(run)}")
+        message = "; ".join(filter(None, [f"the body fell {when}", fall_cause(run)]))
+        yield RunVerdict(VerdictKind.FALL.value, f"{message}{_not_reached(run)}")
     if run.ending == DIVERGED:
         message = f"the integration diverged {when}; {divergence_fix(run)}{_not_reached(run)}"
         yield RunVerdict(VerdictKind.DIVERGENCE.value, message)

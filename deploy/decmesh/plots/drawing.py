@@ -5,6 +5,7 @@ The caller supplies the axis limits (`Frame`), so that runs drawn side by side a
 Panels are readable without colour: lines also differ in style, and time runs from light to dark.
 """
 
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import matplotlib as mpl
@@ -16,6 +17,7 @@ from matplotlib.colors import AsinhNorm, ListedColormap
 from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 
+from decmesh.metrics.faults import Fault
 from decmesh.metrics.indices import ABBREVIATIONS
 from decmesh.plots.decimation import (
     bin_rows,
@@ -70,13 +72,14 @@ class Motion(NamedTuple):
     curve_times_s: Floats
     """Times of `orientations_deg`, (P, N)."""
     orientations_deg: Floats
-    """Decimated from every tick, (P, N)."""
+    """Decimated from every tick; NaN for an empty socket, (P, N)."""
     com_m: Floats
     """The centre of mass, forward and up from the ankle, (S, 2)."""
     joints_m: Floats
     """The ankle, then the upper end of each segment, (S, N + 1, 2)."""
     soles_m: Floats | None = None
     """Heel and toes of a free foot, (S, 2, 2). With them, `joints_m` are positions in space."""
+    faults: Sequence[Fault] = ()
 
 
 class Window(NamedTuple):
@@ -96,6 +99,8 @@ class Frame(NamedTuple):
     body: Window
     time_norm: AsinhNorm
     """The mapping from the time since `start_s` to a colour."""
+    fault_rows: int = 0
+    """The number of rows for fault labels above the angles."""
 
 
 class LegendPlacement(NamedTuple):

@@ -23,14 +23,16 @@ from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.forks import map_in_forks
 from decmesh.launch.machine import cores
+from decmesh.metrics.faults import faults
 from decmesh.metrics.indices import finite_orientations, samples
 from decmesh.plots import drawing
 from decmesh.plots.decimation import (
     min_max,
 )
 from decmesh.plots.drawing import FOOT_M, TIME_TICKS_S, Frame, LegendPlacement, Motion, Window
+from decmesh.plots.fault_marks import label_rows, mark_faults
 from decmesh.plots.text_size import drawable, legend_columns, legend_rows, names_width_in, shortened
-from decmesh.recording.changing_body import measure_body
+from decmesh.recording.changing_body import empty_sockets, measure_body
 from decmesh.recording.posture import com_m, joint_positions_m, sole_ends_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import (
@@ -172,7 +174,10 @@ def _motion(run: Trajectory) -> Motion:
     for _first, part in finite_orientations(run):
         column.append(part)
     orientations_rad = column.finish()
-    rows, curves_rad = min_max(len(orientations_rad), lambda block: orientations_rad[block])
+    rows, curves_rad = min_max(
+        len(orientations_rad),
+        lambda block: np.where(empty_sockets(run, block), np.nan, orientations_rad[block]),
+    )
     states = _dotted_states(run, orientations_rad)
     if run.foot is not None:  # A foot can overturn between two samples.
         states = np.union1d(states, [len(orientations_rad) - 1])
@@ -190,6 +195,7 @@ def _motion(run: Trajectory) -> Motion:
         measure_body(*sampled, com_m),
         joints_m,
         soles_m,
+        faults(run),
     )
 
 
@@ -214,6 +220,7 @@ def _frame(motions: Sequence[Motion]) -> Frame:
     """Return limits that contain the data of all motions."""
     start_s, end_s = drawing.time_limits_s(*(motion.trajectory for motion in motions))
     degrees = np.concatenate([motion.orientations_deg.ravel() for motion in motions])
+    degrees = degrees[~np.isnan(degrees)]
     margin_deg = 0.05 * max(float(np.ptp(degrees)), 1.0)
     ground_m = np.array([[x_m, y_m] for x_m in FOOT_M for y_m in (-0.04, 0.0)])
     bodies_m = [ground_m, *(motion.joints_m.reshape(-1, 2) for motion in motions)]
@@ -226,6 +233,7 @@ def _frame(motions: Sequence[Motion]) -> Frame:
         _window(bodies_m, BOXES.body[1], 0.0),
         # Most of a movement happens early: linear for a tenth of a second, then logarithmic.
         AsinhNorm(TIME_TICKS_S[0], vmin=0.0, vmax=end_s - start_s),
+        max(label_rows(motion.faults) for motion in motions),
     )
 
 
@@ -279,6 +287,7 @@ def _row(
     legend = _legend(motion.trajectory, *box)
     panel_a = _axes(figure, box, base_in + raised_in, PANEL_IN - raised_in - legend.height_in)
     drawing.draw_orientations(panel_a, motion, frame, legend)
+    mark_faults(panel_a, motion.trajectory, motion.faults, frame.fault_rows)
     lowest = panel_a
     if strip:
         lowest = _axes(figure, box, base_in, STRIP_IN)

@@ -5,11 +5,13 @@ The segments of a tick are those with which the plant integrated it.
 
 from collections.abc import Callable, Iterator, Sequence
 
+import numpy as np
 from msgspec.structs import replace
 
 from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.columns import Floats, Integers, blockwise
+from decmesh.tabular.columns import Flags, Floats, Integers, blockwise
 from protocol.robot.body_changes import Refit, restore_com_forward
+from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.scenario import BoardSettings
 
 Boards = Sequence[BoardSettings]
@@ -28,6 +30,18 @@ def bodies(run: Trajectory) -> Iterator[tuple[int, Boards]]:
             segment = restore_com_forward(event.spec, run.scenario.boards[event.link].link)
             boards[event.link] = replace(boards[event.link], link=segment)
     yield since, tuple(boards)
+
+
+def empty_sockets(run: Trajectory, rows: slice) -> Flags:
+    """Return whether each joint is a socket without a module in consecutive states, (rows, N)."""
+    empty = np.zeros((rows.stop - rows.start, len(run.joints)), np.bool_)
+    if sockets := list(run.scenario.sockets):
+        empty[:, sockets] = True
+        for tick, event in run.events:
+            if isinstance(event, Refit) and event.link in sockets:
+                since = max(tick - run.start_tick - rows.start, 0)
+                empty[since:, event.link] = event.spec == PLACEHOLDER
+    return empty
 
 
 def measure_body(

@@ -19,7 +19,7 @@ from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS, EXCERPT
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
 from plant_server.body.foot_state import FootState
-from plant_server.session.record import CUT_OFF, Outcome, TickRecord
+from plant_server.session.record import CUT_OFF, Outcome, TickRecord, UndrivenJoint
 from plant_server.session.termination import BoardLosses, losses
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Event
@@ -97,6 +97,8 @@ class Trajectory:
     """Whether each board's torque frame is new in a tick, (T, N); None in lockstep."""
     receipts: Integers | None = None
     """Bit i: that frame reports a link frame from neighbour i, (T, N); None in lockstep."""
+    undriven: tuple[UndrivenJoint, ...] = ()
+    """The joints that no board was driving when the run ended."""
 
     def rows(self, block: slice) -> Self:
         """Return a view of consecutive rows, with the state after the last and all events."""
@@ -266,6 +268,7 @@ class TrajectoryBuilder:
             events=self._events,
             ending=end.ending,
             wall_s=end.wall_s,
+            undriven=end.undriven,
             support=support,
             start_tick=first,
             mcu=self._mcu.finish(),

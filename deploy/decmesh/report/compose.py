@@ -46,7 +46,9 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
             sections.motion(runs, pictures),
             *([differences_section(runs)] if len(runs) > 1 else ()),
             sections.elections(runs, pictures),
-            *(_lockstep_sections(runs, pictures, epoch) if not all(in_realtime) else ()),
+            *(_consensus_sections(runs, pictures, epoch) if not all(in_realtime) else ()),
+            sections.performance(runs, pictures),
+            *(_network_sections(runs, pictures, epoch) if not all(in_realtime) else ()),
             *([realtime(runs, pictures)] if any(in_realtime) else ()),
             *microcontrollers(runs),
             *plugs(runs),
@@ -61,12 +63,18 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
     return page, pictures
 
 
-def _lockstep_sections(
+def _consensus_sections(
     runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None
 ) -> Iterator[Section]:
-    """Yield the sections that apply to lockstep runs."""
+    """Yield the sections on the consensus of lockstep runs."""
     yield sections.one_epoch(runs, pictures, epoch)
     yield agreement(runs, pictures)
+
+
+def _network_sections(
+    runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None
+) -> Iterator[Section]:
+    """Yield the sections on the traffic and timing of lockstep runs."""
     yield traffic(runs, pictures)
     yield from bus(runs, pictures, epoch)
     yield timing_and_resources(runs, pictures)

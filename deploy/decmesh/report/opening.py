@@ -1,5 +1,6 @@
-"""The top of a report: each run's verdict, its requirements, warnings and five headline figures."""
+"""The top of a report: each run's verdict, faults, requirements, warnings and headline figures."""
 
+from decmesh.metrics.faults import fault_list, faults
 from decmesh.metrics.requirements import violation_count_text
 from decmesh.metrics.verdicts import VerdictKind, warning_lines
 from decmesh.report.page import Headline, Opening, Severity
@@ -19,6 +20,7 @@ FAILURES = {
 }
 ROUNDS, LATENCY, FAILED = "Rounds to agreement", "Consensus latency", "Failed elections"
 LEADER = "Time to leader"
+FAULTS_MAX = 6
 
 
 def opening(run: ReportedRun, *, several: bool) -> Opening:
@@ -27,6 +29,7 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
     if violated := violation_count_text(run.analysis.requirements):
         severity, verdict = "failure", f"{verdict}; {violated}"
     settings = f"{run.scenario.name}, seed {run.scenario.run.seed}, {MODES.get(run.mode, run.mode)}"
+    trajectory = run.recording.trajectory
     return Opening(
         label=run.label if several else "",
         severity=severity,
@@ -35,6 +38,7 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         warnings=list(warning_lines(run.analysis.verdicts)),
         headlines=[*_elections(run), _time_to_leader(run), _overshoot(run)],
         requirements=run.analysis.requirements,
+        faults=fault_list(trajectory, faults(trajectory), FAULTS_MAX),
     )
 
 

@@ -150,6 +150,8 @@ class Opening:
     warnings: Sequence[str]
     headlines: Sequence[Headline]
     requirements: Sequence[RequirementResult] = ()
+    faults: str = ""
+    """The faults and disturbances of the run; empty if it had none."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,7 +20,7 @@ from decmesh.report.page import Figure, Page, PageTable
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import analyse_recording
 from decmesh.report.sections.links import NO_SHARED_CLOCK, traffic
-from decmesh.report.sections.motion_and_elections import motion, one_epoch
+from decmesh.report.sections.motion_and_elections import one_epoch, performance
 from decmesh.report.sections.run_table import NO_WALL_TIME
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
@@ -87,8 +87,8 @@ def test_every_figure_and_table_has_a_caption(faulty_page: Page) -> None:
 def test_report_has_all_sections(faulty_page: Page) -> None:
     anchors = [section.anchor for section in faulty_page.sections]
     assert anchors == [
-        "motion", "elections", "epoch", "agreement", "links", "time", "plugs", "happenings",
-        "glance",
+        "motion", "elections", "epoch", "agreement", "performance", "links", "time", "plugs",
+        "happenings", "glance",
     ]  # fmt: skip
     assert len(titles(faulty_page)) == len(set(titles(faulty_page)))
     (warning,) = faulty_page.openings[0].warnings
@@ -163,7 +163,7 @@ def test_published_values_appear_only_for_the_papers_experiment(
 ) -> None:
     reported = analyse_recording(recording(run("paper", *settings)), "run")
     pictures = Pictures(several=False)
-    page = Page("", "", [motion([reported], pictures)])
+    page = Page("", "", [performance([reported], pictures)])
     html = page.html()
     assert html.count(">published, distributed<") == published
     assert html.count(">2.1166°<") == published

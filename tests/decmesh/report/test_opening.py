@@ -82,7 +82,8 @@ def test_inapplicable_figures_are_blank():
 
 def test_captions_explain_the_abbreviations():
     page, _ = compose([reported(run("paper", SHORT))])
-    figure, table = page.sections[0].blocks[:2]
+    first_blocks = {section.anchor: section.blocks[0] for section in page.sections}
+    figure, table = first_blocks["motion"], first_blocks["performance"]
     assert page.title == "paper"
     assert all(f" {name}: " in figure.reading for name in ("TS", "THS", "SS"))
     assert all(f" {name}: " in table.reading for name in ("TS", "KNEE", "BS"))

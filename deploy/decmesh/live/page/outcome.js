@@ -1,7 +1,5 @@
 // The bar above a finished run: why it ended, and the actions on its recording.
 
-import { fixed } from "./states.js";
-
 function download(name, text) {
   const href = URL.createObjectURL(new Blob([text], { type: "application/toml" }));
   Object.assign(document.createElement("a"), { href, download: name }).click();
@@ -22,11 +20,9 @@ function requirementLine({ message, met }) {
 }
 
 function describe(robot, outcome) {
-  const { events, start_tick: startTick, ticks, tick_s: tickS } = robot.about;
-  const last = events.findLast(({ kind, tick }) => kind !== "election" && tick < startTick + ticks);
   robot.find(".outcome").classList.add(outcome.severity);
-  robot.find(".headline").textContent = `${outcome.headline}.`;
-  if (outcome.severity === "bad" && last) robot.find(".cause").textContent = `Last event, at ${fixed(last.tick * tickS, 3, " s")}: ${last.words}.`;
+  robot.find(".headline").textContent = `${outcome.headline}${outcome.cause ? ";" : "."}`;
+  if (outcome.cause) robot.find(".cause").textContent = `${outcome.cause}.`;
   const count = outcome.warnings.length;
   robot.find(".outcome details").hidden = !count;
   robot.find(".outcome summary").textContent = `${count} warning${count === 1 ? "" : "s"}`;

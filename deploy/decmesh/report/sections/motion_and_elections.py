@@ -1,4 +1,4 @@
-"""The report's sections on motion, elections, one epoch in detail, and events.
+"""The report's sections on motion, performance, elections, one epoch in detail, and events.
 
 Each section takes all runs of the report, so that they appear side by side under each topic.
 """
@@ -34,21 +34,27 @@ QUORUM = (
 
 
 def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """Build the section with the paper's three panels and its table, and the foot if present."""
+    """Build the section with the paper's three panels."""
     motions = [(run.label if len(runs) > 1 else "", run.recording.trajectory) for run in runs]
     strip = any(run.epochs is not None for run in runs)
     segments = {name for _, trajectory in motions for name in trajectory.scenario.link_names}
     names = [short for name, short in reversed(ABBREVIATIONS.items()) if name in segments]
     panels = Figure(
         "Motion",
-        "A: segment angles from the vertical; with elections, bars below show when each board is "
-        "enabled. B: path of the centre of mass, one dot per 10 ms (fewer beyond 60 s). "
+        "A: segment angles from the vertical. Faults and disturbances are labelled at their start, "
+        "and shaded unless they last throughout. With elections, bars below show when each board "
+        "is enabled. B: path of the centre of mass, one dot per 10 ms (fewer beyond 60 s). "
         "C: body poses, evenly spaced along the motion. In B and C, time runs from light to dark."
         + explained(names),
         [pictures.add("motion", partial(figures.stacked_figure, motions, strip=strip))],
         wide=True,
     )
-    return Section("motion", "Motion", [panels, _indices(runs), *foot(runs, pictures)])
+    return Section("motion", "Motion", [panels])
+
+
+def performance(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
+    """Build the section with the paper's table, and the foot if present."""
+    return Section("performance", "Control performance", [_indices(runs), *foot(runs, pictures)])
 
 
 def _indices(runs: Sequence[ReportedRun]) -> PageTable:

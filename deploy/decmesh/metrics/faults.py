@@ -1,0 +1,90 @@
+"""The faults and disturbances of a run, and the cause of a fall.
+
+Terminal, summary, report and live page all take the cause from `fall_cause`. Consequences of a
+fault, such as a partition, are not listed.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from decmesh.metrics.event_timeline import Span, SpanKind, commanded_spans
+from decmesh.recording.trajectory import Trajectory
+from plant_server.session.record import FELL, undriven_clauses
+from protocol.robot.events import Admission, Departure, MidwayDeparture
+
+RECENT_S = 3.0
+"""A fault that ended longer than this before a fall is not named as its cause."""
+CAUSES_MAX = 3
+DEPARTURES = {"unplugged": "unplugged", "died": "died", "silent": "timed out"}
+
+
+class Fault(NamedTuple):
+    """A link or sensor fault, a board outage, a push or a support motion."""
+
+    first_tick: int
+    end_tick: int
+    name: str
+    """A short description, e.g. `knee unplugged`."""
+    absent_joint: str | None = None
+    """The joint that had no board; None for other faults."""
+
+    def describe(self, run: Trajectory) -> str:
+        """Return the name with its time interval."""
+        start, end = (f"{tick * run.tick_s:.10g} s" for tick in (self.first_tick, self.end_tick))
+        if self.end_tick < run.end_tick:
+            return f"{self.name} ({start} to {end})"
+        return f"{self.name} (from {start if self.first_tick else 'the start'})"
+
+
+def faults(run: Trajectory) -> list[Fault]:
+    """Return the faults that overlap the time range, in order of their start."""
+    commanded = (
+        Fault(span.first_tick, span.end_tick, _name(span))
+        for span in commanded_spans(run)
+        if span.kind is not SpanKind.MOMENT
+    )
+    found = [fault for fault in (*commanded, *_outages(run)) if fault.end_tick > run.start_tick]
+    return sorted(found, key=lambda fault: fault.first_tick)
+
+
+def fall_cause(run: Trajectory) -> str:
+    """Name the undriven joints and the latest other faults before a fall; otherwise return ""."""
+    if run.ending != FELL:
+        return ""
+    undriven = {joint.joint for joint in run.undriven}
+    recent = [
+        fault
+        for fault in faults(run)
+        if (run.end_tick - fault.end_tick) * run.tick_s <= RECENT_S
+        and not (fault.absent_joint in undriven and fault.end_tick == run.end_tick)
+    ]
+    clauses = undriven_clauses(run.undriven, run.tick_s)
+    if recent:
+        clauses.append(f"preceded by {fault_list(run, recent[::-1], CAUSES_MAX)}")
+    return "; ".join(clauses)
+
+
+def fault_list(run: Trajectory, listed: Sequence[Fault], limit: int) -> str:
+    """Describe the first `limit` faults, and count the others."""
+    others = f" and {len(listed) - limit:,} more" if len(listed) > limit else ""
+    return ", ".join(fault.describe(run) for fault in listed[:limit]) + others
+
+
+def _name(span: Span) -> str:
+    if span.kind is SpanKind.PUSH:
+        return f"push on {span.label}"
+    return f"{span.lane}{' ' if span.kind is SpanKind.CUT else ': '}{span.label}"
+
+
+def _outages(run: Trajectory) -> Iterator[Fault]:
+    """Yield each interval without a board. Unplugging a socket only detaches its module."""
+    current: dict[int, Fault] = {}
+    for tick, event in run.events:
+        if isinstance(event, Departure | MidwayDeparture):
+            if event.why != "unplugged" or event.board not in run.scenario.sockets:
+                joint = run.joints[event.board]
+                name = f"{joint} {DEPARTURES[event.why]}"
+                current[event.board] = Fault(max(tick, 0), run.end_tick, name, joint)
+        elif isinstance(event, Admission) and event.board in current:
+            yield current.pop(event.board)._replace(end_tick=tick)
+    yield from current.values()

@@ -1,0 +1,76 @@
+"""Faults and disturbances on a time plot: shaded intervals, with labels above the data."""
+
+from collections.abc import Sequence
+
+import numpy as np
+from matplotlib.axes import Axes
+
+from decmesh.metrics.faults import Fault
+from decmesh.plots.decimation import MARKER_BINS, bin_rows
+from decmesh.plots.text_size import POINTS_PER_IN, shortened, width_in
+from decmesh.recording.trajectory import Trajectory, spans
+
+LABELS_MAX = 5
+LABEL_SIZE = 6.0
+ROW_IN, GAP_IN = 0.1, 0.03
+COLOUR, SHADE = "#882255", "#f6e8ef"
+
+
+def label_rows(faults: Sequence[Fault]) -> int:
+    """Return the number of rows that the labels of these faults need."""
+    return min(len(faults), LABELS_MAX)
+
+
+def mark_faults(axes: Axes, run: Trajectory, faults: Sequence[Fault], rows: int) -> None:
+    """Mark faults on axes whose limits are set, and extend these upwards by `rows` labels."""
+    if not rows:
+        return
+    plot_in, height_in = axes.bbox.size / axes.figure.dpi
+    row_share = ROW_IN / height_in
+    low, high = axes.get_ylim()
+    axes.set_ylim(low, low + (high - low) / max(1.0 - rows * row_share, 0.25))
+    if shaded := _shaded_s(run, faults):
+        full_height = axes.get_xaxis_transform()
+        axes.broken_barh(shaded, (0, 1), transform=full_height, color=SHADE, lw=0, zorder=-1)
+    labelled = faults if len(faults) <= LABELS_MAX else faults[: LABELS_MAX - 1]
+    labels = [(fault.first_tick, fault.name) for fault in labelled]
+    if others := faults[len(labelled) :]:
+        labels.append((others[0].first_tick, f"{len(others):,} more"))
+    for row, (tick, text) in enumerate(labels):
+        time_s = max(tick, run.start_tick) * run.tick_s
+        _label(axes, time_s, 1.0 - row * row_share, text, plot_in)
+
+
+def _shaded_s(run: Trajectory, faults: Sequence[Fault]) -> list[tuple[float, float]]:
+    """Return start and length of the merged intervals. A fault in all ticks would hide the rest."""
+    width = bin_rows(run.ticks, MARKER_BINS)
+    affected = np.zeros(-(-run.ticks // width), np.bool_)
+    for fault in faults:
+        first, end = max(fault.first_tick - run.start_tick, 0), fault.end_tick - run.start_tick
+        if end - first < run.ticks:
+            affected[first // width : -(-end // width)] = True
+    return [
+        ((run.start_tick + first * width) * run.tick_s, (end - first) * width * run.tick_s)
+        for first, end in spans(affected)
+    ]
+
+
+def _label(axes: Axes, time_s: float, top: float, text: str, plot_in: float) -> None:
+    """Draw a line up to the share `top`, with a text on its right or, if necessary, its left."""
+    start_s, end_s = axes.get_xlim()
+    left_in = plot_in * (time_s - start_s) / (end_s - start_s)
+    right_in = plot_in - left_in
+    on_right = right_in >= min(width_in(text, LABEL_SIZE) + GAP_IN, left_in)
+    axes.axvline(time_s, ymax=top, color=COLOUR, linewidth=0.6, linestyle=":", zorder=1)
+    axes.annotate(
+        shortened(text, LABEL_SIZE, (right_in if on_right else left_in) - GAP_IN, letters_min=1),
+        (time_s, top),
+        ((1 if on_right else -1) * GAP_IN * POINTS_PER_IN, -1.0),
+        axes.get_xaxis_transform(),
+        "offset points",
+        size=LABEL_SIZE,
+        color=COLOUR,
+        ha="left" if on_right else "right",
+        va="top",
+        annotation_clip=False,
+    )

@@ -1,0 +1,65 @@
+"""Faults on the first screen of a report and in its motion plot."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from matplotlib import style
+
+from decmesh.plots.fault_marks import COLOUR
+from decmesh.plots.figures import STYLE, stacked_figure
+from decmesh.report.compose import compose
+from decmesh.report.page import PageTable
+from decmesh.report.runs import analyse_recording
+from protocol.robot.events import Push
+from tests.decmesh.recordings import recording, run
+
+pytestmark = pytest.mark.slow
+CUT = 'event=[{at_s=0.4, do="cut", link="ankle-knee", duration_s=0.2}]'
+PLUG = '{at_s=0.5, do="plug", joint="neck", module="head"}'
+LOSSY_CUT = "lossy", "run.duration_s=1", CUT
+
+
+def angle_panel(trajectory):
+    with style.context(["default", STYLE]):
+        return stacked_figure([("", trajectory)], strip=True).axes[0]
+
+
+def labels(axes):
+    return [(text.xy[0], text.get_text()) for text in axes.texts if text.get_color() == COLOUR]
+
+
+def test_the_header_names_the_faults_and_no_table_precedes_the_elections():
+    page, _ = compose([analyse_recording(recording(run(*LOSSY_CUT)), "cut")])
+    header = page.html().partition("</header>")[0]
+    assert "all links: loss 0.2 (from the start), ankle-knee cut (0.4 s to 0.6 s)" in header
+    motion, elections = page.sections[:2]
+    assert elections.anchor == "elections"
+    assert not any(isinstance(block, PageTable) for block in motion.blocks)
+
+
+def test_the_motion_plot_labels_all_faults_and_shades_the_temporary_ones():
+    axes = angle_panel(run(*LOSSY_CUT))
+    assert labels(axes) == [(0.0, "all links: loss 0.2"), (0.4, "ankle-knee cut")]
+    ((shade,),) = (collection.get_paths() for collection in axes.collections)
+    assert shade.get_extents().intervalx == pytest.approx([0.4, 0.6], abs=0.003)
+
+
+def test_many_labels_are_counted_and_stay_inside_the_plot_above_the_curves():
+    pushes = [(900 + i, Push(2, 10.0, 1)) for i in range(50)]
+    axes = angle_panel(replace(run("paper", "run.duration_s=1"), events=pushes))
+    assert [text for _, text in labels(axes)] == [*["push on trunk +10 N"] * 4, "46 more"]
+    highest = axes.transData.transform((0.0, axes.dataLim.y1))[1]
+    for box in (text.get_window_extent() for text in axes.texts if text.get_color() == COLOUR):
+        assert axes.bbox.x0 <= box.x0 < box.x1 <= axes.bbox.x1
+        assert highest < box.y0 < box.y1 <= axes.bbox.y1
+
+
+@pytest.mark.parametrize(("events", "first_s"), [(PLUG, 0.5), ("", np.inf)])
+def test_an_empty_socket_has_no_angle_curve(events, first_s):
+    axes = angle_panel(run("add-module", "run.duration_s=1", f"event=[{events}]"))
+    ((times_s, angles_deg),) = (
+        line.get_data() for line in axes.lines if line.get_label() == "neck"
+    )
+    drawn_s = times_s[np.isfinite(angles_deg)]
+    assert drawn_s.min(initial=np.inf) == pytest.approx(first_s, abs=0.004)
