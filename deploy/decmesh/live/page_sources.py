@@ -10,6 +10,7 @@ from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import recorded_routes
 from decmesh.live.running_robot import RunningRobot
 from decmesh.live.server import Routes
+from decmesh.live.view import CONDITIONS
 from protocol.process.exit_codes import ExitCode
 
 UPDATE_TIMEOUT_S = 1.0
@@ -57,6 +58,7 @@ class LiveSource:
         status = self.robot.status
         robot = {"name": self.name, "tick_s": status.tick_s, "curves": self.robot.curves}
         robot["sockets"] = [board.joint for board in status.boards if board.socket]
+        robot["conditions"] = CONDITIONS
         robot["trunk"] = status.segments[status.trunk]
         return {"kind": "live", "realtime": status.realtime is not None, "robots": [robot]}
 
@@ -89,6 +91,7 @@ class RecordedSource:
                     "ticks": run.run.ticks,
                     "epoch_ticks": run.run.scenario.election.period_ticks,
                     "sockets": [run.run.joints[i] for i in sorted(run.run.scenario.sockets)],
+                    "conditions": CONDITIONS,
                     "curves": run.curves,
                     "events": run.events(),
                 }

@@ -31,7 +31,7 @@ from decmesh.plots.decimation import (
     min_max,
 )
 from decmesh.recording.arrays import Recording
-from decmesh.recording.changing_body import Boards, bodies
+from decmesh.recording.changing_body import Boards, bodies, empty_sockets
 from decmesh.recording.event_text import describe_election, describe_link_faults
 from decmesh.recording.posture import com_m, joint_positions_m
 from decmesh.recording.trajectory import Trajectory
@@ -138,8 +138,12 @@ class RecordedRun:
         """Keep the first event of each bin, with a count of the others."""
         width = bin_rows(self.run.ticks, EVENTS_MAX)
         for _bin, (first, *others) in groupby(events, lambda event: event.tick // width):
-            more = f" (and {len(others)} more until tick {others[-1].tick:,})" if others else ""
-            yield EventView(first.tick, first.words + more, first.kind)
+            if not others:
+                yield first
+                continue
+            last_tick = others[-1].tick
+            text = f"{first.words} (and {len(others)} more until tick {last_tick:,})"
+            yield EventView(first.tick, text, first.kind, 1 + len(others), last_tick)
 
     def _failed_elections(self) -> Iterator[EventView]:
         epochs, joints = self.analysis.epochs, self.run.joints
@@ -270,8 +274,9 @@ def _motion_lines(run: Trajectory) -> list[Floats]:
     """Return the plotted segment angles, control errors and torques, each (T, lines)."""
     lines, present = plotted_indices(len(run.joints)), run.state > 0
     errors_rad = np.abs(run.controlled_rad - _references_rad(run))
+    empty = empty_sockets(run, slice(0, run.ticks))
     return [
-        np.degrees(run.orientations_rad[:-1, lines]),
+        np.where(empty, np.nan, np.degrees(run.orientations_rad[:-1]))[:, lines],
         np.where(present, np.degrees(errors_rad), np.nan)[:, lines],
         np.where(present, run.torques_nm, np.nan)[:, lines],
     ]

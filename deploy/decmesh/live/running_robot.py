@@ -177,10 +177,7 @@ def status_point(status: RobotStatus, previous: RobotStatus) -> Point:
     boards = [status.boards[index] for index in plotted_indices(len(status.boards))]
     return [
         status.tick * status.tick_s,
-        *[
-            degrees(status.orientations_rad[index])
-            for index in plotted_indices(len(status.segments))
-        ],
+        *[_angle_deg(status, index) for index in plotted_indices(len(status.segments))],
         *[_error_deg(board) for board in boards],
         *[board.torque_nm for board in boards],
         *(
@@ -196,6 +193,13 @@ def _bus_load(current: BusStatus, previous: BusStatus) -> float | None:
     """Return the mean load since the previous status, in percent."""
     elapsed_s = current.elapsed_s - previous.elapsed_s
     return 100.0 * (current.busy_s - previous.busy_s) / elapsed_s if elapsed_s > 0.0 else None
+
+
+def _angle_deg(status: RobotStatus, segment: int) -> float | None:
+    """Return the angle of a segment from the vertical; None for an empty socket."""
+    board = status.boards[segment]
+    empty = board.socket and board.module is None
+    return None if empty else degrees(status.orientations_rad[segment])
 
 
 def _error_deg(board: BoardStatus) -> float | None:

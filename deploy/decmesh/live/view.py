@@ -12,11 +12,21 @@ from msgspec import Struct
 from decmesh.recording.posture import sole_ends_m
 from plant_server.body.foot_state import FootState
 from protocol.robot.hardware import FootSpec
-from protocol.robot.states import State
+from protocol.robot.states import DRIVING, State
 
 PointM = tuple[float, float]
 STATES = {state.name.lower(): int(state) for state in State}
 """Board states by their names in a view. `absent` is not a state."""
+_CONDITIONS = dict.fromkeys(DRIVING, "degraded") | {
+    State.RUNNING: "running",
+    State.BOOT: "starting",
+    State.ENROLLING: "starting",
+    State.SYNCING: "starting",
+    State.SAFE: "shut-down",
+    State.FAULT: "failed",
+}
+CONDITIONS = {state.name.lower(): condition for state, condition in _CONDITIONS.items()}
+"""The condition that the page shows for each board state, by its name in a view."""
 EVENT, PROBLEM, ELECTION = "event", "trouble", "election"
 """Kinds of events."""
 
@@ -120,3 +130,7 @@ class EventView(Struct, frozen=True):
     kind: str = EVENT
     """`event` by default, `trouble` for an unplanned problem, or `election` for a failed election.
     """
+    count: int = 1
+    """The number of events that the entry stands for."""
+    last_tick: int | None = None
+    """The tick of the last of them; None for a single event."""

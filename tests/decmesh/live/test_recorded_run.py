@@ -9,6 +9,7 @@ import pytest
 from decmesh.live.page_sources import RecordedSource
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.server import Request
+from decmesh.live.view import CONDITIONS, STATES
 from protocol.robot.states import State
 from tests.decmesh.recordings import recording, run
 
@@ -41,6 +42,20 @@ def test_segments_start_at_the_end_of_their_parent() -> None:
     _, _, trunk, left_arm, _, right_arm, _ = two_arms.at(40).segments
     assert trunk.end_m == left_arm.start_m == right_arm.start_m
     assert left_arm.end_m != right_arm.end_m
+
+
+@pytest.mark.parametrize("rows", [slice(1900, 2200), slice(4900, 5100), slice(7000, 7100)])
+def test_a_socket_has_an_angle_only_with_a_module(rows: slice) -> None:
+    ticks_with_module = [*range(2050, 5000), *range(7050, 7100)]
+    modules = RecordedRun("modules", recording(run("add-module", "run.duration_s=7.1")))
+    angles_deg = np.array(modules.points(rows))[:, 1:5]
+    assert np.isfinite(angles_deg[:, :3]).all()
+    expected = np.isin(np.arange(rows.start, rows.stop), ticks_with_module)
+    assert np.isfinite(angles_deg[:, 3]).tolist() == expected.tolist()
+
+
+def test_the_page_has_a_condition_for_every_board_state() -> None:
+    assert set(CONDITIONS) == set(STATES)
 
 
 def test_rounds_belong_to_the_current_epoch(faulty_run: RecordedRun) -> None:

@@ -1,4 +1,6 @@
-"""The packet loss that the page derives from two successive status replies."""
+"""The curves that the page derives from two successive status replies."""
+
+import pytest
 
 from decmesh.live.running_robot import status_curves, status_point
 from tests.decmesh.statuses import board_status, link_status, robot_status
@@ -21,3 +23,11 @@ def test_loss_is_ordered_as_in_playback_and_unknown_without_a_board():
         ("knee → hip", None),
         ("hip → knee", None),
     ]
+
+
+@pytest.mark.parametrize(("module", "has_angle"), [(None, False), ("head", True)])
+def test_a_socket_has_an_angle_only_with_a_module(module, has_angle):
+    socket = board_status("hip", socket=True, module=module)
+    current = robot_status(boards=[board_status("ankle"), board_status("knee"), socket])
+    angles_deg = status_point(current, current)[1:4]
+    assert [angle is not None for angle in angles_deg] == [True, True, has_angle]

@@ -3,7 +3,8 @@
 import { colour, element, number } from "./chart.js";
 import { plural } from "./strip.js";
 
-const [LEFT, RIGHT, TOP, ROW, COLUMN_MIN] = [112, 62, 26, 38, 22];
+const [NAMES, RESULTS, PAD, TOP, ROW, COLUMN_MIN] = [100, 54, 12, 26, 38, 22];
+const NAME_LETTERS_MAX = 8;
 const ARRIVED = ["on time", "late", "received"];
 const BREAK_AT = 0.36; // Not half way, where the two directions cross.
 
@@ -32,14 +33,19 @@ function outcome(epoch, joints) {
   return `${epoch.failed ? "Failed: " : ""}${enabled.join(", ") || "no board"} enabled; ${agreed}; ${plural(frames(epoch.messages), "message")}${others.join("")}`;
 }
 
+// Names and results stay in view; only the rounds between them scroll sideways.
 class Diagram {
   constructor(parent, epoch, joints) {
     Object.assign(this, { epoch, joints });
-    this.column = Math.max((parent.clientWidth - LEFT - RIGHT) / epoch.rounds, COLUMN_MIN);
     this.votes = new Map(epoch.votes.map((vote) => [`${vote.round} ${vote.board}`, vote]));
-    const size = { width: Math.floor(this.x(epoch.rounds) + RIGHT), height: this.y(0) + 12 };
-    this.svg = shape(parent, "svg", { ...size, role: "img", "aria-label": "Messages by round; the list below has the same content" });
-    shape(this.svg, "text", { x: LEFT - 14, y: 10, class: "tl-end" }, "round");
+    const [row, height] = [element(parent, "div", "tl-diagram"), this.y(0) + 12];
+    this.names = shape(row, "svg", { width: NAMES, height });
+    const rounds = element(row, "div");
+    this.results = shape(row, "svg", { width: RESULTS, height, class: "tl-results" });
+    this.column = Math.max((rounds.clientWidth - 2 * PAD - 1) / epoch.rounds, COLUMN_MIN);
+    const size = { width: Math.floor(this.x(epoch.rounds) + PAD), height };
+    this.svg = shape(rounds, "svg", { ...size, role: "img", "aria-label": "Messages by round; the list below has the same content" });
+    shape(this.names, "text", { x: NAMES - 2, y: 10, class: "tl-end" }, "round");
     for (let round = 0; round <= epoch.rounds; round += 1) {
       shape(this.svg, "text", { x: this.x(round), y: 10, class: "tl-middle" }, round === epoch.vote_round ? "vote" : `${round}`);
     }
@@ -51,19 +57,19 @@ class Diagram {
     }
   }
 
-  x(round) { return LEFT + round * this.column; }
+  x(round) { return PAD + round * this.column; }
 
   y(board) { return TOP + (this.joints.length - 1 - board) * ROW; }
 
   board(board) {
     const { epoch, svg } = this;
     const [y, joint, own] = [this.y(board), this.joints[board], this.votes.get(`0 ${board}`)];
-    shape(svg, "line", { x1: LEFT, x2: this.x(epoch.rounds), y1: y, y2: y, class: "tl-lane" });
-    shape(svg, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: colour(board) });
-    const name = shape(svg, "text", { x: 12, y: y + 4 }, `${joint.length > 9 ? `${joint.slice(0, 8)}…` : joint}${own ? ` ${number(own.error_deg)}°` : ""}`);
+    shape(svg, "line", { x1: PAD, x2: this.x(epoch.rounds), y1: y, y2: y, class: "tl-lane" });
+    shape(this.names, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: colour(board) });
+    const name = shape(this.names, "text", { x: 12, y: y + 4 }, `${joint.length > NAME_LETTERS_MAX ? `${joint.slice(0, NAME_LETTERS_MAX - 1)}…` : joint}${own ? ` ${number(+own.error_deg?.toFixed(2))}°` : ""}`);
     shape(name, "title", {}, joint);
     const result = epoch.enabled[board] ? "enabled" : "disabled";
-    shape(svg, "text", { x: this.x(epoch.rounds) + 9, y: y + 4, class: epoch.enabled[board] ? "tl-enabled" : "" }, epoch.members[board] ? result : "no vote");
+    shape(this.results, "text", { x: 0, y: y + 4, class: epoch.enabled[board] ? "tl-enabled" : "" }, epoch.members[board] ? result : "no vote");
   }
 
   message(message) {
@@ -88,10 +94,8 @@ class Diagram {
 }
 
 export class EpochPanel {
-  constructor(parent, { step, close }) {
-    this.root = element(parent, "section", "tl-epoch");
-    this.root.hidden = true;
-    this.root.setAttribute("aria-label", "Selected epoch");
+  constructor(root, { step, close }) {
+    this.root = root;
     const head = element(this.root, "div", "tl-bar");
     this.title = element(head, "b", "tl-readout");
     for (const [text, label, action] of [["‹", "Select the previous epoch", () => step(-1)], ["›", "Select the next epoch", () => step(1)], ["×", "Close the epoch", close]]) {
@@ -103,17 +107,24 @@ export class EpochPanel {
     this.outcome = element(this.root, "p", "tl-outcome");
     this.outcome.setAttribute("role", "status");
     this.body = element(this.root, "div", "tl-rounds");
+    new ResizeObserver(() => {
+      if (!root.hidden && this.width !== root.clientWidth) this.show(...this.shown);
+    }).observe(root.parentElement);
   }
 
   // `epoch` is the server's reply, which has only `refused` if there was no such election.
   show(epochNumber, epoch, joints, tickS) {
     const listOpen = this.body.querySelector("details")?.open ?? false;
     this.root.hidden = false;
+    Object.assign(this, { shown: [epochNumber, epoch, joints, tickS], width: this.root.clientWidth });
     this.body.replaceChildren();
     this.title.textContent = `Epoch ${epochNumber}${epoch.refused ? "" : ` at ${number(epoch.first_tick * tickS, 9)} s`}`;
     this.outcome.textContent = epoch.refused ?? outcome(epoch, joints);
     this.outcome.classList.toggle("tl-failed", epoch.failed === true);
-    if (epoch.refused) return;
+    if (!epoch.refused) this.showRounds(epoch, joints, listOpen);
+  }
+
+  showRounds(epoch, joints, listOpen) {
     this.diagram = new Diagram(this.body, epoch, joints);
     element(this.body, "p", "tl-note", ["Colour: the leading board. Cross: not delivered. Dashed: late or pending.", ...epoch.notes].join(" "));
     const details = element(this.body, "details");

@@ -75,7 +75,7 @@ async function follow(about) {
     showClock(view);
     showPace(view);
     setNotice(view.notes.join("; "));
-    robot.addEvents(news.events);
+    robot.events.prepend(news.events);
     robot.draw(view);
     robot.timeline.append(news);
     await nextFrame();
@@ -99,6 +99,7 @@ function playBack(about, { atEnd }) {
     robots.forEach((robot, i) => {
       robot.draw(answer.robots[i]);
       robot.timeline.show(answer.robots[i].tick);
+      robot.events.follow(answer.robots[i].tick);
     });
     await nextFrame();
   });

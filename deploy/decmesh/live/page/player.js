@@ -9,6 +9,7 @@ export class Player {
     this.first = robots[0].about;
     this.tick = this.first.start_tick;
     this.playing = false;
+    this.switches = 0; // Counts starts and pauses. Each one ends the play loop that is waiting.
     this.last = Math.max(...robots.map(({ about }) => Math.round(((about.start_tick + about.ticks) * about.tick_s) / this.first.tick_s)));
     $("at").min = this.first.start_tick;
     $("at").max = this.last;
@@ -16,10 +17,6 @@ export class Player {
     $("play").addEventListener("click", () => this.play(!this.playing));
     for (const button of document.querySelectorAll("[data-step]")) button.addEventListener("click", () => this.step(button));
     for (const button of document.querySelectorAll("[data-next]")) button.addEventListener("click", () => this.next(button.dataset.next));
-    $("robots").addEventListener("click", (event) => {
-      const line = event.target.closest("li[data-tick]");
-      if (line) this.go(Number(line.dataset.tick));
-    });
     document.addEventListener("keydown", (event) => this.key(event));
   }
 
@@ -39,15 +36,18 @@ export class Player {
   async play(playing) {
     if (this.playing === playing) return;
     this.playing = playing;
+    this.switches += 1;
+    const { switches } = this;
     $("play").textContent = playing ? "Pause" : "Play";
     if (playing && this.tick >= this.last) this.tick = this.first.start_tick;
     let before = performance.now();
-    while (this.playing) {
+    while (playing) {
       await new Promise((resolve) => { requestAnimationFrame(resolve); });
+      if (this.switches !== switches) return;
       const now = performance.now();
       await this.go(this.tick + ((now - before) / 1e3 / this.first.tick_s) * Number($("speed").value));
       before = now;
-      if (this.tick >= this.last) this.play(false);
+      if (this.switches === switches && this.tick >= this.last) this.play(false);
     }
   }
 

@@ -1,11 +1,10 @@
 // One robot on the page: drawing, board table, timeline, selection and events.
 
 import { Drawing, drawKey } from "./body.js";
+import { EventList } from "./event_list.js";
 import { Timeline } from "./timeline.js";
 import { Selection } from "./selection.js";
 import { BOARD_LABELS, classify, fixed } from "./states.js";
-
-const LIVE_EVENTS_MAX = 500;
 
 function setCell(row, i, text, className = "") {
   const cell = row.cells[i] ?? row.insertCell();
@@ -19,8 +18,8 @@ export class Robot {
     this.element = parent.appendChild(document.getElementById("robot").content.cloneNode(true).firstElementChild);
     this.drawing = new Drawing(this.find("svg.body"));
     drawKey(this.find(".key"), about.sockets.length > 0);
-    this.timeline = new Timeline(this.find(".timeline-container"), about, { onSeek });
-    this.addEvents(about.events ?? []);
+    this.timeline = new Timeline(this.find(".timeline-container"), this.find(".epoch"), about, { onSeek });
+    this.events = new EventList(this.find(".events"), about, { onSeek });
     new ResizeObserver(() => this.redraw()).observe(this.find(".drawing"));
     this.find(".overview").addEventListener("click", (event) => this.select(event));
     this.find(".overview").addEventListener("keydown", (event) => {
@@ -42,7 +41,7 @@ export class Robot {
   }
 
   draw(view) {
-    this.view = classify(view, this.about.sockets);
+    this.view = classify(view, this.about);
     this.selection ??= new Selection(this.find(".selection"), this.view, () => this.redraw());
     this.redraw();
   }
@@ -77,18 +76,5 @@ export class Robot {
     if (names.join() === [...select.options].map(({ value }) => value).join()) return;
     const chosen = names.includes(select.value) ? select.value : this.about.trunk;
     select.replaceChildren(...names.map((name) => new Option(name, name, false, name === chosen)));
-  }
-
-  /** A running robot lists the newest event first; a recording lists them in order. */
-  addEvents(events) {
-    const list = this.find(".events");
-    for (const { tick, words, kind } of events) {
-      const line = Object.assign(document.createElement("li"), { className: kind });
-      line.dataset.tick = tick;
-      line.append(Object.assign(document.createElement("time"), { textContent: fixed(tick * this.about.tick_s, 3, " s") }), words);
-      if (this.about.events) list.append(line);
-      else list.prepend(line);
-    }
-    while (!this.about.events && list.children.length > LIVE_EVENTS_MAX) list.lastChild.remove();
   }
 }

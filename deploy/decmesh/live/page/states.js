@@ -11,17 +11,6 @@ export const BOARD_LABELS = {
 };
 export const LINK_LABELS = { healthy: "healthy", impaired: "lossy or late", cut: "cut", dead: "dead" };
 
-const BOARD_STATES = {
-  running: "running",
-  syncing: "starting",
-  enrolling: "starting",
-  boot: "starting",
-  holding: "degraded",
-  extrapolating: "degraded",
-  reckoning: "degraded",
-  safe: "shut-down",
-  absent: "absent",
-};
 const LINK_STATES = { flowing: "healthy", lossy: "impaired", cut: "cut" };
 const PLACEHOLDER_MAX_M = 1e-3; // A free socket carries a placeholder segment of 0.1 mm.
 
@@ -34,11 +23,11 @@ export function fixed(value, digits, unit = "") {
 }
 
 /** Add `status` to each board and link of a view, and group the directed links into cables. */
-export function classify(view, sockets) {
+export function classify(view, { sockets, conditions }) {
   const boards = view.boards.map((board, i) => {
     const free = board.state === "absent" && sockets.includes(board.joint) && isPlaceholder(view.segments[i]);
     const error = board.controlled_deg === null ? null : Math.abs(board.controlled_deg - board.reference_deg);
-    return { ...board, status: free ? "socket" : (BOARD_STATES[board.state] ?? "failed"), error_deg: error };
+    return { ...board, status: free ? "socket" : (conditions[board.state] ?? "absent"), error_deg: error };
   });
   const order = new Map(boards.map((board, i) => [board.joint, i]));
   const cables = new Map();

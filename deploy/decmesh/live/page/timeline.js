@@ -40,13 +40,13 @@ function headline({ consensus, failed, bus_load: bus, mcu_peak: mcu }) {
 }
 
 export class Timeline {
-  constructor(container, about, { onSeek } = {}) {
+  constructor(container, epochCard, about, { onSeek } = {}) {
     Object.assign(this, { about, onSeek, live: about.ticks === undefined, events: [], position: null, selected: null });
     this.following = this.live;
     this.liveSpan = LIVE_SPAN_S;
     this.axis = new TimeAxis(SPAN_MIN_TICKS * about.tick_s, (moved) => (moved ? this.moved() : this.redraw()));
     this.data = new (this.live ? LiveData : RecordedData)(about, () => this.redraw());
-    this.build(container);
+    this.build(container, epochCard);
     this.mark(about.events ?? []);
     if (!this.live) {
       this.axis.first = about.start_tick * about.tick_s;
@@ -56,7 +56,7 @@ export class Timeline {
     new ResizeObserver(() => this.redraw()).observe(this.charts);
   }
 
-  build(container) {
+  build(container, epochCard) {
     if (!document.querySelector("link[href='timeline.css']")) Object.assign(element(document.head, "link"), { rel: "stylesheet", href: "timeline.css" });
     this.root = element(container, "div", "tl");
     this.figures = element(this.root, "dl", "tl-figures");
@@ -79,8 +79,8 @@ export class Timeline {
     button("−", "Zoom out", () => this.axis.key("-", this.focus()));
     button("+", "Zoom in", () => this.axis.key("+", this.focus()));
     this.resetButton = this.live ? button("Follow", "Follow the newest data", () => this.reset()) : button("All", "Show all of the run", () => this.reset());
-    this.panel = new EpochPanel(this.root, { step: (by) => this.step(by), close: () => this.close() });
-    this.root.addEventListener("keydown", (event) => this.key(event));
+    this.panel = new EpochPanel(epochCard, { step: (by) => this.step(by), close: () => this.close() });
+    for (const part of [this.root, epochCard]) part.addEventListener("keydown", (event) => this.key(event));
   }
 
   chart(curves, column) {
@@ -165,7 +165,9 @@ export class Timeline {
     }
     const found = await ask("epoch", { robot: about.index ?? 0, number: epoch });
     if (this.selected !== epoch) return;
+    const opens = this.panel.root.hidden;
     this.panel.show(epoch, found, setup.joints, about.tick_s);
+    if (opens) for (const part of [this.strip.canvas, this.panel.root]) part.scrollIntoView({ block: "nearest" });
     if (found.refused) return;
     this.seek(found.latch_tick * about.tick_s);
     clearTimeout(this.refresh);

@@ -1,0 +1,69 @@
+// The list of events. A running robot lists the newest first. A recording lists them in order and
+// follows the playback position.
+
+import { element, search } from "./chart.js";
+import { fixed } from "./states.js";
+
+const LIVE_EVENTS_MAX = 500;
+
+/** Replace the failed elections between two other events by one entry. */
+function merged(events, tickS) {
+  const entries = [];
+  for (const event of events) {
+    const previous = entries.at(-1);
+    if (event.kind === "election" && previous?.kind === "election") {
+      previous.count += event.count;
+      previous.last_tick = event.last_tick ?? event.tick;
+    } else entries.push({ ...event });
+  }
+  for (const entry of entries.filter(({ kind, count }) => kind === "election" && count > 1)) {
+    entry.words = `${entry.count.toLocaleString("en")} failed elections until ${fixed(entry.last_tick * tickS, 3, "\u00a0s")}`;
+  }
+  return entries;
+}
+
+export class EventList {
+  constructor(list, about, { onSeek } = {}) {
+    Object.assign(this, { list, tickS: about.tick_s, reached: 0 });
+    this.entries = merged(about.events ?? [], this.tickS);
+    this.lines = this.entries.map((entry) => {
+      const line = this.line(entry);
+      line.classList.add("future");
+      line.addEventListener("click", () => onSeek(entry.tick));
+      return line;
+    });
+    new ResizeObserver(() => this.reveal()).observe(list);
+  }
+
+  line({ tick, words, kind }) {
+    const line = element(this.list, "li", kind);
+    element(line, "time", "", fixed(tick * this.tickS, 3, " s"));
+    line.append(words);
+    return line;
+  }
+
+  /** Add the new events of a running robot. */
+  prepend(events) {
+    for (const event of events) this.list.prepend(this.line(event));
+    while (this.list.children.length > LIVE_EVENTS_MAX) this.list.lastChild.remove();
+  }
+
+  /** Mark the last entry up to a tick of a recording, and dim the later ones. */
+  follow(tick) {
+    const reached = search(this.entries, tick + 1, (entry) => entry.tick);
+    if (reached === this.reached) return;
+    this.lines[this.reached - 1]?.removeAttribute("aria-current");
+    this.lines[reached - 1]?.setAttribute("aria-current", "true");
+    for (const line of this.lines.slice(Math.min(reached, this.reached), Math.max(reached, this.reached))) line.classList.toggle("future", reached < this.reached);
+    this.reached = reached;
+    this.reveal();
+  }
+
+  /** Scroll the list to the marked entry. `scrollIntoView` would also scroll a narrow page. */
+  reveal() {
+    const line = this.lines[Math.max(this.reached - 1, 0)];
+    if (!line) return;
+    const [inner, outer] = [line, this.list].map((node) => node.getBoundingClientRect());
+    if (inner.top < outer.top - 1 || inner.bottom > outer.bottom + 1) this.list.scrollTop += (inner.top + inner.bottom - outer.top - outer.bottom) / 2;
+  }
+}
