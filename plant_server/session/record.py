@@ -56,7 +56,7 @@ class UndrivenJoint(NamedTuple):
     how: str
     """The joint's mode: "limp", "braked" or "passive"."""
     has_board: bool
-    """Whether a board had been admitted but had not yet started to drive."""
+    """Whether it had a board that was still syncing or, in fail-operational mode, had stopped."""
 
 
 class Outcome(NamedTuple):

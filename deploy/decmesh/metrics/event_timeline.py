@@ -44,7 +44,7 @@ from protocol.robot.events import (
 from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK
-from protocol.robot.states import State
+from protocol.robot.states import FAIL_OPERATIONAL, State
 from protocol.robot.structure import all_pairs
 
 PUSHED, SUPPORT, REFERENCE, MASS = "pushed", "support", "reference", "mass"
@@ -58,9 +58,10 @@ class SpanKind(StrEnum):
     CUT = "cut"
     FAULTS = "faults"
     ABSENT = "no board"
-    SYNCING = "filling its delay line"
+    SYNCING = "syncing"
     SAFE = "implausible sensor readings"
     FAULT = "fault"
+    DEGRADED = "degraded"
     PUSH = "push"
     SUPPORT = "moving support"
     PARTITIONED = "partitioned"
@@ -75,6 +76,8 @@ STATES = {
     SpanKind.FAULT: State.FAULT,
 }
 """The recorded state for each kind of span in which a board does not drive its joint."""
+DEGRADED_STATES = (*FAIL_OPERATIONAL, State.RECKONING)
+"""The driving states that get a span in fail-operational mode."""
 
 
 def absence_label(scenario: Scenario) -> str:
@@ -193,18 +196,15 @@ def link_faults(
 
 
 def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
-    """Yield the spans in which a board was absent or not driving; label faults with their code."""
-    absent_label, start = absence_label(trajectory.scenario), trajectory.start_tick
+    """Yield the spans in which a board was absent, not driving or degraded.
+
+    A fault is labelled with its code.
+    """
+    looks, start = _state_looks(trajectory.scenario), trajectory.start_tick
     for board, joint in enumerate(trajectory.scenario.joints):
         spans = [
-            Span(
-                joint,
-                start + first,
-                start + end,
-                kind,
-                absent_label if kind is SpanKind.ABSENT else kind,
-            )
-            for kind, state in STATES.items()
+            Span(joint, start + first, start + end, kind, label)
+            for state, (kind, label) in looks.items()
             for first, end in matching_spans(trajectory.state[:, board], state)
             if start + first > 0
             or kind is not SpanKind.SYNCING  # In realtime, the state from warm-up lingers.
@@ -214,6 +214,15 @@ def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
             fault_ticks = [tick for tick in fault_labels if tick <= span.first_tick]
             has_code = span.kind is SpanKind.FAULT and fault_ticks
             yield span._replace(label=fault_labels[fault_ticks[-1]]) if has_code else span
+
+
+def _state_looks(scenario: Scenario) -> dict[int, tuple[SpanKind, str]]:
+    """Return the kind and the label of the span of each state that has one."""
+    looks = {state: (kind, kind.value) for kind, state in STATES.items()}
+    looks[0] = SpanKind.ABSENT, absence_label(scenario)
+    if scenario.failsafe.operational:
+        looks |= {state: (SpanKind.DEGRADED, state.name.lower()) for state in DEGRADED_STATES}
+    return looks
 
 
 def _sensor_spans(trajectory: Trajectory) -> Iterator[Span]:

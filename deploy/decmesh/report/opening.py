@@ -1,5 +1,6 @@
 """The top of a report: each run's verdict, faults, requirements, warnings and headline figures."""
 
+from decmesh.metrics.failsafe import basic_board_lines, failsafe_summary, state_lines
 from decmesh.metrics.faults import fault_list, faults
 from decmesh.metrics.requirements import violation_count_text
 from decmesh.metrics.verdicts import VerdictKind, warning_lines
@@ -30,6 +31,7 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         severity, verdict = "failure", f"{verdict}; {violated}"
     settings = f"{run.scenario.name}, seed {run.scenario.run.seed}, {MODES.get(run.mode, run.mode)}"
     trajectory = run.recording.trajectory
+    failsafe = failsafe_summary(trajectory)
     return Opening(
         label=run.label if several else "",
         severity=severity,
@@ -39,6 +41,8 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         headlines=[*_elections(run), _time_to_leader(run), _overshoot(run)],
         requirements=run.analysis.requirements,
         faults=fault_list(trajectory, faults(trajectory), FAULTS_MAX),
+        degraded="; ".join(state_lines(failsafe)),
+        notes=list(basic_board_lines(failsafe)),
     )
 
 

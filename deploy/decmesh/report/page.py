@@ -152,6 +152,9 @@ class Opening:
     requirements: Sequence[RequirementResult] = ()
     faults: str = ""
     """The faults and disturbances of the run; empty if it had none."""
+    degraded: str = ""
+    """In fail-operational mode, each board's time in the degraded states."""
+    notes: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)

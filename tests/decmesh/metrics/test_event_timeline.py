@@ -98,7 +98,7 @@ def test_board_fault_span_is_labelled_with_its_code() -> None:
     assert [(span.first_tick, span.end_tick, span.label) for span in by_lane["hip"]] == [
         (100, 200, "fault 2: controller no torque"),
         (200, 300, "no board"),
-        (300, 310, "filling its delay line"),
+        (300, 310, "syncing"),
         (400, 500, "fault 3: election raised"),
     ]
     assert by_lane["knee"] == [Span("knee", 50, 60, SpanKind.SAFE, SpanKind.SAFE)]

@@ -63,7 +63,7 @@ export class Robot {
       row.classList.toggle("enabled", board.enabled);
       row.classList.toggle("selected", row.dataset.select === this.selection.key);
       setCell(row, 0, board.joint);
-      setCell(row, 1, BOARD_LABELS[board.status], board.status);
+      setCell(row, 1, board.status === "degraded" ? board.state : BOARD_LABELS[board.status], board.status);
       setCell(row, 2, fixed(board.error_deg, board.error_deg < 99.99 ? 2 : 1, "°"), "number");
       setCell(row, 3, fixed(board.torque_nm, Math.abs(board.torque_nm) < 99.9 ? 1 : 0, " N m"), "number");
     });

@@ -30,6 +30,7 @@ SPAN_STYLES: dict[SpanKind, dict[str, Any]] = {
     SpanKind.FAULTS: {"facecolor": "#ddcc77", "edgecolor": "none"},
     SpanKind.ABSENT: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
     SpanKind.SYNCING: {"facecolor": "0.8", "edgecolor": "0.55"},
+    SpanKind.DEGRADED: {"facecolor": "#cfe3c8", "edgecolor": "#557755"},
     SpanKind.SAFE: {"facecolor": "#ddaa99", "edgecolor": "none"},
     SpanKind.FAULT: {"facecolor": "#993322", "edgecolor": "none"},
     SpanKind.PUSH: {"facecolor": "#882255", "edgecolor": "none"},
