@@ -40,6 +40,7 @@ from protocol.wire.frames import (
     is_sealed,
     truncate_text,
 )
+from protocol.wire.wire_features import BASIC_BOARD_NOTE
 
 LOG_AFTER_S = 0.5
 """Shorter waits are not logged."""
@@ -104,6 +105,9 @@ class BoardProcesses:
         self._awaiting_admission.discard(board)
         self.plugs.end(board)
         self.driver.plant.admit(board, self.enrolment.seats[board].incarnation)
+        declared = self.driver.plant.check_features(board, self.enrolment.seats[board].features)
+        if not declared and not self.console.launches:  # A launcher prints this with the result.
+            self.console.log(f"the board of {self.joints[board]} {BASIC_BOARD_NOTE}")
 
     def admit_connected(self) -> None:
         """Admit connected boards that were requested, or that await no scheduled plug."""

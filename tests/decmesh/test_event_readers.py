@@ -148,7 +148,7 @@ def incomplete(tree: ast.AST) -> Iterator[str]:
     A `match` on the result of `begin` is exempt: it covers only the two plugging commands.
     """
     for node in ast.walk(tree):
-        if not isinstance(node, ast.Match) or ast.unparse(node.subject).endswith(".begin()"):
+        if not isinstance(node, ast.Match) or ".begin(" in ast.unparse(node.subject):
             continue
         last = ast.unparse(node.cases[-1])
         if names(node) & MEMBERS and "assert_never" not in last:

@@ -34,6 +34,7 @@ from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import (
     Admission,
+    BasicBoard,
     BoardFault,
     Consequence,
     Departure,
@@ -128,6 +129,8 @@ class PlantReplay:
             plant.apply_command(event)
         elif isinstance(event, Admission):
             self._admit(BoardInstance(event.board, event.incarnation))
+        elif isinstance(event, BasicBoard):
+            plant.events.append(event)
         elif isinstance(event, Departure):
             self.running.remove(event.board, event.why)
         elif isinstance(event, StaleTorque):
