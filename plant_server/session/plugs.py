@@ -129,7 +129,7 @@ class Plugs:
             return None
         command = self._start_command(joint)
         if board in self.modules:
-            command += f" --module FILE, where FILE describes {self.modules[board]}"
+            command += f" (add --module FILE, where FILE describes {self.modules[board]})"
         return f"start {joint} {within}: {command}"
 
     def instructions(self) -> Iterable[str]:

@@ -89,7 +89,7 @@ class RealtimeRobot:
         self.boards: list[SimulatedBoard | None] = [None] * len(scenario.joints)
         self.all_boards: list[SimulatedBoard] = []
         self.plugged = [0] * len(scenario.joints)
-        for board in range(len(scenario.joints)):
+        for board in scenario.built_in:
             self.plug(board)
         self.pace = Pace(tick_s=config.run.tick_s)
         self.pace.wait_s(self.running.plant.tick, 0.0)
@@ -107,7 +107,8 @@ class RealtimeRobot:
     def plug(self, board: int) -> None:
         self.plugged[board] += 1
         incarnation = self.plugged[board]
-        config = board_config(self.scenario, self.scenario.joints[board])
+        module = self.running.plant.sockets.modules.get(board)
+        config = board_config(self.scenario, self.scenario.joints[board], module)
         firmware = assemble_realtime(config, run_id=self.run_id, incarnation=incarnation)
         cycle = Cycle(firmware, config)
         boot_ns = self.random.randrange(10**12)
@@ -122,7 +123,7 @@ class RealtimeRobot:
         assert node is not None
         node.dead = True
         self.boards[board] = None
-        self.running.remove(board, "died")
+        self.running.remove(board, "unplugged" if board in self.scenario.sockets else "died")
 
     def spool(self) -> Spool:
         """Run to the end and return the run's recording."""

@@ -5,7 +5,8 @@ import json
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
-from tests.system.rig import TIMEOUT_S, eventually, output_of, status_of
+from tests.system.lan import IMMOVABLE, REALTIME
+from tests.system.rig import TIMEOUT_S, Launched, eventually, output_of, status_of
 
 EVENTS = (
     'event=[{at_s=0.05,do="plug",joint="neck",module="head"},'
@@ -52,3 +53,32 @@ def test_a_module_started_by_hand_joins_and_replays(make_rig, tmp_path):
     assert decmesh("stop", "--rig", rig.address).returncode == 0
     plant.wait(TIMEOUT_S)
     assert decmesh("replay", str(spool)).returncode == 0
+
+
+def test_realtime_plugs_that_are_faster_than_a_process_keep_their_order(tmp_path):
+    mast = '{controls="joint-angle",link={name="mast",mass_kg=2.0,length_m=0.4,com_m=0.3}}'
+    events = (
+        'event=[{at_s=0.01,do="plug",joint="neck",module="head"},'
+        '{at_s=0.02,do="unplug",joint="neck"},'
+        f'{{at_s=0.03,do="plug",joint="neck",module={mast}}}]'
+    )
+    settings = [events, 'socket=[{name="neck",segment="trunk"}]', "election.rounds=3"]
+    options = [
+        word for setting in (*settings, *REALTIME, *IMMOVABLE) for word in ("--set", setting)
+    ]
+    robot = Launched(tmp_path / "run", *options)
+    try:
+        eventually(lambda: (neck := robot.board("neck")).module == "mast" and neck.incarnation)
+        unplugged = robot.command("unplug", "neck")
+        assert unplugged.returncode == 0
+        assert "end the process" not in unplugged.stdout + unplugged.stderr
+        assert robot.board("neck").module is None
+        assert robot.command("stop").returncode == 0
+        robot.launcher.wait(TIMEOUT_S)
+    finally:
+        robot.kill()
+    plugs = json.loads((tmp_path / "run" / "summary.json").read_text())["plugs"]
+    assert list(dict.fromkeys(plug["module"] for plug in plugs if plug["module"])) == [
+        "head",
+        "mast",
+    ]

@@ -34,6 +34,7 @@ def deploy(
     In each folder, ./start installs the dependencies and starts the process. A
     systemd unit and a Containerfile are included; both run as a non-root user.
     Custom controllers come with the modules and data files that they use.
+    In the folder of a socket, ./start --module FILE attaches a module.
 
     If the scenario specifies no hosts, they are named after the processes
     (plant, ankle, knee, …) and use TLS certificates, and compose.yaml runs all
@@ -71,6 +72,9 @@ def deploy(
         )
         out.print(line, markup=False, highlight=False)
     out.print("Copy each folder to its host, and run ./start in it.", highlight=False)
+    for socket in sorted(placed.sockets):
+        line = f"{placed.joints[socket]} is a socket: ./start --module FILE attaches a module."
+        out.print(line, markup=False, highlight=False)
 
 
 def _rounding_note(scenario: "Scenario", *, resolved: bool) -> str:

@@ -4,6 +4,7 @@ import json
 import re
 from ipaddress import IPv4Network
 
+from decmesh.hosts.module_files import USER_MODULE, module_files
 from decmesh.hosts.parts import ALL_ADDRESSES, PLANT
 from protocol.robot.scenario import Scenario
 from protocol.wire.wiring import rig_of
@@ -39,10 +40,12 @@ def containers(scenario: Scenario) -> str:
         for other in scenario.adjacency[board]
         if other < board
     ]
+    on_demand = [joints[i] for i in sorted(scenario.sockets) if not module_files(scenario, i)]
     lines = [
         "# Start: docker compose up --build",
         "# Next run: docker compose start plant",
         "# Fetch the recordings: docker compose cp plant:/opt/plant/runs .",
+        *(f"# Attach {name}/{USER_MODULE}: docker compose up --build {name}" for name in on_demand),
         "services:",
     ]
     for name in (PLANT, *joints):
@@ -56,6 +59,8 @@ def containers(scenario: Scenario) -> str:
             lines += ['    environment: {DECMESH_BOARD_COMMAND: "docker compose start {joint}"}']
         else:
             lines += ["    restart: unless-stopped"]
+        if name in on_demand:
+            lines += ["    profiles: [modules]"]
     lines += ["volumes:", "  runs: {}", "networks:"]
     for cable, subnet in zip(cables, SUBNETS.subnets(new_prefix=SUBNET_PREFIX), strict=False):
         ipam = f", ipam: {{config: [{{subnet: {subnet}}}]}}"

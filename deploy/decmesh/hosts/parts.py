@@ -1,8 +1,9 @@
 """Division of a robot among its hosts, so that each gets only the files that it needs.
 
 A board's host gets its board configuration, its certificate, its custom controllers and decmesh's
-board packages. Only the plant's host, which records the run, gets the whole scenario and the
-certificates of the control clients.
+board packages. The plant's host, which records the run, gets the whole scenario and the
+certificates of the control clients. A socket's host also gets the scenario, because the
+configuration of its board depends on a module that is chosen later.
 """
 
 from collections.abc import Iterable, Mapping
@@ -16,6 +17,7 @@ from msgspec import structs
 from decmesh.failure import FailedError
 from decmesh.hosts.custom_code import BOARD_PACKAGES, PACKAGES, CustomCode, module_destination
 from decmesh.hosts.libraries import pinned
+from decmesh.hosts.module_files import USER_MODULE, module_files
 from decmesh.launch import rigs
 from decmesh.launch.certificates import holders, key_files
 from module_agent.firmware.config import BoardConfig, Source, board_config
@@ -31,6 +33,8 @@ PLANT = "plant"
 KEYS = "keys"
 ALL_ADDRESSES = "0.0.0.0"  # noqa: S104 - a container has only the networks of its cables
 BOARD_LIBRARIES = ("eclipse-zenoh", "msgspec")
+SOCKET_LIBRARIES = (*BOARD_LIBRARIES, "psutil", "pydantic")
+"""A socket's host also validates module files."""
 
 
 class HostPart(NamedTuple):
@@ -90,12 +94,9 @@ def keys_of(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, 
 def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
     """Divide a robot and its keys among its hosts, starting with the plant's.
 
-    Raises `FailedError` for a socket or an emulated or external board, and OSError if a
-    controller's file cannot be read.
+    Raises `FailedError` for an emulated or external board, and OSError if a controller's file
+    cannot be read.
     """
-    if scenario.sockets:
-        line = "socket: cannot package a robot with sockets; start its processes by hand instead"
-        raise FailedError(ExitCode.BAD_INPUT, line)
     if scenario.emulated:
         line = (
             f"board.{min(scenario.emulated)}.mcu: cannot package an emulated board; remove the"
@@ -122,7 +123,9 @@ def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
         packages=PACKAGES,
         libraries=pinned("decmesh", extras=["mujoco"] if scenario.run.free_foot else []),
     )
-    return [plant, *(_board_part(scenario, joint, keys) for joint in scenario.joints)]
+    boards = [_board_part(scenario, scenario.joints[board], keys) for board in scenario.built_in]
+    sockets = [_socket_part(scenario, socket, keys) for socket in sorted(scenario.sockets)]
+    return [plant, *boards, *sockets]
 
 
 def _select_keys(keys: Mapping[str, bytes], names: Iterable[str]) -> dict[str, bytes]:
@@ -150,6 +153,32 @@ def _board_part(scenario: Scenario, joint: str, keys: Mapping[str, bytes]) -> Ho
             **board_keys,
         },
         packages=PACKAGES if custom.needs_all_packages else BOARD_PACKAGES,
+        libraries=pinned(*libraries, *custom.libraries),
+        warnings=tuple(custom.warnings),
+    )
+
+
+def _socket_part(scenario: Scenario, socket: int, keys: Mapping[str, bytes]) -> HostPart:
+    """Return the part of a socket's host, which can attach any module file."""
+    joint, rule = scenario.joints[socket], scenario.election.rule
+    config = board_config(scenario, joint)
+    custom = CustomCode(_sources(config))
+    if rule is not None and config.rule is not None:
+        sources = {**scenario.rig.sources, rule.module: module_destination(config.rule)}
+        scenario = structs.replace(scenario, rig=structs.replace(scenario.rig, sources=sources))
+    modules = module_files(scenario, socket)
+    default = next(iter(modules), USER_MODULE)
+    libraries = ("decmesh",) if custom.needs_all_packages else SOCKET_LIBRARIES
+    return HostPart(
+        name=joint,
+        command=f"-m module_agent {joint} --scenario scenario.json --module {default}",
+        files={
+            **custom.files,
+            **modules,
+            "scenario.json": canonical(scenario) + b"\n",
+            **_select_keys(keys, [pem_file("", joint).name]),
+        },
+        packages=PACKAGES,
         libraries=pinned(*libraries, *custom.libraries),
         warnings=tuple(custom.warnings),
     )

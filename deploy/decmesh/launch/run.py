@@ -68,7 +68,7 @@ def run(
 
 def start_instructions(processes: Processes) -> str:
     """Return instructions for starting the boards of a plant that was started without them."""
-    joint, *others = processes.scenario.joints
+    joint, *others = processes.scenario.joints[: len(processes.scenario.built_in)]
     scenario = processes.folder / SCENARIO
     also = f", and likewise {', '.join(others)}" if others else ""
     deployed = deployed_board_command(joint)

@@ -75,3 +75,10 @@ def test_a_plug_is_expected_until_it_is_executed() -> None:
     assert queue.due(3) == Unplug(1)
     assert queue.due(5) == Plug(2)
     assert not queue.expects_plug(2)
+
+
+def test_a_busy_board_keeps_its_commands_in_order_and_delays_no_others() -> None:
+    own, other = Push(3, 1.0, 1), push(2)
+    queue = CommandQueue([(0, own), (0, Unplug(3)), (0, Plug(3)), (0, own), (0, other)])
+    assert [queue.due(tick, {3}) for tick in range(3)] == [own, other, None]
+    assert [queue.due(tick) for tick in range(3, 7)] == [Unplug(3), Plug(3), own, None]
