@@ -9,7 +9,8 @@ from decmesh.cli.terminal import JsonOption, SetOption, print_json
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import is_resolved
-from protocol.robot.scenario import ScenarioError, lockstep_overrides
+from protocol.robot.modules import Attach, ModuleError
+from protocol.robot.scenario import Scenario, ScenarioError, lockstep_overrides
 
 if TYPE_CHECKING:
     from decmesh.scenario.reading import WrittenScenario
@@ -21,6 +22,14 @@ def tune(
     gains: Annotated[
         str, typer.Option(help="Comma-separated gains to tune: damping, gain, gravity.")
     ] = "damping,gain,gravity",
+    modules: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--module",
+            metavar="[SOCKET=]FILE",
+            help="Also tune for this module in a socket; repeatable.",
+        ),
+    ] = None,
     settings: SetOption = None,
     file: Annotated[
         Path | None,
@@ -35,16 +44,20 @@ def tune(
     scenario; no existing file is changed. The exit code is 3 if the robot does
     not stand even with the best gains.
 
+    With sockets, the gains must hold with empty sockets, with the modules that
+    the scenario attaches, and with those given by --module.
+
     Example: decmesh tune robot.toml --gains damping --out damped.toml
     """
     from decmesh.cli import tuning
     from decmesh.scenario.writing import scenario_text
 
     kinds = _parse_gain_kinds(gains)
-    source = _read_tunable(scenario, settings or [])
+    source, loaded = _read_tunable(scenario, settings or [])
+    attaches = _read_modules(loaded, modules or [])
     file = file or Path(f"{source.path.stem}-tuned.toml")
     tuning.require_new(file)
-    result = tuning.tune_with_progress(source, kinds)
+    result = tuning.tune_with_progress(source, kinds, attaches)
     text = scenario_text(result.tree, source.path, file.parent)
     tuning.write_new(file, f"{tuning.tuning_comment(result)}\n{text}")
     if as_json:
@@ -67,7 +80,33 @@ def _parse_gain_kinds(text: str) -> "list[Kind]":
     return [kind for kind in KINDS if kind in names]
 
 
-def _read_tunable(name: str, settings: list[str]) -> "WrittenScenario":
+def _read_modules(scenario: Scenario, options: list[str]) -> list[Attach]:
+    """Resolve the `--module` options, and check that the robot would accept these modules."""
+    from decmesh.studies.tuning_modules import check_modules
+
+    try:
+        modules = [_read_module(scenario, option) for option in options]
+        check_modules(scenario, modules)
+    except ModuleError as error:
+        raise typer.BadParameter(str(error), param_hint="--module") from error
+    return modules
+
+
+def _read_module(scenario: Scenario, option: str) -> Attach:
+    from decmesh.scenario.module_file import read_module
+
+    sockets = {scenario.joints[socket]: socket for socket in sorted(scenario.sockets)}
+    if not sockets:
+        raise ModuleError(f"{option!r}: the scenario has no socket; declare one with [[socket]]")
+    name, named, file = option.partition("=")
+    if not named and len(sockets) == 1:
+        name, file = next(iter(sockets)), option
+    if name not in sockets or not file:
+        raise ModuleError(f"{option!r}: expected SOCKET=FILE with one of {', '.join(sockets)}")
+    return Attach(sockets[name], read_module(file, scenario.run.tick_s * 1e3))
+
+
+def _read_tunable(name: str, settings: list[str]) -> "tuple[WrittenScenario, Scenario]":
     """Read a scenario, apply `--set` and validate it. Raises `ScenarioError` or `FailedError`."""
     from decmesh.scenario.load import resolved
     from decmesh.scenario.reading import read_scenario
@@ -79,11 +118,8 @@ def _read_tunable(name: str, settings: list[str]) -> "WrittenScenario":
         scenario = resolved(source, settings)  # This writes the settings into `source.tree`.
     except RecursionError as error:
         raise ScenarioError(f"{name}: tables or arrays are nested too deeply") from error
-    if scenario.sockets:
-        line = f"{name}: socket: tuning does not support sockets; remove them and their events"
-        raise FailedError(ExitCode.BAD_INPUT, line)
     if scenario.realtime is not None:
         options = " --set ".join(lockstep_overrides(scenario.rig.transport))
         line = f"{name}: tuning does not support realtime mode; add --set {options}"
         raise FailedError(ExitCode.BAD_INPUT, line)
-    return source
+    return source, scenario

@@ -5,7 +5,7 @@ import os
 import shlex
 import sys
 import tomllib
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from contextlib import chdir, redirect_stdout
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -26,6 +26,7 @@ from decmesh.studies.tuning import Progress, TuningResult, tune_gains
 from decmesh.studies.tuning_cost import FELL, UNSTABLE
 from decmesh.studies.tuning_gains import KINDS, Kind
 from protocol.process.streams import one_line
+from protocol.robot.modules import Attach
 
 PROGRESS_LINES = 5
 """Without a terminal, progress is printed as this many lines at most."""
@@ -58,7 +59,9 @@ def verify(text: str, file: Path) -> StandingVerdict:
     return verify_standing(scenario, scenario.run.ticks * scenario.run.tick_s)
 
 
-def tune_with_progress(source: WrittenScenario, kinds: Collection[Kind] = KINDS) -> TuningResult:
+def tune_with_progress(
+    source: WrittenScenario, kinds: Collection[Kind] = KINDS, modules: Sequence[Attach] = ()
+) -> TuningResult:
     """Tune a scenario and show the progress on standard error."""
     share_shown = 0.0
 
@@ -79,7 +82,7 @@ def tune_with_progress(source: WrittenScenario, kinds: Collection[Kind] = KINDS)
         redirect_stdout(sys.stderr),
         chdir(Path.cwd()),
     ):
-        return tune_gains(source, kinds, on_progress=show)
+        return tune_gains(source, kinds, modules=modules, on_progress=show)
 
 
 def tuning_facts(result: TuningResult) -> dict[str, Any]:
@@ -88,6 +91,7 @@ def tuning_facts(result: TuningResult) -> dict[str, Any]:
         "candidates": result.candidates,
         "initial_cost": result.initial_cost,
         "cost": result.cost,
+        **({"cases": result.cases} if result.cases else {}),
         "changes": [
             {"key": f"board.{gain.joint}.servo.{gain.key}", "old": gain.start, "new": value}
             for gain, value in result.changes
@@ -97,12 +101,15 @@ def tuning_facts(result: TuningResult) -> dict[str, Any]:
 
 def tuning_comment(result: TuningResult) -> str:
     """Return the TOML comment that records the verdict in a tuned file."""
-    text = one_line(" ".join(["Gains tuned by decmesh.", *_verdict_lines(result.standing)]))
+    lines = ["Gains tuned by decmesh.", *_case_lines(result), *_verdict_lines(result.standing)]
+    text = one_line(" ".join(lines))
     return "".join(f"# {line}\n" for line in wrap(text, COMMENT_COLUMNS))
 
 
 def print_tuning(result: TuningResult) -> None:
     """Print the changed gains and the costs."""
+    for line in _case_lines(result):
+        _print(line)
     tried = f"{result.candidates} candidates"
     if not result.changes:
         _print(
@@ -125,6 +132,10 @@ def print_written(file: Path, verdict: StandingVerdict, *, was_tuned: bool) -> N
         _print(line)
     command = "run" if verdict.stands else "check" if was_tuned else "tune"
     _print(f"Wrote {file}. Next: decmesh {command} {shlex.quote(str(file))}")
+
+
+def _case_lines(result: TuningResult) -> list[str]:
+    return [f"Tuned {'; '.join(result.cases)}."] if result.cases else []
 
 
 def _verdict_lines(verdict: StandingVerdict) -> list[str]:

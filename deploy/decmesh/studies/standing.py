@@ -1,6 +1,6 @@
 """Verify that a robot stands: its run has no warnings, and it is not unstable with elections."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 import numpy as np
@@ -12,6 +12,7 @@ from decmesh.stability.stability_text import friction_notes
 from decmesh.stability.switched import switched_stability
 from decmesh.studies.tuning_cost import simulate
 from plant_server.session.record import COMPLETE
+from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario
 
 AT_STOP_RAD = 1e-6
@@ -42,12 +43,13 @@ def verify_standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
     problems = [warning.message for warning in warnings if warning.kind not in NOTED_KINDS]
     notes = [warning.message for warning in warnings if warning.kind in NOTED_KINDS]
     notes += _limits_reached(run)
-    stability = switched_stability(scenario)
+    robot = fixed_robot(scenario)
+    stability = switched_stability(robot)
     if stability.stable is False:
         problems.append(f"small deviations do not decay ({stability.basis})")
     if stability.stable is None:
         notes.append(f"long-term stability is not verified: {stability.basis}")
-    notes += friction_notes(scenario)
+    notes += friction_notes(robot)
     if run.ending == COMPLETE and run.ticks < scenario.run.ticks:
         notes.append(f"the scenario's run after {duration_s:g} s is not verified")
     return StandingVerdict(
@@ -60,10 +62,33 @@ def verify_standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
     )
 
 
+def combined(verdicts: Mapping[str, StandingVerdict]) -> StandingVerdict:
+    """Merge the verdicts on several cases. A line names its case, unless all cases share it."""
+
+    def labelled(lines: list[tuple[str, ...]]) -> tuple[str, ...]:
+        entries = (
+            line if all(line in other for other in lines) else f"{case}: {line}"
+            for case, own in zip(verdicts, lines, strict=True)
+            for line in own
+        )
+        return tuple(dict.fromkeys(entries))
+
+    cases = verdicts.values()
+    least_stable = min(cases, key=lambda v: (False, None, True).index(v.stable_with_elections))
+    return least_stable._replace(
+        stands=all(verdict.stands for verdict in cases),
+        problems=labelled([verdict.problems for verdict in cases]),
+        notes=labelled([verdict.notes for verdict in cases]),
+        simulated_s=min(verdict.simulated_s for verdict in cases),
+    )
+
+
 def _limits_reached(run: Trajectory) -> Iterator[str]:
     """Yield notes on the joints that reached their torque limit or an end stop."""
     saturated, stopped = [], []
     for i, board in enumerate(run.scenario.boards):
+        if board.socket:  # Its limits change with the module.
+            continue
         if (np.abs(run.asked_nm[:, i]) >= board.servo.torque_limit_nm).any():
             saturated.append(board.joint)
         stops = () if board.stops is None else (board.stops.low_rad, board.stops.high_rad)

@@ -1,10 +1,11 @@
 """Tune a scenario's servo gains: search with a fast model, then verify with the real boards."""
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
+from math import inf
 from typing import Any, NamedTuple
 
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.studies.standing import StandingVerdict, verify_standing
+from decmesh.studies.standing import StandingVerdict, combined, verify_standing
 from decmesh.studies.tuning_cost import (
     FELL,
     INVALID,
@@ -22,11 +23,15 @@ from decmesh.studies.tuning_gains import (
     tree_with,
     tunable_gains,
 )
+from decmesh.studies.tuning_modules import check_modules, fixed_robots, plug_runs, unused_sockets
 from decmesh.studies.tuning_search import Search
+from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import Scenario, ScenarioError
 
 BUDGET = 1_200_000
 """Work for one search, in the unit of `Evaluation.work`."""
+MODULES_BUDGET_FACTOR = 2
+"""With modules, a candidate is simulated several times, so the search gets more work."""
 VERIFY_MIN_S, VERIFY_MAX_S = 15.0, 30.0
 """The verification run lasts as long as the scenario, within these limits."""
 VERIFIED_MAX, VERIFY_BUDGET = 3, 400_000
@@ -53,43 +58,72 @@ class TuningResult(NamedTuple):
     cost: float
     candidates: int
     standing: StandingVerdict
+    cases: tuple[str, ...] = ()
+    """The occupancies of the sockets that were tuned for; empty if there are no sockets."""
 
 
 def tune_gains(
     source: WrittenScenario,
     kinds: Collection[Kind] = KINDS,
     *,
+    modules: Sequence[Attach] = (),
     budget: int = BUDGET,
     on_progress: Callable[[Progress], None] = lambda _progress: None,
 ) -> TuningResult:
-    """Tune a valid lockstep scenario. The result depends only on the arguments."""
+    """Tune a valid lockstep scenario. The result depends only on the arguments.
+
+    With sockets, a candidate's cost is the worst among empty sockets, the scheduled modules and
+    `modules`. These must have passed `check_modules`.
+    """
     gains = tunable_gains(source.tree, kinds)
+    initial = scenario_with(source, gains, tuple(gain.start for gain in gains))
+    cases = tuple(fixed_robots(initial, modules))
+    budget *= MODULES_BUDGET_FACTOR if len(cases) > 1 else 1
 
     def evaluated(values: Values) -> Evaluation:
         try:
-            result = evaluate(scenario_with(source, gains, values))
-        except ScenarioError:  # For example, gains that are too stiff for `run.substeps`.
+            scenario = scenario_with(source, gains, values)
+            check_modules(scenario, modules)
+            to_beat = search.costs.get(search.accepted[-1], inf)
+            result = _worst(list(fixed_robots(scenario, modules).values()), to_beat)
+        except (ScenarioError, ModuleError):  # For example, too stiff for `run.substeps`.
             result = Evaluation(INVALID, RESOLVE_WORK)
         fraction = min(1.0, (search.work + result.work) / budget)
-        costs = [*search.costs.values(), result.cost]
-        on_progress(Progress(fraction, len(costs), min(costs)))
+        so_far = [*search.costs.values(), result.cost]
+        on_progress(Progress(fraction, len(so_far), min(so_far)))
         return result
 
     search = Search(gains, evaluated, budget)
     search.run()
-    best, verdict = _verify(search, lambda values: scenario_with(source, gains, values))
+    best, verdict = _verify(search, lambda values: scenario_with(source, gains, values), modules)
+    untried = [
+        f"{socket} was tuned as an empty socket only; add --module {socket}=FILE"
+        for socket in unused_sockets(initial, modules)
+    ]
     return TuningResult(
         tree_with(source.tree, gains, best),
         [(gain, value) for gain, value in zip(gains, best, strict=True) if value != gain.start],
         search.costs[search.accepted[0]],
         search.costs[best],
         len(search.costs),
-        verdict,
+        verdict._replace(notes=(*verdict.notes, *untried)),
+        cases if initial.sockets else (),
     )
 
 
+def _worst(robots: Sequence[Scenario], to_beat: float) -> Evaluation:
+    """Return the highest cost among the robots, or the first that rules the candidate out."""
+    cost, work = 0.0, 0
+    for robot in reversed(robots):  # The last have the most modules.
+        result = evaluate(robot)
+        cost, work = max(cost, result.cost), work + result.work
+        if cost >= to_beat:
+            break
+    return Evaluation(cost, work)
+
+
 def _verify(
-    search: Search, resolve: Callable[[Values], Scenario]
+    search: Search, resolve: Callable[[Values], Scenario], modules: Sequence[Attach]
 ) -> tuple[Values, StandingVerdict]:
     """Return the best candidate that passes verification, or else the one that stays up longest.
 
@@ -103,13 +137,16 @@ def _verify(
     work = 0.0
     for values in dict.fromkeys([best, *(fallbacks[place] for place in places)]):
         scenario = resolve(values)
-        duration_s = scenario.run.ticks * scenario.run.tick_s
-        verdicts[values] = verify_standing(
-            scenario, min(max(duration_s, VERIFY_MIN_S), VERIFY_MAX_S)
-        )
+        runs = fixed_robots(scenario, modules) | plug_runs(scenario, modules)
+        verdicts[values] = combined({case: _verify_run(run) for case, run in runs.items()})
         if verdicts[values].stands:
             return values, verdicts[values]
         work += verdicts[values].simulated_s / scenario.run.tick_s * tick_work(scenario)
         if work > VERIFY_BUDGET:
             break
     return max(verdicts.items(), key=lambda entry: entry[1].simulated_s)
+
+
+def _verify_run(scenario: Scenario) -> StandingVerdict:
+    duration_s = scenario.run.ticks * scenario.run.tick_s
+    return verify_standing(scenario, min(max(duration_s, VERIFY_MIN_S), VERIFY_MAX_S))
