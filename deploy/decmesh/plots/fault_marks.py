@@ -25,7 +25,7 @@ def mark_faults(axes: Axes, run: Trajectory, faults: Sequence[Fault], rows: int)
     """Mark faults on axes whose limits are set, and extend these upwards by `rows` labels."""
     if not rows:
         return
-    plot_in, height_in = axes.bbox.size / axes.figure.dpi
+    plot_in, height_in = (pixels / axes.figure.dpi for pixels in axes.bbox.size)
     row_share = ROW_IN / height_in
     low, high = axes.get_ylim()
     axes.set_ylim(low, low + (high - low) / max(1.0 - rows * row_share, 0.25))
