@@ -3,10 +3,12 @@
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.realtime_summary import realtime_summary
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
+from decmesh.text.realtime_table import verdict
 from tests.realtime.robot import MS, Host, RealtimeRobot
-from tests.recorded import replay
+from tests.recorded import realtime_times, replay
 
 pytestmark = pytest.mark.slow
 
@@ -28,6 +30,13 @@ def test_a_module_is_replaced_by_another_and_the_run_replays(host):
     plugs = RunAnalysis(trajectory(spool.scenario, spool.ticks, spool.outcome)).plugs
     assert [plug.module for plug in plugs] == ["head", "mast"]
     assert all(plug.first_torque_s is not None for plug in plugs)
+
+
+def test_a_socket_that_stays_empty_is_not_reported_as_a_silent_board():
+    scenario = load("add-module", ["run.mode=realtime", "run.duration_s=0.2", "event=[]"])
+    summary = realtime_summary(realtime_times(RealtimeRobot(scenario).spool()), scenario.joints)
+    assert list(summary["boards"]) == ["ankle", "knee", "hip"]
+    assert verdict(summary) == "The host kept up with the configured rates."
 
 
 def test_a_socket_runs_at_the_rate_of_the_board_that_carries_it():

@@ -97,9 +97,11 @@ class RealtimeKeys(TypedDict):
 
 
 def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
-    """Summarise the timing of all boards."""
+    """Summarise the timing of all boards. A socket that stayed empty has none."""
     boards: dict[str, BoardKeys] = {}
-    for joint, board in zip(joints, times.boards, strict=True):
+    for index, (joint, board) in enumerate(zip(joints, times.boards, strict=True)):
+        if index in times.unused_sockets:
+            continue
         boards[joint] = {
             **_deadlines(board),
             **_elections(board, times.epochs),

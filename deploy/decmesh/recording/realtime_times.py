@@ -108,6 +108,8 @@ class RealtimeTimes:
     slipped_s: float | None
     """Wall time that the plant skipped because it lagged too far."""
     silent_links: tuple[SilentLink, ...] = ()
+    unused_sockets: frozenset[int] = frozenset()
+    """The sockets that had no board at any time."""
 
 
 class RealtimeBuilder:
@@ -168,6 +170,7 @@ class RealtimeBuilder:
         silent = [
             outage for i, table in enumerate(tables) for outage in analysis.silent_links(i, table)
         ]
+        used = {event.board for _, event in run.events if isinstance(event, Admission)}
         return RealtimeTimes(
             boards=[analysis.board(i, table) for i, table in enumerate(tables)],
             policy=settings.missed,
@@ -176,6 +179,7 @@ class RealtimeBuilder:
             behind_ms_max=self._pace.get("behind_ms_max"),
             slipped_s=self._pace.get("slipped_s"),
             silent_links=tuple(sorted(silent, key=lambda outage: outage.from_s)),
+            unused_sockets=frozenset(i for i in run.scenario.sockets - used if not traced[i]),
         )
 
 
