@@ -5,6 +5,7 @@ receiver that waits for each tick's frame or a mailbox that keeps the newest one
 depend on these choices.
 """
 
+from functools import partial
 from typing import Protocol
 
 from module_agent.backend import choose_backend
@@ -16,6 +17,8 @@ from module_agent.firmware.compensation import estimated_support, with_compensat
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import Controller, ElectionRule
 from module_agent.firmware.election import Election
+from module_agent.firmware.failsafe.supervisor import Supervisor
+from module_agent.firmware.failsafe.view import ReconstructingView
 from module_agent.firmware.firmware import Firmware
 from module_agent.firmware.frame_writer import FrameWriter
 from module_agent.firmware.lease import LeasedElection
@@ -29,7 +32,8 @@ from module_agent.firmware.realtime.mailbox import Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator
 from module_agent.firmware.rounded_rule import RoundedRule
 from module_agent.firmware.sensing import Sensing
-from module_agent.firmware.servo import build_servo
+from module_agent.firmware.servo import Servo, plain_servo
+from module_agent.firmware.servo_variants import with_variants
 from module_agent.firmware.superposition import Antenna
 from module_agent.firmware.wireless_consensus import AirElection
 from protocol.robot.clocks import Clock
@@ -138,7 +142,7 @@ def _build_parts(
         config, ends, view, run_id=run_id, incarnation=incarnation, translator=translator
     )
     steady = config.clock == STEADY
-    servo = _build_servo(config, custom, incarnation)
+    servo, plain = _build_servo(config, custom, incarnation)
     clock = Clock(config.clock, seed=config.seed, board=config.index, tick_s=config.tick_s)
     return Parts(
         receivers=ends,
@@ -147,6 +151,7 @@ def _build_parts(
             tick_s=config.tick_s,
             has_imu=config.has_imu,
             uneven=not config.clock.even,
+            fail_operational=config.failsafe is not None,
         ),
         view=view,
         writer=writer,
@@ -156,6 +161,9 @@ def _build_parts(
         ),
         missed_deadline=None if steady else MissedDeadline(clock, config.election),
         support=estimated_support(servo, config),
+        supervisor=Supervisor(config, view, plain)
+        if isinstance(view, ReconstructingView)
+        else None,
     )
 
 
@@ -167,7 +175,9 @@ def _build_view(config: BoardConfig, translator: SlotTranslator | None) -> BodyV
         sample_spacing = translator.whole_periods(
             max(periods[board] for board in (config.index, *config.above))
         )
-    return BodyView(
+    failsafe = config.failsafe
+    view = BodyView if failsafe is None else partial(ReconstructingView, failsafe=failsafe)
+    return view(
         config.link,
         tick_s=config.tick_s,
         lumped_delay_ticks=config.lumped_delay_ticks,
@@ -181,10 +191,14 @@ def _build_view(config: BoardConfig, translator: SlotTranslator | None) -> BodyV
     )
 
 
-def _build_servo(config: BoardConfig, custom: CustomParts, incarnation: int) -> Controller:
+def _build_servo(
+    config: BoardConfig, custom: CustomParts, incarnation: int
+) -> tuple[Controller, Servo | None]:
+    """Return the board's controller, and the built-in servo within it."""
     if config.controller is not None:
-        return custom.servo(config.controller, config, incarnation)
-    return with_compensation(build_servo(config), config)
+        return custom.servo(config.controller, config, incarnation), None
+    plain = plain_servo(config)
+    return with_compensation(with_variants(plain, config), config), plain
 
 
 def _build_election(

@@ -21,6 +21,7 @@ void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64
     election_begin(&board->election, file);
     estimators_begin(&board->estimators, file);
     servo_begin(&board->servo, file);
+    failsafe_begin(&board->failsafe, file, &board->view, &board->servo);
 }
 
 int64_t board_hear(board_t *board, int link, const uint8_t *payload, size_t size) {
@@ -68,6 +69,7 @@ static void hear(board_t *board, int64_t slot) {
         int count = link_take(&board->links[i], slot, &board->now.neighbours[i], arrived);
         for (int j = 0; j < count; j++) {
             view_hear(&board->view, i, arrived[j]);
+            if (board->view.positions[i] == BELOW) ground_receive(&board->failsafe.ground, arrived[j]);
             election_hear(&board->election, i, arrived[j]);
         }
     }
@@ -81,18 +83,43 @@ static angle_t controlled_variable(const board_t *board, const sample_t *sample)
     }
 }
 
+/* An isolated board returns to the last posture that the boards below know. */
+static void hold_shared_posture(board_t *board) {
+    failsafe_t *failsafe = &board->failsafe;
+    const sample_t *shared = &failsafe->shared;
+    angle_t posture = board->file->holds_orientation ? shared->link : controlled_variable(board, shared);
+    board->held_rad = posture.rad - failsafe_sag_rad(failsafe, shared);
+    failsafe->goal_due = false;
+}
+
 /* Move to the reference while enabled; else hold the value at the time of disabling. */
 static double drive(board_t *board, int64_t slot, angle_t controlled, const sample_t *sample) {
-    bool enabled = board->election.enabled;
+    bool enabled = board->election.enabled, supervised = board->file->fail_operational;
     angle_t target = !enabled && board->file->holds_orientation ? sample->link : controlled;
     if (!enabled && !board->holds) board->held_rad = target.rad;
+    if (board->failsafe.goal_due) hold_shared_posture(board);
     board->holds = !enabled;
     angle_t error = {target.rad - (enabled ? board->reference_rad : board->held_rad), target.rad_s};
-    servo_input_t input = {slot, error, sample, board->state, &board->now.readings};
+    servo_input_t input = {slot, error, sample, board->sample_state, &board->now.readings};
+    if (supervised) failsafe_prepare(&board->failsafe, &input);
     if (has_feature(board->file, FEATURE_ESTIMATORS)) {
         input.error = compensated_error(&board->estimators, &input);
     }
-    return servo_torque_nm(&board->servo, &input);
+    double torque_nm = servo_torque_nm(&board->servo, &input);
+    return supervised ? failsafe_torque_nm(&board->failsafe, torque_nm) : torque_nm;
+}
+
+/* Set the board's states. Returns whether there is a sample to drive on. */
+static bool take_sample(board_t *board, int64_t slot, bool safe, sample_t *sample) {
+    state_t state = safe ? view_at(&board->view, slot - board->view.delay_ticks, sample) : SAFE;
+    bool waits = board->synced_slot > 0 && waits_braked(&board->failsafe);
+    if (slot < board->synced_slot || waits) state = SYNCING;
+    bool drives = state != SYNCING && state != SAFE;
+    board->state = board->sample_state = state;
+    if (board->file->fail_operational) {
+        board->state = failsafe_assess(&board->failsafe, slot, drives ? sample : NULL, state);
+    }
+    return drives;
 }
 
 void board_play(board_t *board, int64_t slot) {
@@ -110,26 +137,26 @@ void board_play(board_t *board, int64_t slot) {
     board->next_slot = slot + 1;
     board->pending = false;
     view_advance(&board->view, slot, now->neighbours);
+    ground_advance(&board->failsafe.ground, slot);
     bool safe = sensing_read(&board->sensing, seen_slot, &now->readings);
-    if (safe) view_sense(&board->view, seen_slot, &board->sensing.own, board->estimators.tilt);
+    if (safe) view_sense(&board->view, seen_slot, &board->sensing.selected, board->estimators.tilt);
     hear(board, slot);
 
-    board->state = safe ? view_at(&board->view, slot - board->view.delay_ticks, &sample) : SAFE;
-    if (slot < board->synced_slot) {
-        board->state = SYNCING;
-        election->heard_count = 0;
+    if (take_sample(board, slot, safe, &sample)) {
+        bool isolated = board->state == ISOLATED;
+        controlled = controlled_variable(board, &sample);
+        double urgency = isolated ? 0.0 : fabs(controlled.rad - board->reference_rad);
+        if (has_feature(board->file, FEATURE_COMPACT_FRAME)) urgency = compact_urgency(urgency);
+        election_step(election, slot, urgency, now->neighbours);
+        if (board->file->period_ticks == 0 || isolated) election->enabled = !isolated;
+        torque = drive(board, slot, controlled, &sample);
     } else if (board->state == SAFE) {
         election_step(election, slot, 0.0, now->neighbours);
         election->enabled = false;
     } else {
-        controlled = controlled_variable(board, &sample);
-        double urgency = fabs(controlled.rad - board->reference_rad);
-        if (has_feature(board->file, FEATURE_COMPACT_FRAME)) urgency = compact_urgency(urgency);
-        election_step(election, slot, urgency, now->neighbours);
-        if (board->file->period_ticks == 0) election->enabled = true;
-        torque = drive(board, slot, controlled, &sample);
+        election->heard_count = 0;
     }
-    board->state_ticks[board->state]++;
+    board->state_ticks[board->sample_state]++;
     write_output(board, torque, controlled.rad);
     if (is_late(board->file, slot)) board_overrun(board);
 }

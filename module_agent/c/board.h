@@ -9,6 +9,7 @@
 
 #include "election.h"
 #include "estimators.h"
+#include "failsafe.h"
 #include "sensing.h"
 
 typedef enum {
@@ -35,6 +36,7 @@ typedef struct {
     int64_t next_slot; /* NO_TICK: none has been played. */
     int64_t synced_slot;
     state_t state;
+    state_t sample_state; /* by the quality of the sample alone; `state` is more specific */
     bool holds;      /* it was disabled in the tick before, */
     double held_rad; /* and stays here */
     double reference_rad;
@@ -42,6 +44,7 @@ typedef struct {
     servo_t servo;
     election_t election;
     estimators_t estimators;
+    failsafe_t failsafe;
     view_t view;
     link_t links[LINKS_MAX];
     int64_t refused[REASONS], state_ticks[STATES];

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "../../protocol/arithmetic/functions.h"
+#include "reconstruction.h"
 
 #define MAGNITUDE_MAX 1e6
 #define TOLD offsetof(link_frame_t, lower_link_rad)
@@ -98,7 +99,10 @@ void view_begin(view_t *view, const board_file_t *file) {
         view->branch_of[link] = branch++;
     }
     view->newest_tick = view->newest_complete_tick = view->newest_lower_tick = NO_TICK;
-    view->forgotten_tick = NO_TICK;
+    view->forgotten_tick = view->newest_suspect_tick = view->upward_tick = NO_TICK;
+    view->has_shape = view->reconstructs = file->fail_operational != 0;
+    view->shape_kg = file->failsafe_load_kg;
+    view->shape_along_m = file->failsafe_load_height_m;
     for (int i = 0; i < SAMPLES; i++) view->stored[i].tick = NO_TICK;
 }
 
@@ -107,7 +111,7 @@ static int place_of(int64_t tick) {
 }
 
 /* Where a sample is stored; negative: it is not, or not any more. */
-static int find(const view_t *view, int64_t tick) {
+int view_find(const view_t *view, int64_t tick) {
     int place = place_of(tick);
     bool there = tick != NO_TICK && view->stored[place].tick == tick && tick > view->forgotten_tick;
     return there ? place : -1;
@@ -118,6 +122,7 @@ static int store(view_t *view, int64_t tick, const own_t *own) {
     if (view->stored[place].tick != tick) { /* Else it was held, and may be complete. */
         view->stored[place].tick = tick;
         view->stored[place].complete = view->stored[place].has_lower = false;
+        view->stored[place].pending = false;
 #if BRANCHES_MAX > 1
         for (int i = 0; view->branches > 1 && i < BRANCHES_MAX; i++) {
             view->parts[place][i].there = false;
@@ -125,6 +130,7 @@ static int store(view_t *view, int64_t tick, const own_t *own) {
 #endif
     }
     view->stored[place].own = *own;
+    if (own->suspect && tick > view->newest_suspect_tick) view->newest_suspect_tick = tick;
     return place;
 }
 
@@ -133,7 +139,7 @@ static void hold(view_t *view, int64_t end) {
     int64_t tick = view->oldest_tick > view->newest_tick ? view->oldest_tick : view->newest_tick;
     if (view->hold_ticks_max == 0 || view->newest_tick == NO_TICK) return;
     while (++tick < end) {
-        if (find(view, tick) < 0) store(view, tick, &view->newest);
+        if (view_find(view, tick) < 0) store(view, tick, &view->newest);
     }
 }
 
@@ -157,9 +163,19 @@ static void store_lower(view_t *view, int place, angle_t lower) {
         view->newest_lower_tick = tick;
         view->last_lower = lower;
     }
+    if (view->reconstructs) reconstruct_from_below(view, place);
 }
 
-static void complete(view_t *view, int place, angle_t link, const told_t *above, bool felt) {
+/* The orientation of the axes in which the supported mass is taken to be rigid (S29). */
+static angle_t carrier(const view_t *view, angle_t link) {
+    return view->reconstructs && !view->bottom ? (angle_t){0.0, 0.0} : link;
+}
+
+static bool uses_imu(const view_t *view, const own_t *own) {
+    return view->has_imu && (own->suspect != SUSPECT_IMU || view_is_top(view));
+}
+
+void view_complete(view_t *view, int place, angle_t link, const told_t *above, bool felt) {
     int64_t tick = view->stored[place].tick;
     const own_t *own = &view->stored[place].own;
     sample_t *sample = &view->stored[place].sample;
@@ -168,13 +184,18 @@ static void complete(view_t *view, int place, angle_t link, const told_t *above,
     sample->felt = felt && own->felt && add_forces(view, own, above->dynamics, sample);
     view->stored[place].complete = true;
     if (tick < view->newest_complete_tick) return;
-    sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, link.rad);
+    sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, carrier(view, link).rad);
     double sine = both.sine, cosine = both.cosine;
     view->newest_complete_tick = tick;
     view->has_shape = true;
     view->shape_kg = above->carried.mass_kg;
     view->shape_along_m = above->carried.x_m * sine + above->carried.y_m * cosine;
     view->shape_across_m = above->carried.x_m * cosine - above->carried.y_m * sine;
+}
+
+static void complete(view_t *view, int place, angle_t link, const told_t *above, bool felt) {
+    if (view->stored[place].own.suspect && defer_sample(view, place, link, &above->carried)) return;
+    view_complete(view, place, link, above, felt);
 }
 
 void view_sense(view_t *view, int64_t tick, const own_t *own, angle_t support) {
@@ -185,8 +206,7 @@ void view_sense(view_t *view, int64_t tick, const own_t *own, angle_t support) {
     view->newest.felt = false; /* Where it is held, nobody has felt anything. */
     int place = store(view, tick, own);
     if (view->bottom) store_lower(view, place, support);
-    bool top = view->branches == view->empty_branches;
-    if (top && view->has_imu) complete(view, place, own->imu, &(told_t){0}, true);
+    if (view_is_top(view) && view->has_imu) complete(view, place, own->imu, &(told_t){0}, true);
 }
 
 #if BRANCHES_MAX > 1
@@ -229,7 +249,7 @@ static bool join_branches(view_t *view, int place, int branch, branch_t *heard) 
 #endif
 
 void view_hear(view_t *view, int link, const link_frame_t *said) {
-    int place = find(view, said->sample_tick);
+    int place = view_find(view, said->sample_tick);
     if (place < 0 || view->positions[link] == WIRELESS_ONLY) return;
     branch_t heard;
     memcpy(&heard.told, (const char *)said + TOLD, sizeof heard.told);
@@ -243,7 +263,8 @@ void view_hear(view_t *view, int link, const link_frame_t *said) {
 #if BRANCHES_MAX > 1
     if (view->branches > 1 && !join_branches(view, place, view->branch_of[link], &heard)) return;
 #endif
-    angle_t angle = view->has_imu ? view->stored[place].own.imu : heard.told.lower;
+    const own_t *own = &view->stored[place].own;
+    angle_t angle = uses_imu(view, own) ? own->imu : heard.told.lower;
     complete(view, place, angle, &heard.told, heard.felt);
 }
 
@@ -252,25 +273,27 @@ static void reckon(const view_t *view, int place, sample_t *sample) {
     angle_t joint = view->stored[place].own.joint;
     angle_t lower = view->stored[place].has_lower ? view->stored[place].lower : view->last_lower;
     angle_t link = {lower.rad + joint.rad, lower.rad_s + joint.rad_s};
-    if (view->has_imu) link = view->stored[place].own.imu;
+    if (uses_imu(view, &view->stored[place].own)) link = view->stored[place].own.imu;
     carried_t above = {0};
     if (view->has_shape) {
-        sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, link.rad);
+        angle_t axes = carrier(view, link);
+        sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, axes.rad);
         double sine = both.sine, cosine = both.cosine;
         double x = view->shape_along_m * sine + view->shape_across_m * cosine;
         double y = view->shape_along_m * cosine - view->shape_across_m * sine;
-        above = (carried_t){view->shape_kg, x, y, y * link.rad_s, -x * link.rad_s};
+        above = (carried_t){view->shape_kg, x, y, y * axes.rad_s, -x * axes.rad_s};
     }
     *sample = (sample_t){.joint = joint, .link = link};
     sample->carried = add_link(view, link, &above);
 }
 
-state_t view_at(const view_t *view, int64_t tick, sample_t *sample) {
-    int own = find(view, tick);
-    if (own < 0) return SAFE;
+/* `source` receives the place of the complete sample that is used, if there is one. */
+static state_t substitute(const view_t *view, int own, sample_t *sample, int *source) {
+    int64_t tick = view->stored[own].tick;
     for (int age = 0; age <= GAP_TICKS_MAX || age <= view->pitch; age++) {
-        int place = find(view, tick - age);
+        int place = view_find(view, tick - age);
         if (place < 0 || !view->stored[place].complete) continue;
+        *source = place;
         *sample = view->stored[place].sample;
         sample->joint = view->stored[own].own.joint;
         if (age <= view->pitch) return RUNNING;
@@ -279,22 +302,39 @@ state_t view_at(const view_t *view, int64_t tick, sample_t *sample) {
         sample->link.rad = sample->link.rad + sample->link.rad_s * ahead_s;
         sample->carried.x_m = sample->carried.x_m + sample->carried.x_m_s * ahead_s;
         sample->carried.y_m = sample->carried.y_m + sample->carried.y_m_s * ahead_s;
+        sample->felt = false;
         return EXTRAPOLATING;
     }
     reckon(view, own, sample);
     return RECKONING;
 }
 
+state_t view_at(const view_t *view, int64_t tick, sample_t *sample) {
+    int own = view_find(view, tick), source = -1;
+    if (own < 0) return SAFE;
+    state_t state = substitute(view, own, sample, &source);
+    if (!view->stored[own].own.suspect) return state;
+    return reconstructed_state(view, own, source, sample, state);
+}
+
+static bool encoder_failed(const view_t *view, int64_t tick) {
+    int place = view_find(view, tick);
+    if (place < 0) return false;
+    return view->stored[place].own.suspect == SUSPECT_JOINT && view->stored[place].own.failed;
+}
+
 void view_tell(const view_t *view, int link, state_t state, link_frame_t *said) {
     if (view->positions[link] == WIRELESS_ONLY) return;
     bool to_above = view->positions[link] != BELOW;
-    bool reckons = to_above || state == RECKONING;
+    bool reckons = to_above || (state == RECKONING && !encoder_failed(view, view->newest_lower_tick));
     int64_t tick = reckons ? view->newest_lower_tick : view->newest_complete_tick;
-    int place = find(view, tick);
+    if (to_above && view->reconstructs) tick = view->isolated ? NO_TICK : view->upward_tick;
+    int place = view_find(view, tick);
     sample_t sample;
     if (place < 0) return;
     angle_t joint = view->stored[place].own.joint, lower = view->last_lower;
     told_t told = {.lower = {lower.rad + joint.rad, lower.rad_s + joint.rad_s}};
+    if (view->reconstructs) told.lower = view->upward;
     if (!to_above) {
         if (reckons) reckon(view, place, &sample); else sample = view->stored[place].sample;
         told.lower.rad = sample.link.rad - sample.joint.rad;

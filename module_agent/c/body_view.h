@@ -37,9 +37,13 @@ typedef struct { /* One branch's part of a sample. */
     bool there, felt;
 } branch_t;
 
+typedef enum { SUSPECT_NONE, SUSPECT_JOINT, SUSPECT_IMU } suspect_t;
+
 typedef struct { /* What the own sensors say; of accelerations only if it has `felt` them. */
     angle_t joint, imu;
     bool felt;
+    bool failed; /* The suspect sensor's value is too old to use when nothing replaces it. */
+    suspect_t suspect;
     double joint_rad_s2, link_rad_s2, across_m_s2, along_m_s2;
 } own_t;
 
@@ -66,9 +70,13 @@ typedef struct {
     angle_t last_lower;
     bool has_shape; /* What lies above, as seen from the own link when it was last heard of. */
     double shape_kg, shape_along_m, shape_across_m;
+    bool reconstructs, isolated; /* fail-operational mode; no sample is sent upwards */
+    int64_t newest_suspect_tick, upward_tick;
+    angle_t upward; /* the newest orientation by the encoders that needs no suspect sensor */
     struct {
         int64_t tick;
         bool complete, has_lower;
+        bool pending; /* `sample` holds the part from above, and waits for the board below. */
         own_t own;
         angle_t lower;
         sample_t sample;

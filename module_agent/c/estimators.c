@@ -54,7 +54,7 @@ static void add(angle_t *sum, double gain, angle_t estimate) {
 
 static angle_t tilt(estimators_t *self, const servo_input_t *input) {
   self->tilt.rad_s = 0.0;
-  if (input->state == RECKONING)
+  if (input->state == RECKONING || input->state == RECONSTRUCTING)
     return self->tilt; /* A reckoned segment stands on this very estimate. */
   double rad_s = input->body->link.rad_s - input->body->joint.rad_s;
   self->tilt.rad_s = dead_band(self, self->file->estimator_tilt_threshold_rad_s, rad_s, 0.0).rad;

@@ -72,7 +72,7 @@ static void state_link(const board_t *board, int link, link_frame_t *frame) {
   if (decided && has_feature(board->file, FEATURE_COMPACT_FRAME))
     frame->epoch = NO_EPOCH; /* In lockstep no round is left to consume this vote. */
   election_write_payload(election, frame);
-  view_tell(&board->view, link, board->state, frame);
+  view_tell(&board->view, link, board->sample_state, frame);
   if (frame->sample_tick != NO_TICK)
     frame->sample_tick *= board->file->ticks_per_period;
 }

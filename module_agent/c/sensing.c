@@ -22,19 +22,25 @@ void sensing_begin(sensing_t *sensing, const board_file_t *file) {
   *sensing = (sensing_t){.tick_s = period_s(file), .has_imu = file->imu, .sensed_slot = NO_TICK};
   sensing->joint = judge_of(&joint, sensing->tick_s);
   sensing->imu = judge_of(&imu, sensing->tick_s);
+  sensing->selects = file->fail_operational != 0;
+  selector_begin(&sensing->selector, file);
 }
 
-static verdict_t check(sensing_t *sensing, int64_t slot, const readings_t *now) {
+typedef struct {
+  verdict_t joint, imu;
+} verdicts_t;
+
+static verdicts_t check(sensing_t *sensing, int64_t slot, const readings_t *now) {
   if (slot != sensing->sensed_slot + 1) {
     judge_skips(&sensing->joint);
     judge_skips(&sensing->imu);
   }
-  verdict_t joint =
-      judge(&sensing->joint, slot, now->joint_rad, now->joint_rad_s, now->joint_torque_nm);
-  if (!sensing->has_imu)
-    return joint;
-  verdict_t imu = judge(&sensing->imu, slot, now->imu_rad, now->imu_rad_s, now->joint_rad);
-  return imu > joint ? imu : joint;
+  verdicts_t verdicts = {
+      judge(&sensing->joint, slot, now->joint_rad, now->joint_rad_s, now->joint_torque_nm),
+      PLAUSIBLE};
+  if (sensing->has_imu)
+    verdicts.imu = judge(&sensing->imu, slot, now->imu_rad, now->imu_rad_s, now->joint_rad);
+  return verdicts;
 }
 
 /* `consecutive`: the previous tick's reading was good, so the rates can be differentiated. */
@@ -50,24 +56,54 @@ static void accept(sensing_t *sensing, const readings_t *now, bool consecutive) 
   sensing->held_ticks = 0;
 }
 
-bool sensing_read(sensing_t *sensing, int64_t slot, const readings_t *readings) {
-  bool safe = sensing->held_ticks <= HELD_TICKS_MAX, follows = slot == sensing->sensed_slot + 1;
-  if (slot == sensing->sensed_slot)
-    return safe; /* In realtime, one observation can serve several periods. */
-  verdict_t verdict = check(sensing, slot, readings);
-  bool good = verdict == PLAUSIBLE;
-  sensing->sensed_slot = slot;
+static void accept_or_hold(sensing_t *sensing, const readings_t *now, verdicts_t verdicts,
+                           bool follows) {
+  verdict_t verdict = verdicts.imu > verdicts.joint ? verdicts.imu : verdicts.joint;
+  bool safe = sensing->held_ticks <= HELD_TICKS_MAX, good = verdict == PLAUSIBLE;
   sensing->good_ticks = good ? sensing->good_ticks + 1 : 0;
   sensing->verdicts[verdict]++;
   if (good && (safe || sensing->good_ticks >= BACK_TICKS)) {
-    accept(sensing, readings, follows && sensing->held_ticks == 0);
+    accept(sensing, now, follows && sensing->held_ticks == 0);
   } else if (!good) {
     sensing->own.felt = false;
     sensing->held_ticks += safe;
-    if (!safe) { /* The joint may be anywhere when the sensors recover. */
+    /* The joint may be anywhere when the sensors recover. A fail-operational board still uses the
+     * good sensor, so its check must go on. */
+    if (!safe && (!sensing->selects || verdicts.joint != PLAUSIBLE))
       judge_anew(&sensing->joint);
+    if (!safe && (!sensing->selects || verdicts.imu != PLAUSIBLE))
       judge_anew(&sensing->imu);
-    }
   }
-  return sensing->held_ticks <= HELD_TICKS_MAX;
+}
+
+/* With exactly one suspect sensor, the other one is fresh. */
+static void select_readings(sensing_t *sensing, const readings_t *now, verdicts_t verdicts) {
+  own_t *selected = &sensing->selected;
+  selected->suspect =
+      select_suspect(&sensing->selector, verdicts.joint == PLAUSIBLE, verdicts.imu == PLAUSIBLE);
+  if (selected->suspect == SUSPECT_NONE)
+    return;
+  selected->felt = false;
+  selected->failed = sensing->held_ticks > HELD_TICKS_MAX;
+  if (selected->suspect == SUSPECT_JOINT)
+    selected->imu = (angle_t){now->imu_rad, now->imu_rad_s};
+  else
+    selected->joint = (angle_t){now->joint_rad, now->joint_rad_s};
+}
+
+bool sensing_read(sensing_t *sensing, int64_t slot, const readings_t *readings) {
+  if (slot != sensing->sensed_slot) { /* In realtime, one observation can serve several periods. */
+    bool follows = slot == sensing->sensed_slot + 1;
+    verdicts_t verdicts = check(sensing, slot, readings);
+    readings_t now = *readings;
+    sensing->sensed_slot = slot;
+    if (sensing->selects)
+      now.joint_rad_s = rate_without_spike(&sensing->selector,
+                                           (angle_t){now.joint_rad, now.joint_rad_s}, follows);
+    accept_or_hold(sensing, &now, verdicts, follows);
+    sensing->selected = sensing->own;
+    if (sensing->selects)
+      select_readings(sensing, &now, verdicts);
+  }
+  return sensing->held_ticks <= HELD_TICKS_MAX || sensing->selected.suspect != SUSPECT_NONE;
 }

@@ -1,19 +1,23 @@
 /* The board's own sensors. The last good reading replaces implausible ones for up to 10 ticks;
- * after that it is unsafe to drive until 50 consecutive readings are plausible. */
+ * after that it is unsafe to drive until 50 consecutive readings are plausible. A fail-operational
+ * board goes on with one suspect sensor, which its view replaces (S30). */
 #pragma once
 
 #include "body_view.h"
 #include "plausibility.h"
+#include "sensor_trust.h"
 
 typedef struct {
   double tick_s;
-  bool has_imu;
-  own_t own; /* the last good readings */
+  bool has_imu, selects;
+  own_t own;      /* the last good readings */
+  own_t selected; /* the same, unless one sensor is suspect */
+  selector_t selector;
   judge_t joint, imu;
   int64_t sensed_slot, held_ticks, good_ticks;
   int64_t verdicts[NONSENSE + 1]; /* number of readings with each verdict */
 } sensing_t;
 
 void sensing_begin(sensing_t *sensing, const board_file_t *file);
-/* Check the readings taken in `slot` and update `own`. Returns whether it is safe to drive. */
+/* Check the readings taken in `slot` and update `selected`. Returns whether it is safe to drive. */
 bool sensing_read(sensing_t *sensing, int64_t slot, const readings_t *readings);

@@ -2,6 +2,8 @@
 
 void servo_begin(servo_t *servo, const board_file_t *file) {
   *servo = (servo_t){.file = file, .portable = file->portable, .tick_s = period_s(file)};
+  servo->low_nm = -file->torque_limit_nm;
+  servo->high_nm = file->torque_limit_nm;
   if (has_feature(file, FEATURE_EMPTY_DELAY_LINE))
     servo->first_tick = lumped_delay_periods(file);
 }
@@ -21,10 +23,28 @@ static double control_law_nm(const servo_t *servo, angle_t error, double integra
   return -(gravity_nm_rad * sway(servo->portable, carried).rad + file->g_servo * feedback);
 }
 
-/* Clamp a value to ±limit. Sets `winds_up` if it saturates and the error drives it further out. */
-static double saturate(double value, double limit, double error_rad, bool *winds_up) {
-  *winds_up |= value > limit ? error_rad < 0.0 : value < -limit && error_rad > 0.0;
-  return value > limit ? limit : value < -limit ? -limit : value;
+double feedback_scale(const servo_t *servo, const carried_t *carried) {
+  if (!has_feature(servo->file, FEATURE_LOAD_GAINS))
+    return servo->file->g_servo;
+  return servo->file->g_servo * load_stiffness_nm_rad(servo->portable, carried);
+}
+
+double resting_error_rad(const servo_t *servo, const carried_t *carried, double passive_nm) {
+  const board_file_t *file = servo->file;
+  double scale = feedback_scale(servo, carried), gravity_nm_rad = file->gravity_nm_rad;
+  if (scale * file->kp_nm_rad == 0.0)
+    return 0.0;
+  if (has_feature(file, FEATURE_LOAD_GRAVITY))
+    gravity_nm_rad = file->gravity_weight * load_stiffness_nm_rad(servo->portable, carried);
+  double load_nm = GRAVITY_M_S2 * carried->mass_kg * carried->x_m + passive_nm;
+  double feedback = (load_nm - gravity_nm_rad * sway(servo->portable, carried).rad) / scale;
+  return (feedback - file->ki_nm_rad_s * servo->integral_rad_s) / file->kp_nm_rad;
+}
+
+/* Clamp a value. Sets `winds_up` if it saturates and the error drives it further out. */
+static double saturate(double value, double low, double high, double error_rad, bool *winds_up) {
+  *winds_up |= value > high ? error_rad < 0.0 : value < low && error_rad > 0.0;
+  return value > high ? high : value < low ? low : value;
 }
 
 double servo_torque_nm(servo_t *servo, const servo_input_t *input) {
@@ -38,10 +58,10 @@ double servo_torque_nm(servo_t *servo, const servo_input_t *input) {
   double torque_nm = control_law_nm(servo, error, integral_rad_s, &input->body->carried);
 
   bool winds_up = false; /* Anti-windup by conditional integration. */
-  torque_nm = saturate(torque_nm, file->torque_limit_nm, error.rad, &winds_up);
+  torque_nm = saturate(torque_nm, servo->low_nm, servo->high_nm, error.rad, &winds_up);
   if (has_feature(file, FEATURE_TORQUE_RATE_LIMIT)) {
     double last_nm = servo->last_torque_nm, step_nm = file->torque_rate_nm_s * servo->tick_s;
-    torque_nm = last_nm + saturate(torque_nm - last_nm, step_nm, error.rad, &winds_up);
+    torque_nm = last_nm + saturate(torque_nm - last_nm, -step_nm, step_nm, error.rad, &winds_up);
   }
   if (!winds_up)
     servo->integral_rad_s = integral_rad_s;

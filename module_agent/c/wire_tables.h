@@ -26,6 +26,9 @@ typedef enum {
     RECKONING = 5,
     SAFE = 6,
     FAULT = 7,
+    ISOLATED = 10,
+    PREDICTING = 11,
+    RECONSTRUCTING = 12,
     STATES,
 } state_t;
 
@@ -289,7 +292,7 @@ static const field_t TORQUE_FRAME[TORQUE_FRAME_NUMBERS] = {
     {INTEGER, false, 0.0, 0.0},
     {INTEGER, false, 0.0, 0.0},
     {REAL, false, 0.0, 0.0},
-    {INTEGER, true, 1.0, 7.0},
+    {INTEGER, true, 1.0, 12.0},
     {INTEGER, true, 0.0, 1.0},
     {REAL, false, 0.0, 0.0},
     {INTEGER, true, -1.0, 2147483647.0},
@@ -419,6 +422,15 @@ typedef struct {
     double estimator_feedback_s;
     double estimator_lag_s;
     int64_t estimator_further_delay_ticks;
+    int64_t fail_operational;
+    int64_t failsafe_timeout_ticks;
+    double failsafe_kd_nm_s_rad;
+    double failsafe_load_kg;
+    double failsafe_load_height_m;
+    int64_t failsafe_braked;
+    double failsafe_sole_ahead_m;
+    double failsafe_sole_behind_m;
+    int64_t failsafe_force_plate;
 } board_file_t;
 
 static const struct {
@@ -502,4 +514,13 @@ static const struct {
     {"estimator_feedback_s", REAL, 0, offsetof(board_file_t, estimator_feedback_s), true},
     {"estimator_lag_s", REAL, 0, offsetof(board_file_t, estimator_lag_s), true},
     {"estimator_further_delay_ticks", INTEGER, 0, offsetof(board_file_t, estimator_further_delay_ticks), true},
+    {"fail_operational", INTEGER, 0, offsetof(board_file_t, fail_operational), true},
+    {"failsafe_timeout_ticks", INTEGER, 0, offsetof(board_file_t, failsafe_timeout_ticks), true},
+    {"failsafe_kd_nm_s_rad", REAL, 0, offsetof(board_file_t, failsafe_kd_nm_s_rad), true},
+    {"failsafe_load_kg", REAL, 0, offsetof(board_file_t, failsafe_load_kg), true},
+    {"failsafe_load_height_m", REAL, 0, offsetof(board_file_t, failsafe_load_height_m), true},
+    {"failsafe_braked", INTEGER, 0, offsetof(board_file_t, failsafe_braked), true},
+    {"failsafe_sole_ahead_m", REAL, 0, offsetof(board_file_t, failsafe_sole_ahead_m), true},
+    {"failsafe_sole_behind_m", REAL, 0, offsetof(board_file_t, failsafe_sole_behind_m), true},
+    {"failsafe_force_plate", INTEGER, 0, offsetof(board_file_t, failsafe_force_plate), true},
 };

@@ -27,6 +27,7 @@ from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import Candidate, Controller, FaultError, ServoInput
 from module_agent.firmware.election import Election, Gossip, ReceivedGossip
 from module_agent.firmware.estimators import TiltEstimate
+from module_agent.firmware.failsafe.supervisor import Supervisor
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.frame_writer import FrameWriter, TickOutput
 from module_agent.firmware.link_receiver import LinkEnd
@@ -46,7 +47,8 @@ from protocol.wire.frames import (
 )
 from protocol.wire.trace import HeardFrame
 
-SYNCING, SAFE, FAULT = State.SYNCING, State.SAFE, State.FAULT
+SYNCING, SAFE, FAULT, ISOLATED = State.SYNCING, State.SAFE, State.FAULT, State.ISOLATED
+DISABLED_STATES = (SAFE, FAULT, ISOLATED)
 
 
 class Parts(NamedTuple):
@@ -64,6 +66,8 @@ class Parts(NamedTuple):
     """None: the loop never misses a deadline."""
     support: TiltEstimate | None = None
     """The estimated tilt of the foot, used for dead reckoning. None: the foot is assumed level."""
+    supervisor: Supervisor | None = None
+    """None: the basic failsafe mode."""
 
 
 class Board(Firmware):
@@ -81,6 +85,7 @@ class Board(Firmware):
         self.election = parts.election
         self.missed_deadline = parts.missed_deadline
         self.support = parts.support
+        self.supervisor = parts.supervisor
         self._body_handlers = [self._body_handler(neighbour) for neighbour in config.neighbours]
         self._sockets = [
             (config.neighbours.index(socket), config.standing.index(socket))
@@ -92,6 +97,8 @@ class Board(Firmware):
         self.held_rad: float | None = None
         self.rejected: Counter[Reason] = Counter()
         self.state_ticks: list[int] = [0] * (max(State) + 1)
+        self._sample_state = self.state
+        """The state by the quality of the sample alone; `state` is more specific."""
         self._synced_tick = 0
         self._fault_frames: tuple[bytes, ...] = ()
 
@@ -101,7 +108,7 @@ class Board(Firmware):
         if neighbour in self.config.no_cable_to:
             return _ignore
         if neighbour not in children:
-            return self.view.receive_from_below
+            return (self.supervisor or self.view).receive_from_below
         if len(children) == 1:
             return self.view.receive_from_above
         return partial(self.view.receive_from_above, branch=children.index(neighbour))
@@ -111,7 +118,7 @@ class Board(Firmware):
         """The enabling variable y: whether the board moves to its reference or holds."""
         if self.election is not None:
             return self.election.enabled
-        return self.state is not SAFE and self.state is not FAULT
+        return self.state not in DISABLED_STATES
 
     @property
     def counters(self) -> Counters:
@@ -179,7 +186,33 @@ class Board(Firmware):
         if observation.command:
             self.apply_command(observation.command)
 
+        self._sense(tick, observation)
+        gossip = self._consume_frames(tick, round_, observation)
+
+        body, state = self._delayed_sample(tick)
+        self._sample_state = state
+        if self.supervisor is not None:
+            body, state = self.supervisor.assess(tick, body, state)
+        if state is not self.state:
+            self.state = entered(self.state, state)
+        torque_nm, controlled_rad = 0.0, 0.0
+        if body is not None:
+            controlled = self._controlled(body)
+            controlled_rad = controlled.rad
+            urgency = 0.0 if state is ISOLATED else fabs(controlled_rad - self.reference_rad)
+            self._run_election(tick, round_, urgency, gossip, observation)
+            if self.fault is None:
+                torque_nm = self._run_servo(tick, controlled, body, observation)
+        elif state is not SYNCING:
+            self._run_election(tick, round_, 0.0, gossip, observation)
+        self.state_ticks[self._sample_state] += 1
+        return self._encode_output(tick, torque_nm, controlled_rad)
+
+    def _sense(self, tick: int, observation: Observation) -> None:
+        """Start the view's tick, and add the board's own readings if they are usable."""
         self.view.advance(tick)
+        if self.supervisor is not None:
+            self.supervisor.ground.advance(tick)
         if self._sockets:
             self._note_empty_sockets(observation)
         measured = self.sensing.read(observation)
@@ -187,23 +220,6 @@ class Board(Firmware):
             measured = measured._replace(support=AngleAndRate(*self.support.now))
         if self.sensing.safe:
             self.view.add_measurement(observation.tick, measured)
-        gossip = self._consume_frames(tick, round_, observation)
-
-        body, state = self._delayed_sample(tick)
-        if state is not self.state:
-            self.state = entered(self.state, state)
-        torque_nm, controlled_rad = 0.0, 0.0
-        if body is not None:
-            controlled = self._controlled(body)
-            controlled_rad = controlled.rad
-            urgency = fabs(controlled_rad - self.reference_rad)
-            self._run_election(tick, round_, urgency, gossip, observation)
-            if self.fault is None:
-                torque_nm = self._run_servo(tick, controlled, body, observation)
-        elif state is not SYNCING:
-            self._run_election(tick, round_, 0.0, gossip, observation)
-        self.state_ticks[self.state] += 1
-        return self._encode_output(tick, torque_nm, controlled_rad)
 
     def _note_empty_sockets(self, observation: Observation) -> None:
         """Stop waiting for sockets without a board, until a module sends its first sample."""
@@ -218,9 +234,12 @@ class Board(Firmware):
             return None, FAULT
         if tick < self._synced_tick:
             return None, SYNCING
+        if self._synced_tick > 0 and self.supervisor is not None and self.supervisor.waits_braked:
+            return None, SYNCING
         if not self.sensing.safe or not self.view.has_measurement(sample_tick):
             return None, SAFE
-        return self.view.sample_at(sample_tick)
+        sample, state = self.view.sample_at(sample_tick)
+        return None if state is SAFE else sample, state
 
     def _start_syncing(self, tick: int) -> None:
         self.state = entered(self.state, State.SYNCING)
@@ -303,25 +322,30 @@ class Board(Firmware):
             except FaultError as fault:
                 self._fail(tick, fault)
                 election.tick(round_, 0.0, received, present_links)
-        if self.state is SAFE or self.state is FAULT:
+        if self.state in DISABLED_STATES:
             election.enabled = False
 
     def _run_servo(
         self, tick: int, controlled: AngleAndRate, body: BodySample, observation: Observation
     ) -> float:
-        enabled = self.enabled
+        enabled, supervisor = self.enabled, self.supervisor
         if enabled:
             target, goal_rad = controlled, self.reference_rad
             self.held_rad = None
         else:
             target = body.link if self.config.holds_orientation else controlled
-            if self.held_rad is None:  # Newly disabled: hold the value of this sample.
+            if supervisor is not None and (shared := supervisor.take_shared_body()):
+                posture = shared.link if self.config.holds_orientation else self._controlled(shared)
+                self.held_rad = posture.rad - supervisor.sag_rad(shared)
+            elif self.held_rad is None:  # Newly disabled: hold the value of this sample.
                 self.held_rad = target.rad
             goal_rad = self.held_rad
         error_rad, rate_rad_s = target.rad - goal_rad, target.rad_s
         control_fields = tick, enabled, self.reference_rad, error_rad, rate_rad_s
-        servo_input = ServoInput(*control_fields, controlled, body, self.state, observation)
+        servo_input = ServoInput(*control_fields, controlled, body, self._sample_state, observation)
         try:
+            if supervisor is not None:
+                return supervisor.torque_nm(self.servo, servo_input)
             return self.servo.torque_nm(servo_input)
         except FaultError as fault:
             self._fail(tick, fault)
@@ -330,13 +354,13 @@ class Board(Firmware):
     def _fail(self, tick: int, fault: FaultError) -> None:
         """Enter the fault state. The board still forwards its neighbours' votes."""
         self.fault = fault
-        self.state = entered(self.state, State.FAULT)
+        self.state = self._sample_state = entered(self.state, State.FAULT)
         self._fault_frames = self.writer.fault_frames(tick, fault.code, fault.summary)
         if self.election is not None:
             self.election.relay(self.config)
 
     def _encode_output(self, tick: int, torque_nm: float, controlled_rad: float) -> Actuation:
-        bodies, enabled = self.writer.bodies(self.state), self.enabled
+        bodies, enabled = self.writer.bodies(self._sample_state), self.enabled
         gossip, sent_gossip = self._gossip()
         output = TickOutput(
             gossip, sent_gossip, bodies, torque_nm, self.state, enabled, controlled_rad

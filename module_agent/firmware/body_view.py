@@ -18,6 +18,7 @@ mass also comes from above. Accelerations and forces (`dynamics`) are available 
 samples, and only at or below an IMU.
 """
 
+from enum import IntEnum
 from typing import Any, NamedTuple
 
 from module_agent.firmware.dynamics import (
@@ -63,6 +64,14 @@ UNKNOWN = AngleAndRate(0.0, 0.0)
 """Placeholder for an angle before its first reading."""
 
 
+class Suspect(IntEnum):
+    """The sensor that a fail-operational board replaces."""
+
+    NONE = 0
+    JOINT = 1
+    IMU = 2
+
+
 class MeasuredAngles(NamedTuple):
     """One tick's measurements from the board's own sensors."""
 
@@ -72,6 +81,9 @@ class MeasuredAngles(NamedTuple):
     """The foot's tilt and its rate. Used only by the bottom board."""
     accelerations: MeasuredAccelerations | None = None
     """None if there is no reading of the previous tick to differentiate against."""
+    suspect: Suspect = Suspect.NONE
+    failed: bool = False
+    """Whether the suspect sensor's value is too old to use when nothing replaces it."""
 
 
 class BodySample(NamedTuple):
@@ -132,6 +144,8 @@ class BodyView:
         """Frames of the child boards by sample tick and branch, collected until all have arrived.
         """
         self._complete: dict[int, BodySample] = {}
+        self._stores: list[dict[int, Any]] = [self._joint, self._imu, self._accelerations]
+        self._stores += self._lower, self._above, self._complete
         self._newest_tick = NO_TICK
         """Tick of the newest local measurement."""
         self._newest_measured = MeasuredAngles(UNKNOWN, UNKNOWN)
@@ -153,8 +167,7 @@ class BodyView:
             latest = tick - tick % CLEANUP_INTERVAL_TICKS
             self._next_cleanup_tick = latest + CLEANUP_INTERVAL_TICKS
             expired = latest - self._kept_ticks
-            local_stores: tuple[dict[int, Any], ...] = self._joint, self._imu, self._accelerations
-            for store in (*local_stores, self._lower, self._above, self._complete):
+            for store in self._stores:
                 for old in [sample_tick for sample_tick in store if sample_tick <= expired]:
                     del store[old]
 
@@ -201,7 +214,7 @@ class BodyView:
         forces = sum_dynamics(
             [JointDynamics(*part[17:23]) if part.felt else None for part in frames]
         )
-        self._complete_sample(tick, self._imu.get(tick, reported), above, forces)
+        self._complete_sample(tick, self._orientation(tick, reported), above, forces)
 
     def receive_from_below(self, frame: LinkFrame) -> None:
         """Store the orientation of the segment below, summed over the encoders from the foot."""
@@ -248,6 +261,14 @@ class BodyView:
         lower, joint = self._last_lower, self._joint[tick]
         return tick, AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
 
+    def _orientation(self, tick: int, otherwise: AngleAndRate) -> AngleAndRate:
+        """Return the segment's orientation by its IMU, if it has one."""
+        return self._imu.get(tick, otherwise)
+
+    def _carrier(self, link: AngleAndRate) -> AngleAndRate:
+        """Return the orientation of the axes in which the supported mass is taken to be rigid."""
+        return link
+
     def _complete_sample(
         self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
@@ -256,7 +277,7 @@ class BodyView:
         self._complete[tick] = BodySample(self._joint[tick], link, supported, dynamics)
         if tick >= self._newest_complete_tick:
             self._newest_complete_tick = tick
-            self._shape = shape_of(above, link.rad, self._arithmetic)
+            self._shape = shape_of(above, self._carrier(link).rad, self._arithmetic)
 
     def _dynamics(
         self, tick: int, link: AngleAndRate, above: JointDynamics
@@ -291,10 +312,11 @@ class BodyView:
     def _dead_reckoned(self, tick: int) -> BodySample:
         joint = self._joint[tick]
         lower = self._lower.get(tick, self._last_lower)
-        link = self._imu.get(tick) or AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
+        summed = AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
+        link = self._orientation(tick, summed)
         above = NO_MASS
         if self._shape is not None:
-            above = carried_rigidly(self._shape, link.rad, link.rad_s, self._arithmetic)
+            above = carried_rigidly(self._shape, *self._carrier(link), self._arithmetic)
         return BodySample(
             joint, link, add_segment(self.link, link.rad, link.rad_s, above, self._arithmetic)
         )

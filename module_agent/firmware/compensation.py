@@ -92,8 +92,8 @@ class Compensation:
             rad += spec.gravity_gain * gravity.rad
             rad_s += spec.gravity_gain * gravity.rad_s
         if spec.tilt_gain > 0.0:
-            # A dead-reckoned orientation is derived from this estimate, so it must not update it.
-            reckoned = servo_input.state is State.RECKONING
+            # A substituted angle is derived from this estimate, so it must not update it.
+            reckoned = servo_input.state in (State.RECKONING, State.RECONSTRUCTING)
             rates_rad_s = body.link.rad_s, body.joint.rad_s
             tilt = self.tilt.hold() if reckoned else self.tilt.update(*rates_rad_s)
             rad += spec.tilt_gain * tilt.rad

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
+from module_agent.firmware.failsafe.parameters import FailsafeConfig, failsafe_config
 from module_agent.firmware.superposition import Air
 from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName
 from protocol.robot.cadence import Cadence, cadence_of
@@ -29,7 +30,7 @@ from protocol.robot.scenario import Controls, CustomClass, Params, ProtocolName,
 from protocol.robot.sensors import EXACT, SensorSpec
 from protocol.wire.board_file import BoardFile, Feature, encode_board_file
 from protocol.wire.frames import VERSION
-from protocol.wire.wire_features import required_features
+from protocol.wire.wire_features import declared_features
 from protocol.wire.wiring import board_session, rig_of
 
 
@@ -137,6 +138,8 @@ class BoardConfig:
     """Keyword arguments of the custom controller's constructor."""
     wire_features: int = 0
     """Mask of the features that the board declares when it enrols."""
+    failsafe: FailsafeConfig | None = None
+    """Parameters of the fail-operational mode, or None in the basic mode."""
 
     @property
     def math(self) -> Arithmetic:
@@ -213,10 +216,11 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         sockets=tuple(i for i in scenario.structure.children[index] if i in scenario.sockets),
         module="" if module is None else encode_module(module),
         on_bus=scenario.bus is not None,
-        wire_features=required_features(scenario),
+        wire_features=declared_features(scenario),
         mcu=board.mcu,
         compact_frames=run.link_frame == "compact",
         elf=scenario.rig.firmware.get(joint),
+        failsafe=failsafe_config(scenario, index, board),
     )
     return replace(config, file=encode_board_file(file_fields(config, scenario)))
 
@@ -345,8 +349,18 @@ def _feature_fields(config: BoardConfig) -> dict[str, Any]:
         values |= _prefixed("wireless", config.air._asdict())
     if config.estimators is not None:
         values |= _prefixed("estimator", structs.asdict(config.estimators))
+    if config.estimators is not None or config.failsafe is not None:
         values |= _prefixed("passive", structs.asdict(config.passive))
+    if config.failsafe is not None:
+        values |= _failsafe_fields(config.failsafe, has_force_plate=config.has_force_plate)
     return values
+
+
+def _failsafe_fields(failsafe: FailsafeConfig, *, has_force_plate: bool) -> dict[str, Any]:
+    values = failsafe._asdict() | {"braked": int(failsafe.braked)}
+    if (sole := values.pop("sole")) is not None:
+        values |= _prefixed("sole", structs.asdict(sole)) | {"force_plate": int(has_force_plate)}
+    return {"fail_operational": 1} | _prefixed("failsafe", values)
 
 
 def _prefixed(prefix: str, table: dict[str, Any]) -> dict[str, Any]:

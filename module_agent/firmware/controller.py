@@ -36,7 +36,7 @@ class ServoInput(NamedTuple):
     """Joint angle (`joint`), segment orientation in space (`link`), and the supported mass with
     its centre of mass relative to the joint (`supported`)."""
     state: State
-    """Quality of that sample: running, holding, extrapolating or reckoning."""
+    """Quality of that sample: running, holding, extrapolating, reckoning or reconstructing."""
     observation: Observation
     """This tick's raw sensor data, without delay or plausibility checks. `readings` includes the
     joint torque and the force plate."""

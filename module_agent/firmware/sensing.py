@@ -8,10 +8,12 @@
    repetition does not indicate a stuck sensor.
 4. After a gap, a reading is not compared with the previous one, because the joint's motion in
    between is not known well enough.
+5. A fail-operational board goes on with one suspect sensor, which its view replaces (S30).
 """
 
 from module_agent.firmware.body_view import LEVEL, UNKNOWN, AngleAndRate, MeasuredAngles
 from module_agent.firmware.dynamics import MeasuredAccelerations
+from module_agent.firmware.failsafe.sensor_trust import SensorSelector
 from module_agent.firmware.plausibility import (
     FINE,
     JUMP_RAD_S_MAX,
@@ -41,8 +43,10 @@ class Sensing:
         tick_s: float,
         has_imu: bool,
         uneven: bool = False,
+        fail_operational: bool = False,
     ) -> None:
         self._tick_s = tick_s
+        self._selector = SensorSelector(spec, tick_s) if fail_operational else None
         self.implausible_samples = 0
         """Number of readings that were NaN or out of range."""
         self.inconsistent_samples = 0
@@ -52,6 +56,8 @@ class Sensing:
         self._imu = AngleChecker(imu_spec(spec, uneven=uneven), tick_s=tick_s) if has_imu else None
         self._last = MeasuredAngles(UNKNOWN, UNKNOWN)
         """The last good readings."""
+        self._selected = self._last
+        """The result of the last `read`."""
         self._checked_tick = NO_TICK
         """The sampling tick of the last checked reading."""
         self._held_ticks = 0
@@ -61,46 +67,56 @@ class Sensing:
 
     @property
     def safe(self) -> bool:
-        """Whether the readings are recent enough to drive the joint."""
-        return self._held_ticks <= HOLD_TICKS_MAX
+        """Whether the readings are recent enough to drive the joint, or can be reconstructed."""
+        return self._held_ticks <= HOLD_TICKS_MAX or bool(self._selected.suspect)
 
     def read(self, observation: Observation) -> MeasuredAngles:
         """Check an observation's readings. Return them, or the last good ones if they fail."""
-        tick, readings = observation.tick, observation.readings
+        tick, readings, selector = observation.tick, observation.readings, self._selector
         previous_tick, self._checked_tick = self._checked_tick, tick
-        if tick != previous_tick + 1:
+        consecutive = tick == previous_tick + 1
+        if not consecutive:
             if tick == previous_tick:
-                return self._last
+                return self._selected
             self._joint.skip()
             if self._imu is not None:
                 self._imu.skip()
         joint = AngleAndRate(readings.joint_rad, readings.joint_rad_s)
         imu = AngleAndRate(readings.imu_rad, readings.imu_rad_s)
-        verdict = self._joint.check(tick, joint[0], joint[1], readings.joint_torque_nm)
-        if self._imu is not None:
-            verdict = max(verdict, self._imu.check(tick, imu[0], imu[1], joint[0]))
-        if verdict is FINE and self._held_ticks == 0:
-            accelerations = None
-            if tick == previous_tick + 1:
-                accelerations = self._accelerations(readings)
+        verdicts = (
+            self._joint.check(tick, joint[0], joint[1], readings.joint_torque_nm),
+            FINE if self._imu is None else self._imu.check(tick, imu[0], imu[1], joint[0]),
+        )
+        if selector is not None:
+            joint = selector.without_spike(joint, consecutive=consecutive)
+        if verdicts == (FINE, FINE) and self._held_ticks == 0:
+            accelerations = self._accelerations(joint, readings) if consecutive else None
             self._last = MeasuredAngles(joint, imu, LEVEL, accelerations)
         else:
-            self._handle_suspect(verdict, MeasuredAngles(joint, imu))
-        return self._last
+            self._handle_suspect(verdicts, MeasuredAngles(joint, imu))
+        self._selected = self._last
+        if selector is not None:
+            good = verdicts[0] is FINE, verdicts[1] is FINE
+            failed = self._held_ticks > HOLD_TICKS_MAX
+            fresh = MeasuredAngles(joint, imu)
+            self._selected = selector.select(fresh, self._last, good=good, failed=failed)
+        return self._selected
 
-    def _accelerations(self, readings: Readings) -> MeasuredAccelerations:
+    def _accelerations(self, joint: AngleAndRate, readings: Readings) -> MeasuredAccelerations:
         """Differentiate the rates against the previous tick, and add the IMU's specific force."""
         last = self._last
         return MeasuredAccelerations(
-            (readings.joint_rad_s - last.joint.rad_s) / self._tick_s,
+            (joint.rad_s - last.joint.rad_s) / self._tick_s,
             (readings.imu_rad_s - last.imu.rad_s) / self._tick_s,
             readings.imu_across_m_s2,
             readings.imu_along_m_s2,
         )
 
-    def _handle_suspect(self, verdict: ReadingVerdict, measured: MeasuredAngles) -> None:
+    def _handle_suspect(
+        self, verdicts: tuple[ReadingVerdict, ReadingVerdict], measured: MeasuredAngles
+    ) -> None:
         """Count a bad reading, and hold the last good one, fail the sensors or recover them."""
-        failed = not self.safe
+        failed, verdict = self._held_ticks > HOLD_TICKS_MAX, max(verdicts)
         if verdict is FINE:
             self._good_ticks += 1
             if not failed or self._good_ticks >= RECOVERY_TICKS:
@@ -109,9 +125,10 @@ class Sensing:
         self._good_ticks = 0
         self._last = self._last._replace(accelerations=None)
         if failed:
-            self._joint.restart()
-            if self._imu is not None:
-                self._imu.restart()
+            for checker, own_verdict in zip((self._joint, self._imu), verdicts, strict=True):
+                # A fail-operational board still uses the good sensor, so its check must go on.
+                if checker is not None and (self._selector is None or own_verdict is not FINE):
+                    checker.restart()
         else:
             self._held_ticks += 1
         match verdict:

@@ -22,12 +22,22 @@ def load_stiffness_nm_rad(carried: CarriedMass, arithmetic: Arithmetic = LIBM) -
     return GRAVITY_M_S2 * carried.mass_kg * arithmetic.hypot(carried.x_m, carried.y_m)
 
 
+def feedback_scale(config: BoardConfig, carried: CarriedMass) -> float:
+    """Return the factor that turns the configured K_p, K_d and K_i into the effective ones."""
+    gains = config.gains
+    if gains.heard != "gains":
+        return gains.g_servo
+    return gains.g_servo * load_stiffness_nm_rad(carried, config.math)
+
+
 class Servo:
     """A PID servo with gravity compensation. Its only state is the integral of the error."""
 
     def __init__(self, config: BoardConfig) -> None:
-        self._arithmetic = config.math
+        self._config, self._arithmetic = config, config.math
         self.gains = config.gains
+        self.low_nm, self.high_nm = -self.gains.torque_limit_nm, self.gains.torque_limit_nm
+        """The range of the torque. A fail-operational ankle narrows it."""
         self.tick_s = config.tick_s
         self.integral_rad_s = 0.0
         gains, load_nm_rad = config.gains, config.gains.load_stiffness_nm_rad
@@ -58,16 +68,27 @@ class Servo:
             if self._scales_gains:
                 servo *= load_nm_rad
         torque = -(gravity_nm_rad * carried.sway_rad() + gains.g_servo * servo)
-        limit = gains.torque_limit_nm
-        if torque > limit:
-            winds_up, torque = error_rad < 0.0, limit
-        elif torque < -limit:
-            winds_up, torque = error_rad > 0.0, -limit
+        if torque > self.high_nm:
+            winds_up, torque = error_rad < 0.0, self.high_nm
+        elif torque < self.low_nm:
+            winds_up, torque = error_rad > 0.0, self.low_nm
         else:
             winds_up = False
         if not winds_up:
             self.integral_rad_s = integral
         return torque
+
+    def resting_error_rad(self, carried: CarriedMass, passive_nm: float) -> float:
+        """Return the error at which the torque holds a load at rest; 0 if there is none."""
+        gains, scale = self.gains, feedback_scale(self._config, carried)
+        if scale * gains.kp_nm_rad == 0.0:
+            return 0.0
+        gravity_nm_rad = self._gravity_nm_rad
+        if self._uses_measured_load:
+            gravity_nm_rad = gains.gravity_weight * load_stiffness_nm_rad(carried, self._arithmetic)
+        load_nm = GRAVITY_M_S2 * carried.mass_kg * carried.x_m + passive_nm
+        feedback = (load_nm - gravity_nm_rad * carried.sway_rad()) / scale
+        return (feedback - gains.ki_nm_rad_s * self.integral_rad_s) / gains.kp_nm_rad
 
 
 class SlewingServo(Servo):
@@ -100,7 +121,11 @@ class SlewingServo(Servo):
         return self._commanded_nm
 
 
+def plain_servo(config: BoardConfig) -> Servo:
+    """Build the built-in servo for a board's motor."""
+    return Servo(config) if config.torque_rate_nm_s is None else SlewingServo(config)
+
+
 def build_servo(config: BoardConfig) -> Controller:
-    """Build the built-in servo for a board's motor and its configured variants."""
-    plain = Servo(config) if config.torque_rate_nm_s is None else SlewingServo(config)
-    return with_variants(plain, config)
+    """Build the built-in servo with its configured variants."""
+    return with_variants(plain_servo(config), config)

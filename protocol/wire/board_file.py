@@ -184,6 +184,27 @@ class BoardFile(NamedTuple):
     estimator_further_delay_ticks: Annotated[
         int, field("extra delay of the estimates", unit="ticks")
     ] = 0
+    fail_operational: Annotated[
+        int, field("1: fail-operational mode; a board that does not declare it ignores these keys")
+    ] = 0
+    failsafe_timeout_ticks: Annotated[
+        int, field("time without an answer from below until the board is isolated", unit="ticks")
+    ] = 0
+    failsafe_kd_nm_s_rad: Annotated[
+        float, field("largest K_d on a dead-reckoned sway", unit="N m s/rad")
+    ] = 0.0
+    failsafe_load_kg: Annotated[
+        float, field("mass above the segment, assumed until it is reported", unit="kg")
+    ] = 0.0
+    failsafe_load_height_m: Annotated[
+        float, field("height of its centre above the segment's upper end", unit="m")
+    ] = 0.0
+    failsafe_braked: Annotated[int, field("1: a brake holds the joint while it is undriven")] = 0
+    failsafe_sole_ahead_m: Annotated[
+        float, field("sole in front of the ankle; board 0 only", unit="m")
+    ] = 0.0
+    failsafe_sole_behind_m: Annotated[float, field("sole behind the ankle", unit="m")] = 0.0
+    failsafe_force_plate: Annotated[int, field("1: board 0 reads a force plate")] = 0
 
 
 FEATURE_KEYS = BoardFile._fields[BoardFile._fields.index("features") :]

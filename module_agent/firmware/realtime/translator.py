@@ -32,6 +32,8 @@ class SlotTranslator:
         period, election, estimators = self.ticks_per_period, config.election, config.estimators
         if estimators is not None:
             estimators = estimators.in_periods(period)
+        if (failsafe := config.failsafe) is not None:
+            failsafe = failsafe._replace(timeout_ticks=failsafe.timeout_ticks // period)
         if election is not None:
             rounds = election.period_rounds // self.cadence.ticks_per_round
             election = election._replace(
@@ -43,6 +45,7 @@ class SlotTranslator:
             lumped_delay_ticks=max(1, config.lumped_delay_ticks // period - 1),
             election=election,
             estimators=estimators,
+            failsafe=failsafe,
             clock=STEADY,  # In realtime, the runtime owns the clock and its imperfections.
         )
 

@@ -1,0 +1,137 @@
+#include "failsafe.h"
+
+#define SUBSTITUTED_TICKS_MIN 20
+#define SAG_RAD_MAX 0.3
+#define FADE_S 0.05
+#define SOLE_SHARE 0.98
+#define BLIND_SOLE_SHARE 0.9
+#define GAIN 1.0
+
+/* As Python's min(max(value, low), high), also for signed zeros. */
+static double clamp(double value, double low, double high) {
+  value = low > value ? low : value;
+  return high < value ? high : value;
+}
+
+void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view, servo_t *servo) {
+  ground_t ground = ground_of(file->failsafe_timeout_ticks / file->ticks_per_period);
+  *failsafe = (failsafe_t){
+      .file = file, .view = view, .servo = servo, .ground = ground, .sample_state = SYNCING};
+}
+
+bool waits_braked(const failsafe_t *failsafe) {
+  return failsafe->file->failsafe_braked && failsafe->view->newest_complete_tick == NO_TICK;
+}
+
+static double passive_nm(const board_file_t *file, angle_t joint) {
+  double stretch_nm = file->passive_stiffness_nm_rad * (joint.rad - file->passive_rest_rad);
+  return -stretch_nm - file->passive_damping_nm_s_rad * joint.rad_s;
+}
+
+/* The factor that reduces the servo's K_d to the fallback K_d. */
+static double rate_share(const failsafe_t *failsafe, const carried_t *carried) {
+  double kd_nm_s_rad = failsafe->file->kd_nm_s_rad * feedback_scale(failsafe->servo, carried);
+  double fallback_nm_s_rad = failsafe->file->failsafe_kd_nm_s_rad;
+  return kd_nm_s_rad > fallback_nm_s_rad ? fallback_nm_s_rad / kd_nm_s_rad : 1.0;
+}
+
+/* Whether a degraded state ends in this tick, on this board or on one above. */
+static bool recovers(failsafe_t *failsafe, const sample_t *sample, state_t state, bool isolated) {
+  bool measured = sample != NULL && sample->felt;
+  bool substituted = failsafe->substituted_ticks == SUBSTITUTED_TICKS_MIN;
+  failsafe->substituted_ticks = measured ? 0 : failsafe->substituted_ticks + !substituted;
+  state_t before = failsafe->sample_state;
+  bool was_degraded = before != RUNNING && before != HOLDING;
+  return (was_degraded && state != before) || (failsafe->view->isolated && !isolated) ||
+         (measured && substituted);
+}
+
+/* Replace the dead-reckoned sway with the observer's. */
+static state_t observe(failsafe_t *failsafe, sample_t *sample, const carried_t *last) {
+  bool portable = failsafe->view->portable;
+  if (!failsafe->observes)
+    failsafe->observer = (observer_t){sway(portable, last), failsafe->view->tick_s, 0.0, portable};
+  failsafe->observes = true;
+  double torque_nm = failsafe->torque_nm + passive_nm(failsafe->file, sample->joint);
+  observer_update(&failsafe->observer, &sample->carried, torque_nm,
+                  rate_share(failsafe, &sample->carried) / GAIN);
+  return observer_predicts(&failsafe->observer) ? PREDICTING : RECKONING;
+}
+
+state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
+                        state_t sample_state) {
+  view_t *view = failsafe->view;
+  bool isolated = !view->bottom && ground_lost(&failsafe->ground);
+  failsafe->transfer_due = tick > 0 && recovers(failsafe, sample, sample_state, isolated);
+  failsafe->goal_due = isolated && (failsafe->goal_due || !view->isolated);
+  view->isolated = isolated;
+  failsafe->sample_state = sample_state;
+  failsafe->observes &= sample_state == RECKONING;
+  if (sample == NULL) {
+    failsafe->has_last = false;
+    failsafe->torque_nm = 0.0;
+    return sample_state;
+  }
+  carried_t last = failsafe->has_last ? failsafe->last : sample->carried;
+  failsafe->last = sample->carried;
+  failsafe->has_last = true;
+  bool shared = !isolated && silent_ticks(&failsafe->ground) <= view->delay_ticks;
+  if (shared || !failsafe->has_shared)
+    failsafe->shared = *sample;
+  failsafe->has_shared = true;
+  if (sample_state == RECKONING && view->bottom)
+    return observe(failsafe, sample, &last);
+  return isolated ? ISOLATED : sample_state;
+}
+
+double failsafe_sag_rad(const failsafe_t *failsafe, const sample_t *sample) {
+  if (has_feature(failsafe->file, FEATURE_ESTIMATORS))
+    return 0.0;
+  double spring_nm = passive_nm(failsafe->file, (angle_t){sample->joint.rad, 0.0});
+  return clamp(resting_error_rad(failsafe->servo, &sample->carried, spring_nm), -SAG_RAD_MAX,
+               SAG_RAD_MAX);
+}
+
+/* The vertical force that the torque may rely on. It counts only up to the weight. */
+static double usable_force_n(const board_file_t *file, const servo_input_t *input) {
+  const sample_t *body = input->body;
+  double weight_n = GRAVITY_M_S2 * body->carried.mass_kg, plate_n = input->readings->foot_force_n;
+  if (file->failsafe_force_plate && plate_n >= 0.0)
+    return (body->felt ? SOLE_SHARE : BLIND_SOLE_SHARE) * clamp(plate_n, 0.0, weight_n);
+  if (body->felt)
+    return SOLE_SHARE * clamp(body->dynamics.force_y_n, 0.0, weight_n);
+  return BLIND_SOLE_SHARE * weight_n;
+}
+
+void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input) {
+  const board_file_t *file = failsafe->file;
+  if (failsafe->view->bottom) {
+    double force_n = usable_force_n(file, input), limit_nm = file->torque_limit_nm;
+    double spring_nm = passive_nm(file, input->body->joint);
+    failsafe->servo->low_nm =
+        clamp(-force_n * file->failsafe_sole_ahead_m - spring_nm, -limit_nm, limit_nm);
+    failsafe->servo->high_nm =
+        clamp(force_n * file->failsafe_sole_behind_m - spring_nm, -limit_nm, limit_nm);
+  }
+  if (failsafe->sample_state != RECKONING || file->controls != CONTROLS_BODY_SWAY)
+    return;
+  if (failsafe->observes)
+    input->error = (angle_t){GAIN * input->error.rad, GAIN * input->error.rad_s};
+  else
+    input->error.rad_s = rate_share(failsafe, &input->body->carried) * input->error.rad_s;
+}
+
+double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm) {
+  double low_nm = failsafe->servo->low_nm, high_nm = failsafe->servo->high_nm;
+  if (failsafe->transfer_due) {
+    double previous_nm = clamp(failsafe->torque_nm, low_nm, high_nm);
+    failsafe->offset_nm = previous_nm - torque_nm;
+    failsafe->offset_share = 1.0;
+    torque_nm = previous_nm;
+  } else if (failsafe->offset_share > 0.0) {
+    double share = failsafe->offset_share - failsafe->view->tick_s / FADE_S;
+    failsafe->offset_share = share > 0.0 ? share : 0.0;
+    torque_nm += failsafe->offset_share * failsafe->offset_nm;
+  }
+  return failsafe->torque_nm = clamp(torque_nm, low_nm, high_nm) + 0.0;
+}

@@ -1,0 +1,39 @@
+/* The fail-operational mode of one board (S27 to S31). It changes the inputs and the output of the
+ * servo. In a tick: `failsafe_assess`; then, if there is a sample, `failsafe_prepare`, the servo,
+ * and `failsafe_torque_nm`.
+ */
+#pragma once
+
+#include "ground_contact.h"
+#include "servo.h"
+#include "sway_observer.h"
+
+typedef struct {
+  const board_file_t *file;
+  view_t *view;
+  servo_t *servo;
+  ground_t ground;
+  observer_t observer;
+  bool observes;
+  bool goal_due; /* The board has become isolated and has yet to set its goal. */
+  bool transfer_due;
+  double offset_nm, offset_share; /* of the bumpless transfer */
+  state_t sample_state;
+  int substituted_ticks;
+  bool has_last, has_shared;
+  carried_t last;  /* of the previous tick's sample */
+  sample_t shared; /* the last sample that the boards below are known to have received */
+  double torque_nm;
+} failsafe_t;
+
+void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view, servo_t *servo);
+/* Whether a new board leaves its joint to the brake, because it knows nothing above. */
+bool waits_braked(const failsafe_t *failsafe);
+/* Turn the view's sample, if there is one, into the servo's. Returns the board's state. */
+state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample, state_t sample_state);
+/* The error that the servo needs to carry a posture's load. */
+double failsafe_sag_rad(const failsafe_t *failsafe, const sample_t *sample);
+/* Set the servo's torque range and its fallback gains. */
+void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input);
+/* The servo's torque, without a step and within the limits of the sole. */
+double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm);

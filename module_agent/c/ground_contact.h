@@ -1,0 +1,42 @@
+/* Detection of a board's isolation from the ground (S28).
+ *
+ * A frame from below is an answer if it has both a newer sample and a newer receipt than the
+ * previous answer.
+ */
+#pragma once
+
+#include "frames.h"
+
+typedef struct {
+  int64_t timeout_ticks, sample_tick, receipt_tick, tick, answer_tick;
+  bool withdrawn; /* The board below has stopped sending samples. */
+} ground_t;
+
+static inline ground_t ground_of(int64_t timeout_ticks) {
+  return (ground_t){timeout_ticks, NO_TICK, NO_TICK, NO_TICK, NO_TICK, false};
+}
+
+static inline void ground_advance(ground_t *ground, int64_t tick) {
+  if (ground->tick == NO_TICK)
+    ground->answer_tick = tick;
+  ground->tick = tick;
+}
+
+static inline void ground_receive(ground_t *ground, const link_frame_t *frame) {
+  if (frame->sample_tick == NO_TICK) {
+    ground->withdrawn = ground->sample_tick != NO_TICK;
+  } else if (frame->sample_tick > ground->sample_tick && frame->heard_tick > ground->receipt_tick) {
+    ground->sample_tick = frame->sample_tick;
+    ground->receipt_tick = frame->heard_tick;
+    ground->answer_tick = ground->tick;
+    ground->withdrawn = false;
+  }
+}
+
+static inline int64_t silent_ticks(const ground_t *ground) {
+  return ground->tick - ground->answer_tick;
+}
+
+static inline bool ground_lost(const ground_t *ground) {
+  return ground->withdrawn || silent_ticks(ground) > ground->timeout_ticks;
+}

@@ -1,0 +1,24 @@
+/* The part of a fail-operational view that replaces a suspect sensor (S30).
+ *
+ * A segment's orientation is that of the segment below plus the joint angle, so any one of the
+ * three follows from the other two. A sample with a suspect sensor waits for both sides.
+ */
+#pragma once
+
+#include "body_view.h"
+
+/* Keep a sample's part from above if it needs the board below. Returns false if it does not. */
+bool defer_sample(view_t *view, int place, angle_t link, const carried_t *above);
+/* The orientation from below has been stored at `place`. */
+void reconstruct_from_below(view_t *view, int place);
+/* Correct the result of the basic rules. `source` is the place of the complete sample they used. */
+state_t reconstructed_state(const view_t *view, int own, int source, sample_t *sample,
+                            state_t state);
+
+/* From body_view.c. A negative place means that the tick is not stored. */
+int view_find(const view_t *view, int64_t tick);
+void view_complete(view_t *view, int place, angle_t link, const told_t *above, bool felt);
+
+static inline bool view_is_top(const view_t *view) {
+  return view->branches == view->empty_branches;
+}

@@ -1,0 +1,107 @@
+"""The parameters of a fail-operational board, derived from the scenario.
+
+Replays depend on these formulas, so they use only exactly rounded arithmetic and must not change.
+"""
+
+from typing import NamedTuple
+
+from protocol.arithmetic.functions import ordered_sum
+from protocol.robot.hardware import FootSpec
+from protocol.robot.scenario import BoardSettings, Scenario
+from protocol.robot.sole import plausible_sole
+
+TIMEOUT_TICKS = 20
+"""Ticks without an answer from below after which a board is isolated, on a link without a bus."""
+DAMPING_PER_DELAY = 0.25
+"""The fallback K_d, times the loop's delay, over the joint's apparent inertia.
+
+A lone inertia is stable up to pi/2. Most of that is left to the joints above, whose K_d acts on the
+same fast mode.
+"""
+
+
+class FailsafeConfig(NamedTuple):
+    """One board's parameters for the fail-operational mode."""
+
+    timeout_ticks: int
+    """Plant ticks without an answer from below after which the board is isolated."""
+    kd_nm_s_rad: float
+    """The largest K_d on a dead-reckoned sway."""
+    load_kg: float
+    """Mass of the segments above the board's own. It is assumed until their boards report."""
+    load_height_m: float
+    """Height of its centre above the end of the board's segment, with all segments upright."""
+    braked: bool
+    """Whether a brake holds the joint while the board does not drive it."""
+    sole: FootSpec | None
+    """None for all boards but the lowest."""
+
+
+def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> FailsafeConfig | None:
+    """Derive the parameters of the board at a joint, or return None in the basic mode."""
+    if not scenario.failsafe.operational:
+        return None
+    boards = [*scenario.boards[:index], board, *scenario.boards[index + 1 :]]
+    loads = _loads(scenario, boards, index)
+    load = _sum([loads[child] for child in scenario.structure.children[index]])
+    inertia_kg_m2 = _apparent_inertia_kg_m2(board, load)
+    sole = board.foot or plausible_sole(boards[: len(scenario.built_in)]) if index == 0 else None
+    return FailsafeConfig(
+        timeout_ticks=_timeout_ticks(scenario, index),
+        kd_nm_s_rad=DAMPING_PER_DELAY * inertia_kg_m2 / _delay_s(board, scenario.run.tick_s),
+        load_kg=load.mass_kg,
+        load_height_m=load.moment_kg_m / load.mass_kg if load.mass_kg else 0.0,
+        braked=board.unattended.how == "braked",
+        sole=sole,
+    )
+
+
+class _Load(NamedTuple):
+    """Upright segments, as seen from the joint that carries them."""
+
+    mass_kg: float
+    moment_kg_m: float
+    apparent_kg: float
+    """The mass that resists a sudden horizontal motion of that joint, if all joints are free."""
+
+
+def _loads(scenario: Scenario, boards: list[BoardSettings], index: int) -> dict[int, _Load]:
+    """Return the load of each joint above `index`, by the articulated-body recursion."""
+    loads: dict[int, _Load] = {}
+    for joint in sorted(scenario.structure.carried(index)[1:], reverse=True):
+        link = boards[joint].link
+        above = _sum([loads[child] for child in scenario.structure.children[joint]])
+        own_kg_m = link.mass_kg * link.com_m
+        coupling_kg_m = own_kg_m + above.apparent_kg * link.length_m
+        yielding_kg = coupling_kg_m * coupling_kg_m / _apparent_inertia_kg_m2(boards[joint], above)
+        loads[joint] = _Load(
+            link.mass_kg + above.mass_kg,
+            own_kg_m + above.mass_kg * link.length_m + above.moment_kg_m,
+            link.mass_kg + above.apparent_kg - yielding_kg,
+        )
+    return loads
+
+
+def _sum(loads: list[_Load]) -> _Load:
+    return _Load(*(ordered_sum(load[field] for load in loads) for field in range(3)))
+
+
+def _apparent_inertia_kg_m2(board: BoardSettings, above: _Load) -> float:
+    """Return the inertia that resists a sudden torque at a joint, if the joints above are free."""
+    link = board.link
+    own_kg_m2 = link.inertia_kg_m2 + link.mass_kg * link.com_m * link.com_m
+    return own_kg_m2 + above.apparent_kg * link.length_m * link.length_m
+
+
+def _delay_s(board: BoardSettings, tick_s: float) -> float:
+    """Return the time from a joint's rate to the torque that answers it."""
+    filter_s = board.sensors.joint_rate_filter_s if board.sensors.differentiates else 0.0
+    ticks = board.lumped_delay_ticks + 0.5 * (board.ticks_per_period or 1)
+    return ticks * tick_s + board.actuator.lag_s + filter_s
+
+
+def _timeout_ticks(scenario: Scenario, index: int) -> int:
+    """Allow for a frame and its answer on a bus, and for the slowest board in realtime."""
+    interval_ticks = 1 if scenario.bus is None else scenario.bus.every_ticks
+    period_ticks = max(board.ticks_per_period or 1 for board in scenario.boards[: index + 1])
+    return TIMEOUT_TICKS * period_ticks + 2 * (interval_ticks - 1)

@@ -1,0 +1,161 @@
+"""The fail-operational mode of one board. It changes the inputs and the output of its controller.
+
+    body, state = supervisor.assess(body, sample_state)     before the election
+    torque_nm = supervisor.torque_nm(controller, seen)      instead of the controller's own
+
+The controller itself stays the same in every state, so a custom one is supervised too.
+"""
+
+from module_agent.firmware.body_view import BodySample
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.controller import Controller, ServoInput
+from module_agent.firmware.failsafe.ground_contact import GroundContact
+from module_agent.firmware.failsafe.sole_limit import sole_range_nm
+from module_agent.firmware.failsafe.sway_observer import SwayObserver
+from module_agent.firmware.failsafe.transfer import BumplessTransfer
+from module_agent.firmware.failsafe.view import ReconstructingView
+from module_agent.firmware.servo import Servo, feedback_scale
+from protocol.robot.scenario import Controls
+from protocol.robot.states import State
+from protocol.wire.frames import LinkFrame
+
+SUBSTITUTED_TICKS_MIN = 20
+"""Samples that lack accelerations for this long are substitutes, made by a board above."""
+SAG_RAD_MAX = 0.3
+GAIN = 1.0
+
+
+class Supervisor:
+    """Isolation, sway estimate, sole limit and bumpless transfer of one board."""
+
+    def __init__(self, config: BoardConfig, view: ReconstructingView, servo: Servo | None) -> None:
+        """Take the built-in servo within the board's controller, if it has one."""
+        assert config.failsafe is not None
+        self._config, self._failsafe = config, config.failsafe
+        self._view, self._servo = view, servo
+        self.ground = GroundContact(config.failsafe.timeout_ticks)
+        self._goal_due = False
+        """Whether the board has become isolated and has yet to set its goal."""
+        self._observer: SwayObserver | None = None
+        self._transfer = BumplessTransfer(config.tick_s)
+        self._transfer_due = False
+        self._sample_state = State.SYNCING
+        self._substituted_ticks = 0
+        self._last_body: BodySample | None = None
+        self._shared_body: BodySample | None = None
+        """The last sample that the boards below are known to have received."""
+        self._torque_nm = 0.0
+
+    @property
+    def waits_braked(self) -> bool:
+        """Whether a new board leaves its joint to the brake, because it knows nothing above."""
+        return self._failsafe.braked and not self._view.knows_load
+
+    def receive_from_below(self, frame: LinkFrame) -> None:
+        """Pass a frame to the view, and to the watchdog of its link."""
+        self._view.receive_from_below(frame)
+        self.ground.receive(frame)
+
+    def assess(
+        self, tick: int, body: BodySample | None, sample_state: State
+    ) -> tuple[BodySample | None, State]:
+        """Take the view's sample and its quality. Return the controller's, and the board state."""
+        isolated = self._config.index > 0 and self.ground.lost
+        self._transfer_due = tick > 0 and self._recovers(body, sample_state, isolated=isolated)
+        self._goal_due = isolated and (self._goal_due or not self._view.isolated)
+        self._view.isolated, self._sample_state = isolated, sample_state
+        last_body, self._last_body = self._last_body, body
+        if sample_state is not State.RECKONING:
+            self._observer = None
+        if body is None:
+            self._torque_nm = 0.0
+            return None, sample_state
+        shared = not isolated and self.ground.silent_ticks <= self._config.lumped_delay_ticks
+        if shared or self._shared_body is None:
+            self._shared_body = body
+        if sample_state is State.RECKONING and self._config.index == 0:
+            return self._observed(body, last_body or body)
+        return body, State.ISOLATED if isolated else sample_state
+
+    def take_shared_body(self) -> BodySample | None:
+        """Once per isolation, return the posture to hold: the last one that the ankle knows."""
+        goal_due, self._goal_due = self._goal_due, False
+        return self._shared_body if goal_due else None
+
+    def sag_rad(self, body: BodySample) -> float:
+        """Return the error that the servo needs to carry a posture's load."""
+        if self._servo is None or self._config.estimators is not None:
+            return 0.0
+        passive_nm = self._passive_nm(body.joint.rad, 0.0)
+        sag_rad = self._servo.resting_error_rad(body.supported, passive_nm)
+        return min(max(sag_rad, -SAG_RAD_MAX), SAG_RAD_MAX)
+
+    def torque_nm(self, controller: Controller, seen: ServoInput) -> float:
+        """Return the controller's torque, without a step and within the limits of the sole."""
+        low_nm, high_nm = self._range_nm(seen)
+        if self._servo is not None:
+            self._servo.low_nm, self._servo.high_nm = low_nm, high_nm
+        if self._sample_state is State.RECKONING and self._config.controls is Controls.BODY_SWAY:
+            if self._observer is None:
+                seen = seen._replace(rate_rad_s=self._rate_share(seen.body) * seen.rate_rad_s)
+            else:
+                seen = seen._replace(
+                    error_rad=GAIN * seen.error_rad, rate_rad_s=GAIN * seen.rate_rad_s
+                )
+        torque_nm = controller.torque_nm(seen)
+        if self._transfer_due:
+            torque_nm = self._transfer.begin(min(max(self._torque_nm, low_nm), high_nm), torque_nm)
+        else:
+            torque_nm = self._transfer.fade(torque_nm)
+        # A replay passes a custom controller's final torque through here again, and must get the
+        # same bits. Adding 0.0 removes the one exception, a negative zero.
+        self._torque_nm = min(max(torque_nm, low_nm), high_nm) + 0.0
+        return self._torque_nm
+
+    def _recovers(self, body: BodySample | None, sample_state: State, *, isolated: bool) -> bool:
+        """Return whether a degraded state ends in this tick, on this board or on one above."""
+        substituted_ticks = self._substituted_ticks
+        measured = body is not None and body.dynamics is not None
+        self._substituted_ticks = (
+            0 if measured else min(substituted_ticks + 1, SUBSTITUTED_TICKS_MIN)
+        )
+        was_degraded = self._sample_state not in (State.RUNNING, State.HOLDING)
+        return (
+            (was_degraded and sample_state is not self._sample_state)
+            or (self._view.isolated and not isolated)
+            or (measured and substituted_ticks == SUBSTITUTED_TICKS_MIN)
+        )
+
+    def _observed(self, body: BodySample, last_body: BodySample) -> tuple[BodySample, State]:
+        """Replace the dead-reckoned sway with the observer's."""
+        if self._observer is None:
+            self._observer = SwayObserver(last_body.sway, self._config.tick_s)
+        torque_nm = self._torque_nm + self._passive_nm(*body.joint)
+        supported = self._observer.update(body.supported, torque_nm, self._rate_share(body) / GAIN)
+        state = State.PREDICTING if self._observer.predicting else State.RECKONING
+        return body._replace(supported=supported), state
+
+    def _rate_share(self, body: BodySample) -> float:
+        """Return the factor that reduces the servo's K_d to the fallback K_d."""
+        config = self._config
+        kd_nm_s_rad = config.gains.kd_nm_s_rad * feedback_scale(config, body.supported)
+        fallback_nm_s_rad = self._failsafe.kd_nm_s_rad
+        return fallback_nm_s_rad / kd_nm_s_rad if kd_nm_s_rad > fallback_nm_s_rad else 1.0
+
+    def _range_nm(self, seen: ServoInput) -> tuple[float, float]:
+        """Return the torque range of the motor, narrowed at the ankle to that of the sole."""
+        limit_nm, sole = self._config.gains.torque_limit_nm, self._failsafe.sole
+        if sole is None:
+            return -limit_nm, limit_nm
+        plate_n = seen.observation.readings.foot_force_n if self._config.has_force_plate else None
+        passive_nm = self._passive_nm(*seen.body.joint)
+        low_nm, high_nm = (
+            min(max(edge_nm - passive_nm, -limit_nm), limit_nm)
+            for edge_nm in sole_range_nm(sole, seen.body, plate_n)
+        )
+        return low_nm, high_nm
+
+    def _passive_nm(self, joint_rad: float, joint_rad_s: float) -> float:
+        element = self._config.passive
+        stretch_nm = element.stiffness_nm_rad * (joint_rad - element.rest_rad)
+        return -stretch_nm - element.damping_nm_s_rad * joint_rad_s

@@ -1,0 +1,153 @@
+"""The body view of a fail-operational board (S29, S30).
+
+1. A segment's orientation is that of the segment below plus the joint angle. The boards below sum
+   their encoders from the foot up, and the boards above subtract theirs from an IMU, so any one of
+   the three follows from the other two. A sample with a suspect sensor waits for both sides.
+2. Without data from above, the supported mass keeps its orientation in space, as the isolated
+   boards hold it. To turn it with the segment would feed the segment's fast mode into the ankle's
+   K_d with the wrong sign. Only the lowest board does so, because it has the sway observer.
+"""
+
+from typing import Any
+
+from module_agent.firmware.body_view import (
+    HOLD_TICKS_MAX,
+    UNKNOWN,
+    AngleAndRate,
+    BodySample,
+    BodyView,
+    MeasuredAngles,
+    Suspect,
+)
+from module_agent.firmware.dynamics import JointDynamics
+from module_agent.firmware.failsafe.parameters import FailsafeConfig
+from module_agent.firmware.kinematics import CarriedMass, CarriedShape
+from protocol.robot.hardware import Segment
+from protocol.robot.states import State
+from protocol.wire.frames import NO_TICK
+
+
+class ReconstructingView(BodyView):
+    """A `BodyView` that replaces a suspect sensor with the neighbours' data."""
+
+    def __init__(self, link: Segment, failsafe: FailsafeConfig, **settings: Any) -> None:
+        """Take the arguments of `BodyView`, and the load to assume until it is reported."""
+        super().__init__(link, **settings)
+        self.isolated = False
+        """Whether to withhold the samples from the boards above."""
+        self._shape = CarriedShape(failsafe.load_kg, failsafe.load_height_m, 0.0)
+        self._suspect: dict[int, MeasuredAngles] = {}
+        self._pending: dict[int, tuple[AngleAndRate, CarriedMass]] = {}
+        """The orientation and the mass from above of each sample that waits for the board below."""
+        self._upward = NO_TICK, UNKNOWN
+        """The newest orientation by the encoders that needs no suspect sensor, and its tick."""
+        self._stores += self._suspect, self._pending
+
+    @property
+    def knows_load(self) -> bool:
+        """Whether any sample has been complete."""
+        return self._newest_complete_tick != NO_TICK
+
+    def add_measurement(self, tick: int, measured: MeasuredAngles) -> None:
+        """Store a measurement and its suspect sensor, if any."""
+        if tick > max(self._newest_tick, self._expired_tick):
+            self._suspect.pop(tick, None)
+            if measured.suspect:
+                self._suspect[tick] = measured
+        super().add_measurement(tick, measured)
+
+    def sample_at(self, tick: int) -> tuple[BodySample, State]:
+        """Return the sample of `tick`. The state is safe if nothing replaces a failed sensor."""
+        sample, state = super().sample_at(tick)
+        measured = self._suspect.get(tick)
+        if measured is None:
+            return sample, state
+        if state is State.RECKONING:
+            needed = measured.suspect is Suspect.JOINT or self._top
+            return sample, State.SAFE if needed and measured.failed else state
+        if measured.suspect is Suspect.JOINT and tick not in self._complete:
+            older_tick = max(older for older in self._complete if older < tick)
+            joint = self._complete[older_tick].joint
+            sample = sample._replace(joint=self._advanced(joint, tick - older_tick))
+        return sample, State.RECONSTRUCTING if state is State.RUNNING else state
+
+    def for_below(self, state: State) -> tuple[int, BodySample | None]:
+        """Return the sample for the board below, but none that rests on a failed encoder."""
+        measured = self._suspect.get(self._newest_lower_tick)
+        failed = measured is not None and measured.failed and measured.suspect is Suspect.JOINT
+        return super().for_below(State.SAFE if failed else state)
+
+    def for_above(self) -> tuple[int, AngleAndRate]:
+        """Return the newest orientation by the encoders, unless the board is isolated."""
+        if self.isolated or not self.has_measurement(self._upward[0]):
+            return NO_TICK, UNKNOWN
+        return self._upward
+
+    @property
+    def _top(self) -> bool:
+        return self.branches == len(self.empty_branches)
+
+    def _lacks(self, tick: int, sensor: Suspect) -> bool:
+        return tick in self._suspect and self._suspect[tick].suspect is sensor
+
+    def _orientation(self, tick: int, otherwise: AngleAndRate) -> AngleAndRate:
+        if self._lacks(tick, Suspect.IMU) and not self._top:
+            return otherwise
+        return super()._orientation(tick, otherwise)
+
+    def _complete_sample(
+        self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
+    ) -> None:
+        if self._lacks(tick, Suspect.JOINT) or (self._lacks(tick, Suspect.IMU) and self._top):
+            if tick in self._complete:
+                return  # A duplicate.
+            self._pending[tick] = link, above
+            if 0 <= self._newest_lower_tick - tick <= self._reach_ticks:
+                self._reconstruct(tick)
+        else:
+            super()._complete_sample(tick, link, above, forces)
+
+    def _store_lower(self, tick: int, lower: AngleAndRate) -> None:
+        super()._store_lower(tick, lower)
+        if not self._lacks(tick, Suspect.JOINT):
+            self._pass_upwards(tick, lower)
+        if self._pending and tick == self._newest_lower_tick:
+            ticks = range(tick, tick - self._reach_ticks - 1, -1)
+            if (pending := next(filter(self._pending.__contains__, ticks), None)) is not None:
+                self._reconstruct(pending)
+
+    @property
+    def _reach_ticks(self) -> int:
+        """The most ticks by which an orientation from below is extrapolated to a sample."""
+        return max(self.sample_spacing, HOLD_TICKS_MAX)
+
+    def _reconstruct(self, tick: int) -> None:
+        link, above = self._pending.pop(tick)
+        lower = self._lower.get(tick) or self._advanced(
+            self._last_lower, tick - self._newest_lower_tick
+        )
+        if self._lacks(tick, Suspect.JOINT):
+            self._joint[tick] = AngleAndRate(link.rad - lower.rad, link.rad_s - lower.rad_s)
+            self._pass_upwards(tick, lower)
+        else:
+            joint = self._joint[tick]
+            link = AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
+        super()._complete_sample(tick, link, above, None)
+
+    def _pass_upwards(self, tick: int, lower: AngleAndRate) -> None:
+        if tick >= self._upward[0]:
+            joint = self._joint[tick]
+            self._upward = tick, AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
+
+    def _advanced(self, angle: AngleAndRate, ticks: int) -> AngleAndRate:
+        return AngleAndRate(angle.rad + angle.rad_s * (ticks * self.tick_s), angle.rad_s)
+
+    def _carrier(self, link: AngleAndRate) -> AngleAndRate:
+        return link if self.bottom else AngleAndRate(0.0, 0.0)
+
+    def _hold(self, end: int) -> None:
+        if self._newest_measured.suspect:
+            for missing in range(max(self._newest_tick, self._expired_tick) + 1, end):
+                if missing not in self._joint:
+                    self._suspect[missing] = self._newest_measured
+        super()._hold(end)
