@@ -5,7 +5,8 @@
 #define FADE_S 0.05
 #define SOLE_SHARE 0.98
 #define BLIND_SOLE_SHARE 0.9
-#define GAIN 1.0
+#define OBSERVED_GAIN 2.0
+#define OBSERVED_HEIGHT_MIN_M 0.01
 
 /* As Python's min(max(value, low), high), also for signed zeros. */
 static double clamp(double value, double low, double high) {
@@ -46,16 +47,22 @@ static bool recovers(failsafe_t *failsafe, const sample_t *sample, state_t state
          (measured && substituted);
 }
 
-/* Replace the dead-reckoned sway with the observer's. */
-static state_t observe(failsafe_t *failsafe, sample_t *sample, const carried_t *last) {
-  bool portable = failsafe->view->portable;
+/* Run the observer, and replace a dead-reckoned sway with its estimate. */
+static state_t observe(failsafe_t *failsafe, sample_t *sample) {
+  carried_t *carried = &sample->carried;
+  observer_t *observer = &failsafe->observer;
+  state_t state = failsafe->sample_state;
   if (!failsafe->observes)
-    failsafe->observer = (observer_t){sway(portable, last), failsafe->view->tick_s, 0.0, portable};
-  failsafe->observes = true;
-  double torque_nm = failsafe->torque_nm + passive_nm(failsafe->file, sample->joint);
-  observer_update(&failsafe->observer, &sample->carried, torque_nm,
-                  rate_share(failsafe, &sample->carried) / GAIN);
-  return observer_predicts(&failsafe->observer) ? PREDICTING : RECKONING;
+    *observer = (observer_t){carried->x_m, carried->x_m_s, failsafe->view->tick_s, 0.0};
+  failsafe->observes = carried->y_m >= OBSERVED_HEIGHT_MIN_M;
+  if (!failsafe->observes)
+    return state;
+  observer_update(observer, carried, state,
+                  failsafe->torque_nm + passive_nm(failsafe->file, sample->joint));
+  if (state != RECKONING)
+    return state;
+  observer_correct(observer, carried, rate_share(failsafe, carried) / OBSERVED_GAIN);
+  return observer_predicts(observer) ? PREDICTING : state;
 }
 
 state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
@@ -66,21 +73,17 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
   failsafe->goal_due = isolated && (failsafe->goal_due || !view->isolated);
   view->isolated = isolated;
   failsafe->sample_state = sample_state;
-  failsafe->observes &= sample_state == RECKONING;
   if (sample == NULL) {
-    failsafe->has_last = false;
+    failsafe->observes = false;
     failsafe->torque_nm = 0.0;
     return sample_state;
   }
-  carried_t last = failsafe->has_last ? failsafe->last : sample->carried;
-  failsafe->last = sample->carried;
-  failsafe->has_last = true;
+  if (view->bottom)
+    return observe(failsafe, sample);
   bool shared = !isolated && silent_ticks(&failsafe->ground) <= view->delay_ticks;
   if (shared || !failsafe->has_shared)
     failsafe->shared = *sample;
   failsafe->has_shared = true;
-  if (sample_state == RECKONING && view->bottom)
-    return observe(failsafe, sample, &last);
   return isolated ? ISOLATED : sample_state;
 }
 
@@ -116,7 +119,7 @@ void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input) {
   if (failsafe->sample_state != RECKONING || file->controls != CONTROLS_BODY_SWAY)
     return;
   if (failsafe->observes)
-    input->error = (angle_t){GAIN * input->error.rad, GAIN * input->error.rad_s};
+    input->error = (angle_t){OBSERVED_GAIN * input->error.rad, OBSERVED_GAIN * input->error.rad_s};
   else
     input->error.rad_s = rate_share(failsafe, &input->body->carried) * input->error.rad_s;
 }

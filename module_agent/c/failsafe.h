@@ -20,8 +20,7 @@ typedef struct {
   double offset_nm, offset_share; /* of the bumpless transfer */
   state_t sample_state;
   int substituted_ticks;
-  bool has_last, has_shared;
-  carried_t last;  /* of the previous tick's sample */
+  bool has_shared;
   sample_t shared; /* the last sample that the boards below are known to have received */
   double torque_nm;
 } failsafe_t;

@@ -1,20 +1,21 @@
 /* The lowest board's estimate of the body's sway while data from above is missing (S29).
  *
- *     sway'' = (g / h) sway + tau / (m h^2)
+ *     x'' = (g x + tau / m) / y
  *
- * The observer only predicts at first. Then the dead-reckoned sway corrects it.
+ * The observer follows the complete samples. When they end, it first only predicts. Then the
+ * dead-reckoned position corrects it.
  */
 #pragma once
 
 #include "body_view.h"
 
 typedef struct {
-  angle_t sway;
-  double tick_s, elapsed_s;
-  bool portable;
+  double x_m, x_m_s, tick_s, reckoned_s;
 } observer_t;
 
 bool observer_predicts(const observer_t *observer);
-/* Advance by one tick, and move the dead-reckoned mass to the estimated sway. */
-void observer_update(observer_t *observer, carried_t *reckoned, double torque_nm,
-                     double rate_share);
+/* Advance by one tick, with a sample of the quality `state` whose mass is above the joint. */
+void observer_update(observer_t *observer, const carried_t *carried, state_t state,
+                     double torque_nm);
+/* Move a dead-reckoned mass to the estimate, keeping a share of its own velocity. */
+void observer_correct(const observer_t *observer, carried_t *reckoned, double rate_share);

@@ -22,7 +22,9 @@ from protocol.wire.frames import LinkFrame
 SUBSTITUTED_TICKS_MIN = 20
 """Samples that lack accelerations for this long are substitutes, made by a board above."""
 SAG_RAD_MAX = 0.3
-GAIN = 1.0
+OBSERVED_GAIN = 2.0
+"""Factor on the feedback of the observed sway, which misses the yielding of the joints above."""
+OBSERVED_HEIGHT_MIN_M = 0.01
 
 
 class Supervisor:
@@ -41,7 +43,6 @@ class Supervisor:
         self._transfer_due = False
         self._sample_state = State.SYNCING
         self._substituted_ticks = 0
-        self._last_body: BodySample | None = None
         self._shared_body: BodySample | None = None
         """The last sample that the boards below are known to have received."""
         self._torque_nm = 0.0
@@ -64,17 +65,14 @@ class Supervisor:
         self._transfer_due = tick > 0 and self._recovers(body, sample_state, isolated=isolated)
         self._goal_due = isolated and (self._goal_due or not self._view.isolated)
         self._view.isolated, self._sample_state = isolated, sample_state
-        last_body, self._last_body = self._last_body, body
-        if sample_state is not State.RECKONING:
-            self._observer = None
         if body is None:
-            self._torque_nm = 0.0
+            self._observer, self._torque_nm = None, 0.0
             return None, sample_state
+        if self._config.index == 0:
+            return self._observed(body)
         shared = not isolated and self.ground.silent_ticks <= self._config.lumped_delay_ticks
         if shared or self._shared_body is None:
             self._shared_body = body
-        if sample_state is State.RECKONING and self._config.index == 0:
-            return self._observed(body, last_body or body)
         return body, State.ISOLATED if isolated else sample_state
 
     def take_shared_body(self) -> BodySample | None:
@@ -96,12 +94,7 @@ class Supervisor:
         if self._servo is not None:
             self._servo.low_nm, self._servo.high_nm = low_nm, high_nm
         if self._sample_state is State.RECKONING and self._config.controls is Controls.BODY_SWAY:
-            if self._observer is None:
-                seen = seen._replace(rate_rad_s=self._rate_share(seen.body) * seen.rate_rad_s)
-            else:
-                seen = seen._replace(
-                    error_rad=GAIN * seen.error_rad, rate_rad_s=GAIN * seen.rate_rad_s
-                )
+            seen = self._with_fallback_gains(seen)
         torque_nm = controller.torque_nm(seen)
         if self._transfer_due:
             torque_nm = self._transfer.begin(min(max(self._torque_nm, low_nm), high_nm), torque_nm)
@@ -126,14 +119,26 @@ class Supervisor:
             or (measured and substituted_ticks == SUBSTITUTED_TICKS_MIN)
         )
 
-    def _observed(self, body: BodySample, last_body: BodySample) -> tuple[BodySample, State]:
-        """Replace the dead-reckoned sway with the observer's."""
+    def _observed(self, body: BodySample) -> tuple[BodySample, State]:
+        """Run the observer, and replace a dead-reckoned sway with its estimate."""
+        state = self._sample_state
+        if not body.supported.y_m >= OBSERVED_HEIGHT_MIN_M:
+            self._observer = None
+            return body, state
+        observer = self._observer or SwayObserver(body.supported, self._config.tick_s)
+        observer.update(body.supported, state, self._torque_nm + self._passive_nm(*body.joint))
+        self._observer = observer
+        if state is not State.RECKONING:
+            return body, state
+        rate_share = self._rate_share(body) / OBSERVED_GAIN
+        body = body._replace(supported=observer.corrected(body.supported, rate_share))
+        return body, State.PREDICTING if observer.predicting else state
+
+    def _with_fallback_gains(self, seen: ServoInput) -> ServoInput:
         if self._observer is None:
-            self._observer = SwayObserver(last_body.sway, self._config.tick_s)
-        torque_nm = self._torque_nm + self._passive_nm(*body.joint)
-        supported = self._observer.update(body.supported, torque_nm, self._rate_share(body) / GAIN)
-        state = State.PREDICTING if self._observer.predicting else State.RECKONING
-        return body._replace(supported=supported), state
+            return seen._replace(rate_rad_s=self._rate_share(seen.body) * seen.rate_rad_s)
+        error_rad, rate_rad_s = OBSERVED_GAIN * seen.error_rad, OBSERVED_GAIN * seen.rate_rad_s
+        return seen._replace(error_rad=error_rad, rate_rad_s=rate_rad_s)
 
     def _rate_share(self, body: BodySample) -> float:
         """Return the factor that reduces the servo's K_d to the fallback K_d."""
