@@ -84,11 +84,11 @@ static angle_t controlled_variable(const board_t *board, const sample_t *sample)
 }
 
 /* An isolated board returns to the last posture that the boards below know. */
-static void hold_shared_posture(board_t *board) {
+static void hold_shared_posture(board_t *board, int64_t slot, sample_t shared) {
     failsafe_t *failsafe = &board->failsafe;
-    const sample_t *shared = &failsafe->shared;
-    angle_t posture = board->file->holds_orientation ? shared->link : controlled_variable(board, shared);
-    board->held_rad = posture.rad - failsafe_sag_rad(failsafe, shared);
+    failsafe_shared(failsafe, slot, &shared);
+    angle_t posture = board->file->holds_orientation ? shared.link : controlled_variable(board, &shared);
+    board->held_rad = posture.rad - failsafe_sag_rad(failsafe, &shared);
     failsafe->goal_due = false;
 }
 
@@ -97,7 +97,7 @@ static double drive(board_t *board, int64_t slot, angle_t controlled, const samp
     bool enabled = board->election.enabled, supervised = board->file->fail_operational;
     angle_t target = !enabled && board->file->holds_orientation ? sample->link : controlled;
     if (!enabled && !board->holds) board->held_rad = target.rad;
-    if (board->failsafe.goal_due) hold_shared_posture(board);
+    if (board->failsafe.goal_due) hold_shared_posture(board, slot, *sample);
     board->holds = !enabled;
     angle_t error = {target.rad - (enabled ? board->reference_rad : board->held_rad), target.rad_s};
     servo_input_t input = {slot, error, sample, board->sample_state, &board->now.readings};

@@ -1,6 +1,7 @@
 #include "failsafe.h"
 
 #define SUBSTITUTED_TICKS_MIN 20
+#define RECEIPT_TICKS 3
 #define SAG_RAD_MAX 0.3
 #define FADE_S 0.05
 #define SOLE_SHARE 0.98
@@ -80,11 +81,14 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
   }
   if (view->bottom)
     return observe(failsafe, sample);
-  bool shared = !isolated && silent_ticks(&failsafe->ground) <= view->delay_ticks;
-  if (shared || !failsafe->has_shared)
-    failsafe->shared = *sample;
-  failsafe->has_shared = true;
   return isolated ? ISOLATED : sample_state;
+}
+
+void failsafe_shared(const failsafe_t *failsafe, int64_t tick, sample_t *sample) {
+  int64_t age = failsafe->ground.timeout_ticks + RECEIPT_TICKS;
+  sample_t shared;
+  if (age > failsafe->view->delay_ticks && view_at(failsafe->view, tick - age, &shared) != SAFE)
+    *sample = shared;
 }
 
 double failsafe_sag_rad(const failsafe_t *failsafe, const sample_t *sample) {

@@ -20,8 +20,6 @@ typedef struct {
   double offset_nm, offset_share; /* of the bumpless transfer */
   state_t sample_state;
   int substituted_ticks;
-  bool has_shared;
-  sample_t shared; /* the last sample that the boards below are known to have received */
   double torque_nm;
 } failsafe_t;
 
@@ -30,6 +28,8 @@ void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view
 bool waits_braked(const failsafe_t *failsafe);
 /* Turn the view's sample, if there is one, into the servo's. Returns the board's state. */
 state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample, state_t sample_state);
+/* Replace the servo's sample with the posture to hold: the last one that the ankle knows. */
+void failsafe_shared(const failsafe_t *failsafe, int64_t tick, sample_t *sample);
 /* The error that the servo needs to carry a posture's load. */
 double failsafe_sag_rad(const failsafe_t *failsafe, const sample_t *sample);
 /* Set the servo's torque range and its fallback gains. */

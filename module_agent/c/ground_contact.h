@@ -33,10 +33,6 @@ static inline void ground_receive(ground_t *ground, const link_frame_t *frame) {
   }
 }
 
-static inline int64_t silent_ticks(const ground_t *ground) {
-  return ground->tick - ground->answer_tick;
-}
-
 static inline bool ground_lost(const ground_t *ground) {
-  return ground->withdrawn || silent_ticks(ground) > ground->timeout_ticks;
+  return ground->withdrawn || ground->tick - ground->answer_tick > ground->timeout_ticks;
 }

@@ -98,8 +98,9 @@ bool sensing_read(sensing_t *sensing, int64_t slot, const readings_t *readings) 
     readings_t now = *readings;
     sensing->sensed_slot = slot;
     if (sensing->selects)
-      now.joint_rad_s = rate_without_spike(&sensing->selector,
-                                           (angle_t){now.joint_rad, now.joint_rad_s}, follows);
+      now.joint_rad_s =
+          filtered_rate(&sensing->selector.rate_check, (angle_t){now.joint_rad, now.joint_rad_s},
+                        follows, verdicts.joint == PLAUSIBLE);
     accept_or_hold(sensing, &now, verdicts, follows);
     sensing->selected = sensing->own;
     if (sensing->selects)

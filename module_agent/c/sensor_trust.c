@@ -5,25 +5,38 @@
 #define RECOVERY_TICKS_MIN 50
 #define RECOVERY_TICKS_MAX 3200
 #define SPIKE_RAD_S 0.5
+#define MISMATCH_RAD_S 0.02
+#define MISMATCH_TICKS 3
 #define NOISE_DEVIATIONS 10.0
 
 void selector_begin(selector_t *selector, const board_file_t *file) {
   trust_t full = {RECOVERY_TICKS_MIN, 2 * RECOVERY_TICKS_MAX};
   double tick_s = period_s(file);
   double noise_rad_s = file->joint_rate_noise_rad_s_per_sqrt_hz * sqrt(2.0 / tick_s);
-  double spike_rad_s =
-      file->differentiates ? INFINITY : SPIKE_RAD_S + NOISE_DEVIATIONS * noise_rad_s;
-  *selector = (selector_t){full, full, tick_s, spike_rad_s, {NAN, NAN}};
+  double error_rad_s = NOISE_DEVIATIONS * noise_rad_s + file->encoder_step_rad / tick_s;
+  rate_check_t check = {.tick_s = tick_s,
+                        .error_rad_s = file->differentiates ? INFINITY : error_rad_s,
+                        .uneven = has_feature(file, FEATURE_UNEVEN_CLOCK),
+                        .previous = {NAN, NAN}};
+  *selector = (selector_t){check, full, full};
 }
 
-double rate_without_spike(selector_t *selector, angle_t joint, bool consecutive) {
-  angle_t previous = selector->previous;
-  if (consecutive && fabs(joint.rad_s - previous.rad_s) > selector->spike_rad_s) {
-    double mean_rad_s = (joint.rad - previous.rad) / selector->tick_s;
-    if (fabs(joint.rad_s - mean_rad_s) > selector->spike_rad_s)
-      joint.rad_s = mean_rad_s;
-  }
-  selector->previous = joint;
+double filtered_rate(rate_check_t *check, angle_t joint, bool consecutive, bool plausible) {
+  angle_t unknown = {NAN, NAN}, previous = consecutive ? check->previous : unknown;
+  double mean_rad_s = (joint.rad - previous.rad) / check->tick_s;
+  double miss_rad_s = fabs(joint.rad_s - mean_rad_s),
+         jump_rad_s = fabs(joint.rad_s - previous.rad_s);
+  double tolerance_rad_s = MISMATCH_RAD_S + check->error_rad_s + jump_rad_s;
+  if (check->uneven)
+    tolerance_rad_s += 2.0 * fabs(joint.rad_s);
+  if (miss_rad_s > tolerance_rad_s)
+    check->mismatched_ticks += check->mismatched_ticks < MISMATCH_TICKS;
+  else
+    check->mismatched_ticks = 0;
+  double spike_rad_s = SPIKE_RAD_S + check->error_rad_s;
+  if (jump_rad_s > spike_rad_s && miss_rad_s > spike_rad_s)
+    joint.rad_s = mean_rad_s;
+  check->previous = plausible ? joint : unknown;
   return joint.rad_s;
 }
 
@@ -43,10 +56,9 @@ static void count_reading(trust_t *trust, bool good) {
 }
 
 suspect_t select_suspect(selector_t *selector, bool joint_good, bool imu_good) {
-  count_reading(&selector->joint, joint_good);
+  count_reading(&selector->joint,
+                joint_good && selector->rate_check.mismatched_ticks < MISMATCH_TICKS);
   count_reading(&selector->imu, imu_good);
-  if (!joint_good)
-    selector->previous = (angle_t){NAN, NAN};
   if (is_suspect(&selector->joint) == is_suspect(&selector->imu))
     return SUSPECT_NONE;
   return is_suspect(&selector->joint) ? SUSPECT_JOINT : SUSPECT_IMU;

@@ -7,14 +7,20 @@ typedef struct { /* Distrust begins with one bad reading and ends after a run of
   int32_t required_ticks, good_ticks;
 } trust_t;
 
+typedef struct { /* Compares the joint's rate sensor with the change of its angle in each tick. */
+  double tick_s, error_rad_s;
+  bool uneven;
+  int mismatched_ticks;
+  angle_t previous; /* the last reading; NaN after an implausible one */
+} rate_check_t;
+
 typedef struct {
+  rate_check_t rate_check;
   trust_t joint, imu;
-  double tick_s, spike_rad_s;
-  angle_t previous; /* the joint's last reading; NaN after a bad one */
 } selector_t;
 
 void selector_begin(selector_t *selector, const board_file_t *file);
-/* Replace a rate that agrees with neither the previous one nor the change of the angle. */
-double rate_without_spike(selector_t *selector, angle_t joint, bool consecutive);
+/* Check a reading. Replace a rate that agrees with neither the last one nor the angle. */
+double filtered_rate(rate_check_t *check, angle_t joint, bool consecutive, bool plausible);
 /* Count a tick's verdicts. Returns the suspect sensor if there is exactly one. */
 suspect_t select_suspect(selector_t *selector, bool joint_good, bool imu_good);

@@ -334,7 +334,7 @@ class Board(Firmware):
             self.held_rad = None
         else:
             target = body.link if self.config.holds_orientation else controlled
-            if supervisor is not None and (shared := supervisor.take_shared_body()):
+            if supervisor is not None and (shared := supervisor.take_shared_body(tick, body)):
                 posture = shared.link if self.config.holds_orientation else self._controlled(shared)
                 self.held_rad = posture.rad - supervisor.sag_rad(shared)
             elif self.held_rad is None:  # Newly disabled: hold the value of this sample.

@@ -46,7 +46,7 @@ class Sensing:
         fail_operational: bool = False,
     ) -> None:
         self._tick_s = tick_s
-        self._selector = SensorSelector(spec, tick_s) if fail_operational else None
+        self._selector = SensorSelector(spec, tick_s, uneven=uneven) if fail_operational else None
         self.implausible_samples = 0
         """Number of readings that were NaN or out of range."""
         self.inconsistent_samples = 0
@@ -88,7 +88,10 @@ class Sensing:
             FINE if self._imu is None else self._imu.check(tick, imu[0], imu[1], joint[0]),
         )
         if selector is not None:
-            joint = selector.without_spike(joint, consecutive=consecutive)
+            plausible = verdicts[0] is FINE
+            joint = selector.rate_check.filtered(
+                joint, consecutive=consecutive, plausible=plausible
+            )
         if verdicts == (FINE, FINE) and self._held_ticks == 0:
             accelerations = self._accelerations(joint, readings) if consecutive else None
             self._last = MeasuredAngles(joint, imu, LEVEL, accelerations)

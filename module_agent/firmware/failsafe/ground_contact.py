@@ -35,11 +35,6 @@ class GroundContact:
             self._answer_tick, self._withdrawn = self._tick, False
 
     @property
-    def silent_ticks(self) -> int:
-        """Ticks since the last answer."""
-        return self._tick - self._answer_tick
-
-    @property
     def lost(self) -> bool:
         """Whether the board is isolated."""
-        return self._withdrawn or self.silent_ticks > self._timeout_ticks
+        return self._withdrawn or self._tick - self._answer_tick > self._timeout_ticks

@@ -21,6 +21,8 @@ from protocol.wire.frames import LinkFrame
 
 SUBSTITUTED_TICKS_MIN = 20
 """Samples that lack accelerations for this long are substitutes, made by a board above."""
+RECEIPT_TICKS = 3
+"""The age of the last acknowledged sample when the timeout starts."""
 SAG_RAD_MAX = 0.3
 OBSERVED_GAIN = 2.0
 """Factor on the feedback of the observed sway, which misses the yielding of the joints above."""
@@ -43,8 +45,6 @@ class Supervisor:
         self._transfer_due = False
         self._sample_state = State.SYNCING
         self._substituted_ticks = 0
-        self._shared_body: BodySample | None = None
-        """The last sample that the boards below are known to have received."""
         self._torque_nm = 0.0
 
     @property
@@ -70,15 +70,23 @@ class Supervisor:
             return None, sample_state
         if self._config.index == 0:
             return self._observed(body)
-        shared = not isolated and self.ground.silent_ticks <= self._config.lumped_delay_ticks
-        if shared or self._shared_body is None:
-            self._shared_body = body
         return body, State.ISOLATED if isolated else sample_state
 
-    def take_shared_body(self) -> BodySample | None:
-        """Once per isolation, return the posture to hold: the last one that the ankle knows."""
-        goal_due, self._goal_due = self._goal_due, False
-        return self._shared_body if goal_due else None
+    def take_shared_body(self, tick: int, body: BodySample) -> BodySample | None:
+        """Once per isolation, return the posture to hold: the last one that the ankle knows.
+
+        That is the sample from one timeout ago, or else the servo's present one, `body`.
+        """
+        if not self._goal_due:
+            return None
+        self._goal_due = False
+        shared_tick = tick - self._failsafe.timeout_ticks - RECEIPT_TICKS
+        if shared_tick >= tick - self._config.lumped_delay_ticks:
+            return body
+        if not self._view.has_measurement(shared_tick):
+            return body
+        shared, state = self._view.sample_at(shared_tick)
+        return body if state is State.SAFE else shared
 
     def sag_rad(self, body: BodySample) -> float:
         """Return the error that the servo needs to carry a posture's load."""
