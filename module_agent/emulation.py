@@ -1,5 +1,6 @@
 """A board on the emulated microcontroller of its scenario, with an instruction budget per tick."""
 
+from dataclasses import replace
 from functools import lru_cache
 
 from module_agent.firmware.board import Board
@@ -14,6 +15,7 @@ from module_agent.mcu.image import FirmwareImage, load_image
 from protocol.robot.mcu import CoreName
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.frames import Observation
+from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
 
 
 class BudgetedBoard(EmulatedBoard):
@@ -25,6 +27,8 @@ class BudgetedBoard(EmulatedBoard):
     def __init__(self, host: Board, image: FirmwareImage) -> None:
         """Boot the firmware. Raises `McuError` if it cannot start."""
         super().__init__(host, image)
+        missing = FAIL_OPERATIONAL_BIT & ~image.features
+        self.config = replace(host.config, wire_features=host.config.wire_features & ~missing)
         assert host.config.mcu is not None
         self._budget = host.config.mcu.budget(host.config.tick_s)
         self._overrun = OverrunRule(host.config.election)

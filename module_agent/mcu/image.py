@@ -19,6 +19,7 @@ MEMORY_BYTES_MAX = 4 << 20
 """Limit of flash and of RAM: twice the flash of the largest STM32H7."""
 STACK_LIMIT_SYMBOLS = ("__stack_limit", "__StackLimit")
 """Symbols for the stack's lowest address, in the built-in linker script and in CMSIS."""
+FEATURES_SYMBOL = "decmesh_features"
 ALLOCATORS = frozenset({"malloc", "_malloc_r", "sbrk", "_sbrk", "_sbrk_r"})
 
 ELF_MAGIC = b"\x7fELF"
@@ -55,6 +56,8 @@ class FirmwareImage:
     ram_bytes: int
     """Variables, the mailbox and the stack that the linker script reserves."""
     uses_heap: bool
+    features: int = 0
+    """The mask of the optional features that the firmware declares."""
     flash_start: int
     """Address of the vector table."""
     flash: bytes = field(repr=False)
@@ -161,6 +164,7 @@ def _image(elf: bytes) -> FirmwareImage:
         flash_bytes=sum(segment["p_filesz"] for segment in segments),
         ram_bytes=sum(end - start for start, end in (ram if reserved else variables)),
         uses_heap=not ALLOCATORS.isdisjoint(by_name),
+        features=_features(by_name, flash_start, flash),
         flash_start=flash_start,
         flash=flash,
         ram=ram,
@@ -225,6 +229,15 @@ def _mailbox(symbols: dict[str, Any], variables: list[MemoryRange]) -> MemoryRan
             f"it must be in RAM and have at least {MAILBOX_BYTES_MIN} bytes"
         )
     return MemoryRange(start, start + size)
+
+
+def _features(symbols: dict[str, Any], flash_start: int, flash: bytes) -> int:
+    if FEATURES_SYMBOL not in symbols:
+        return 0
+    offset, size = symbols[FEATURES_SYMBOL]["st_value"] - flash_start, struct.calcsize("<I")
+    if symbols[FEATURES_SYMBOL]["st_size"] != size or not 0 <= offset <= len(flash) - size:
+        raise McuError(f"{FEATURES_SYMBOL} is not a constant in flash; define it as const uint32_t")
+    return int.from_bytes(flash[offset : offset + size], "little")
 
 
 def _stack(top: int, symbols: dict[str, Any], variables: list[MemoryRange]) -> MemoryRange:

@@ -38,7 +38,8 @@ def serve(config: BoardConfig, rig: Rig) -> int:
     """
     sandbox.check(config)
     if config.mcu is not None:
-        build_board(config, run_id=2**31, incarnation=1)  # Try the firmware before enrolling.
+        # Try the firmware before enrolling, and declare only the optional features that it has.
+        config = build_board(config, run_id=2**31, incarnation=1).config
     if not rig.datagram:
         set_runtime_threads()
     dialled_ports = [

@@ -12,7 +12,7 @@ from protocol.robot.scenario import run_id
 from protocol.wire.board_file import encode_board_file
 from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import Observation, TorqueFrame, decode, encode
-from protocol.wire.wire_features import required_features
+from protocol.wire.wire_features import declared_features
 from tests.module_agent.c_board import (
     ENROL,
     NOTHING,
@@ -51,13 +51,20 @@ def test_an_observation_for_the_predecessor_is_ignored(sanitized, scenario, file
 
 
 @pytest.mark.parametrize(
-    "setting", ["run.seed=1", "run.link_frame=compact", "bus.kind=uart", "election=quorum"]
+    "setting",
+    [
+        "run.seed=1",
+        "run.link_frame=compact",
+        "bus.kind=uart",
+        "election=quorum",
+        "failsafe.mode=fail-operational",
+    ],
 )
-def test_it_declares_the_features_that_the_plant_requires(sanitized, tmp_path, setting):
+def test_it_declares_the_features_that_the_scenario_uses(sanitized, tmp_path, setting):
     scenario, path = load("paper", [setting]), tmp_path / "board.json"
     path.write_bytes(encode_board_file(board_file(scenario, "knee")))
     request = decode_request(next(run_records(sanitized, path, b""))[ENROL])
-    assert request.features == required_features(scenario)
+    assert request.features == declared_features(scenario)
 
 
 def test_a_board_without_an_answer_names_the_plant_and_the_security_key_once(

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.terminal import JsonOption, SetOption, print_result
+from decmesh.cli.terminal import JsonOption, SetOption, log, print_result
 from decmesh.failure import FailedError
 from decmesh.progress import progress
 from protocol.process.exit_codes import ExitCode
@@ -68,6 +68,7 @@ def conform(
     from decmesh.conformance.clauses import Role
     from decmesh.conformance.firmware import PORTABLE, is_firmware
     from decmesh.conformance.suite import required_clauses, run_clauses
+    from protocol.wire.wire_features import BASIC_BOARD_NOTE
 
     robot = _scripted_robot(
         scenario, [*(settings or []), *[PORTABLE] * is_firmware(command)], joint
@@ -78,8 +79,10 @@ def conform(
         )
     within_s = None if within is None else quantity(within, "time")
     clauses = required_clauses(Role(role))
-    runs = run_clauses(robot, ticks) if role == Role.WHOLE and ticks else []
     suite = _build_suite(robot, command, tolerance, timed=within is not None)
+    if suite.robot is not robot:
+        log(f"note: the board {BASIC_BOARD_NOTE}, so it is tested in that mode")
+    runs = run_clauses(suite.robot, ticks) if role == Role.WHOLE and ticks else []
     _run_suite(suite, clauses, runs)
     suite.check_timing(within_s)
 
@@ -90,13 +93,14 @@ def conform(
 def _build_suite(
     robot: "ScriptedRobot", command: str, tolerance: float, *, timed: bool
 ) -> "ConformanceSuite":
+    from decmesh.conformance.declaration import enrolled_features, in_declared_mode
     from decmesh.conformance.firmware import FirmwareSuite, is_firmware
     from decmesh.conformance.suite import ConformanceSuite
 
     if not is_firmware(command):
-        return ConformanceSuite(
-            robot, partial(_run_script, _split_command(command)), tolerance=tolerance
-        )
+        run_script = partial(_run_script, _split_command(command))
+        robot = in_declared_mode(robot, partial(enrolled_features, robot, run_script))
+        return ConformanceSuite(robot, run_script, tolerance=tolerance)
     if timed:
         message = "an emulated chip has no response time; measure its load with [board.mcu]"
         raise typer.BadParameter(message, param_hint="--within")
@@ -105,15 +109,9 @@ def _build_suite(
 
 def _run_suite(suite: "ConformanceSuite", clauses: list["Clause"], runs: list["Clause"]) -> None:
     """Run the clauses and scenarios with a progress bar. Raises `FailedError`."""
-    from decmesh.launch.programs import NoProgramError
-    from decmesh.launch.rigs import NoPortsError
-
-    try:
-        with progress("conform", len(clauses) + len(runs), "left") as advance:
-            for _verdict in suite.run(clauses, runs):
-                advance(1)
-    except (NoProgramError, NoPortsError) as error:
-        raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
+    with progress("conform", len(clauses) + len(runs), "left") as advance:
+        for _verdict in suite.run(clauses, runs):
+            advance(1)
 
 
 def _print_report(
@@ -160,6 +158,11 @@ def _split_command(command: str) -> list[str]:
 
 def _run_script(command: list[str], script: "Script") -> "ScriptRun":
     from decmesh.conformance.harness import run_script
+    from decmesh.launch.programs import NoProgramError
+    from decmesh.launch.rigs import NoPortsError
 
-    with TemporaryDirectory(prefix="decmesh-conform-") as folder:
-        return run_script(script, command, Path(folder))
+    try:
+        with TemporaryDirectory(prefix="decmesh-conform-") as folder:
+            return run_script(script, command, Path(folder))
+    except (NoProgramError, NoPortsError) as error:
+        raise FailedError(ExitCode.BAD_INPUT, str(error)) from error

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from decmesh.conformance.clauses import Clause
 from decmesh.conformance.comparison import ScriptRun, Verdict
+from decmesh.conformance.declaration import in_declared_mode
 from decmesh.conformance.script import Reaction, Reply, Script, ScriptRunner
 from decmesh.conformance.script_builders import ScriptedRobot
 from decmesh.conformance.suite import ConformanceSuite
@@ -63,12 +64,13 @@ class FirmwareSuite(ConformanceSuite):
 
     def __init__(self, robot: ScriptedRobot, elf: Path, *, tolerance: float = 0.0) -> None:
         """Raise `FailedError` if the ELF is invalid or cannot drive the robot's joint."""
-        super().__init__(robot, self._run_emulated, tolerance=tolerance)
         try:
             self._image = load_image(elf)
+            robot = in_declared_mode(robot, lambda: self._image.features)
             EmulatedRunner(robot.full_scenario, robot.joint, self._image).boot(2**31, 1)
         except McuError as error:
             raise FailedError(ExitCode.BAD_INPUT, str(error)) from None
+        super().__init__(robot, self._run_emulated, tolerance=tolerance)
 
     def _check(self, clause: Clause, skip_reason: str) -> Verdict:
         """Skip the host's clauses, and scenarios that exceed the firmware's buffers."""

@@ -43,10 +43,12 @@ def run_clauses(robot: ScriptedRobot, ticks: int) -> list[Clause]:
 
 def _is_plain(scenario: Scenario, robot: ScriptedRobot) -> bool:
     """Return whether the scenario has the joint and its board needs no optional feature."""
-    joint = robot.joint
-    return joint in scenario.joints[: len(scenario.built_in)] and bool(
-        board_file(scenario, joint).plain
-    )
+    if (
+        scenario.failsafe.operational
+        or robot.joint not in scenario.joints[: len(scenario.built_in)]
+    ):
+        return False
+    return bool(board_file(scenario, robot.joint).plain)
 
 
 class ConformanceSuite:

@@ -5,6 +5,9 @@
 #include "mailbox.h"
 #include "received_frames.h"
 
+/* The optional features of this firmware, which the host declares when it enrols. */
+__attribute__((used)) const uint32_t decmesh_features = MAILBOX_FAIL_OPERATIONAL;
+
 static board_file_t file;
 static board_t board;
 
@@ -42,6 +45,7 @@ static void tick(void) {
 }
 
 int main(void) {
+  __asm__ volatile("" ::"r"(&decmesh_features)); /* Keeps it despite --gc-sections. */
   for (;;) {
     mailbox_wait();
     const char *error = NULL;

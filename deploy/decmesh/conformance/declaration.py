@@ -1,0 +1,33 @@
+"""Selects the failsafe mode in which a board is tested. Fail-operational mode is optional."""
+
+from collections.abc import Callable
+from contextlib import suppress
+
+from decmesh.conformance.comparison import ScriptRun
+from decmesh.conformance.script import Script
+from decmesh.conformance.script_builders import ScriptedRobot, nominal
+from protocol.wire.enrolment import decode_request
+from protocol.wire.frames import ProtocolError
+from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
+
+
+def in_declared_mode(robot: ScriptedRobot, declared: Callable[[], int | None]) -> ScriptedRobot:
+    """Return the robot in basic mode if the board lacks its mode; otherwise return it unchanged.
+
+    `declared` returns the board's features, or None if they are unknown.
+    """
+    features = declared() if robot.full_scenario.failsafe.operational else None
+    if features is None or features & FAIL_OPERATIONAL_BIT:
+        return robot
+    return ScriptedRobot(robot.source, [*robot.settings, 'failsafe.mode="basic"'], robot.joint)
+
+
+def enrolled_features(
+    robot: ScriptedRobot, run_script: Callable[[Script], ScriptRun]
+) -> int | None:
+    """Let a program enrol and return the features that it declares; None if it does not enrol."""
+    script = nominal(robot)
+    for reply in run_script(script._replace(steps=script.steps[:1])).replies:
+        with suppress(ProtocolError):
+            return decode_request(reply.frame).features
+    return None

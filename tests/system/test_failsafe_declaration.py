@@ -1,0 +1,117 @@
+"""External boards and custom ELFs that do, or do not, declare fail-operational mode."""
+
+import json
+
+import pytest
+
+import decmesh
+from decmesh.conformance.script_builders import ScriptedRobot
+from decmesh.conformance.suite import run_clauses
+from module_agent.mcu.build import build_firmware, export_sources
+from module_agent.mcu.cores import McuError
+from module_agent.mcu.image import load_image
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.states import FAIL_OPERATIONAL, State
+from protocol.wire.wire_features import BASIC_BOARD_NOTE, FAIL_OPERATIONAL_BIT
+from tests import commands
+from tests.decmesh.emulation import needs_emulator
+from tests.failsafe_faults import ANKLE, CUT, HIP, MODE
+from tests.module_agent.mcu.firmware import image_with_main
+from tests.system.test_external_boards import BUILT_IN, SMALLEST, replayed
+
+pytestmark = [pytest.mark.processes, pytest.mark.slow]
+
+NOTE = f"the board of hip {BASIC_BOARD_NOTE}"
+IGNORE_THE_MODE = "file.fail_operational = 0; board_begin("
+
+
+def run(folder, *settings, options=()):
+    words = [MODE, "run.duration_s=0.35", f"event=[{CUT}]", *settings]
+    arguments = [word for setting in words for word in ("--set", setting)]
+    result = commands.decmesh("run", "paper", "--out", folder, *options, *arguments)
+    assert result.returncode == ExitCode.OK, result.stderr
+    return " ".join((result.stdout + result.stderr).split())
+
+
+@pytest.fixture(scope="module")
+def elves(tmp_path_factory):
+    """Build today's sources, and a firmware that neither declares nor has the mode."""
+    root = tmp_path_factory.mktemp("firmware")
+    export_sources(root)
+    build_firmware(root / "current.elf", "cortex-m7", root=root)
+    main = root / "mcu" / "firmware.c"
+    source = main.read_text().replace("decmesh_features", "other_name")
+    main.write_text(source.replace("board_begin(", IGNORE_THE_MODE))
+    build_firmware(root / "basic.elf", "cortex-m7", root=root)
+    return root
+
+
+def test_a_board_without_the_mode_gets_one_note_that_the_report_repeats(tmp_path):
+    folder = tmp_path / "run"
+    assert run(folder, f"board.hip.command={json.dumps(SMALLEST)}").count(NOTE) == 1
+    assert decmesh.load(folder).summary["failsafe"]["basic_boards"] == ["hip"]
+    assert replayed(folder)[1]["identical"]
+    assert commands.decmesh("report", folder).returncode == ExitCode.OK
+    assert NOTE in (folder / "report.html").read_text(encoding="utf-8")
+
+
+def test_in_realtime_the_note_is_recorded_and_replays(tmp_path):
+    folder = tmp_path / "run"
+    output = run(folder, f"board.hip.command={json.dumps(SMALLEST)}", "run.mode=realtime")
+    assert output.count(NOTE) == 1
+    assert replayed(folder)[1]["differences"] == []
+
+
+def test_an_external_board_with_the_mode_gets_no_note(tmp_path):
+    folder = tmp_path / "run"
+    assert BASIC_BOARD_NOTE not in run(folder, f"board.hip.command={json.dumps(BUILT_IN)}")
+    assert replayed(folder)[0] == ExitCode.OK
+
+
+@needs_emulator
+@pytest.mark.parametrize("options", [["--twin"], []], ids=["in-process", "processes"])
+@pytest.mark.parametrize("elf", ["current.elf", "basic.elf"])
+def test_a_custom_elf_runs_and_is_verified_in_the_mode_that_it_declares(
+    elf, options, elves, tmp_path
+):
+    folder, declares = tmp_path / "run", elf == "current.elf"
+    mcu = f"board.hip.mcu={{core='cortex-m7', elf='{elves / elf}'}}"
+    assert run(folder, mcu, options=options).count(NOTE) == (not declares)
+    states = decmesh.load(folder).ticks.state
+    assert bool(set(FAIL_OPERATIONAL) & set(states[:, HIP].tolist())) == declares
+    assert State.PREDICTING in states[:, ANKLE]
+    code, facts = replayed(folder)
+    assert (code, facts["foreign"][0]["proved"]) == (ExitCode.OK, True), facts
+
+
+@needs_emulator
+@pytest.mark.parametrize("elf", ["current.elf", "basic.elf"])
+def test_conform_tests_an_elf_in_the_mode_that_it_declares(elf, elves):
+    declares = elf == "current.elf"
+    assert load_image(elves / elf).features == FAIL_OPERATIONAL_BIT * declares
+    arguments = "--joint", "knee", "--set", MODE, "--ticks", "0"
+    result = commands.decmesh("conform", elves / elf, *arguments)
+    assert result.returncode == ExitCode.OK, result.stdout
+    assert (BASIC_BOARD_NOTE in " ".join(result.stderr.split())) != declares
+
+
+def test_conform_passes_the_example_board_in_a_fail_operational_scenario():
+    arguments = "--joint", "hip", "--role", "smallest", "--set", MODE
+    result = commands.decmesh("conform", " ".join(SMALLEST), *arguments)
+    assert result.returncode == ExitCode.OK, result.stdout
+    assert BASIC_BOARD_NOTE in " ".join(result.stderr.split())
+
+
+def test_full_conformance_does_not_need_the_mode():
+    names = [clause.name for clause in run_clauses(ScriptedRobot("paper", (), "knee"), 10)]
+    assert "run: hotplug" in names
+    assert "run: survivor" not in names
+
+
+@needs_emulator
+def test_a_declaration_outside_flash_is_rejected(tmp_path):
+    source = """#include "mailbox.h"
+    volatile uint32_t decmesh_features = 16;
+    int main(void) { while (decmesh_features) mailbox_wait(); }"""
+    with pytest.raises(McuError, match="decmesh_features is not a constant in flash"):
+        image_with_main(tmp_path, source)
