@@ -16,6 +16,7 @@ from protocol.wire.board_file import encode_board_file
 from protocol.wire.frames import TorqueFrame, decode
 from protocol.wire.trace import Mark, TickTrace
 from protocol.wire.trace_differences import decode_trace
+from tests import failsafe_faults
 from tests.module_agent.c_board import (
     LINK,
     NOTHING,
@@ -91,6 +92,7 @@ def without_compute_time(entry: TickTrace) -> TickTrace:
         ("bursty", Host(ppm={0: 500.0, 1: -500.0}, loss=0.02), ["board.0.rate_hz=250"]),
         ("lossy", Host(busy=0.05, busy_ns=12 * MS), [*ESTIMATORS, *SERVO_VARIANTS, OFF_AXIS]),
         ("two-arms", Host(loss=0.02), ["run.duration_s=0.3"]),
+        ("paper", Host(busy=0.02, busy_ns=8 * MS, loss=0.02), failsafe_faults.SETTINGS),
     ],
 )
 def test_is_bit_identical_to_the_python_board(

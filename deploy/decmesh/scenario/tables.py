@@ -236,7 +236,7 @@ class LinkTable(BodyLinkTable):
 
 
 class UnattendedTable(StrictTable):
-    """Behaviour of a joint while it has no board."""
+    """Behaviour of a joint without a board or, in fail-operational mode, with a stopped one."""
 
     how: Literal["limp", "braked", "passive"] = "limp"
     """A limp joint turns freely, a braked one is locked, a passive one has a spring and damper."""
