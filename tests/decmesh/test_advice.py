@@ -38,7 +38,6 @@ def alternatives(message):
         ("paper", ["rig.transport=datagram", "run.pace=1"]),
         ("can-fd", ["run.mode=realtime"]),
         ("can-fd", DATAGRAMS),
-        ("add-module", DATAGRAMS),
         ("paper", [*DATAGRAMS, "board.0.mcu.core=cortex-m4f"]),
         ("wireless", ["bus.kind=uart"]),
         ("wireless", ["bus.kind=uart", "election.rounds=1"]),

@@ -4,6 +4,7 @@ import json
 import signal
 import subprocess
 import sys
+import time
 from contextlib import suppress
 from pathlib import Path
 
@@ -20,10 +21,12 @@ from tests.system.rig import TIMEOUT_S, eventually
 
 pytestmark = pytest.mark.skipif(unavailable() is not None, reason=str(unavailable()))
 
+LONG_TICKS = "run.tick_ms=10", "run.substeps=4", "board.*.lumped_delay_ms=50"
+"""These keep the recording short, however long the processes take to start."""
 MODES = {
     "lockstep": LOCKSTEP,
-    "stream": REALTIME,
-    "datagram": (*REALTIME, "rig.transport=datagram"),
+    "stream": (*REALTIME, *LONG_TICKS),
+    "datagram": (*REALTIME, *LONG_TICKS, "rig.transport=datagram"),
 }
 NETWORK = "rig.host=10.0.0.1", "rig.board_host=10.0.{n}.1", "rig.security=mtls"
 NECK = len(JOINTS)
@@ -65,6 +68,7 @@ class DeployedRobot:
 
     def wait_for(self, condition):
         def holds():
+            time.sleep(0.1)
             with suppress(LiveError):
                 return condition(self.client.status())
             return False
@@ -129,10 +133,9 @@ def check_recording(runs, *, realtime):
     modules = [plug["module"] for plug in plugs if plug["joint"] == "neck"]
     assert (modules[:2], modules[-1]) == (["mast", "mast"], "head")
     result = decmesh("replay", summary.parent)
-    print(result.stdout)
     # In realtime, a board that an overloaded host disconnects loses its last inputs.
     partly = realtime and result.returncode == ExitCode.PARTLY_PROVED
-    assert result.returncode == 0 or partly, result.stderr
+    assert result.returncode == 0 or partly, result.stdout + result.stderr
 
 
 @pytest.mark.parametrize("mode", MODES)
@@ -143,5 +146,4 @@ def test_another_host_attaches_a_module_restarts_it_and_replaces_it(tmp_path, mo
             output, _ = process.communicate(timeout=3 * TIMEOUT_S)
         finally:
             process.kill()
-    print(output)
     assert process.returncode == 0, output
