@@ -109,7 +109,8 @@ class EditableScenario:
 
         Returns:
             The verdicts without switching (`stable`) and with elections (`stable_with_elections`),
-            the margins of each joint, the elections' `agreement`, and verified `advice`.
+            the margins of each joint, the elections' `agreement`, verified `advice`, and the
+            verdict for each cut link (`cuts`).
 
         Raises:
             ScenarioError: The scenario is invalid. An unstable loop is not an error.

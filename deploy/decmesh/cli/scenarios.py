@@ -82,9 +82,9 @@ def check(
     """Validate a scenario and analyse its closed-loop stability.
 
     Reports every error with its key, then the gain and delay margins of each
-    joint and the stability with elections. Link delays that make elections
-    fail, an overloaded bus and host addresses that are not local to this
-    machine are warnings.
+    joint, and the stability with elections and with each link cut. Link delays
+    that make elections fail, an overloaded bus and host addresses that are not
+    local to this machine are warnings.
 
     Custom controllers are imported, which executes their files. Use --no-import
     for a scenario that you do not trust.
@@ -178,7 +178,8 @@ def _print_report(
     if loop.joints:
         print_table(stability_text.margins_table(robot, loop))
     verdicts = stability_text.verdict(robot, loop), stability_text.elections_verdict(robot, loop)
-    for line in (*verdicts, *stability_text.module_lines(loop), *stability_text.advice_lines(loop)):
+    cases = *stability_text.module_lines(loop), *stability_text.cut_lines(robot, loop)
+    for line in (*verdicts, *cases, *stability_text.advice_lines(loop)):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
 
 

@@ -6,7 +6,7 @@ gains derived from the body, shorter delays, a shorter tick. Each candidate that
 switching is then combined with changes that help the elections. Disabling them is the last resort.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from math import inf, sqrt
 
@@ -15,16 +15,14 @@ import numpy as np
 from decmesh.stability.agreement import agreement
 from decmesh.stability.bus import delay_overrides, without_bus
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
+from decmesh.stability.cut_advice import with_cut_fixes
 from decmesh.stability.frequency_response import stable
 from decmesh.stability.gains import load_stiffness_nm_rad, upright_gains, with_upright_gains
+from decmesh.stability.overrides import Apply, Overrides, damping_overrides, servo_overrides
 from decmesh.stability.stability import Bounds, Stability, stability
 from decmesh.stability.switched import LARGE_STATES, switched_stability
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError
-
-Overrides = tuple[str, ...]
-Apply = Callable[[Sequence[str]], Scenario]
-"""A function that loads the scenario with further overrides, or raises `ScenarioError`."""
 
 RATIOS_S = np.geomspace(0.004, 1.0, 17).tolist()
 """The ratios K_d/K_p to try."""
@@ -42,7 +40,7 @@ WORK_MAX = 1000.0
 
 def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
     """Analyse a scenario and, if it is unstable, search for overrides that stabilise it."""
-    result = stability(scenario)
+    result = with_cut_fixes(scenario, stability(scenario), apply)
     robot, to_robot = fixed_robot(without_bus(scenario)), partial(_without_sockets, apply)
     verdicts = result.stable, result.stable_with_elections, _stable_once_fixed(result, to_robot)
     if False not in verdicts:
@@ -97,7 +95,7 @@ class _Search:
             dampings = [gains.kd_nm_s_rad for gains in upright_gains(self._scenario.boards)]
             for margin in (0.5, 0.8, 1.0):
                 values = [margin * result.kd_factor * kd for kd in dampings]
-                yield from _dampings(self._scenario, dict(enumerate(values)))
+                yield from damping_overrides(self._scenario, dict(enumerate(values)))
         for timing in _timings(self._scenario):
             if timing:
                 yield timing
@@ -112,7 +110,7 @@ class _Search:
         kps = [gains.kp_nm_rad for gains in upright_gains(scenario.boards)]
         stabilising = []
         for ratio_s in RATIOS_S:
-            forms = _dampings(scenario, {i: ratio_s * kp for i, kp in enumerate(kps)})
+            forms = damping_overrides(scenario, {i: ratio_s * kp for i, kp in enumerate(kps)})
             valid = next((form for form in forms if self._loaded((*overrides, *form))), None)
             if valid is not None and self._stable_loop((*overrides, *valid)):
                 stabilising.append((*overrides, *valid))
@@ -141,7 +139,7 @@ class _Search:
             if loop.states > LARGE_STATES:
                 self._work += len(loop.modes) * (1 + len(scenario.boards) ** 2 / 20)
                 return stable(loop, loop.tuning)
-            self._work += len(loop.modes) * (loop.states / 120) ** 2
+            self._work += loop.work
             return loop.worst(loop.tuning).stable
         except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
             return False
@@ -160,7 +158,9 @@ def _single_joint_changes(scenario: Scenario, result: Stability) -> Iterator[Ove
         enumerate(result.joints), key=lambda entry: entry[1].joint != result.culprit
     ):
         if joint.kd_nm_s_rad is not None:
-            yield from _dampings(scenario, {i: _inside(joint.kd_nm_s_rad, gains[i].kd_nm_s_rad)})
+            yield from damping_overrides(
+                scenario, {i: _inside(joint.kd_nm_s_rad, gains[i].kd_nm_s_rad)}
+            )
         if joint.delay_s_max is not None:
             min_ticks = scenario.structure.heights[i]
             ticks = max(min_ticks, round(joint.delay_s_max / scenario.run.tick_s) // 2)
@@ -175,31 +175,16 @@ def _inside(bounds: Bounds, current: float) -> float:
     return min(max(current, 2.0 * low), high / 2.0)
 
 
-def _dampings(scenario: Scenario, kd_nm_s_rad: dict[int, float]) -> Iterator[Overrides]:
-    """Yield the ways to set K_d by board. Which key is valid depends on the scenario file."""
-    gains = upright_gains(scenario.boards)
-    automatic = {i for i, board in enumerate(scenario.boards) if board.servo.heard == "gains"}
-    with_kp = {i for i, board_gains in enumerate(gains) if board_gains.kp_nm_rad}
-    for by_ratio in (automatic, with_kp) if automatic != with_kp else (automatic,):
-        ratios = {i: kd / gains[i].kp_nm_rad for i, kd in kd_nm_s_rad.items() if i in by_ratio}
-        absolute = {i: kd for i, kd in kd_nm_s_rad.items() if i not in by_ratio}
-        yield (*_servo(scenario, "kd_s", ratios), *_servo(scenario, "kd_nm_s_rad", absolute))
-
-
 def _stiffnesses(scenario: Scenario) -> Overrides:
     """Set K_p and the load stiffness to m g h wherever the scenario specifies them."""
     loads = dict(enumerate(load_stiffness_nm_rad(scenario.boards)))
     load_modes = [board.servo.heard for board in scenario.boards]
     kp = {i: load for i, load in loads.items() if load_modes[i] != "gains"}
     given = {i: load for i, load in loads.items() if load_modes[i] == "nothing"}
-    return (*_servo(scenario, "kp_nm_rad", kp), *_servo(scenario, "load_stiffness_nm_rad", given))
-
-
-def _servo(scenario: Scenario, key: str, values: dict[int, float]) -> Overrides:
-    texts = {i: f"{float(f'{value:.3g}'):g}" for i, value in values.items()}
-    if len(texts) == len(scenario.boards) > 1 and len(set(texts.values())) == 1:
-        return (f"board.*.servo.{key}={texts[0]}",)
-    return tuple(f"board.{i}.servo.{key}={text}" for i, text in texts.items())
+    return (
+        *servo_overrides(scenario, "kp_nm_rad", kp),
+        *servo_overrides(scenario, "load_stiffness_nm_rad", given),
+    )
 
 
 def _timings(scenario: Scenario) -> Iterator[Overrides]:

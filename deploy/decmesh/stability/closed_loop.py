@@ -114,6 +114,11 @@ class ClosedLoop:
         integrals = sum(board.servo.ki_nm_rad_s > 0.0 for board in boards)
         return 2 * len(boards) + integrals + int(self.tuning.delay_ticks.sum())
 
+    @property
+    def work(self) -> float:
+        """The cost of the eigenvalues of all modes. A unit is roughly 5 ms."""
+        return len(self.modes) * (self.states / 120) ** 2
+
     def servo_rows(self, mode: LoopMode) -> ServoRows:
         """Return the servo matrices of a mode, without the delays."""
         plant, boards = self.plant, self.scenario.boards
@@ -132,6 +137,16 @@ class ClosedLoop:
         rest = gravity + weight * (kp * target + ki * error)
         return ServoRows(rest, weight * kd * rate, error, (weight * ki)[:, 0])
 
+    def demands(self, mode: LoopMode, tuning: Tuning) -> Floats:
+        """Return the map from the full state to the torques that enter the delay lines, (n, S)."""
+        rows, size = self.servo_rows(mode), len(self.plant.step)
+        integrals = np.flatnonzero(rows.integral_nm_rad_s)
+        demand = np.zeros((len(rows.rest), size + len(integrals) + int(tuning.delay_ticks.sum())))
+        demand[:, :size] = rows.rest + tuning.dampings[:, None] * rows.damping
+        demand[integrals, size + np.arange(len(integrals))] = rows.integral_nm_rad_s[integrals]
+        demand *= -tuning.gains[:, None]
+        return demand
+
     def step(self, mode: LoopMode, tuning: Tuning) -> Floats:
         """Return the one-tick transition matrix of the full state, (S, S)."""
         plant, rows = self.plant, self.servo_rows(mode)
@@ -140,12 +155,9 @@ class ClosedLoop:
         ends = size + len(integrals) + np.cumsum(tuning.delay_ticks)
         transition = np.zeros((int(ends[-1]),) * 2)
         transition[:size, :size] = plant.step
-        demand = np.zeros((len(ends), len(transition)))
-        demand[:, :size] = rows.rest + tuning.dampings[:, None] * rows.damping
         for row, i in enumerate(integrals, start=size):
             transition[row, :size], transition[row, row] = rows.error[i], 1.0
-            demand[i, row] = rows.integral_nm_rad_s[i]
-        demand *= -tuning.gains[:, None]
+        demand = self.demands(mode, tuning)
         lines = zip(ends.tolist(), tuning.delay_ticks.tolist(), strict=True)
         for board, (end, delay) in enumerate(lines):
             if not delay:

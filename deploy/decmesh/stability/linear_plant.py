@@ -52,6 +52,12 @@ class LinearPlant(NamedTuple):
     """The map to the measured rates of the segments, (n, N)."""
     sways: Floats
     """The map to the sway of the mass that each joint supports, (n, N)."""
+    joint_rates: Floats
+    """The map to the measured rates of the joints, (n, N)."""
+    sway_gradient: Floats
+    """The derivative of each joint's sway by the segment orientations, (n, n)."""
+    com_height_m: float
+    """The height of the body's centre of mass above the lowest joint."""
 
 
 def standing_posture_rad(boards: Sequence[BoardSettings]) -> Floats:
@@ -90,6 +96,7 @@ def linear_plant(scenario: Scenario) -> LinearPlant:
     for i, board in enumerate(boards):
         if board.controls is Controls.JOINT_ANGLE:
             controlled_rates[i] = joint_rates[i]
+    _, up_kg_m = _supported_moments_kg_m(boards, segments_rad)
     return LinearPlant(
         step,
         torques,
@@ -98,6 +105,9 @@ def linear_plant(scenario: Scenario) -> LinearPlant:
         to_segments @ angles,
         segment_rates,
         sway @ to_segments @ angles,
+        joint_rates,
+        sway,
+        float(up_kg_m[0]) / sum(board.link.mass_kg for board in boards),
     )
 
 

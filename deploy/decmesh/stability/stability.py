@@ -19,6 +19,7 @@ from msgspec import structs
 from decmesh.stability.agreement import Agreement, agreement
 from decmesh.stability.bus import starved_control_link, without_bus
 from decmesh.stability.closed_loop import ClosedLoop, Dominant, Tuning, unsupported
+from decmesh.stability.cuts import CutStability, cut_loops, cut_stability, skipped_cuts
 from decmesh.stability.frequency_response import stable
 from decmesh.stability.gains import load_stiffness_nm_rad, with_upright_gains
 from decmesh.stability.margins import JointEdges, joint_edges
@@ -72,6 +73,7 @@ class ModuleStability(NamedTuple):
     """Module names by socket."""
     stable: bool | None
     stable_with_elections: bool | None
+    cuts: tuple[CutStability, ...] = ()
 
 
 class Stability(NamedTuple):
@@ -102,21 +104,25 @@ class Stability(NamedTuple):
     """If unstable: overrides, as for `--set`, that were verified to be valid and stable."""
     with_modules: tuple[ModuleStability, ...] = ()
     """Verdicts with the modules that events attach. All other fields assume empty sockets."""
+    cuts: tuple[CutStability, ...] = ()
+    """The verdict without each cable. All other fields assume connected links."""
 
 
 def stability(scenario: Scenario) -> Stability:
-    """Analyse a scenario's loop, both with a fixed set of enabled boards and with elections."""
+    """Analyse a scenario's loop, without switching, with elections, and with each single cut."""
     elections, hindrance = agreement(scenario), starved_control_link(scenario)
     if hindrance is not None:
-        return Stability(None, hindrance, elections_basis=hindrance, agreement=elections)
-    with_modules, scenario = _with_modules(scenario), fixed_robot(without_bus(scenario))
-    switched = switched_stability(scenario)
-    return _linear_stability(scenario)._replace(
+        cuts = skipped_cuts(fixed_robot(scenario), hindrance)
+        return Stability(None, hindrance, elections_basis=hindrance, agreement=elections, cuts=cuts)
+    robot = fixed_robot(without_bus(scenario))
+    linear, switched = _linear_stability(robot), switched_stability(robot)
+    return linear._replace(
         stable_with_elections=switched.stable,
         elections_basis=switched.basis,
         elections_growth_per_s=switched.growth_per_s,
         agreement=elections,
-        with_modules=with_modules,
+        with_modules=_with_modules(scenario),
+        cuts=_cuts(scenario, robot, linear),
     )
 
 
@@ -125,9 +131,16 @@ def _with_modules(scenario: Scenario) -> tuple[ModuleStability, ...]:
     for modules in scheduled_modules(scenario):
         robot = fixed_robot(without_bus(scenario), modules)
         names = {scenario.joints[socket]: module.name for socket, module in modules.items()}
-        verdicts = _linear_stability(robot).stable, switched_stability(robot).stable
-        results.append(ModuleStability(names, *verdicts))
+        linear = _linear_stability(robot)
+        verdicts = linear.stable, switched_stability(robot).stable
+        results.append(ModuleStability(names, *verdicts, _cuts(scenario, robot, linear)))
     return tuple(results)
+
+
+def _cuts(scenario: Scenario, robot: Scenario, connected: Stability) -> tuple[CutStability, ...]:
+    if not connected.stable:
+        return skipped_cuts(robot, connected.hindrance or "the connected loop is not stable")
+    return cut_stability(cut_loops(scenario, robot))
 
 
 def _linear_stability(scenario: Scenario) -> Stability:

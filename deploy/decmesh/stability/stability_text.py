@@ -7,16 +7,13 @@ from math import inf, log
 from rich import box
 from rich.table import Table
 
+from decmesh.stability.cuts import OSCILLATION_MIN_HZ, CutStability
 from decmesh.stability.gains import upright_gains
-from decmesh.stability.stability import Bounds, JointStability, Stability
+from decmesh.stability.stability import Bounds, JointStability, ModuleStability, Stability
 from protocol.robot.hardware import ServoGains
 from protocol.robot.scenario import BoardSettings, Scenario
 
 LOG_2 = log(2.0)
-OSCILLATION_MIN_HZ = 0.1
-"""Slower modes are described as leaning rather than oscillating."""
-
-
 NO_VALUE = "—"
 THOUSAND = 1000.0
 TITLES = ("Joint", "K_d", "stable K_d", "stable gain factor", "delay", "max delay")
@@ -149,14 +146,16 @@ def margins_table(scenario: Scenario, result: Stability) -> Table:
 def _growth(result: Stability) -> str:
     assert result.dominant is not None
     growth_per_s, frequency_hz = result.dominant
-    doubled = (
-        f"doubling in amplitude every {_time(LOG_2 / growth_per_s)}"
-        if growth_per_s
-        else "without decay"
-    )
+    doubled = _doubling(growth_per_s)
     if frequency_hz < OSCILLATION_MIN_HZ:
         return f"the body leans over, {doubled}"
     return f"{result.culprit or 'the body'} oscillates at {frequency_hz:.3g} Hz, {doubled}"
+
+
+def _doubling(growth_per_s: float | None) -> str:
+    if not growth_per_s:
+        return "without decay"
+    return f"doubling in amplitude every {_time(LOG_2 / growth_per_s)}"
 
 
 def _remedy(scenario: Scenario, result: Stability) -> str:
@@ -233,8 +232,55 @@ def module_lines(result: Stability) -> list[str]:
     """Return one verdict for each set of modules that the scenario attaches."""
     verdicts = {True: "stable", False: "unstable", None: "not analysed"}
     return [
-        f"With {', '.join(f'{name} in {socket}' for socket, name in entry.modules.items())}:"
+        f"With {_modules(entry)}:"
         f" {verdicts[entry.stable]} without switching,"
         f" {verdicts[entry.stable_with_elections]} with elections."
         for entry in result.with_modules
     ]
+
+
+def _modules(entry: ModuleStability) -> str:
+    return ", ".join(f"{name} in {socket}" for socket, name in entry.modules.items())
+
+
+def cut_lines(scenario: Scenario, result: Stability) -> list[str]:
+    """Return one line for all single cuts, then the unstable and unanalysed ones, and the fixes."""
+    if not result.stable:
+        return []
+    named = [(cut.link, cut) for cut in result.cuts]
+    for entry in result.with_modules:
+        named += [(f"{cut.link} with {_modules(entry)}", cut) for cut in entry.cuts]
+    if not named:
+        return []
+    unstable = [(name, cut) for name, cut in named if cut.stable is False]
+    skipped: dict[str, list[str]] = {}
+    fixes: dict[tuple[str, ...], list[str]] = {}
+    for name, cut in named:
+        if cut.hindrance is not None:
+            skipped.setdefault(cut.hindrance, []).append(name)
+        elif not cut.stable:
+            fixes.setdefault(cut.fix, []).append(name)
+    lines = [f"with one link cut ({scenario.failsafe.mode} mode): {_tally(named)}"]
+    lines += [f"  {name}: {_cut_growth(cut)}" for name, cut in unstable]
+    lines += [f"  {', '.join(names)}: not analysed: {why}" for why, names in skipped.items()]
+    for fix, names in fixes.items():
+        which = "" if len(fixes) == 1 else f"{', '.join(names)}: "
+        found = f"verified fix: {_options(fix)}" if fix else "no stabilising change was found"
+        lines.append(f"  {which}{found}")
+    return lines
+
+
+def _tally(named: list[tuple[str, CutStability]]) -> str:
+    verdicts = [cut.stable for _, cut in named]
+    if all(verdicts):
+        return "stable for every link"
+    words = {True: "stable", False: "unstable", None: "not analysed"}
+    return ", ".join(f"{verdicts.count(key)} {words[key]}" for key in words if key in verdicts)
+
+
+def _cut_growth(cut: CutStability) -> str:
+    if cut.topples:
+        return f"the body topples, {_doubling(cut.growth_per_s)}"
+    return (
+        f"{cut.oscillates} oscillates at {cut.frequency_hz:.3g} Hz, {_doubling(cut.growth_per_s)}"
+    )

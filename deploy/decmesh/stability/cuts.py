@@ -1,0 +1,112 @@
+"""Stability verdicts for each single cut: one cable lost permanently, in both directions."""
+
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.stability.closed_loop import STATES_MAX, LoopMode
+from decmesh.stability.cut_loop import CutLoop
+from decmesh.stability.gains import with_upright_gains
+from decmesh.stability.linear_plant import linear_plant
+from module_agent.firmware.body_view import GAP_TICKS_MAX
+from module_agent.firmware.failsafe.parameters import failsafe_config
+from protocol.robot.scenario import Scenario
+
+OSCILLATION_MIN_HZ = 0.1
+"""Slower modes are described as leaning rather than oscillating."""
+WORK_MAX = 200.0
+"""Work limit for all cuts of one robot, in the units of `ClosedLoop.work`."""
+
+
+class CutStability(NamedTuple):
+    """The verdict on the loop without one cable, in the scenario's `failsafe.mode`."""
+
+    link: str
+    """The cable, named as in a `cut` event."""
+    stable: bool | None
+    """Whether all modes decay without switching; None if the loop was not analysed."""
+    hindrance: str | None = None
+    """The reason why the loop was not analysed."""
+    growth_per_s: float | None = None
+    """Exponential growth rate of the dominant mode; negative if it decays."""
+    frequency_hz: float | None = None
+    oscillates: str | None = None
+    """If an oscillation grows: the joint whose motor feeds it the most energy."""
+    topples: bool = False
+    """Whether the body leans over without oscillating."""
+    fix: tuple[str, ...] = ()
+    """If unstable: overrides, as for `--set`, that were verified to stabilise this cut."""
+
+
+def cut_loops(scenario: Scenario, robot: Scenario) -> list[CutLoop]:
+    """Return the loop of each cut of `robot`, which is `scenario` without its bus and sockets.
+
+    The boards derive their fallback K_d from the scenario as written, without its modules.
+    """
+    robot = with_upright_gains(robot)
+    connected, loops = linear_plant(robot), []
+    for upper, lower in enumerate(robot.structure.parents[1:], start=1):
+        failsafe = failsafe_config(scenario, lower, scenario.boards[lower])
+        loops.append(CutLoop(robot, connected, upper, failsafe and failsafe.kd_nm_s_rad))
+    return loops
+
+
+def cut_stability(loops: list[CutLoop]) -> tuple[CutStability, ...]:
+    """Analyse the cuts from the ground up, as far as the work limit allows."""
+    results, work = [], 0.0
+    for loop in loops:
+        link, hindrance = _link(loop.scenario, loop.upper), _hindrance(loop, work)
+        if hindrance is not None:
+            results.append(CutStability(link, None, hindrance))
+            continue
+        work += loop.work
+        try:
+            with np.errstate(all="ignore"):
+                results.append(_analyse(link, loop))
+        except (ArithmeticError, ValueError):  # numpy's LinAlgError is a ValueError.
+            results.append(CutStability(link, None, "the model is numerically ill-conditioned"))
+    return tuple(results)
+
+
+def skipped_cuts(robot: Scenario, hindrance: str) -> tuple[CutStability, ...]:
+    """Return an entry without a verdict for each cable."""
+    uppers = range(1, len(robot.boards))
+    return tuple(CutStability(_link(robot, upper), None, hindrance) for upper in uppers)
+
+
+def _link(robot: Scenario, upper: int) -> str:
+    return f"{robot.joints[robot.structure.parents[upper]]}-{robot.joints[upper]}"
+
+
+def _hindrance(loop: CutLoop, work: float) -> str | None:
+    if max(loop.late_ticks.values()) > GAP_TICKS_MAX:
+        return f"dead-reckoned data arrives more than {GAP_TICKS_MAX} ticks after a lumped delay"
+    if loop.states > STATES_MAX:
+        return f"the model has more than {STATES_MAX:,} states"
+    if work + loop.work > WORK_MAX:
+        return "the work limit was reached"
+    return None
+
+
+def _analyse(link: str, loop: CutLoop) -> CutStability:
+    dominant, mode = max((loop.dominant(mode, loop.tuning), mode) for mode in loop.modes)
+    result = CutStability(link, dominant.stable, None, *dominant)
+    if dominant.stable:
+        return result
+    if dominant.frequency_hz < OSCILLATION_MIN_HZ:
+        return result._replace(topples=True)
+    return result._replace(oscillates=_driving_joint(loop, mode))
+
+
+def _driving_joint(loop: CutLoop, mode: LoopMode) -> str:
+    """Return the joint whose motor does the most work on the dominant mode."""
+    scenario, tuning = loop.scenario, loop.tuning
+    values, vectors = np.linalg.eig(loop.step(mode, tuning))
+    index = np.abs(values).argmax()
+    root, shape = complex(values[index]), vectors[:, index]
+    exponent_per_s = np.log(root) / scenario.run.tick_s
+    lags_s = np.array([board.actuator.lag_s for board in scenario.boards])
+    commands = loop.demands(mode, tuning) @ shape * root**-tuning.delay_ticks
+    torques = commands / (1.0 + exponent_per_s * lags_s)
+    movements = (root - 1.0) * shape[: len(scenario.boards)]
+    return scenario.joints[int((torques.conj() * movements).real.argmax())]
