@@ -147,6 +147,9 @@ arithmetic = "portable"
 
 [election]
 rounds = {max(1, len(segments) - 1)}
+
+[failsafe]
+mode = "fail-operational"
 """
     sole = sole_for_height(com_height_m(segments))
     sole_nm = GRAVITY_M_S2 * mass_kg * sole.ahead_m

@@ -249,6 +249,7 @@ def _tables(robot: StandingRobot) -> dict[str, Any]:
     return {
         "run": {"duration_s": 10.0, **tick, "substeps": "auto", "arithmetic": "portable"},
         "election": {"rounds": max(1, len(boards) - 1)},
+        "failsafe": {"mode": "fail-operational"},
         "board": boards,
     }
 

@@ -1,0 +1,49 @@
+"""Every writer of scenarios keeps the failsafe mode."""
+
+import csv
+
+import pytest
+
+import decmesh
+from decmesh.recording.as_scenario import saved_scenario
+from decmesh.scenario.load import load
+from protocol.process.exit_codes import ExitCode
+from tests import commands
+from tests.failsafe_faults import CUT
+
+pytestmark = pytest.mark.slow
+
+OPERATIONAL = {"failsafe.mode": "fail-operational", "run.duration_s": 0.1}
+
+
+def succeed(*arguments):
+    result = commands.decmesh(*arguments)
+    assert result.returncode == ExitCode.OK, result.stdout + result.stderr
+
+
+def is_operational(path):
+    return load(str(path)).failsafe.operational
+
+
+def test_new_selects_the_mode(tmp_path):
+    succeed("new", "--joints", "ankle", "--out", tmp_path / "body.toml")
+    assert is_operational(tmp_path / "body.toml")
+
+
+def test_a_saved_scenario_and_a_saved_run_keep_it(tmp_path):
+    scenario = decmesh.Scenario("paper", OPERATIONAL)
+    assert is_operational(scenario.save(tmp_path / "edited.toml"))
+    folder = decmesh.run(scenario).save(tmp_path / "run")
+    (tmp_path / "saved.toml").write_text(saved_scenario(folder).text, encoding="utf-8")
+    assert is_operational(tmp_path / "saved.toml")
+
+
+def test_a_study_varies_it(tmp_path):
+    succeed(
+        *("study", "paper", "--set", "run.duration_s=0.4", "--set", f"event=[{CUT}]"),
+        *("--vary", "failsafe.mode=basic,fail-operational", "--measure", "isolated"),
+        *("--out", tmp_path / "study"),
+    )
+    with (tmp_path / "study" / "runs.csv").open(encoding="utf-8") as file:
+        isolated = {row["failsafe.mode"]: float(row["isolated"]) for row in csv.DictReader(file)}
+    assert isolated == {"basic": 0.0, "fail-operational": pytest.approx(0.23 / 0.4 / 3, abs=0.005)}
