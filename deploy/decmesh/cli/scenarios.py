@@ -48,16 +48,13 @@ def scenarios(as_json: JsonOption = False) -> None:
 
     Example: decmesh scenarios
     """
-    from decmesh.scenario.load import load
-    from decmesh.scenario.reading import available
-    from decmesh.scenario.summaries import summary_of
+    from decmesh.scenario.summaries import SUMMARIES
 
-    summaries = {name: summary_of(load(name)) for name in available(emulated=True)}
     if as_json:
-        print_json(summaries)
+        print_json(SUMMARIES)
         return
-    width = max(map(len, summaries))
-    for name, description in summaries.items():
+    width = max(map(len, SUMMARIES))
+    for name, description in SUMMARIES.items():
         line = f"{name:{width}} {description}"
         print(
             textwrap.fill(
