@@ -13,7 +13,7 @@ from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.cuts import CutStability, cut_loops, cut_stability
 from decmesh.stability.gains import upright_gains, with_upright_gains
 from decmesh.stability.overrides import Apply, Overrides, damping_overrides
-from decmesh.stability.stability import Stability
+from decmesh.stability.stability import ModuleStability, Stability
 from decmesh.stability.switched import switched_stability
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -94,7 +94,7 @@ class _Search:
         """Return whether the positive verdicts on the connected robot still hold."""
         if overrides == OPERATIONAL:  # The mode does not change the connected loop.
             return True
-        verdicts = [self._result, *self._result.with_modules]
+        verdicts: list[Stability | ModuleStability] = [self._result, *self._result.with_modules]
         for robot, before in zip(_robots(scenario), verdicts, strict=True):
             if not before.stable or unsupported(robot):
                 continue

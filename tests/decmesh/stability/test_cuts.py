@@ -18,6 +18,7 @@ from decmesh.stability.cuts import cut_loops, cut_stability
 from decmesh.stability.stability import Stability, stability
 from decmesh.stability.stability_text import cut_lines
 from module_agent.assembly import build_board
+from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from tests.decmesh.stability.bodies import chain
 
 OPERATIONAL = "failsafe.mode=fail-operational"
@@ -198,3 +199,15 @@ def test_a_cut_whose_data_is_too_late_is_not_analysed(tmp_path):
     (cut,) = cut_stability(cut_loops(scenario, scenario)[-1:])
     assert cut.stable is None
     assert "25 ticks after a lumped delay" in cut.hindrance
+
+
+@pytest.mark.parametrize(("mode", "chatters"), [("basic", True), ("fail-operational", False)])
+def test_a_run_with_a_module_chatters_as_predicted(mode, chatters):
+    plug = '{at_s=0.05, do="plug", joint="neck", module="head"}'
+    cut = '{at_s=1.0, do="cut", link="ankle-knee"}'
+    overrides = [f"failsafe.mode={mode}", f"event=[{plug}, {cut}]", "run.duration_s=2.5"]
+    scenario = load("add-module", overrides)
+    loops = cut_loops(scenario, fixed_robot(scenario, *scheduled_modules(scenario)))
+    assert cut_stability(loops)[0].stable is not chatters
+    torques_nm = [record.torques_nm[:3] for record in Twin(scenario, build_board).run()]
+    assert (np.ptp(torques_nm[-100:], axis=0).max() > 20.0) == chatters
