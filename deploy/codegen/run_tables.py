@@ -1,9 +1,7 @@
 """Tables about runs: built-in scenarios, recorded channels, exit codes and termination reasons."""
 
 from decmesh.recording.mcap.channels import channels as channels_of
-from decmesh.scenario.load import load
-from decmesh.scenario.reading import available
-from decmesh.scenario.summaries import summary_of
+from decmesh.scenario.summaries import SUMMARIES
 from deploy.codegen.markdown import attribute_docs, table
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.exit_codes import ExitCode, rejection_code
@@ -31,7 +29,7 @@ def channels() -> str:
 
 def scenarios() -> str:
     """Return the table of scenario names and summaries."""
-    rows = [(f"`{name}`", summary_of(load(name))) for name in available(emulated=True)]
+    rows = [(f"`{name}`", summary) for name, summary in SUMMARIES.items()]
     return table(("scenario", "description"), rows)
 
 

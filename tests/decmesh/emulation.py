@@ -1,21 +1,34 @@
-"""Marks for tests that run emulated boards."""
+"""Marks for tests that need optional extras."""
 
 import shutil
 from importlib.util import find_spec
 
 import pytest
 
-from decmesh.scenario.reading import EMULATED, available
+from decmesh.scenario.reading import EMULATED, FREE_FOOT, available
 
 needs_emulator = pytest.mark.skipif(
     not (shutil.which("arm-none-eabi-gcc") and find_spec("unicorn") and find_spec("elftools")),
     reason="needs arm-none-eabi-gcc and the extra [mcu]",
 )
+needs_mujoco = pytest.mark.skipif(not find_spec("mujoco"), reason="needs the extra [mujoco]")
+NEEDS = (
+    (EMULATED, needs_emulator),
+    (EMULATED, pytest.mark.slow),
+    (FREE_FOOT, needs_mujoco),
+)
+"""Built-in scenarios, and a mark for the tests that run them."""
+
+
+def loadable():
+    """List the built-in scenarios that can be loaded with the installed packages."""
+    names = available(emulated=True)
+    return [name for name in names if find_spec("mujoco") or name not in FREE_FOOT]
 
 
 def shipped():
     """List the built-in scenarios as test parameters."""
     return [
-        pytest.param(name, marks=[needs_emulator, pytest.mark.slow]) if name in EMULATED else name
+        pytest.param(name, marks=[mark for names, mark in NEEDS if name in names])
         for name in available(emulated=True)
     ]

@@ -19,6 +19,8 @@ from protocol.robot.scenario import ScenarioError
 
 SCENARIOS = Path(__file__).parents[1] / "scenarios"
 EMULATED = frozenset({"cortex-m", "testbed"})
+FREE_FOOT = frozenset({"survivor", "testbed"})
+"""These load only if MuJoCo is installed."""
 EXTENDS_MAX = 8
 FILE_BYTES_MAX = 4 << 20
 KEY_PARTS_MAX = 32
@@ -39,9 +41,9 @@ class WrittenScenario(NamedTuple):
 
 
 def available(*, emulated: bool = False) -> list[str]:
-    """List the built-in scenarios; with `emulated`, also those that need the Arm toolchain."""
+    """List the built-in scenarios; with `emulated`, also those that need an optional extra."""
     names = sorted(path.stem for path in SCENARIOS.glob("*.toml"))
-    return [name for name in names if emulated or name not in EMULATED]
+    return [name for name in names if emulated or name not in EMULATED | FREE_FOOT]
 
 
 def read_scenario(source: str) -> WrittenScenario:

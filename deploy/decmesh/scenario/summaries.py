@@ -32,6 +32,7 @@ SUMMARIES = {
     "push": "A standing body is pushed forward for 100 ms at the shank, thigh and trunk in turn.",
     "short-foot": "A backward push on a short foot (20 cm ahead of the ankle, 6 cm behind it).",
     "storm": "All link faults combined, plus a push and a board replacement.",
+    "survivor": "On a free foot, the body loses a cable, its IMU and a board in turn, and stands.",
     "testbed": "Emulated boards on CAN-FD with quorum elections, a free foot, a cut and a replug.",
     "tilt": "The support tilts by 1° peak to peak (PRTS), acting through a passive ankle.",
     "tilt-4": "Like tilt, with 4° peak to peak.",

@@ -42,6 +42,7 @@ SHORTENED = {
     "push": [*(f"event.{i}.at_s={2 + i}" for i in range(3)), "run.duration_s=6"],
     "short-foot": ["run.duration_s=6"],
     "storm": ["run.duration_s=7"],
+    "survivor": ["run.duration_s=6"],
     "tilt-and-push": ["event.1.at_s=2", "event.2.at_s=4", "run.duration_s=6"],
     "cortex-m": ["run.duration_s=0.2"],
     "testbed": ["event=[]", "run.duration_s=0.2"],

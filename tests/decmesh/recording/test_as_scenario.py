@@ -16,7 +16,7 @@ from decmesh.scenario.inverse_events import event_tables, normalised
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import load
 from decmesh.scenario.module_file import read_module
-from decmesh.scenario.reading import available
+from decmesh.scenario.reading import EMULATED
 from decmesh.scenario.writing import toml
 from plant_server.session.control import schedule
 from plant_server.session.timed_faults import TimedFaults
@@ -27,7 +27,7 @@ from protocol.robot.body_changes import Load, Swap
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import ScenarioError
 from tests import commands
-from tests.decmesh.emulation import needs_emulator
+from tests.decmesh.emulation import loadable, needs_emulator
 
 RELEASES = Path(__file__).parents[2] / "compatibility" / "recordings"
 ROBOTS = [
@@ -129,7 +129,7 @@ def test_random_commands_are_reproduced_bit_for_bit(seed, tmp_path):
     assert motion_of(saved, tmp_path) == robot.result().ticks.state_sha256
 
 
-@pytest.mark.parametrize("name", available())
+@pytest.mark.parametrize("name", [name for name in loadable() if name not in EMULATED])
 def test_a_built_in_scenario_survives_the_conversion(name, tmp_path):
     scenario = load(name, may_import=lambda _source: False)
     planned = [(event.tick, event.command) for event in scenario.events]
@@ -137,7 +137,7 @@ def test_a_built_in_scenario_survives_the_conversion(name, tmp_path):
     path = tmp_path / f"{name}.toml"
     path.write_text(toml({"extends": "paper", **scenario_tables(scenario), "event": written}))
     again = load(str(path), may_import=lambda _source: False)
-    for part in ("run", "election", "bus", "boards", "link_names", "link_faults"):
+    for part in ("run", "election", "bus", "failsafe", "boards", "link_names", "link_faults"):
         assert getattr(again, part) == getattr(scenario, part)
     assert [(event.tick, normalised(event.command, again)) for event in again.events] == [
         (tick, normalised(command, scenario)) for tick, command in planned

@@ -10,8 +10,9 @@ from typing import Any
 import pytest
 
 from decmesh.scenario.load import load
-from decmesh.scenario.reading import SCENARIOS, available
+from decmesh.scenario.reading import SCENARIOS
 from protocol.robot.scenario import ScenarioError, canonical, decode
+from tests.decmesh.emulation import loadable
 
 PAPER = (SCENARIOS / "paper.toml").read_text(encoding="utf-8")
 
@@ -390,7 +391,7 @@ def test_a_body_may_have_any_number_of_segments(links: int, tmp_path: Path) -> N
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", available(emulated=True))
+@pytest.mark.parametrize("name", loadable())
 def test_every_built_in_scenario_is_valid_and_has_a_description(name: str) -> None:
     scenario = load(name)
     assert len(scenario.description) > 20

@@ -4,9 +4,9 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.scenario.load import load
-from decmesh.scenario.reading import available
 from plant_server.session.step_check import check_steps
 from protocol.robot.scenario import SUBSTEPS_MAX, ScenarioError
+from tests.decmesh.emulation import loadable
 
 DAMPER = "board.1.passive.damping_nm_s_rad=2000"
 
@@ -79,7 +79,7 @@ def test_dynamics_too_fast_for_any_substeps_are_rejected(substeps: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", available(emulated=True))
+@pytest.mark.parametrize("name", loadable())
 def test_built_in_scenarios_use_the_minimum_substeps(name: str) -> None:
     scenario = load(name)
     assert load(name, ["run.substeps=auto"]).digest == scenario.digest

@@ -6,9 +6,9 @@ import pytest
 from msgspec import structs
 
 from decmesh.scenario.load import load
-from decmesh.scenario.reading import available
 from decmesh.stability.stability import stability
 from decmesh.stability.stability_text import margins_table, verdict
+from tests.decmesh.emulation import loadable
 from tests.decmesh.stability.bodies import four_joints
 
 CHATTERING = ["board.2.servo.kd_nm_s_rad=150"]
@@ -19,7 +19,7 @@ def kd(*values: float) -> list[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", available(emulated=True))
+@pytest.mark.parametrize("name", loadable())
 def test_every_built_in_scenario_is_stable(name: str) -> None:
     """Scenarios with a custom controller or nonlinear estimators get a reason instead."""
     result = stability(load(name))
