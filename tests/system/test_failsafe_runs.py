@@ -1,5 +1,6 @@
 """Fail-operational mode with every way of running a robot."""
 
+import csv
 import json
 from functools import cache
 
@@ -49,9 +50,9 @@ def recorded(*variant):
     return run_to_spool(scenario_of(*variant))
 
 
-def run_command(folder, name, *settings):
-    options = [word for setting in (*SETTINGS, *settings) for word in ("--set", setting)]
-    result = commands.decmesh("run", name, "--out", folder, *options)
+def run_command(folder, name, *settings, options=()):
+    overrides = [word for setting in (*SETTINGS, *settings) for word in ("--set", setting)]
+    result = commands.decmesh("run", name, "--out", folder, *options, *overrides)
     assert result.returncode == ExitCode.OK, result.stderr
     replayed = commands.decmesh("replay", folder, "--json")
     assert json.loads(replayed.stdout)["identical"], replayed.stdout
@@ -128,3 +129,14 @@ def test_the_standalone_c_board_sends_the_same_frames(tmp_path):
     program = compile_board(tmp_path)
     for key, script in record_scripts(scenario_of("paper")).items():
         assert perform(program, script).replies == tuple(s.expected for s in script.steps), key
+
+
+def test_an_export_names_the_states(tmp_path):
+    run_command(tmp_path / "run", "paper", options=["--twin"])
+    exported = commands.decmesh(
+        "export", tmp_path / "run", "--to", "csv", "--out", tmp_path / "csv"
+    )
+    assert exported.returncode == ExitCode.OK, exported.stderr
+    with (tmp_path / "csv" / "ticks.csv").open(encoding="utf-8") as file:
+        states = {row["hip_state"] for row in csv.DictReader(file)}
+    assert states >= {"running", "isolated", "safe"}

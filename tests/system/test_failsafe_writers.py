@@ -7,9 +7,12 @@ import pytest
 import decmesh
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.scenario.load import load
+from decmesh.scenario.reading import read_scenario, tree_of
+from decmesh.tolerance.faults import Plan
+from decmesh.tolerance.subject import Subject
 from protocol.process.exit_codes import ExitCode
 from tests import commands
-from tests.failsafe_faults import CUT
+from tests.failsafe_faults import CUT, MODE
 
 pytestmark = pytest.mark.slow
 
@@ -47,3 +50,16 @@ def test_a_study_varies_it(tmp_path):
     with (tmp_path / "study" / "runs.csv").open(encoding="utf-8") as file:
         isolated = {row["failsafe.mode"]: float(row["isolated"]) for row in csv.DictReader(file)}
     assert isolated == {"basic": 0.0, "fail-operational": pytest.approx(0.23 / 0.4 / 3, abs=0.005)}
+
+
+def test_a_finding_of_stress_keeps_it(tmp_path):
+    source = read_scenario("paper")._replace(tree=tree_of("paper", [MODE]))
+    text = Subject(source, 1.0).file_text(Plan(), tmp_path)
+    (tmp_path / "finding.toml").write_text(text, encoding="utf-8")
+    assert is_operational(tmp_path / "finding.toml")
+
+
+def test_tuning_keeps_it(tmp_path):
+    succeed("new", "--joints", "ankle", "--out", tmp_path / "body.toml")
+    succeed("tune", tmp_path / "body.toml", "--gains", "damping", "--out", tmp_path / "tuned.toml")
+    assert is_operational(tmp_path / "tuned.toml")

@@ -49,6 +49,7 @@ def test_the_command_writes_a_scenario(tmp_path: Path) -> None:
     assert "rootx, rootz, rooty" in result.output
     assert f"decmesh run {tmp_path}" in result.output
     assert load(str(tmp_path / "robot.toml")).joints == ["foot_joint", "leg_joint", "thigh_joint"]
+    assert load(str(tmp_path / "robot.toml")).failsafe.operational
 
 
 @pytest.mark.parametrize("name", ["bad.xml", "missing.urdf"])
