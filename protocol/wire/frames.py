@@ -429,7 +429,7 @@ def receive(expected: type[Frame], payload: bytes) -> tuple[Frame, ProtocolError
         if out_of_range is None:
             raise rejection from error
         return out_of_range, rejection
-    if type(frame) is TorqueFrame and frame.state not in _STATES_ON_WIRE:
+    if isinstance(frame, TorqueFrame) and frame.state not in _STATES_ON_WIRE:
         return frame, ProtocolError(Reason.RANGE, f"TorqueFrame: state {frame.state} is never sent")
     return frame, None
 

@@ -6,6 +6,7 @@ from pydantic import model_validator
 
 from decmesh.scenario.board_tables import HardwareTable
 from protocol.robot.failsafe import FailsafeMode
+from protocol.robot.scenario import Scenario, ScenarioError
 
 
 class FailsafeTable(HardwareTable):
@@ -21,3 +22,22 @@ class FailsafeTable(HardwareTable):
         if isinstance(value, str):
             raise ValueError("must be a table; select the mode with failsafe.mode")  # noqa: TRY004
         return value
+
+
+def check_failsafe(scenario: Scenario) -> None:
+    """Raise `ScenarioError` if a lockstep run could not be replayed from its recording.
+
+    The lowest board's sway observer uses the torque of every tick. That of a late tick is never
+    sent, and a replay does not execute a custom controller to recompute it.
+    """
+    lowest = scenario.boards[0]
+    if not scenario.failsafe.operational or lowest.controller is None or scenario.realtime:
+        return
+    clock = lowest.clock
+    if clock.overrun_ticks or clock.skew_ppm < 0.0:
+        key = "overrun_at_s" if clock.overrun_ticks else "skew_ppm"
+        raise ScenarioError(
+            f"board.{lowest.joint}.clock.{key}: in fail-operational mode, the lowest board cannot"
+            " have both late ticks and a custom controller, because the run could not be replayed;"
+            " remove the key or set failsafe.mode=basic"
+        )

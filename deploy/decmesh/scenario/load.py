@@ -29,6 +29,7 @@ from decmesh.scenario.board_tables import (
 from decmesh.scenario.bus_table import resolve_bus
 from decmesh.scenario.conflicts import event_context, find_conflicts
 from decmesh.scenario.event_tables import EventContext, commands, merged_links
+from decmesh.scenario.failsafe_table import check_failsafe
 from decmesh.scenario.mcu_table import mcu_spec, resolve_elf_paths
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.parents import structure_from
@@ -181,6 +182,7 @@ def _validate_and_resolve(
     try:
         check(scenario)
         _check_radio_range(scenario)
+        check_failsafe(scenario)
         check_engine(scenario.run)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error

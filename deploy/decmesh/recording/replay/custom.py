@@ -250,16 +250,30 @@ class _FromRecording:
 class RecordedServo(_FromRecording):
     """A servo that returns the torques that its board commanded in the recording."""
 
+    gives_final_torque = True
+    """The torques have already passed through the supervisor of fail-operational mode."""
+
+    def __init__(self, answers: RecordedAnswers, config: BoardConfig, incarnation: int) -> None:
+        super().__init__(answers, config, incarnation)
+        self._feeds_observer = config.failsafe is not None and config.index == 0
+        self._lacks_a_torque = False
+
     def torque_nm(self, seen: ServoInput) -> float:
         """Return the recorded torque of this tick. Raises `FaultError`.
 
         A torque that never reached the plant, as can happen in realtime, is 0. It is never
-        compared.
+        compared, but the sway observer integrates it. Using that estimate later raises
+        `NotRecordedError`.
         """
+        observed = self._feeds_observer and seen.state is State.RECKONING
+        if observed and self._lacks_a_torque:
+            raise NotRecordedError
         tick, fault = seen.tick * self._ticks_per_period, self._fault
         if fault is not None and fault.code not in _RULE_FAULTS and tick >= fault.tick:
             raise self._fail()
-        return self._answers.torques_nm.get((self._boot, tick), 0.0)
+        torque_nm = self._answers.torques_nm.get((self._boot, tick))
+        self._lacks_a_torque |= torque_nm is None and self._answers.in_realtime
+        return 0.0 if torque_nm is None else torque_nm
 
 
 class RecordedRule(_FromRecording):
