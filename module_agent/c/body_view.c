@@ -101,6 +101,8 @@ void view_begin(view_t *view, const board_file_t *file) {
     view->newest_tick = view->newest_complete_tick = view->newest_lower_tick = NO_TICK;
     view->forgotten_tick = view->newest_suspect_tick = view->upward_tick = NO_TICK;
     view->has_shape = view->reconstructs = file->fail_operational != 0;
+    view->load_braked = file->failsafe_load_braked != 0;
+    view->child_tick = NO_TICK;
     view->shape_kg = file->failsafe_load_kg;
     view->shape_along_m = file->failsafe_load_height_m;
     for (int i = 0; i < SAMPLES; i++) view->stored[i].tick = NO_TICK;
@@ -152,6 +154,8 @@ void view_advance(view_t *view, int64_t tick, const neighbour_t *roster) {
     for (int link = 0; link < view->links; link++) {
         bool empty = view->positions[link] == IN_SOCKET && roster[link].incarnation == 0;
         if (empty) view->empty_branches |= 1u << view->branch_of[link];
+        bool absent = view->positions[link] == ABOVE && roster[link].incarnation == 0;
+        if (absent && view->load_braked) view->stalled_frames = STALLED_FRAMES;
     }
 }
 
@@ -164,11 +168,6 @@ static void store_lower(view_t *view, int place, angle_t lower) {
         view->last_lower = lower;
     }
     if (view->reconstructs) reconstruct_from_below(view, place);
-}
-
-/* The orientation of the axes in which the supported mass is taken to be rigid (S29). */
-static angle_t carrier(const view_t *view, angle_t link) {
-    return view->reconstructs && !view->bottom ? (angle_t){0.0, 0.0} : link;
 }
 
 static bool uses_imu(const view_t *view, const own_t *own) {
@@ -184,10 +183,11 @@ void view_complete(view_t *view, int place, angle_t link, const told_t *above, b
     sample->felt = felt && own->felt && add_forces(view, own, above->dynamics, sample);
     view->stored[place].complete = true;
     if (tick < view->newest_complete_tick) return;
-    sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, carrier(view, link).rad);
+    sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, link.rad);
     double sine = both.sine, cosine = both.cosine;
     view->newest_complete_tick = tick;
     view->has_shape = true;
+    view->shape_rad = link.rad;
     view->shape_kg = above->carried.mass_kg;
     view->shape_along_m = above->carried.x_m * sine + above->carried.y_m * cosine;
     view->shape_across_m = above->carried.x_m * cosine - above->carried.y_m * sine;
@@ -250,7 +250,9 @@ static bool join_branches(view_t *view, int place, int branch, branch_t *heard) 
 
 void view_hear(view_t *view, int link, const link_frame_t *said) {
     int place = view_find(view, said->sample_tick);
-    if (place < 0 || view->positions[link] == WIRELESS_ONLY) return;
+    if (view->positions[link] == WIRELESS_ONLY) return;
+    if (view->reconstructs && view->positions[link] != BELOW && !note_child_frame(view, said)) return;
+    if (place < 0) return;
     branch_t heard;
     memcpy(&heard.told, (const char *)said + TOLD, sizeof heard.told);
     heard.there = true;
@@ -276,7 +278,7 @@ static void reckon(const view_t *view, int place, sample_t *sample) {
     if (uses_imu(view, &view->stored[place].own)) link = view->stored[place].own.imu;
     carried_t above = {0};
     if (view->has_shape) {
-        angle_t axes = carrier(view, link);
+        angle_t axes = view->reconstructs ? load_carrier(view, link) : link;
         sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, axes.rad);
         double sine = both.sine, cosine = both.cosine;
         double x = view->shape_along_m * sine + view->shape_across_m * cosine;
@@ -317,16 +319,10 @@ state_t view_at(const view_t *view, int64_t tick, sample_t *sample) {
     return reconstructed_state(view, own, source, sample, state);
 }
 
-static bool encoder_failed(const view_t *view, int64_t tick) {
-    int place = view_find(view, tick);
-    if (place < 0) return false;
-    return view->stored[place].own.suspect == SUSPECT_JOINT && view->stored[place].own.failed;
-}
-
 void view_tell(const view_t *view, int link, state_t state, link_frame_t *said) {
     if (view->positions[link] == WIRELESS_ONLY) return;
     bool to_above = view->positions[link] != BELOW;
-    bool reckons = to_above || (state == RECKONING && !encoder_failed(view, view->newest_lower_tick));
+    bool reckons = to_above || (view->reconstructs ? reckons_for_below(view, state) : state == RECKONING);
     int64_t tick = reckons ? view->newest_lower_tick : view->newest_complete_tick;
     if (to_above && view->reconstructs) tick = view->isolated ? NO_TICK : view->upward_tick;
     int place = view_find(view, tick);

@@ -71,7 +71,10 @@ typedef struct {
     bool has_shape; /* What lies above, as seen from the own link when it was last heard of. */
     double shape_kg, shape_along_m, shape_across_m;
     bool reconstructs, isolated; /* fail-operational mode; no sample is sent upwards */
-    int64_t newest_suspect_tick, upward_tick;
+    bool load_braked;
+    int stalled_frames; /* from above, without a sample newer than `child_tick` */
+    int64_t child_tick, newest_suspect_tick, upward_tick;
+    double shape_rad; /* the segment's orientation in the newest complete sample */
     angle_t upward; /* the newest orientation by the encoders that needs no suspect sensor */
     struct {
         int64_t tick;

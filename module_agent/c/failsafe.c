@@ -5,7 +5,7 @@
 #define SAG_RAD_MAX 0.3
 #define FADE_S 0.05
 #define SOLE_SHARE 0.98
-#define BLIND_SOLE_SHARE 0.9
+#define DEGRADED_SOLE_SHARE 0.9
 #define OBSERVED_GAIN 2.0
 #define OBSERVED_HEIGHT_MIN_M 0.01
 
@@ -17,8 +17,12 @@ static double clamp(double value, double low, double high) {
 
 void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view, servo_t *servo) {
   ground_t ground = ground_of(file->failsafe_timeout_ticks / file->ticks_per_period);
-  *failsafe = (failsafe_t){
-      .file = file, .view = view, .servo = servo, .ground = ground, .sample_state = SYNCING};
+  *failsafe = (failsafe_t){.file = file,
+                           .view = view,
+                           .servo = servo,
+                           .ground = ground,
+                           .sample_state = SYNCING,
+                           .complete_tick = NO_TICK};
 }
 
 bool waits_braked(const failsafe_t *failsafe) {
@@ -42,10 +46,12 @@ static bool recovers(failsafe_t *failsafe, const sample_t *sample, state_t state
   bool measured = sample != NULL && sample->felt;
   bool substituted = failsafe->substituted_ticks == SUBSTITUTED_TICKS_MIN;
   failsafe->substituted_ticks = measured ? 0 : failsafe->substituted_ticks + !substituted;
+  bool reshaped = failsafe->view->newest_complete_tick - failsafe->complete_tick > GAP_TICKS_MAX;
+  failsafe->complete_tick = failsafe->view->newest_complete_tick;
   state_t before = failsafe->sample_state;
   bool was_degraded = before != RUNNING && before != HOLDING;
-  return (was_degraded && state != before) || (failsafe->view->isolated && !isolated) ||
-         (measured && substituted);
+  return (was_degraded && (reshaped || state != before)) ||
+         (failsafe->view->isolated && !isolated) || (measured && substituted);
 }
 
 /* Run the observer, and replace a dead-reckoned sway with its estimate. */
@@ -70,7 +76,7 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
                         state_t sample_state) {
   view_t *view = failsafe->view;
   bool isolated = !view->bottom && ground_lost(&failsafe->ground);
-  failsafe->transfer_due = tick > 0 && recovers(failsafe, sample, sample_state, isolated);
+  failsafe->transfer_due = recovers(failsafe, sample, sample_state, isolated) && tick > 0;
   failsafe->goal_due = isolated && (failsafe->goal_due || !view->isolated);
   view->isolated = isolated;
   failsafe->sample_state = sample_state;
@@ -103,11 +109,10 @@ double failsafe_sag_rad(const failsafe_t *failsafe, const sample_t *sample) {
 static double usable_force_n(const board_file_t *file, const servo_input_t *input) {
   const sample_t *body = input->body;
   double weight_n = GRAVITY_M_S2 * body->carried.mass_kg, plate_n = input->readings->foot_force_n;
+  double force_n = body->felt ? body->dynamics.force_y_n : weight_n;
   if (file->failsafe_force_plate && plate_n >= 0.0)
-    return (body->felt ? SOLE_SHARE : BLIND_SOLE_SHARE) * clamp(plate_n, 0.0, weight_n);
-  if (body->felt)
-    return SOLE_SHARE * clamp(body->dynamics.force_y_n, 0.0, weight_n);
-  return BLIND_SOLE_SHARE * weight_n;
+    force_n = plate_n;
+  return (body->felt ? SOLE_SHARE : DEGRADED_SOLE_SHARE) * clamp(force_n, 0.0, weight_n);
 }
 
 void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input) {
@@ -140,5 +145,5 @@ double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm) {
     failsafe->offset_share = share > 0.0 ? share : 0.0;
     torque_nm += failsafe->offset_share * failsafe->offset_nm;
   }
-  return failsafe->torque_nm = clamp(torque_nm, low_nm, high_nm) + 0.0;
+  return failsafe->torque_nm = clamp(torque_nm, low_nm, high_nm);
 }

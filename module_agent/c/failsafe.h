@@ -20,6 +20,7 @@ typedef struct {
   double offset_nm, offset_share; /* of the bumpless transfer */
   state_t sample_state;
   int substituted_ticks;
+  int64_t complete_tick; /* of the newest complete sample, as of the previous tick */
   double torque_nm;
 } failsafe_t;
 

@@ -5,6 +5,36 @@ static int64_t reach_ticks(const view_t *view) {
   return view->pitch > HOLD_TICKS_MAX ? view->pitch : HOLD_TICKS_MAX;
 }
 
+bool note_child_frame(view_t *view, const link_frame_t *frame) {
+  if (frame->sample_tick <= view->child_tick) {
+    view->stalled_frames += view->stalled_frames < STALLED_FRAMES;
+    return true;
+  }
+  bool resumes =
+      view->child_tick != NO_TICK && frame->sample_tick - view->child_tick > GAP_TICKS_MAX;
+  view->child_tick = frame->sample_tick;
+  if (resumes && !frame->felt)
+    return false;
+  view->stalled_frames = 0;
+  return true;
+}
+
+angle_t load_carrier(const view_t *view, angle_t link) {
+  bool locked = view->load_braked && view->stalled_frames == STALLED_FRAMES;
+  return view->bottom || locked ? link : (angle_t){view->shape_rad, 0.0};
+}
+
+bool reckons_for_below(const view_t *view, state_t state) {
+  if (state != EXTRAPOLATING && state != RECKONING)
+    return false;
+  int place = view_find(view, view->newest_lower_tick);
+  const own_t *own = place < 0 ? NULL : &view->stored[place].own;
+  if (own != NULL && own->suspect == SUSPECT_JOINT && own->failed)
+    return false;
+  return view->newest_lower_tick - view->newest_complete_tick >
+         view->delay_ticks + reach_ticks(view);
+}
+
 static angle_t advanced(const view_t *view, angle_t angle, int64_t ticks) {
   return (angle_t){angle.rad + angle.rad_s * ((double)ticks * view->tick_s), angle.rad_s};
 }

@@ -1,4 +1,4 @@
-/* The part of a fail-operational view that replaces a suspect sensor (S30).
+/* The part of a fail-operational view that replaces missing data (S29) and a suspect sensor (S30).
  *
  * A segment's orientation is that of the segment below plus the joint angle, so any one of the
  * three follows from the other two. A sample with a suspect sensor waits for both sides.
@@ -6,6 +6,16 @@
 #pragma once
 
 #include "body_view.h"
+
+#define STALLED_FRAMES 10
+
+/* Note whether a child's frame has a new sample. Returns false for the first one after a gap if it
+ * has no accelerations, because by those the boards below recognise the end of dead reckoning. */
+bool note_child_frame(view_t *view, const link_frame_t *frame);
+/* The orientation with which dead reckoning turns the supported mass. */
+angle_t load_carrier(const view_t *view, angle_t link);
+/* Whether the sample for the board below is to be dead-reckoned. */
+bool reckons_for_below(const view_t *view, state_t state);
 
 /* Keep a sample's part from above if it needs the board below. Returns false if it does not. */
 bool defer_sample(view_t *view, int place, angle_t link, const carried_t *above);

@@ -427,6 +427,7 @@ typedef struct {
     double failsafe_kd_nm_s_rad;
     double failsafe_load_kg;
     double failsafe_load_height_m;
+    int64_t failsafe_load_braked;
     int64_t failsafe_braked;
     double failsafe_sole_ahead_m;
     double failsafe_sole_behind_m;
@@ -519,6 +520,7 @@ static const struct {
     {"failsafe_kd_nm_s_rad", REAL, 0, offsetof(board_file_t, failsafe_kd_nm_s_rad), true},
     {"failsafe_load_kg", REAL, 0, offsetof(board_file_t, failsafe_load_kg), true},
     {"failsafe_load_height_m", REAL, 0, offsetof(board_file_t, failsafe_load_height_m), true},
+    {"failsafe_load_braked", INTEGER, 0, offsetof(board_file_t, failsafe_load_braked), true},
     {"failsafe_braked", INTEGER, 0, offsetof(board_file_t, failsafe_braked), true},
     {"failsafe_sole_ahead_m", REAL, 0, offsetof(board_file_t, failsafe_sole_ahead_m), true},
     {"failsafe_sole_behind_m", REAL, 0, offsetof(board_file_t, failsafe_sole_behind_m), true},

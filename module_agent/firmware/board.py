@@ -212,7 +212,7 @@ class Board(Firmware):
         """Start the view's tick, and add the board's own readings if they are usable."""
         self.view.advance(tick)
         if self.supervisor is not None:
-            self.supervisor.ground.advance(tick)
+            self.supervisor.advance(tick, observation.neighbours)
         if self._sockets:
             self._note_empty_sockets(observation)
         measured = self.sensing.read(observation)

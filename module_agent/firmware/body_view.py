@@ -266,7 +266,7 @@ class BodyView:
         return self._imu.get(tick, otherwise)
 
     def _carrier(self, link: AngleAndRate) -> AngleAndRate:
-        """Return the orientation of the axes in which the supported mass is taken to be rigid."""
+        """Return the orientation with which dead reckoning turns the supported mass."""
         return link
 
     def _complete_sample(
@@ -277,7 +277,7 @@ class BodyView:
         self._complete[tick] = BodySample(self._joint[tick], link, supported, dynamics)
         if tick >= self._newest_complete_tick:
             self._newest_complete_tick = tick
-            self._shape = shape_of(above, self._carrier(link).rad, self._arithmetic)
+            self._shape = shape_of(above, link.rad, self._arithmetic)
 
     def _dynamics(
         self, tick: int, link: AngleAndRate, above: JointDynamics

@@ -126,19 +126,15 @@ class Compensation:
         if dynamics is None or not torque_known or not fabs(torque_nm) <= self._torque_limit_nm:
             self.contact.hold()
         else:
-            self.contact.update(dynamics.moment_nm, torque_nm + self._passive_nm(*body.joint))
+            self.contact.update(
+                dynamics.moment_nm, torque_nm + self._passive.torque_nm(*body.joint)
+            )
         translation = self.translation.lean(body.supported.sway_rad())
         contact = self.contact.lean(load_stiffness_nm_rad(body.supported, self._arithmetic))
         return Estimate(
             spec.translation_gain * translation.rad + spec.contact_gain * contact.rad,
             spec.translation_gain * translation.rad_s + spec.contact_gain * contact.rad_s,
         )
-
-    def _passive_nm(self, joint_rad: float, joint_rad_s: float) -> float:
-        """Return the torque of the joint's passive spring and damper."""
-        element = self._passive
-        stretch_nm = element.stiffness_nm_rad * (joint_rad - element.rest_rad)
-        return -stretch_nm - element.damping_nm_s_rad * joint_rad_s
 
 
 def with_compensation(servo: Controller, config: BoardConfig) -> Controller:

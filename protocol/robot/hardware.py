@@ -166,6 +166,11 @@ class PassiveElement(Struct, frozen=True, forbid_unknown_fields=True):
     stiffness_nm_rad: NotNegative
     damping_nm_s_rad: NotNegative
 
+    def torque_nm(self, joint_rad: float, joint_rad_s: float) -> float:
+        """Return the torque at a joint angle and rate."""
+        stretch_nm = self.stiffness_nm_rad * (joint_rad - self.rest_rad)
+        return -stretch_nm - self.damping_nm_s_rad * joint_rad_s
+
 
 class StopSpec(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """The joint's end stops. None means that there is no stop on that side."""

@@ -199,6 +199,9 @@ class BoardFile(NamedTuple):
     failsafe_load_height_m: Annotated[
         float, field("height of its centre above the segment's upper end", unit="m")
     ] = 0.0
+    failsafe_load_braked: Annotated[
+        int, field("1: the segment carries one joint besides any sockets, and it has a brake")
+    ] = 0
     failsafe_braked: Annotated[int, field("1: a brake holds the joint while it is undriven")] = 0
     failsafe_sole_ahead_m: Annotated[
         float, field("sole in front of the ankle; board 0 only", unit="m")

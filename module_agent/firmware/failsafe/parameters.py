@@ -31,6 +31,8 @@ class FailsafeConfig(NamedTuple):
     """Mass of the segments above the board's own. It is assumed until their boards report."""
     load_height_m: float
     """Height of its centre above the end of the board's segment, with all segments upright."""
+    load_braked: bool
+    """Whether the segment carries a single joint, not counting sockets, and that has a brake."""
     braked: bool
     """Whether a brake holds the joint while the board does not drive it."""
     sole: FootSpec | None
@@ -44,6 +46,7 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
     boards = [*scenario.boards[:index], board, *scenario.boards[index + 1 :]]
     loads = _loads(scenario, boards, index)
     load = _sum([loads[child] for child in scenario.structure.children[index]])
+    children = [i for i in scenario.structure.children[index] if i not in scenario.sockets]
     inertia_kg_m2 = _apparent_inertia_kg_m2(board, load)
     sole = board.foot or plausible_sole(boards[: len(scenario.built_in)]) if index == 0 else None
     return FailsafeConfig(
@@ -51,6 +54,7 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
         kd_nm_s_rad=DAMPING_PER_DELAY * inertia_kg_m2 / _delay_s(board, scenario.run.tick_s),
         load_kg=load.mass_kg,
         load_height_m=load.moment_kg_m / load.mass_kg if load.mass_kg else 0.0,
+        load_braked=[boards[child].unattended.how for child in children] == ["braked"],
         braked=board.unattended.how == "braked",
         sole=sole,
     )

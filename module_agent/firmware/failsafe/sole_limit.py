@@ -4,9 +4,9 @@ from module_agent.firmware.body_view import BodySample
 from protocol.robot.hardware import GRAVITY_M_S2, FootSpec
 
 SOLE_SHARE = 0.98
-"""The usable share of the sole while the vertical force is known."""
-BLIND_SOLE_SHARE = 0.9
-"""The same if only the weight is known."""
+"""The usable share of the sole while all boards measure the body's motion."""
+DEGRADED_SOLE_SHARE = 0.9
+"""The same while they do not. The vertical force then changes in ways that no board expects."""
 
 
 def sole_range_nm(sole: FootSpec, body: BodySample, plate_n: float | None) -> tuple[float, float]:
@@ -17,11 +17,9 @@ def sole_range_nm(sole: FootSpec, body: BodySample, plate_n: float | None) -> tu
     """
     weight_n = GRAVITY_M_S2 * body.supported.mass_kg
     if plate_n is not None and plate_n >= 0.0:  # False for NaN.
-        force_n = (BLIND_SOLE_SHARE if body.dynamics is None else SOLE_SHARE) * min(
-            plate_n, weight_n
-        )
-    elif body.dynamics is not None:
-        force_n = SOLE_SHARE * min(max(body.dynamics.force_y_n, 0.0), weight_n)
+        force_n = plate_n
     else:
-        force_n = BLIND_SOLE_SHARE * weight_n
+        force_n = weight_n if body.dynamics is None else max(body.dynamics.force_y_n, 0.0)
+    share = DEGRADED_SOLE_SHARE if body.dynamics is None else SOLE_SHARE
+    force_n = share * min(force_n, weight_n)
     return -force_n * sole.ahead_m, force_n * sole.behind_m

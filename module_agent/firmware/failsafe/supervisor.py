@@ -1,12 +1,12 @@
 """The fail-operational mode of one board. It changes the inputs and the output of its controller.
 
-    body, state = supervisor.assess(body, sample_state)     before the election
+    body, state = supervisor.assess(tick, body, state)      before the election
     torque_nm = supervisor.torque_nm(controller, seen)      instead of the controller's own
 
 The controller itself stays the same in every state, so a custom one is supervised too.
 """
 
-from module_agent.firmware.body_view import BodySample
+from module_agent.firmware.body_view import GAP_TICKS_MAX, BodySample
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import Controller, ServoInput
 from module_agent.firmware.failsafe.ground_contact import GroundContact
@@ -17,7 +17,7 @@ from module_agent.firmware.failsafe.view import ReconstructingView
 from module_agent.firmware.servo import Servo, feedback_scale
 from protocol.robot.scenario import Controls
 from protocol.robot.states import State
-from protocol.wire.frames import LinkFrame
+from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour
 
 SUBSTITUTED_TICKS_MIN = 20
 """Samples that lack accelerations for this long are substitutes, made by a board above."""
@@ -37,7 +37,7 @@ class Supervisor:
         assert config.failsafe is not None
         self._config, self._failsafe = config, config.failsafe
         self._view, self._servo = view, servo
-        self.ground = GroundContact(config.failsafe.timeout_ticks)
+        self._ground = GroundContact(config.failsafe.timeout_ticks)
         self._goal_due = False
         """Whether the board has become isolated and has yet to set its goal."""
         self._observer: SwayObserver | None = None
@@ -45,24 +45,36 @@ class Supervisor:
         self._transfer_due = False
         self._sample_state = State.SYNCING
         self._substituted_ticks = 0
+        self._complete_tick = NO_TICK
+        self._child_links = [
+            config.neighbours.index(child)
+            for child in config.standing
+            if child not in config.sockets
+        ]
         self._torque_nm = 0.0
 
     @property
     def waits_braked(self) -> bool:
         """Whether a new board leaves its joint to the brake, because it knows nothing above."""
-        return self._failsafe.braked and not self._view.knows_load
+        return self._failsafe.braked and self._view.newest_complete_tick == NO_TICK
+
+    def advance(self, tick: int, roster: tuple[Neighbour, ...]) -> None:
+        """Start a tick, before any frame is consumed."""
+        self._ground.advance(tick)
+        if self._failsafe.load_braked and not roster[self._child_links[0]].incarnation:
+            self._view.note_absent_child()
 
     def receive_from_below(self, frame: LinkFrame) -> None:
         """Pass a frame to the view, and to the watchdog of its link."""
         self._view.receive_from_below(frame)
-        self.ground.receive(frame)
+        self._ground.receive(frame)
 
     def assess(
         self, tick: int, body: BodySample | None, sample_state: State
     ) -> tuple[BodySample | None, State]:
         """Take the view's sample and its quality. Return the controller's, and the board state."""
-        isolated = self._config.index > 0 and self.ground.lost
-        self._transfer_due = tick > 0 and self._recovers(body, sample_state, isolated=isolated)
+        isolated = self._config.index > 0 and self._ground.lost
+        self._transfer_due = self._recovers(body, sample_state, isolated=isolated) and tick > 0
         self._goal_due = isolated and (self._goal_due or not self._view.isolated)
         self._view.isolated, self._sample_state = isolated, sample_state
         if body is None:
@@ -92,7 +104,7 @@ class Supervisor:
         """Return the error that the servo needs to carry a posture's load."""
         if self._servo is None or self._config.estimators is not None:
             return 0.0
-        passive_nm = self._passive_nm(body.joint.rad, 0.0)
+        passive_nm = self._config.passive.torque_nm(body.joint.rad, 0.0)
         sag_rad = self._servo.resting_error_rad(body.supported, passive_nm)
         return min(max(sag_rad, -SAG_RAD_MAX), SAG_RAD_MAX)
 
@@ -104,13 +116,14 @@ class Supervisor:
         if self._sample_state is State.RECKONING and self._config.controls is Controls.BODY_SWAY:
             seen = self._with_fallback_gains(seen)
         torque_nm = controller.torque_nm(seen)
+        if getattr(controller, "gives_final_torque", False):  # Recorded torques, in a replay.
+            self._torque_nm = torque_nm
+            return torque_nm
         if self._transfer_due:
             torque_nm = self._transfer.begin(min(max(self._torque_nm, low_nm), high_nm), torque_nm)
         else:
             torque_nm = self._transfer.fade(torque_nm)
-        # A replay passes a custom controller's final torque through here again, and must get the
-        # same bits. Adding 0.0 removes the one exception, a negative zero.
-        self._torque_nm = min(max(torque_nm, low_nm), high_nm) + 0.0
+        self._torque_nm = min(max(torque_nm, low_nm), high_nm)
         return self._torque_nm
 
     def _recovers(self, body: BodySample | None, sample_state: State, *, isolated: bool) -> bool:
@@ -120,9 +133,11 @@ class Supervisor:
         self._substituted_ticks = (
             0 if measured else min(substituted_ticks + 1, SUBSTITUTED_TICKS_MIN)
         )
+        previous_tick, self._complete_tick = self._complete_tick, self._view.newest_complete_tick
+        reshaped = self._complete_tick - previous_tick > GAP_TICKS_MAX
         was_degraded = self._sample_state not in (State.RUNNING, State.HOLDING)
         return (
-            (was_degraded and sample_state is not self._sample_state)
+            (was_degraded and (reshaped or sample_state is not self._sample_state))
             or (self._view.isolated and not isolated)
             or (measured and substituted_ticks == SUBSTITUTED_TICKS_MIN)
         )
@@ -134,7 +149,9 @@ class Supervisor:
             self._observer = None
             return body, state
         observer = self._observer or SwayObserver(body.supported, self._config.tick_s)
-        observer.update(body.supported, state, self._torque_nm + self._passive_nm(*body.joint))
+        observer.update(
+            body.supported, state, self._torque_nm + self._config.passive.torque_nm(*body.joint)
+        )
         self._observer = observer
         if state is not State.RECKONING:
             return body, state
@@ -161,14 +178,9 @@ class Supervisor:
         if sole is None:
             return -limit_nm, limit_nm
         plate_n = seen.observation.readings.foot_force_n if self._config.has_force_plate else None
-        passive_nm = self._passive_nm(*seen.body.joint)
+        passive_nm = self._config.passive.torque_nm(*seen.body.joint)
         low_nm, high_nm = (
             min(max(edge_nm - passive_nm, -limit_nm), limit_nm)
             for edge_nm in sole_range_nm(sole, seen.body, plate_n)
         )
         return low_nm, high_nm
-
-    def _passive_nm(self, joint_rad: float, joint_rad_s: float) -> float:
-        element = self._config.passive
-        stretch_nm = element.stiffness_nm_rad * (joint_rad - element.rest_rad)
-        return -stretch_nm - element.damping_nm_s_rad * joint_rad_s

@@ -19,5 +19,7 @@ class BumplessTransfer:
 
     def fade(self, torque_nm: float) -> float:
         """Advance by one tick, and add the rest of the offset."""
+        if self._share == 0.0:
+            return torque_nm
         self._share = max(self._share - self._fade_per_tick, 0.0)
         return torque_nm + self._share * self._offset_nm

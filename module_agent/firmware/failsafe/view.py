@@ -5,12 +5,16 @@
    the three follows from the other two. A sample with a suspect sensor waits for both sides.
 2. Without data from above, the supported mass keeps its orientation in space, as the isolated
    boards hold it. To turn it with the segment would feed the segment's fast mode into the ankle's
-   K_d with the wrong sign. Only the lowest board does so, because it has the sway observer.
+   K_d with the wrong sign. Only the lowest board does so, because it has the sway observer, and a
+   board whose only child has left its joint to the brake: it is absent, or sends no new samples.
+3. Dead-reckoned samples go downwards before the board's own servo needs them, so that the boards
+   below do not run out of samples.
 """
 
 from typing import Any
 
 from module_agent.firmware.body_view import (
+    GAP_TICKS_MAX,
     HOLD_TICKS_MAX,
     UNKNOWN,
     AngleAndRate,
@@ -24,7 +28,10 @@ from module_agent.firmware.failsafe.parameters import FailsafeConfig
 from module_agent.firmware.kinematics import CarriedMass, CarriedShape
 from protocol.robot.hardware import Segment
 from protocol.robot.states import State
-from protocol.wire.frames import NO_TICK
+from protocol.wire.frames import NO_TICK, LinkFrame
+
+STALLED_FRAMES = 10
+"""A child whose frames repeat their sample this often does not drive its joint."""
 
 
 class ReconstructingView(BodyView):
@@ -41,12 +48,36 @@ class ReconstructingView(BodyView):
         """The orientation and the mass from above of each sample that waits for the board below."""
         self._upward = NO_TICK, UNKNOWN
         """The newest orientation by the encoders that needs no suspect sensor, and its tick."""
+        self._load_braked = failsafe.load_braked
+        self._shape_rad = 0.0
+        """The segment's orientation in the newest complete sample."""
+        self._child_tick, self._stalled_frames = NO_TICK, 0
         self._stores += self._suspect, self._pending
 
     @property
-    def knows_load(self) -> bool:
-        """Whether any sample has been complete."""
-        return self._newest_complete_tick != NO_TICK
+    def newest_complete_tick(self) -> int:
+        """The tick of the newest complete sample; `NO_TICK` before the first."""
+        return self._newest_complete_tick
+
+    def note_absent_child(self) -> None:
+        """Take note that the joint above has no board in this tick."""
+        self._stalled_frames = STALLED_FRAMES
+
+    def receive_from_above(self, frame: LinkFrame, branch: int = 0) -> None:
+        """Consume a child's frame, and note whether it has a new sample.
+
+        A child that resumes sends one sample without accelerations. It is skipped, because the
+        boards below recognise the end of dead reckoning by the accelerations.
+        """
+        gap_ticks = 0 if self._child_tick == NO_TICK else frame.sample_tick - self._child_tick
+        if frame.sample_tick > self._child_tick:
+            self._child_tick = frame.sample_tick
+            if gap_ticks > GAP_TICKS_MAX and not frame.felt:
+                return
+            self._stalled_frames = 0
+        else:
+            self._stalled_frames = min(self._stalled_frames + 1, STALLED_FRAMES)
+        super().receive_from_above(frame, branch)
 
     def add_measurement(self, tick: int, measured: MeasuredAngles) -> None:
         """Store a measurement and its suspect sensor, if any."""
@@ -72,10 +103,12 @@ class ReconstructingView(BodyView):
         return sample, State.RECONSTRUCTING if state is State.RUNNING else state
 
     def for_below(self, state: State) -> tuple[int, BodySample | None]:
-        """Return the sample for the board below, but none that rests on a failed encoder."""
-        measured = self._suspect.get(self._newest_lower_tick)
-        failed = measured is not None and measured.failed and measured.suspect is Suspect.JOINT
-        return super().for_below(State.SAFE if failed else state)
+        """Return the sample for the board below. It never rests on a failed encoder."""
+        tick = self._newest_lower_tick
+        stale = tick - self._newest_complete_tick > self.lumped_delay_ticks + self._reach_ticks
+        failed = self._lacks(tick, Suspect.JOINT) and self._suspect[tick].failed
+        reckons = stale and not failed and state in (State.EXTRAPOLATING, State.RECKONING)
+        return super().for_below(State.RECKONING if reckons else State.RUNNING)
 
     def for_above(self) -> tuple[int, AngleAndRate]:
         """Return the newest orientation by the encoders, unless the board is isolated."""
@@ -105,7 +138,14 @@ class ReconstructingView(BodyView):
             if 0 <= self._newest_lower_tick - tick <= self._reach_ticks:
                 self._reconstruct(tick)
         else:
-            super()._complete_sample(tick, link, above, forces)
+            self._store_sample(tick, link, above, forces)
+
+    def _store_sample(
+        self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
+    ) -> None:
+        super()._complete_sample(tick, link, above, forces)
+        if tick == self._newest_complete_tick:
+            self._shape_rad = link.rad
 
     def _store_lower(self, tick: int, lower: AngleAndRate) -> None:
         super()._store_lower(tick, lower)
@@ -132,7 +172,7 @@ class ReconstructingView(BodyView):
         else:
             joint = self._joint[tick]
             link = AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
-        super()._complete_sample(tick, link, above, None)
+        self._store_sample(tick, link, above, None)
 
     def _pass_upwards(self, tick: int, lower: AngleAndRate) -> None:
         if tick >= self._upward[0]:
@@ -143,7 +183,8 @@ class ReconstructingView(BodyView):
         return AngleAndRate(angle.rad + angle.rad_s * (ticks * self.tick_s), angle.rad_s)
 
     def _carrier(self, link: AngleAndRate) -> AngleAndRate:
-        return link if self.bottom else AngleAndRate(0.0, 0.0)
+        locked = self._load_braked and self._stalled_frames == STALLED_FRAMES
+        return link if self.bottom or locked else AngleAndRate(self._shape_rad, 0.0)
 
     def _hold(self, end: int) -> None:
         if self._newest_measured.suspect:
