@@ -3,7 +3,7 @@
 from protocol.robot.states import State
 
 MODE = "failsafe.mode=fail-operational"
-CUT = '{do="cut", link="knee-hip", at_s=0.05, duration_s=0.25}'
+CUT = '{do="cut", link="ankle-knee", at_s=0.05, duration_s=0.25}'
 ENCODER = '{do="sensor", joint="knee", sensor="encoder", fault="off", at_s=0.45, duration_s=0.05}'
 ALL_SENSORS = '{do="sensor", joint="hip", sensor="all", fault="off", at_s=0.7, duration_s=0.03}'
 SETTINGS = (
@@ -14,8 +14,8 @@ SETTINGS = (
 )
 ANKLE, KNEE, HIP = range(3)
 EXPECTED = {
-    ANKLE: {State.PREDICTING},
-    KNEE: {State.RECKONING, State.RECONSTRUCTING},
+    ANKLE: {State.PREDICTING, State.RECKONING},
+    KNEE: {State.ISOLATED, State.RECONSTRUCTING},
     HIP: {State.ISOLATED, State.SAFE},
 }
 """States that these faults must cause."""

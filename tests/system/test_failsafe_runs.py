@@ -19,7 +19,7 @@ from tests import commands
 from tests.decmesh.emulation import needs_emulator
 from tests.decmesh.recordings import read_back
 from tests.decmesh.spools import run_to_spool
-from tests.failsafe_faults import HIP, SETTINGS, assert_handled
+from tests.failsafe_faults import KNEE, SETTINGS, assert_handled
 from tests.module_agent.c_board import compile_board, needs_compiler
 from tests.module_agent.test_c_board import perform
 from tests.realtime.robot import MS, Host, RealtimeRobot
@@ -69,7 +69,7 @@ def test_the_faults_are_handled_and_the_python_firmware_replays_them(variant):
 
 def test_a_cut_isolates_every_branch_above_it():
     run = read_back(recorded("two-arms")).trajectory
-    assert (run.state[200, HIP:] == State.ISOLATED).all()
+    assert (run.state[200, KNEE:] == State.ISOLATED).all()
 
 
 def test_the_quorum_never_enables_two_boards():

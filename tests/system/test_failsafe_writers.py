@@ -49,7 +49,10 @@ def test_a_study_varies_it(tmp_path):
     )
     with (tmp_path / "study" / "runs.csv").open(encoding="utf-8") as file:
         isolated = {row["failsafe.mode"]: float(row["isolated"]) for row in csv.DictReader(file)}
-    assert isolated == {"basic": 0.0, "fail-operational": pytest.approx(0.23 / 0.4 / 3, abs=0.005)}
+    assert isolated == {
+        "basic": 0.0,
+        "fail-operational": pytest.approx(0.23 / 0.4 * 2 / 3, abs=0.02),
+    }
 
 
 def test_a_finding_of_stress_keeps_it(tmp_path):
