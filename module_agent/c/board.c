@@ -131,7 +131,8 @@ void board_play(board_t *board, int64_t slot) {
     sample_t sample;
     if (board->next_slot == NO_TICK) {
         int64_t synced_slot = slot + board->view.delay_ticks;
-        board->synced_slot = synced_slot > 0 ? synced_slot : 0;
+        /* A first reading has no predecessor to be checked against. */
+        board->synced_slot = synced_slot > 0 ? synced_slot + (board->file->fail_operational != 0) : 0;
         if (synced_slot > 0 && board->file->period_ticks != 0) election->enabled = false;
     }
     board->next_slot = slot + 1;

@@ -102,6 +102,7 @@ void view_begin(view_t *view, const board_file_t *file) {
     view->forgotten_tick = view->newest_suspect_tick = view->upward_tick = NO_TICK;
     view->has_shape = view->reconstructs = file->fail_operational != 0;
     view->load_braked = file->failsafe_load_braked != 0;
+    view->load_follows = file->failsafe_load_follows != 0;
     view->child_tick = NO_TICK;
     view->shape_kg = file->failsafe_load_kg;
     view->shape_along_m = file->failsafe_load_height_m;
@@ -278,7 +279,8 @@ static void reckon(const view_t *view, int place, sample_t *sample) {
     if (uses_imu(view, &view->stored[place].own)) link = view->stored[place].own.imu;
     carried_t above = {0};
     if (view->has_shape) {
-        angle_t axes = view->reconstructs ? load_carrier(view, link) : link;
+        angle_t axes = link;
+        if (load_is_hinged(view)) axes = (angle_t){view->load_follows ? link.rad : view->shape_rad, 0.0};
         sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, axes.rad);
         double sine = both.sine, cosine = both.cosine;
         double x = view->shape_along_m * sine + view->shape_across_m * cosine;
@@ -287,6 +289,9 @@ static void reckon(const view_t *view, int place, sample_t *sample) {
     }
     *sample = (sample_t){.joint = joint, .link = link};
     sample->carried = add_link(view, link, &above);
+    if (!load_is_hinged(view)) return;
+    sample->carried.x_m_s *= HINGED_VELOCITY_SHARE;
+    sample->carried.y_m_s *= HINGED_VELOCITY_SHARE;
 }
 
 /* `source` receives the place of the complete sample that is used, if there is one. */

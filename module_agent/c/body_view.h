@@ -71,7 +71,7 @@ typedef struct {
     bool has_shape; /* What lies above, as seen from the own link when it was last heard of. */
     double shape_kg, shape_along_m, shape_across_m;
     bool reconstructs, isolated; /* fail-operational mode; no sample is sent upwards */
-    bool load_braked;
+    bool load_braked, load_follows;
     int stalled_frames; /* from above, without a sample newer than `child_tick` */
     int64_t child_tick, newest_suspect_tick, upward_tick;
     double shape_rad; /* the segment's orientation in the newest complete sample */

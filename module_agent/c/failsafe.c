@@ -64,8 +64,8 @@ static state_t observe(failsafe_t *failsafe, sample_t *sample) {
   failsafe->observes = carried->y_m >= OBSERVED_HEIGHT_MIN_M;
   if (!failsafe->observes)
     return state;
-  observer_update(observer, carried, state,
-                  failsafe->torque_nm + passive_nm(failsafe->file, sample->joint));
+  double torque_nm = failsafe->torque_nm + passive_nm(failsafe->file, sample->joint);
+  observer_update(observer, carried, torque_nm, state == RECKONING);
   if (state != RECKONING)
     return state;
   observer_correct(observer, carried, rate_share(failsafe, carried) / OBSERVED_GAIN);
@@ -75,6 +75,8 @@ static state_t observe(failsafe_t *failsafe, sample_t *sample) {
 state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
                         state_t sample_state) {
   view_t *view = failsafe->view;
+  if (view->newest_complete_tick != failsafe->complete_tick)
+    observer_end_prediction(&failsafe->observer);
   bool isolated = !view->bottom && ground_lost(&failsafe->ground);
   failsafe->transfer_due = recovers(failsafe, sample, sample_state, isolated) && tick > 0;
   failsafe->goal_due = isolated && (failsafe->goal_due || !view->isolated);

@@ -19,9 +19,9 @@ bool note_child_frame(view_t *view, const link_frame_t *frame) {
   return true;
 }
 
-angle_t load_carrier(const view_t *view, angle_t link) {
+bool load_is_hinged(const view_t *view) {
   bool locked = view->load_braked && view->stalled_frames == STALLED_FRAMES;
-  return view->bottom || locked ? link : (angle_t){view->shape_rad, 0.0};
+  return view->reconstructs && !(view->bottom || locked || view_is_top(view));
 }
 
 bool reckons_for_below(const view_t *view, state_t state) {

@@ -8,12 +8,13 @@
 #include "body_view.h"
 
 #define STALLED_FRAMES 10
+#define HINGED_VELOCITY_SHARE 0.8 /* A hinged load lags behind a fast motion of its joint. */
 
 /* Note whether a child's frame has a new sample. Returns false for the first one after a gap if it
  * has no accelerations, because by those the boards below recognise the end of dead reckoning. */
 bool note_child_frame(view_t *view, const link_frame_t *frame);
-/* The orientation with which dead reckoning turns the supported mass. */
-angle_t load_carrier(const view_t *view, angle_t link);
+/* Whether dead reckoning keeps the segment's rate from the supported mass. */
+bool load_is_hinged(const view_t *view);
 /* Whether the sample for the board below is to be dead-reckoned. */
 bool reckons_for_below(const view_t *view, state_t state);
 

@@ -9,12 +9,16 @@ bool observer_predicts(const observer_t *observer) {
   return 0.0 < observer->reckoned_s && observer->reckoned_s <= PREDICTION_S;
 }
 
-void observer_update(observer_t *observer, const carried_t *carried, state_t state,
-                     double torque_nm) {
+void observer_end_prediction(observer_t *observer) {
+  if (observer_predicts(observer))
+    observer->reckoned_s = PREDICTION_S;
+}
+
+void observer_update(observer_t *observer, const carried_t *carried, double torque_nm,
+                     bool reckoned) {
   double tick_s = observer->tick_s, y_m = carried->y_m;
-  observer->reckoned_s = state == RECKONING ? observer->reckoned_s + tick_s : 0.0;
-  bool corrects = state != EXTRAPOLATING && !observer_predicts(observer);
-  double error_m = corrects ? carried->x_m - observer->x_m : 0.0;
+  observer->reckoned_s = reckoned ? observer->reckoned_s + tick_s : 0.0;
+  double error_m = observer_predicts(observer) ? 0.0 : carried->x_m - observer->x_m;
   double toppling_per_s2 = GRAVITY_M_S2 / y_m;
   double pole_per_s = BANDWIDTH * sqrt(toppling_per_s2);
   double modelled_m_s2 = toppling_per_s2 * observer->x_m + torque_nm / (carried->mass_kg * y_m);

@@ -14,8 +14,10 @@ typedef struct {
 } observer_t;
 
 bool observer_predicts(const observer_t *observer);
-/* Advance by one tick, with a sample of the quality `state` whose mass is above the joint. */
-void observer_update(observer_t *observer, const carried_t *carried, state_t state,
-                     double torque_nm);
+/* Let dead reckoning correct the estimate, because late data keeps its load up to date. */
+void observer_end_prediction(observer_t *observer);
+/* Advance by one tick, with a measured or a dead-reckoned mass that is above the joint. */
+void observer_update(observer_t *observer, const carried_t *carried, double torque_nm,
+                     bool reckoned);
 /* Move a dead-reckoned mass to the estimate, keeping a share of its own velocity. */
 void observer_correct(const observer_t *observer, carried_t *reckoned, double rate_share);

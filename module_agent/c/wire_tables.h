@@ -428,6 +428,7 @@ typedef struct {
     double failsafe_load_kg;
     double failsafe_load_height_m;
     int64_t failsafe_load_braked;
+    int64_t failsafe_load_follows;
     int64_t failsafe_braked;
     double failsafe_sole_ahead_m;
     double failsafe_sole_behind_m;
@@ -521,6 +522,7 @@ static const struct {
     {"failsafe_load_kg", REAL, 0, offsetof(board_file_t, failsafe_load_kg), true},
     {"failsafe_load_height_m", REAL, 0, offsetof(board_file_t, failsafe_load_height_m), true},
     {"failsafe_load_braked", INTEGER, 0, offsetof(board_file_t, failsafe_load_braked), true},
+    {"failsafe_load_follows", INTEGER, 0, offsetof(board_file_t, failsafe_load_follows), true},
     {"failsafe_braked", INTEGER, 0, offsetof(board_file_t, failsafe_braked), true},
     {"failsafe_sole_ahead_m", REAL, 0, offsetof(board_file_t, failsafe_sole_ahead_m), true},
     {"failsafe_sole_behind_m", REAL, 0, offsetof(board_file_t, failsafe_sole_behind_m), true},

@@ -244,6 +244,8 @@ class Board(Firmware):
     def _start_syncing(self, tick: int) -> None:
         self.state = entered(self.state, State.SYNCING)
         self._synced_tick = max(0, tick + self.config.lumped_delay_ticks)
+        if self._synced_tick > 0 and self.supervisor is not None:
+            self._synced_tick += 1  # A first reading has no predecessor to be checked against.
         if self._synced_tick > 0 and self.election is not None:
             self.election.enabled = False  # Until the board wins an election (S11).
 

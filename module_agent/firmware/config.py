@@ -358,7 +358,7 @@ def _feature_fields(config: BoardConfig) -> dict[str, Any]:
 
 def _failsafe_fields(failsafe: FailsafeConfig, *, has_force_plate: bool) -> dict[str, Any]:
     values = failsafe._asdict()
-    values |= {"braked": int(failsafe.braked), "load_braked": int(failsafe.load_braked)}
+    values |= {key: int(value) for key, value in values.items() if isinstance(value, bool)}
     if (sole := values.pop("sole")) is not None:
         values |= _prefixed("sole", structs.asdict(sole)) | {"force_plate": int(has_force_plate)}
     return {"fail_operational": 1} | _prefixed("failsafe", values)

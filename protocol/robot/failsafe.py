@@ -1,4 +1,4 @@
-"""The boards' response to missing data and failed sensors (S27 to S32)."""
+"""The boards' response to missing data and failed sensors (S27 to S31)."""
 
 from typing import Literal
 

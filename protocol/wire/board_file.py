@@ -202,6 +202,9 @@ class BoardFile(NamedTuple):
     failsafe_load_braked: Annotated[
         int, field("1: the segment carries one joint besides any sockets, and it has a brake")
     ] = 0
+    failsafe_load_follows: Annotated[
+        int, field("1: the segment carries one joint besides any sockets, and it holds its angle")
+    ] = 0
     failsafe_braked: Annotated[int, field("1: a brake holds the joint while it is undriven")] = 0
     failsafe_sole_ahead_m: Annotated[
         float, field("sole in front of the ankle; board 0 only", unit="m")

@@ -8,7 +8,7 @@ The body and the servos are those of `ClosedLoop`. Only the boards' measurements
   so it can be older than their lumped delay. They then hold or extrapolate it.
 - All other boards measure as before.
 
-In the fail-operational mode the reckoned mass keeps its orientation in space, and a K_d on its sway
+In the fail-operational mode the reckoned mass is hinged instead of rigid, and a K_d on its sway
 is limited. The lowest board uses the sway observer instead. The boards above the cut are disabled.
 The laws are those of `module_agent.firmware.body_view` and `module_agent.firmware.failsafe`.
 """
@@ -26,6 +26,8 @@ from decmesh.stability.linear_plant import LinearPlant
 from decmesh.tabular.columns import Floats
 from module_agent.firmware.body_view import HOLD_TICKS_MAX
 from module_agent.firmware.failsafe import supervisor, sway_observer
+from module_agent.firmware.failsafe.parameters import FailsafeConfig
+from module_agent.firmware.failsafe.view import HINGED_VELOCITY_SHARE
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Controls
 
@@ -70,8 +72,8 @@ class CutLoop(ClosedLoop):
     connected: LinearPlant
     upper: int
     """The board above the cut."""
-    fallback_kd_nm_s_rad: float | None
-    """The fallback K_d of the board below the cut; None in the basic mode."""
+    failsafe: FailsafeConfig | None
+    """The parameters of the board below the cut; None in the basic mode."""
 
     @property
     def lower(self) -> int:
@@ -148,7 +150,7 @@ class CutLoop(ClosedLoop):
 
     @property
     def _operational(self) -> bool:
-        return self.fallback_kd_nm_s_rad is not None
+        return self.failsafe is not None
 
     @property
     def _observes(self) -> bool:
@@ -182,9 +184,9 @@ class CutLoop(ClosedLoop):
         else:
             reported[lower] = beneath + joints[lower]
         carried = structure.carried(lower)[1:]
-        turns = not self._operational or lower == 0
+        turns, shares = self._load_factors
         reported[carried] = turns * reported[lower]
-        sway = (gradient[lower, lower] + turns * gradient[lower, carried].sum()) * own
+        sway = shares * (gradient[lower, lower] + turns * gradient[lower, carried].sum()) * own
         if self._observes:
             sway = self._observed(extended, sway, joints[0])
         views = {lower: _View(own, sway)}
@@ -192,7 +194,8 @@ class CutLoop(ClosedLoop):
             if not boards[i].imu:
                 first, *_ = structure.children[i]
                 reported[i] = reported[first] - joints[first]
-            on_time = reported[i], np.tensordot(gradient[i], reported, axes=1)
+            lagging = (1.0 - shares) * gradient[i, lower] * reported[lower]
+            on_time = reported[i], np.tensordot(gradient[i], reported, axes=1) - lagging
             views[i] = _View(*(self._late(extended, signal, i) for signal in on_time))
         return views
 
@@ -223,9 +226,22 @@ class CutLoop(ClosedLoop):
     @property
     def _rate_share(self) -> float:
         """The factor that reduces the K_d of the board below the cut to its fallback."""
-        servo, fallback = self.scenario.boards[self.lower].servo, self.fallback_kd_nm_s_rad
+        servo = self.scenario.boards[self.lower].servo
         kd_nm_s_rad = servo.g_servo * servo.kd_nm_s_rad
-        return 1.0 if fallback is None or kd_nm_s_rad <= fallback else fallback / kd_nm_s_rad
+        if self.failsafe is None or kd_nm_s_rad <= self.failsafe.kd_nm_s_rad:
+            return 1.0
+        return self.failsafe.kd_nm_s_rad / kd_nm_s_rad
+
+    @property
+    def _load_factors(self) -> tuple[Floats, Floats]:
+        """How far the reckoned load turns with its segment, and the share that the board reports.
+
+        Each has a factor for the angle and one for the rate, (2, 1).
+        """
+        if self.failsafe is None or self.lower == 0:
+            return np.ones((2, 1)), np.ones((2, 1))
+        turns = np.array([[float(self.failsafe.load_follows)], [0.0]])
+        return turns, np.array([[1.0], [HINGED_VELOCITY_SHARE]])
 
     def _servo_factors(self, board: int) -> Floats:
         """Return the factors that the supervisor applies to a servo's error and rate, (2, 1)."""

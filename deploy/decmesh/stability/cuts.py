@@ -47,7 +47,7 @@ def cut_loops(scenario: Scenario, robot: Scenario) -> list[CutLoop]:
     connected, loops = linear_plant(robot), []
     for upper, lower in enumerate(robot.structure.parents[1:], start=1):
         failsafe = failsafe_config(scenario, lower, scenario.boards[lower])
-        loops.append(CutLoop(robot, connected, upper, failsafe and failsafe.kd_nm_s_rad))
+        loops.append(CutLoop(robot, connected, upper, failsafe))
     return loops
 
 

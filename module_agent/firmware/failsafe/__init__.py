@@ -1,1 +1,1 @@
-"""The fail-operational mode (S27 to S32). `supervisor` connects the other modules to a board."""
+"""The fail-operational mode (S27 to S31). `supervisor` connects the other modules to a board."""

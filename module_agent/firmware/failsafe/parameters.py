@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.hardware import FootSpec
-from protocol.robot.scenario import BoardSettings, Scenario
+from protocol.robot.scenario import BoardSettings, Controls, Scenario
 from protocol.robot.sole import plausible_sole
 
 TIMEOUT_TICKS = 20
@@ -33,6 +33,8 @@ class FailsafeConfig(NamedTuple):
     """Height of its centre above the end of the board's segment, with all segments upright."""
     load_braked: bool
     """Whether the segment carries a single joint, not counting sockets, and that has a brake."""
+    load_follows: bool
+    """Whether it carries a single joint, and that holds its joint angle when it is isolated."""
     braked: bool
     """Whether a brake holds the joint while the board does not drive it."""
     sole: FootSpec | None
@@ -47,6 +49,8 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
     loads = _loads(scenario, boards, index)
     load = _sum([loads[child] for child in scenario.structure.children[index]])
     children = [i for i in scenario.structure.children[index] if i not in scenario.sockets]
+    controls = [boards[child].controls for child in children]
+    holds_angles = scenario.election.disabled_holds == "controlled-variable"
     inertia_kg_m2 = _apparent_inertia_kg_m2(board, load)
     sole = board.foot or plausible_sole(boards[: len(scenario.built_in)]) if index == 0 else None
     return FailsafeConfig(
@@ -55,6 +59,7 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
         load_kg=load.mass_kg,
         load_height_m=load.moment_kg_m / load.mass_kg if load.mass_kg else 0.0,
         load_braked=[boards[child].unattended.how for child in children] == ["braked"],
+        load_follows=holds_angles and controls == [Controls.JOINT_ANGLE],
         braked=board.unattended.how == "braked",
         sole=sole,
     )

@@ -24,9 +24,11 @@ SUBSTITUTED_TICKS_MIN = 20
 RECEIPT_TICKS = 3
 """The age of the last acknowledged sample when the timeout starts."""
 SAG_RAD_MAX = 0.3
+"""Bounds the offset of a held value, which a very soft servo would make huge."""
 OBSERVED_GAIN = 2.0
 """Factor on the feedback of the observed sway, which misses the yielding of the joints above."""
 OBSERVED_HEIGHT_MIN_M = 0.01
+"""A mass that hangs or has fallen is no inverted pendulum."""
 
 
 class Supervisor:
@@ -73,6 +75,8 @@ class Supervisor:
         self, tick: int, body: BodySample | None, sample_state: State
     ) -> tuple[BodySample | None, State]:
         """Take the view's sample and its quality. Return the controller's, and the board state."""
+        if self._observer is not None and self._view.newest_complete_tick != self._complete_tick:
+            self._observer.end_prediction()
         isolated = self._config.index > 0 and self._ground.lost
         self._transfer_due = self._recovers(body, sample_state, isolated=isolated) and tick > 0
         self._goal_due = isolated and (self._goal_due or not self._view.isolated)
@@ -149,9 +153,8 @@ class Supervisor:
             self._observer = None
             return body, state
         observer = self._observer or SwayObserver(body.supported, self._config.tick_s)
-        observer.update(
-            body.supported, state, self._torque_nm + self._config.passive.torque_nm(*body.joint)
-        )
+        torque_nm = self._torque_nm + self._config.passive.torque_nm(*body.joint)
+        observer.update(body.supported, torque_nm, reckoned=state is State.RECKONING)
         self._observer = observer
         if state is not State.RECKONING:
             return body, state

@@ -16,7 +16,6 @@ from math import sqrt
 
 from module_agent.firmware.kinematics import CarriedMass
 from protocol.robot.hardware import GRAVITY_M_S2
-from protocol.robot.states import State
 
 PREDICTION_S = 0.15
 BANDWIDTH = 2.0
@@ -36,12 +35,16 @@ class SwayObserver:
         """Whether dead reckoning has begun, but does not correct the estimate yet."""
         return 0.0 < self._reckoned_s <= PREDICTION_S
 
-    def update(self, supported: CarriedMass, state: State, torque_nm: float) -> None:
-        """Advance by one tick, with a sample of the quality `state`."""
+    def end_prediction(self) -> None:
+        """Let dead reckoning correct the estimate, because late data keeps its load up to date."""
+        if self.predicting:
+            self._reckoned_s = PREDICTION_S
+
+    def update(self, supported: CarriedMass, torque_nm: float, *, reckoned: bool) -> None:
+        """Advance by one tick, with a measured or a dead-reckoned sample."""
         tick_s, y_m = self._tick_s, supported.y_m
-        self._reckoned_s = self._reckoned_s + tick_s if state is State.RECKONING else 0.0
-        corrects = state is not State.EXTRAPOLATING and not self.predicting
-        error_m = supported.x_m - self._x_m if corrects else 0.0
+        self._reckoned_s = self._reckoned_s + tick_s if reckoned else 0.0
+        error_m = 0.0 if self.predicting else supported.x_m - self._x_m
         toppling_per_s2 = GRAVITY_M_S2 / y_m
         pole_per_s = BANDWIDTH * sqrt(toppling_per_s2)
         modelled_m_s2 = toppling_per_s2 * self._x_m + torque_nm / (supported.mass_kg * y_m)

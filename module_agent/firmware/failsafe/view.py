@@ -3,10 +3,11 @@
 1. A segment's orientation is that of the segment below plus the joint angle. The boards below sum
    their encoders from the foot up, and the boards above subtract theirs from an IMU, so any one of
    the three follows from the other two. A sample with a suspect sensor waits for both sides.
-2. Without data from above, the supported mass keeps its orientation in space, as the isolated
-   boards hold it. To turn it with the segment would feed the segment's fast mode into the ankle's
-   K_d with the wrong sign. Only the lowest board does so, because it has the sway observer, and a
-   board whose only child has left its joint to the brake: it is absent, or sends no new samples.
+2. Without data from above, the supported mass is hinged: it stays where the isolated boards hold
+   it, and does not share the segment's rate. That rate would feed the segment's fast mode into the
+   ankle's K_d with the wrong sign. The mass is rigid only for the lowest board, which has the sway
+   observer, and if the only child has left its joint to the brake: it is absent, or sends no new
+   samples.
 3. Dead-reckoned samples go downwards before the board's own servo needs them, so that the boards
    below do not run out of samples.
 """
@@ -30,6 +31,9 @@ from protocol.robot.hardware import Segment
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK, LinkFrame
 
+HINGED_VELOCITY_SHARE = 0.8
+"""A hinged load lags behind a fast motion of its joint. With less than its full velocity, the
+ankle's K_d damps the fast mode of the legs."""
 STALLED_FRAMES = 10
 """A child whose frames repeat their sample this often does not drive its joint."""
 
@@ -48,7 +52,7 @@ class ReconstructingView(BodyView):
         """The orientation and the mass from above of each sample that waits for the board below."""
         self._upward = NO_TICK, UNKNOWN
         """The newest orientation by the encoders that needs no suspect sensor, and its tick."""
-        self._load_braked = failsafe.load_braked
+        self._load_braked, self._load_follows = failsafe.load_braked, failsafe.load_follows
         self._shape_rad = 0.0
         """The segment's orientation in the newest complete sample."""
         self._child_tick, self._stalled_frames = NO_TICK, 0
@@ -182,9 +186,23 @@ class ReconstructingView(BodyView):
     def _advanced(self, angle: AngleAndRate, ticks: int) -> AngleAndRate:
         return AngleAndRate(angle.rad + angle.rad_s * (ticks * self.tick_s), angle.rad_s)
 
-    def _carrier(self, link: AngleAndRate) -> AngleAndRate:
+    @property
+    def _load_is_hinged(self) -> bool:
         locked = self._load_braked and self._stalled_frames == STALLED_FRAMES
-        return link if self.bottom or locked else AngleAndRate(self._shape_rad, 0.0)
+        return not (self.bottom or locked or self._top)
+
+    def _carrier(self, link: AngleAndRate) -> AngleAndRate:
+        if not self._load_is_hinged:
+            return link
+        return AngleAndRate(link.rad if self._load_follows else self._shape_rad, 0.0)
+
+    def _dead_reckoned(self, tick: int) -> BodySample:
+        sample = super()._dead_reckoned(tick)
+        if not self._load_is_hinged:
+            return sample
+        mass, share = sample.supported, HINGED_VELOCITY_SHARE
+        slower = mass._replace(x_m_s=share * mass.x_m_s, y_m_s=share * mass.y_m_s)
+        return sample._replace(supported=slower)
 
     def _hold(self, end: int) -> None:
         if self._newest_measured.suspect:

@@ -97,6 +97,22 @@ def test_a_single_wrong_rate_does_not_reach_the_motor() -> None:
     assert np.allclose(failed.trajectory.torques_nm, healthy.trajectory.torques_nm, atol=1.0)
 
 
+@pytest.mark.parametrize("seed", range(4))
+def test_a_new_board_does_not_drive_on_its_unchecked_first_reading(seed) -> None:
+    faults = [event("unplug", 0.01, 0.03, joint="knee"), sensor("knee.gyroscope", "garbage", 0.02)]
+    torques_nm = run(faults, 0.12, BRAKES, UPRIGHT, f"run.seed={seed}").trajectory.torques_nm
+    assert np.abs(torques_nm[:, KNEE]).max() < 20.0
+
+
+@pytest.mark.slow
+def test_the_observer_follows_late_samples() -> None:
+    """Left to itself for 3 s, its unstable model would be far off when the cut begins."""
+    faults = [event("cut", 3.0, link="ankle-knee")]
+    analysis = run(faults, 4.0, "link=[{link='ankle-knee',delay_ms=17}]")
+    assert analysis.trajectory.state[2900, ANKLE] == State.EXTRAPOLATING
+    assert not warnings(analysis)
+
+
 def test_a_failed_sensor_that_nothing_replaces_is_safe() -> None:
     faults = [sensor("knee.encoder", "off", 0.05), event("cut", 0.05, link="knee-hip")]
     assert run(faults, 0.1).trajectory.state[-1, KNEE] == State.SAFE
