@@ -14,7 +14,8 @@ class ExitCode(IntEnum):
     FAILED = 1
     """Internal error, with a traceback. For `decmesh replay` and `save`: a value differs."""
     BAD_INPUT = 2
-    """Invalid command line or scenario; nothing was started."""
+    """Invalid command line or scenario, or one that needs a missing optional library such as
+    MuJoCo; nothing was started."""
     FELL = 3
     """The body fell. The results and the summary are still written."""
     NO_NETWORK = 4
@@ -31,8 +32,8 @@ class ExitCode(IntEnum):
     REJECTED = 8
     """The running robot rejected the command."""
     UNFIT = 9
-    """Environment problem: a missing library, a low resource limit, or an unusable folder other
-    than the output folder. See standard error or run `decmesh doctor`."""
+    """Environment problem: a missing required library or system tool, a low resource limit, or an
+    unusable folder other than the output folder. See standard error or run `decmesh doctor`."""
     DIVERGED = 20
     """The integration diverged because its step is too long. Increase `run.substeps`."""
     FAULTED = 21

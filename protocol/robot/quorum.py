@@ -1,4 +1,4 @@
-"""Sizes and round counts of the quorum election (`deploy/docs/quorum.md`)."""
+"""Sizes and round counts of the quorum election (`deploy/docs/consensus.md`)."""
 
 from collections.abc import Iterator
 

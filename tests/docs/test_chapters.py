@@ -12,7 +12,7 @@ from decmesh.cli.application import app
 from decmesh.cli.study import SWEEP_COMMAND
 from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
-from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, blocks, text_of
+from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, blocks, section, text_of
 
 OTHER_DOCUMENTS = [ROOT / "CONTRIBUTING.md", ROOT / "CHANGELOG.md", ROOT / "tests/bench/README.md"]
 
@@ -35,8 +35,10 @@ def commands_in(text: str) -> list[str]:
 
 
 def test_the_glossary_is_sorted() -> None:
-    for table in text_of(CHAPTERS / "glossary.md").split("\n## "):
+    for page, title in (("how-it-works.md", "Glossary"), ("compatibility.md", "Stored names")):
+        table = section(CHAPTERS / page, title)
         terms = re.findall(r"^\| [`-]*([^|`]+)[^|]* \|", table, re.MULTILINE)[1:]
+        assert terms
         assert terms == sorted(terms, key=str.lower)
 
 

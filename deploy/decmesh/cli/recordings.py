@@ -152,7 +152,7 @@ def export(
 ) -> None:
     """Export ticks, epochs and events as tables.
 
-    Column names end in their unit; deploy/docs/recordings.md describes them.
+    Column names end in their unit; deploy/docs/formats.md describes them.
 
     Example: decmesh export runs/storm-20260101-120000 --to csv
     """

@@ -40,7 +40,7 @@ class SummaryKeys(TypedDict):
     verdicts: list[dict[str, Any]]
     """All warnings about the run; empty if it is healthy."""
     requirements: list[dict[str, Any]]
-    """Each [requirement](requirements.md) with its value and limit."""
+    """Each [requirement](stress.md#requirements) with its value and limit."""
     ticks: int
     """Ticks after the release of the body."""
     simulated_s: float

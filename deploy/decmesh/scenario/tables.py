@@ -312,8 +312,8 @@ class ScenarioTable(StrictTable):
     description: str = ""
     """One-line description, shown in reports. It is part of the scenario digest."""
     require: Requirements = []
-    """[Requirements](requirements.md) on the measures of a run, e.g. `"fell == 0"`. They are not
-    part of the scenario digest."""
+    """[Requirements](stress.md#requirements) on the measures of a run, e.g. `"fell == 0"`. They
+    are not part of the scenario digest."""
     run: RunTable = RunTable()
     rig: RigTable = RigTable()
     election: ElectionTable = ElectionTable()
