@@ -73,7 +73,7 @@ def test_documented_settings_are_valid() -> None:
     settings = {
         setting
         for path in DOCUMENTS
-        for setting in re.findall(r"--set\s+([a-z][\w.]*=[\w.:]+)", text_of(path))
+        for setting in re.findall(r"--set\s+([a-z][\w.]*=[\w.:-]+)", text_of(path))
     }
     assert len(settings) > 8
     load("paper", sorted(settings))
