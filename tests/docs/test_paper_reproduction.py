@@ -16,6 +16,8 @@ pytestmark = pytest.mark.slow
 CHAPTER = CHAPTERS / "paper-reproduction.md"
 COLUMNS = 6
 DERIVATIVE_KICK = ("derivative=error", "torque_limit_nm=1e9")
+ALL_ENABLED_FIRST = "election.protocol=tests.docs.departures:AllEnabledFirst"
+PD_GRAVITY = "controller=tests.docs.departures:PdGravity"
 INDICES = ("overshoot_deg", "rise_s", "rise_90_s", "settling_paper_s", "settling_band_s")
 
 
@@ -50,6 +52,26 @@ def test_table_ii_matches_current_results() -> None:
     assert table_ii() == list(computed)
     assert distributed["consensus"]["rounds_to_agreement"] == {"1": 4, "2": 96, "never": 0}
     assert distributed["consensus"]["enabled_1"] == 100
+
+
+@pytest.mark.parametrize(
+    ("row", "settings"),
+    [
+        ("distributed | decmesh", ()),
+        ("distributed | all enabled first", (ALL_ENABLED_FIRST,)),
+        ("distributed | PD gravity", (PD_GRAVITY,)),
+        ("original | decmesh", ("election.enabled=false",)),
+        ("original | PD gravity", (PD_GRAVITY, "election.enabled=false")),
+    ],
+)
+def test_departures_from_the_paper_are_as_documented(row: str, settings: tuple[str, ...]) -> None:
+    run = result(*settings)
+    overshoots = [run["indices"][variable]["overshoot_deg"] for variable in ("TS", "KNEE", "BS")]
+    values = ["never" if degrees is None else f"{degrees:.2f}°" for degrees in overshoots]
+    values += [f"{run['indices']['TS']['rise_s']:.2f} s", f"{run['energy_j']['positive']:.1f} J"]
+    text = section(CHAPTER, "Departures from the paper")
+    assert f"| {row} | {' | '.join(values)} |" in text
+    assert all(f"--set {setting}" in text for setting in settings)
 
 
 @pytest.mark.parametrize("share", [0.4])
