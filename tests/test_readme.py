@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from tests.docs.documents import CHAPTERS, ROOT, section, text_of
+from tests.docs.documents import CHAPTERS, ROOT, blocks, section, text_of
 
 README = ROOT / "README.md"
 LINES_MAX = 200
@@ -17,6 +17,15 @@ def test_the_readme_is_short() -> None:
 def test_the_readme_links_every_chapter() -> None:
     linked = set(re.findall(r"\]\(deploy/docs/([\w-]+\.md)\)", text_of(README)))
     assert linked == {path.name for path in CHAPTERS.glob("*.md")}
+
+
+def test_the_readme_quotes_the_stress_page() -> None:
+    """This stress test takes too long to repeat here, so both pages quote one measurement."""
+    command, output = (
+        block.text for block in blocks(README) if "stress" in block.text or "sole" in block.text
+    )
+    page = text_of(CHAPTERS / "stress.md").splitlines()
+    assert {*command.splitlines(), *output.splitlines()} <= set(page)
 
 
 def test_the_architecture_page_lists_every_folder() -> None:

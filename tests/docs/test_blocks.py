@@ -8,14 +8,15 @@ Differences from a reader's session:
 - `git clone` copies this checkout, including uncommitted changes.
 - `.venv` points to the current interpreter. CI covers the installation.
 - `make run` simulates half a second.
-- The consensus measurement, whose output is not quoted, runs 5 epochs.
-- Paced runs use half speed, so that commands arrive in time on a busy machine.
+- `pip install` does nothing.
+- The consensus measurement in processes, whose output is not compared, runs 5 epochs.
 - Robots use a private port range.
 """
 
 import json
 import os
 import re
+import runpy
 import signal
 import subprocess
 import sys
@@ -44,6 +45,7 @@ PRELUDE = """\
 set -euo pipefail
 unset XDG_RUNTIME_DIR
 export TMPDIR="$PWD"  # Robots that run on this machine meanwhile are not found.
+pip() { test "$1" = install; }
 git() {
   test "$1 $2 $3" = "clone … decmesh"
   mkdir -p decmesh/.venv/bin
@@ -80,8 +82,7 @@ def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
         if block.file is not None:
             lines.append(f"cat > {block.file} <<'END OF FILE'\n{block.text}END OF FILE")
         elif block.kind == "bash":
-            text = block.text.replace("--pace 1 ", "--pace 0.5 ")
-            text = text.replace("--epochs 100", "--epochs 5")
+            text = re.sub(r"(--processes .*--epochs) 100", r"\1 5", block.text)
             text = text.replace("make run", f"SHORTER='{shorter}' make run")
             lines.append(f"{text}echo '{MARK}'")
     return "\n".join(lines)
@@ -154,10 +155,23 @@ def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
     out = run_blocks(steps, tmp_path)
     check(steps, out)
     output = "\n".join(out)
-    assert "cut" in output
-    assert "four.toml: valid; boards ankle, knee, hip, neck" in output
-    assert "exactly one in 30 elections" in " ".join(output.split())
-    assert (tmp_path / "decmesh/cable/report.html").is_file()
+    assert re.search(r"^Plug +hip at ", output, re.MULTILINE)
+    for file in ("swap/report.html", "weak/stress.html", "results.xml"):
+        assert (tmp_path / "decmesh" / file).is_file()
+
+
+def test_tutorial_test_fails_without_the_fix(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    files = {block.file: block.text for block in blocks(CHAPTERS / "tutorial.md")}
+    monkeypatch.chdir(tmp_path)
+    Path("robot.toml").write_text(files["robot.toml"], encoding="utf-8")
+    Path("test_robot.py").write_text(files["test_robot.py"], encoding="utf-8")
+    test = runpy.run_path("test_robot.py")["test_stands_without_the_imu"]
+    (parameters,) = test.pytestmark
+    for outage_s in parameters.args[1]:
+        with pytest.raises(AssertionError):
+            test(outage_s)
 
 
 @needs_emulator
