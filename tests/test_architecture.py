@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from decmesh.cli.command_table import ENTRIES
+
 ROOT = Path(__file__).parent.parent
 PRODUCT = ("protocol", "module_agent", "plant_server", "deploy")
 FOLDERS = {*PRODUCT, "tests", ".ci"}
@@ -167,14 +169,15 @@ def test_command_line_imports_heavy_libraries_lazily() -> None:
 
     Importing Matplotlib would take a third of the time of a short run.
     """
-    assert not _loaded_by("decmesh.cli.application") & {
+    commands = ", ".join(sorted({entry.module for entry in ENTRIES.values()}))
+    assert not _loaded_by(commands) & {
         "pydantic",
         "numpy",
         "zenoh",
         "matplotlib",
         *EMULATOR,
     }
-    assert not _loaded_by("decmesh.cli.application, decmesh.metrics.results") & {
+    assert not _loaded_by(f"{commands}, decmesh.metrics.results") & {
         "scipy",
         "matplotlib",
     }

@@ -1,4 +1,4 @@
-"""Fully generated files: the specification's test vectors and the C tables."""
+"""Fully generated files: the specification's test vectors, C tables and command summaries."""
 
 import json
 from collections.abc import Callable
@@ -11,6 +11,7 @@ from decmesh.conformance.script import to_json
 from decmesh.conformance.script_builders import ScriptBuilder, ScriptedRobot
 from decmesh.scenario.load import load
 from deploy.codegen.c_tables import crc_table, wire_tables
+from deploy.codegen.commands import summaries_module
 from protocol.robot.scenario import digest_input
 
 VECTORS, DIGEST = Path("protocol", "vectors"), "digest.json"
@@ -51,7 +52,8 @@ def files() -> dict[Path, Callable[[], str]]:
     }
     sources = Path("module_agent", "c")
     tables = {sources / "wire_tables.h": wire_tables, sources / "crc_table.h": crc_table}
-    return {**tables, VECTORS / DIGEST: _digest, **vectors}
+    summaries = Path("deploy", "decmesh", "cli", "command_summaries.py")
+    return {**tables, summaries: summaries_module, VECTORS / DIGEST: _digest, **vectors}
 
 
 def _digest() -> str:

@@ -219,6 +219,3 @@ def save(
         print(f"{target}: {VERIFIED[identical]}")
     if identical is False or deviations:
         raise typer.Exit(ExitCode.FAILED)
-
-
-ALL = (replay, recover, export, save)

@@ -538,6 +538,3 @@ def _abandon_results(folder: Path) -> None:
             unfinished.unlink(missing_ok=True)
     release_claims()
     print("stopped", file=sys.stderr)
-
-
-ALL = (paper, run)

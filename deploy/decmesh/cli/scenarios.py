@@ -203,6 +203,3 @@ def _backend_lines(backends: "dict[str, BackendChoice]") -> list[str]:
         f"backend of {', '.join(joints)}: {backend} ({reason})"
         for (backend, reason), joints in groups.items()
     ]
-
-
-ALL = (scenarios, check)

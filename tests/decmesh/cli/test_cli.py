@@ -17,7 +17,7 @@ from rich.text import Text
 from typer.testing import CliRunner
 
 import tests.commands
-from decmesh.cli.application import app, app_for
+from decmesh.cli.application import app
 from decmesh.scenario.reading import available
 from protocol.process.exit_codes import ExitCode
 
@@ -31,18 +31,16 @@ def decmesh(*arguments: str, cwd: Path | None = None) -> subprocess.CompletedPro
     return tests.commands.decmesh(*arguments, cwd=cwd, env={**os.environ, "COLUMNS": "100"})
 
 
-def commands(group: typer.Typer, prefix: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
+def commands(group: Any, prefix: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
     """Yield the path of every command, including those in groups."""
-    for command in group.registered_commands:
-        assert command.callback is not None
-        yield (*prefix, command.name or command.callback.__name__.replace("_", "-"))
-    for inner in group.registered_groups:
-        assert inner.typer_instance is not None
-        assert inner.name is not None
-        yield from commands(inner.typer_instance, (*prefix, inner.name))
+    for name, command in group.commands.items():
+        if hasattr(command, "commands"):
+            yield from commands(command, (*prefix, name))
+        else:
+            yield (*prefix, name)
 
 
-COMMANDS = list(commands(app))
+COMMANDS = list(commands(typer.main.get_command(app)))
 INTERACTIVE = [("live",), ("top",)]
 """Commands that run until the user quits. They have no `--json`; scripts use `status`."""
 WIDTH = 76
@@ -52,7 +50,7 @@ WIDTH = 76
 @cache
 def help_text(*argv: str) -> str:
     """Return the help of a command as it is printed to a pipe."""
-    result = CliRunner().invoke(app_for(argv), [*argv, "--help"], prog_name="decmesh")
+    result = CliRunner().invoke(app, [*argv, "--help"], prog_name="decmesh")
     assert result.exit_code == ExitCode.OK
     return result.output
 
@@ -279,7 +277,7 @@ def test_a_one_tick_run_works_in_a_folder_with_brackets(tmp_path: Path) -> None:
 @pytest.mark.parametrize("argv", [(), ("study",), ("measure",), *COMMANDS], ids=" ".join)
 def test_help_shows_no_flag_type_and_loses_no_text_to_markup(argv: tuple[str, ...]) -> None:
     assert "<bool>" not in help_text(*argv)
-    command: Any = typer.main.get_command(app_for(argv))
+    command: Any = typer.main.get_command(app)
     for word in argv:
         command = command.commands[word]
     for text in [command.help, *(parameter.help for parameter in command.params)]:

@@ -13,7 +13,7 @@ from mcap.writer import Writer
 from pyarrow import parquet
 from typer.testing import CliRunner, Result
 
-from decmesh.cli.application import app_for
+from decmesh.cli.application import app
 from decmesh.failure import FailedError
 from decmesh.metrics import results
 from decmesh.metrics.analysis import RunAnalysis
@@ -40,7 +40,7 @@ Change = Callable[[dict[str, Any]], dict[str, Any]]
 
 def invoke(*argv: str | Path) -> Result:
     """Run a command in this process. Errors that `main` would print are raised instead."""
-    result = CliRunner().invoke(app_for([str(argv[0])]), [str(word) for word in argv])
+    result = CliRunner().invoke(app, [str(word) for word in argv])
     if result.exception is not None and not isinstance(result.exception, SystemExit):
         raise result.exception
     return result

@@ -27,7 +27,7 @@ GIB = 1 << 30
 COMMAND_SCRIPT = """
 import json, os, resource, sys, time
 from pathlib import Path
-from decmesh.cli.application import app_for
+from decmesh.cli.application import app
 import decmesh.report.compose, decmesh.recording.reading, decmesh.recording.replay.verification
 from decmesh.failure import FailedError
 pages = int(Path("/proc/self/statm").read_text().split()[0]) if Path("/proc").exists() else 0
@@ -37,7 +37,7 @@ for file in sorted(Path(sys.argv[1]).iterdir()):
     for argv in (["replay"], ["recover"], ["report"], ["export", "--to", "npz"]):
         started = time.process_time()
         try:
-            app_for(argv)([argv[0], str(file), *argv[1:]], standalone_mode=False)
+            app([argv[0], str(file), *argv[1:]], standalone_mode=False)
             result = [0, "fine"]
         except FailedError as error:
             result = [error.code, str(error)]

@@ -315,7 +315,6 @@ def status(
 
 
 EVENT_COMMANDS = (cut, heal, loss, delay, push, reference, sensor, unplug, plug)
-ALL = (*EVENT_COMMANDS, status)
 
 
 def _parse_probability(text: str) -> float:

@@ -1,0 +1,68 @@
+"""Commands are imported on demand, and help and completion still show all of them."""
+
+import subprocess
+import sys
+
+import pytest
+import typer
+from typer.testing import CliRunner
+
+from decmesh.cli.application import app
+from decmesh.cli.command_table import ENTRIES
+
+pytestmark = pytest.mark.slow
+
+MODULES_AT_EXIT = """
+import sys
+from decmesh.cli.application import main
+try:
+    main()
+finally:
+    print(*sys.modules, file=sys.stderr)
+"""
+
+
+def modules_loaded_by(*argv: str) -> set[str]:
+    command = [sys.executable, "-c", MODULES_AT_EXIT, *argv]
+    return set(subprocess.run(command, capture_output=True, text=True, check=True).stderr.split())
+
+
+@pytest.mark.parametrize("option", ["--help", "--version"])
+def test_the_own_options_import_no_command(option: str) -> None:
+    loaded = modules_loaded_by(option)
+    assert "decmesh.cli.command_table" in loaded
+    assert not loaded & {"msgspec", "psutil", *(entry.module for entry in ENTRIES.values())}
+
+
+def test_a_command_imports_no_other() -> None:
+    modules = {entry.module for entry in ENTRIES.values()}
+    assert modules_loaded_by("tune", "--help") & modules == {"decmesh.cli.tune"}
+
+
+def test_the_listed_help_equals_that_of_the_imported_commands(monkeypatch) -> None:
+    listed = CliRunner().invoke(app, ["--help"]).output
+    monkeypatch.setattr(
+        "decmesh.cli.application.listed_commands",
+        lambda: dict(typer.main.get_command(app).commands),
+    )
+    assert listed == CliRunner().invoke(app, ["--help"]).output
+    assert all(f"│ {name} " in listed for name in ENTRIES)
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [("sto", ["stop"]), ("run --tw", ["--twin"]), ("study lo", ["loss"])],
+)
+def test_completion_finds_commands_and_options(line: str, expected: list[str]) -> None:
+    variables = {
+        "_DECMESH_COMPLETE": "complete_bash",
+        "COMP_WORDS": f"decmesh {line}",
+        "COMP_CWORD": str(len(line.split())),
+    }
+    result = CliRunner().invoke(app, [], prog_name="decmesh", env=variables)
+    assert result.output.split() == expected
+
+
+def test_a_mistyped_command_gets_a_suggestion() -> None:
+    with pytest.raises(typer.TyperException, match="Did you mean 'status'"):
+        app(["stauts"], standalone_mode=False)
