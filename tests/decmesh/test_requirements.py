@@ -18,7 +18,8 @@ from decmesh.scenario.load import load
 from decmesh.scenario.requirements import parse_requirement, with_requirements
 from decmesh.studies.study.optimise import NEVER, cost
 from decmesh.studies.study.requirements import RANKED_VALUES, REQUIREMENTS, row_results
-from decmesh.studies.study.run import SCENARIO_RUNS, StudyTask, run_task
+from decmesh.studies.study.run import SCENARIO_RUNS
+from decmesh.studies.study.task import StudyTask, run_task
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError, canonical, decode
 from tests.commands import decmesh

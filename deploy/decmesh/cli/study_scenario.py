@@ -24,7 +24,8 @@ from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from decmesh.studies.study.design import Point, ValueRange
-    from decmesh.studies.study.run import Row, Study
+    from decmesh.studies.study.run import Study
+    from decmesh.studies.study.task import Row
     from decmesh.tabular.junit import JunitCase
 
 DEFAULT_MEASURES = "overshoot_deg,settling_band_s,energy_j,several_enabled"

@@ -13,7 +13,8 @@ from decmesh.metrics.indices import Indices
 from decmesh.studies.election_period.run import PERIOD, variables
 from decmesh.studies.loss import LOSS, ROUNDS, SETTLING
 from decmesh.studies.run_status import FAILED
-from decmesh.studies.study.run import SEED, SUMMARY, Row
+from decmesh.studies.study.run import SEED
+from decmesh.studies.study.task import SUMMARY, Row
 from decmesh.tabular.csv_file import write_csv_records
 from plant_server.session.record import FELL
 

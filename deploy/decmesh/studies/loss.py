@@ -13,7 +13,7 @@ from itertools import product
 
 from decmesh.studies.study.design import Point
 from decmesh.studies.study.groups import StudyGroup, grouped
-from decmesh.studies.study.run import Row
+from decmesh.studies.study.task import Row
 
 SCENARIO = "paper"
 LOSS, ROUNDS = "link.loss", "election.rounds"

@@ -13,7 +13,7 @@ from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.replay.verification import verify
 from decmesh.recording.source import RecordSource
 from decmesh.scenario.load import load
-from decmesh.studies.study.run import StudyTask, run_task
+from decmesh.studies.study.task import StudyTask, run_task
 from decmesh.studies.sweep import journal_key
 from module_agent.mcu.build import ROOT, build_firmware, source_files
 from protocol.process.exit_codes import ExitCode

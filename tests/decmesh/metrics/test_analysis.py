@@ -12,7 +12,7 @@ from decmesh.metrics.measures import FURTHER_MEASURES, MEASURES, measure_names
 from decmesh.report.compose import compose
 from decmesh.report.runs import analyse_recording
 from decmesh.scenario.load import load
-from decmesh.studies.study.run import StudyTask, run_task
+from decmesh.studies.study.task import StudyTask, run_task
 from tests.decmesh import recordings
 
 SHORT = "run.duration_s=0.3"

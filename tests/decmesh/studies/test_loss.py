@@ -14,7 +14,8 @@ from decmesh.studies.loss import LOSS, loss_groups, points
 from decmesh.studies.loss_figure import loss_figure
 from decmesh.studies.loss_table import loss_table
 from decmesh.studies.study.journal import Journal, study_folder
-from decmesh.studies.study.run import SCENARIO_RUNS, Row, Study
+from decmesh.studies.study.run import SCENARIO_RUNS, Study
+from decmesh.studies.study.task import Row
 from decmesh.studies.sweep import Sweep
 from tests.commands import decmesh
 

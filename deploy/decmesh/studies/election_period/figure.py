@@ -21,7 +21,7 @@ from decmesh.plots.legends import add_legend, legend_entries
 from decmesh.plots.text_size import legend_columns, legend_rows
 from decmesh.studies.election_period.run import PERIOD, variables
 from decmesh.studies.figure_files import save_figure
-from decmesh.studies.study.run import Row
+from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
 
 HEIGHT_IN, BOTTOM, TOP = 4.0, 0.095, 0.875

@@ -12,7 +12,7 @@ from math import floor, log10
 from decmesh.scenario.load import load
 from decmesh.scenario.ticks import whole_ticks
 from decmesh.studies.study.design import Point
-from decmesh.studies.study.run import Row
+from decmesh.studies.study.task import Row
 from protocol.robot.scenario import ScenarioError
 
 SCENARIO = "paper"

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from rich.table import Table
 
 from decmesh.studies.election_period.run import PERIOD, variables
-from decmesh.studies.study.run import Row
+from decmesh.studies.study.task import Row
 from decmesh.studies.tables import titled_table
 from plant_server.session.record import COMPLETE
 

@@ -10,7 +10,8 @@ from decmesh.recording.table_files import Column, sparse, write_tables
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.scenario.writing import scenario_text
 from decmesh.studies.study.requirements import requirement_columns
-from decmesh.studies.study.run import SUMMARY, Study
+from decmesh.studies.study.run import Study
+from decmesh.studies.study.task import SUMMARY
 
 RUNS = "runs"
 

@@ -5,7 +5,8 @@ from collections.abc import Iterator, Sequence
 from decmesh.metrics.requirements import junit_cases
 from decmesh.studies.run_status import status_in
 from decmesh.studies.study.requirements import results_in
-from decmesh.studies.study.run import SEED, Row
+from decmesh.studies.study.run import SEED
+from decmesh.studies.study.task import Row
 from decmesh.tabular.junit import JunitCase, checked_case
 
 

@@ -21,7 +21,7 @@ from decmesh.metrics.verdicts import POSTURE_KINDS, VerdictKind
 from decmesh.studies.run_status import status_in
 from decmesh.studies.study.design import Point, ValueRange
 from decmesh.studies.study.requirements import excess, results_in
-from decmesh.studies.study.run import Row
+from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
 
 CANDIDATES_PER_KEY = 5

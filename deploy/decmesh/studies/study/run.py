@@ -12,37 +12,26 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property, partial
 from operator import attrgetter
 from pathlib import Path
-from typing import Any, NamedTuple
 
 from decmesh.launch.emulation import check_emulation
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.fault_free import first_baseline_differs
 from decmesh.metrics.measures import (
     COVERED_BY,
-    FURTHER_MEASURES,
     LATENCY_MEASURES,
-    OUTCOME_MEASURES,
-    RUN_MEASURES,
-    hardware_measure_names,
-    lower_bounds,
-    variable_measure_names,
 )
 from decmesh.metrics.requirements import check_requirements
-from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.scenario.requirements import parse_requirement
 from decmesh.scenario.stimulus_notes import stimulus_notes
-from decmesh.studies.run_status import FAILED, status_of, stored_status
+from decmesh.studies.run_status import FAILED, stored_status
 from decmesh.studies.study.design import Point, cell_of
 from decmesh.studies.study.journal import DIGEST, Entry
 from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.studies.study.requirements import (
-    LOWER_BOUNDS,
     RANKED_VALUES,
     REQUIREMENTS,
-    ranked_values,
     row_results,
 )
+from decmesh.studies.study.task import FURTHER, Row, StudyTask, failure_row, run_task
 from decmesh.studies.sweep import Experiment, Sweep, journal_key
 from module_agent.firmware.config import Source
 from plant_server.session.record import DIVERGED, FELL
@@ -51,36 +40,9 @@ from protocol.robot.scenario import Scenario, ScenarioError
 
 SEED = "run.seed"
 NOTES_MAX = 10
-SUMMARY = "summary"
-"""Key of the optional run summary in a row. It is nested, so tables omit it."""
 SETTLING_TIMES = ("settling_paper_s", "settling_band_s")
-FURTHER = tuple(FURTHER_MEASURES)
 BASELINE = "baseline"
 """Key of a journal entry whose `FURTHER` measures compare with the run without any fault."""
-Row = dict[str, Any]
-"""One run: its varied values by key, followed by its results under the names in `MEASURES`."""
-
-
-class StudyTask(NamedTuple):
-    """A pending run."""
-
-    number: int
-    """The index of the run among those requested together."""
-    scenario: Scenario
-    further: bool
-    """Whether to compute the measures that need a second run."""
-    summarise: bool = False
-    """Whether to include the run summary."""
-    measured: tuple[str, ...] = ()
-    """The measures that the user asked for. A stored result without one is computed again."""
-    optimising: bool = False
-    """Whether the verdicts select a solution, so that those of earlier releases do not suffice."""
-
-    @property
-    def needs_further(self) -> bool:
-        """Whether the study or a requirement needs a measure that takes a second run."""
-        required = (parse_requirement(text).measure for text in self.scenario.requirements)
-        return self.further or any(name in FURTHER for name in required)
 
 
 class Study:
@@ -197,38 +159,6 @@ class Study:
         new = source not in self._tried
         self._tried.add(source)
         return new
-
-
-def run_task(task: StudyTask) -> Row:
-    """Run a scenario in-process and measure it."""
-    try:
-        return _row(task, RunAnalysis(simulated(task.scenario)))
-    except Exception as error:  # noqa: BLE001 - one failed run must not stop the others
-        return failure_row(f"{type(error).__name__}: {error}")
-
-
-def _row(task: StudyTask, run: RunAnalysis) -> Row:
-    def measured(*names: str) -> Row:
-        return {name: run.measure(name) for name in names}
-
-    status, bounds = status_of(run), lower_bounds(run)
-    row = {
-        "ending": status.ending,
-        **measured(*OUTCOME_MEASURES, *RUN_MEASURES, *LATENCY_MEASURES),
-        LOWER_BOUNDS: None if bounds is None else " ".join(bounds),
-        **measured(*hardware_measure_names(task.scenario), *variable_measure_names(run.indices)),
-        **(measured(*FURTHER) if task.needs_further else {}),
-        **({SUMMARY: run.summary} if task.summarise else {}),
-        "state_sha256": run.trajectory.state_sha256,
-        "verdicts": status.verdicts,
-    }
-    row[RANKED_VALUES] = ranked_values(run, row)
-    return row if status.failure is None else row | failure_row(status.failure)
-
-
-def failure_row(reason: str) -> Row:
-    """Return the row of a failed run."""
-    return {"ending": FAILED, "failure": " ".join(reason.split())}
 
 
 def _encode(row: Row) -> Entry | None:

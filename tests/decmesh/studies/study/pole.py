@@ -4,7 +4,8 @@ from pathlib import Path
 from typing import Self
 
 from decmesh.studies.study.journal import Journal, study_folder
-from decmesh.studies.study.run import SCENARIO_RUNS, Row, Study
+from decmesh.studies.study.run import SCENARIO_RUNS, Study
+from decmesh.studies.study.task import Row
 from decmesh.studies.sweep import Sweep
 
 POLE = """

@@ -21,8 +21,9 @@ from decmesh.studies.posture.elections_table import elections_table
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 from decmesh.studies.study.figure import study_drawing, study_figure
 from decmesh.studies.study.groups import grouped
-from decmesh.studies.study.run import SCENARIO_RUNS, Row, StudyTask, run_task
+from decmesh.studies.study.run import SCENARIO_RUNS
 from decmesh.studies.study.table import study_table, table_notes
+from decmesh.studies.study.task import Row, StudyTask, run_task
 
 SHORT = "run.duration_s=0.3"
 PUSH = '{at_s=0.02, do="push", segment="trunk", force_n=20.0}'

@@ -18,7 +18,8 @@ from decmesh.launch.workers import LocalPool
 from decmesh.scenario.load import load
 from decmesh.studies.study.design import parse_vary, points
 from decmesh.studies.study.journal import JOURNAL, Journal, study_folder
-from decmesh.studies.study.run import SCENARIO_RUNS, Row, Study, StudyTask
+from decmesh.studies.study.run import SCENARIO_RUNS, Study
+from decmesh.studies.study.task import Row, StudyTask
 from decmesh.studies.sweep import Sweep
 from tests.decmesh import recordings
 from tests.decmesh.studies.study.pole import SerialPool, pole, rows_of

@@ -1,0 +1,83 @@
+"""One run of a study and its row. Workers import only this, and not the scenario parser."""
+
+from typing import Any, NamedTuple
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.measures import (
+    FURTHER_MEASURES,
+    LATENCY_MEASURES,
+    OUTCOME_MEASURES,
+    RUN_MEASURES,
+    hardware_measure_names,
+    lower_bounds,
+    variable_measure_names,
+)
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.requirements import parse_requirement
+from decmesh.studies.run_status import FAILED, status_of
+from decmesh.studies.study.requirements import (
+    LOWER_BOUNDS,
+    RANKED_VALUES,
+    ranked_values,
+)
+from protocol.robot.scenario import Scenario
+
+SUMMARY = "summary"
+"""Key of the optional run summary in a row. It is nested, so tables omit it."""
+FURTHER = tuple(FURTHER_MEASURES)
+Row = dict[str, Any]
+"""One run: its varied values by key, followed by its results under the names in `MEASURES`."""
+
+
+class StudyTask(NamedTuple):
+    """A pending run."""
+
+    number: int
+    """The index of the run among those requested together."""
+    scenario: Scenario
+    further: bool
+    """Whether to compute the measures that need a second run."""
+    summarise: bool = False
+    """Whether to include the run summary."""
+    measured: tuple[str, ...] = ()
+    """The measures that the user asked for. A stored result without one is computed again."""
+    optimising: bool = False
+    """Whether the verdicts select a solution, so that those of earlier releases do not suffice."""
+
+    @property
+    def needs_further(self) -> bool:
+        """Whether the study or a requirement needs a measure that takes a second run."""
+        required = (parse_requirement(text).measure for text in self.scenario.requirements)
+        return self.further or any(name in FURTHER for name in required)
+
+
+def run_task(task: StudyTask) -> Row:
+    """Run a scenario in-process and measure it."""
+    try:
+        return _row(task, RunAnalysis(simulated(task.scenario)))
+    except Exception as error:  # noqa: BLE001 - one failed run must not stop the others
+        return failure_row(f"{type(error).__name__}: {error}")
+
+
+def _row(task: StudyTask, run: RunAnalysis) -> Row:
+    def measured(*names: str) -> Row:
+        return {name: run.measure(name) for name in names}
+
+    status, bounds = status_of(run), lower_bounds(run)
+    row = {
+        "ending": status.ending,
+        **measured(*OUTCOME_MEASURES, *RUN_MEASURES, *LATENCY_MEASURES),
+        LOWER_BOUNDS: None if bounds is None else " ".join(bounds),
+        **measured(*hardware_measure_names(task.scenario), *variable_measure_names(run.indices)),
+        **(measured(*FURTHER) if task.needs_further else {}),
+        **({SUMMARY: run.summary} if task.summarise else {}),
+        "state_sha256": run.trajectory.state_sha256,
+        "verdicts": status.verdicts,
+    }
+    row[RANKED_VALUES] = ranked_values(run, row)
+    return row if status.failure is None else row | failure_row(status.failure)
+
+
+def failure_row(reason: str) -> Row:
+    """Return the row of a failed run."""
+    return {"ending": FAILED, "failure": " ".join(reason.split())}
