@@ -20,6 +20,7 @@ from msgspec.structs import FieldInfo, fields
 
 ADDED = object()
 """Marks a field that is omitted at its default. It goes in the outermost `Annotated`."""
+_SCALARS = (float, int, str, type(None))
 
 
 def to_tables(value: Struct) -> Any:
@@ -36,7 +37,7 @@ def _prune(value: Any, written: Any) -> None:
         _prune(list(value.values()), written.values())
     elif isinstance(value, tuple | list):
         for item, written_item in zip(value, written, strict=True):
-            if not isinstance(item, float):  # A stimulus can have 200,000 of them.
+            if not isinstance(item, _SCALARS):  # A stimulus can have 200,000 of them.
                 _prune(item, written_item)
 
 
@@ -45,7 +46,7 @@ def _prune_table(struct: Struct, written: dict[str, Any]) -> None:
         value = getattr(struct, name)
         if value == omitted:
             written.pop(key, None)
-        elif key in written:
+        elif key in written and not isinstance(value, _SCALARS):
             _prune(value, written[key])
 
 

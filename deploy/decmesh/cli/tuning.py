@@ -18,6 +18,7 @@ from rich.table import Table
 from decmesh.atomic_file import atomic_new
 from decmesh.cli.terminal import log, out, print_table
 from decmesh.failure import writing
+from decmesh.launch.allocator import retain_freed_memory
 from decmesh.progress import err, progress
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -76,6 +77,7 @@ def tune_with_progress(
             )
         share_shown = step.fraction
 
+    retain_freed_memory()
     # Custom controllers run in this process, and may print or change the working folder.
     with (
         progress("tuning", 1.0, "left at most; Ctrl-C writes nothing") as advance,

@@ -22,6 +22,7 @@ from typing import Any, Generic, Protocol, Self, TypeVar
 
 from decmesh.failure import FailedError
 from decmesh.launch import machine
+from decmesh.launch.allocator import retain_freed_memory
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
 
@@ -185,6 +186,7 @@ def _serve(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> No
         os._exit(ExitCode.STOPPED)
 
     Thread(target=watch, daemon=True).start()
+    retain_freed_memory()
     while True:
         connection.send(work(connection.recv()))
 

@@ -16,7 +16,7 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs
 from decmesh.recording.late_boards import LATE_TICKS_MAX
 from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.columns import BLOCK_ROWS, ColumnBuffer, Floats, Integers, blocks
+from decmesh.tabular.columns import BLOCK_ROWS, ColumnBuffer, Flags, Floats, Integers, blocks
 from protocol.robot.scenario import Scenario
 
 NS_PER_MS = 1e6
@@ -98,9 +98,10 @@ class _ElectionBlock:
         self._agreed = np.where(epochs.agreed(rows), epochs.agreed_after[rows], NOT_KNOWN)
         self._known_after = epochs.known_after[rows]
         ticks = np.minimum(self._first[:, None] + np.arange(_window_ticks(run)), run.ticks - 1)
-        current = run.epoch[ticks] == self._number[:, None, None]
-        self._round = np.where(current, run.round[ticks], NOT_KNOWN)
-        self._gone = np.logical_or.accumulate(run.state[ticks] == 0, axis=1)
+        current = run.epoch.take(ticks, axis=0) == self._number[:, None, None]
+        self._round = np.where(current, run.round.take(ticks, axis=0), NOT_KNOWN)
+        self._never = ticks.shape[1]
+        self._left = self._first_ticks(run.state.take(ticks, axis=0) == 0)
 
     def columns(self, recording: Recording | None) -> dict[str, Floats]:
         """Return the fields of `ElectionLatency`."""
@@ -121,8 +122,8 @@ class _ElectionBlock:
     def decision_ticks(self) -> Integers:
         """Return the tick in which the last member that decides has decided."""
         rounds = self._run.scenario.election.rounds
-        decided = (self._round >= rounds) & self._members[:, None]
-        last = decided.argmax(axis=1).max(axis=1)
+        decided = self._report_ticks(rounds)
+        last = np.where(decided == self._never, 0, decided).max(axis=1)
         all_decided = self._ticks_until(rounds)
         reported = np.where(all_decided == NOT_KNOWN, last, all_decided)
         return self._run.start_tick + self._first + self._simulated_ticks(rounds, reported)
@@ -143,11 +144,19 @@ class _ElectionBlock:
 
         `round_` is a scalar, or has a value for each election and board, (E, 1, N).
         """
-        reported = np.logical_or.accumulate(self._round >= round_, axis=1)
-        reported &= self._members[:, None]
-        settled = reported | self._gone | ~self._members[:, None]
-        done = np.asarray(settled.all(axis=2) & reported.any(axis=2))
-        return np.where(done.any(axis=1), done.argmax(axis=1), NOT_KNOWN)
+        reported = self._report_ticks(round_)
+        settled = np.where(self._members, np.minimum(reported, self._left), 0)
+        done = np.maximum(settled.max(axis=1), reported.min(axis=1))
+        return np.where(done == self._never, NOT_KNOWN, done)
+
+    def _report_ticks(self, round_: Integers | int) -> Integers:
+        """Return the ticks until each member had reported a round, or `_never`, (E, N)."""
+        return np.where(self._members, self._first_ticks(self._round >= round_), self._never)
+
+    def _first_ticks(self, flags: Flags) -> Integers:
+        """Return the first tick with each election's and board's flag, or `_never`, (E, N)."""
+        first = flags.argmax(axis=1)
+        return np.where((first > 0) | flags[:, 0], first, self._never)
 
     def _simulated_ticks(self, rounds: Integers | int, reported: Integers) -> Integers:
         """Return the duration of some rounds, or the ticks until their report if that is late."""

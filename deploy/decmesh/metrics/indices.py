@@ -276,5 +276,5 @@ def _name(controls: str, joint: str, segment: str, board: int) -> str:
 
 def _finite_rows(values: Floats) -> int:
     """Count the rows before the first non-finite value."""
-    finite = np.isfinite(values).all(axis=1)
-    return len(values) if finite.all() else int(finite.argmin())
+    finite = np.isfinite(values)
+    return len(values) if finite.all() else int(finite.all(axis=1).argmin())

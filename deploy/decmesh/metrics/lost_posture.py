@@ -16,6 +16,7 @@ rules apply:
 
 from collections.abc import Iterator, Sequence
 from enum import IntEnum
+from functools import cache
 from math import degrees, inf, pi, radians
 from typing import NamedTuple
 
@@ -28,7 +29,7 @@ from plant_server.session.undriven_joints import undriven_states
 from protocol.robot.events import ReferenceChange, Unplug
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.scenario import Controls
-from protocol.robot.states import DRIVING
+from protocol.robot.states import DRIVING, State
 
 FAR_RAD, SAGGED_RAD, COLLAPSED_RAD = radians(15.0), radians(30.0), radians(45.0)
 SUSTAINED_S = 2.0
@@ -197,17 +198,21 @@ class _Timer:
 
 
 def _activity(run: Trajectory, board: int, rows: Integers) -> Integers:
-    state = run.state[rows, board]
     braked = run.scenario.boards[board].unattended.how == "braked"
-    undriven = undriven_states(fail_operational=run.scenario.failsafe.operational)
-    return np.select(
-        [np.isin(state, DRIVING), braked & np.isin(state, undriven)],
-        [
-            np.where(run.enabled[rows, board] > 0, Activity.TRACKING, Activity.WAITING),
-            Activity.BRAKED,
-        ],
-        Activity.UNDRIVEN,
-    )
+    by_state = _activities(braked=braked, fail_operational=run.scenario.failsafe.operational)
+    activity = by_state.take(run.state[rows, board], mode="clip")
+    tracking = (activity == Activity.WAITING.value) & (run.enabled[rows, board] > 0)
+    return np.where(tracking, Activity.TRACKING.value, activity)
+
+
+@cache
+def _activities(*, braked: bool, fail_operational: bool) -> Integers:
+    """Return the activity of a joint that is not enabled, indexed by its board's state."""
+    by_state = np.full(max(State) + 2, Activity.UNDRIVEN)  # The last is for unknown states.
+    if braked:
+        by_state[list(undriven_states(fail_operational=fail_operational))] = Activity.BRAKED
+    by_state[list(DRIVING)] = Activity.WAITING
+    return by_state
 
 
 def _setpoints(run: Trajectory, board: int) -> list[Setpoint]:

@@ -11,14 +11,13 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.launch.twin import run_twin
 from decmesh.metrics.bus import BusSummary
 from decmesh.metrics.consensus_summary import LatencySummary
 from decmesh.metrics.fault_free import without_faults
 from decmesh.metrics.indices import NEVER, Elections, Indices, samples, variables_of
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.mcu_load import McuLoad
-from decmesh.recording.trajectory import trajectory
+from decmesh.recording.trajectory import simulated
 from decmesh.tabular.columns import Floats
 from plant_server.session.record import FELL
 from protocol.robot.scenario import Scenario, canonical, decode
@@ -119,12 +118,11 @@ def _astray_deg(run: RunMetrics) -> float:
 
 @lru_cache(maxsize=64)
 def _orientations_rad(written: bytes) -> Floats:
-    scenario = decode(written)
-    return samples(trajectory(scenario, *run_twin(scenario))).orientations_rad
+    return samples(simulated(decode(written))).orientations_rad
 
 
 def _state_fraction(state: State) -> Formula:
-    return lambda run: float(np.mean(run.trajectory.state == state))
+    return lambda run: float(np.mean(run.trajectory.state == state.value))
 
 
 def _election_fraction(count: Callable[[Elections], int]) -> Formula:

@@ -29,7 +29,8 @@ def round_rows(run: Trajectory, number: Integers) -> Integers:
     rows = first[:, None, None] + np.arange(rounds + 1)[:, None] + np.zeros(len(run.joints), int)
     waited = np.arange(min(LATE_TICKS_MAX, election.period_ticks - rounds))
     later = np.minimum(first[:, None] + rounds + waited, run.ticks - 1)
-    decided = (run.epoch[later] == number[:, None, None]) & (run.round[later] == rounds)
+    in_epoch = run.epoch.take(later, axis=0) == number[:, None, None]
+    decided = in_epoch & (run.round.take(later, axis=0) == rounds)
     rows[:, -1] += np.where(run.state[first + rounds] > 0, decided.argmax(axis=1), 0)
     return rows
 

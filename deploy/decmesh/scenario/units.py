@@ -16,6 +16,7 @@ resolved number.
 """
 
 from collections.abc import Callable, Container
+from functools import cache
 from math import degrees, inf, nan, nextafter, radians
 from typing import Any, NamedTuple, TypeVar
 
@@ -65,6 +66,7 @@ _SECONDS = _Conversion(lambda ms, _: ms / 1e3, lambda seconds, _: in_ms(seconds)
 _TICKS = _Conversion(lambda ms, tick_ms: whole_ticks(ms, tick_ms) or 0, duration)
 
 
+@cache
 def _field_of(key: str, spec_type: type) -> tuple[str, _Conversion]:
     """Return the name of the field that corresponds to a key, and the conversion between them."""
     candidates = [(key, _UNCHANGED), (key.replace("_deg", "_rad"), _RADIANS)]

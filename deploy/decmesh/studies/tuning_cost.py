@@ -16,10 +16,9 @@ from typing import NamedTuple
 import numpy as np
 from msgspec import structs
 
-from decmesh.launch.twin import run_twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import posture_verdicts
-from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.damping import growth_at_margin_per_s
 from decmesh.stability.gains import with_upright_gains
@@ -82,7 +81,7 @@ def simulate(scenario: Scenario, duration_s: float) -> Trajectory:
     """Run a scenario in-process for this long, whatever its own duration."""
     ticks = max(1, round(duration_s / scenario.run.tick_s))
     timed = structs.replace(scenario, run=structs.replace(scenario.run, ticks=ticks))
-    return trajectory(timed, *run_twin(timed))
+    return simulated(timed)
 
 
 def tick_work(scenario: Scenario) -> int:
