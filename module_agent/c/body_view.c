@@ -123,7 +123,7 @@ int view_find(const view_t *view, int64_t tick) {
 static int store(view_t *view, int64_t tick, const own_t *own) {
     int place = place_of(tick);
     if (view->stored[place].tick != tick) { /* Else it was held, and may be complete. */
-        view->stored[place].tick = tick;
+        view->stored[place].tick = (int32_t)tick;
         view->stored[place].complete = view->stored[place].has_lower = false;
         view->stored[place].pending = false;
 #if BRANCHES_MAX > 1

@@ -77,7 +77,7 @@ typedef struct {
     double shape_rad; /* the segment's orientation in the newest complete sample */
     angle_t upward; /* the newest orientation by the encoders that needs no suspect sensor */
     struct {
-        int64_t tick;
+        int32_t tick;
         bool complete, has_lower;
         bool pending; /* `sample` holds the part from above, and waits for the board below. */
         own_t own;

@@ -10,7 +10,7 @@
 #define BOARD_ON_CHIP 0
 #endif
 
-/* Stored sensor samples, 232 bytes each. The lumped delay can be at most SAMPLES - 121 ticks. */
+/* Stored sensor samples, 224 bytes each. The lumped delay can be at most SAMPLES - 121 ticks. */
 #ifndef SAMPLES
 #define SAMPLES (BOARD_ON_CHIP ? 160 : 512)
 #endif
