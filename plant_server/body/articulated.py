@@ -139,6 +139,9 @@ class Tree(Linkage):
         changes = self.structure.in_space(rate_changes_rad_s)
         return self.structure.subtree_sums(self._moments(terms, changes, 0.0))
 
+    def _solver_constants(self) -> tuple[bool, list[float]]:
+        return True, [inertia for _mass, _moment, _length, inertia, _ahead in self._constants]
+
     def _segment_torques_nm(self, torques_nm: Sequence[float]) -> list[float]:
         """Return the net torque on each segment. A joint's reaction acts on the parent."""
         net_nm = list(torques_nm)

@@ -8,7 +8,7 @@ on a `Support`, which is level and at rest by default.
 """
 
 from collections.abc import Sequence
-from math import fabs, isfinite, nan
+from math import fabs, isfinite, isnan, nan
 from operator import add, mul, sub
 
 from plant_server.body.disturbances import ExternalLoads
@@ -308,6 +308,9 @@ class Body:
         """Update `fallen` and `diverged`."""
         # The sum is non-finite if any term is.
         if not isfinite(ordered_sum(self.angles_rad) + ordered_sum(self.rates_rad_s)):
+            # The final state is hashed, and the sign of a computed NaN depends on the machine code.
+            self.angles_rad = [nan if isnan(rad) else rad for rad in self.angles_rad]
+            self.rates_rad_s = [nan if isnan(rad_s) else rad_s for rad_s in self.rates_rad_s]
             self.diverged = True
             return
         self.fallen = self.chain.com_m(self._angles_in_space_rad())[1] < self._fallen_below_m

@@ -100,6 +100,9 @@ class Chain(Linkage):
         momenta = product(matrix, list(accumulate(rate_changes_rad_s)))
         return list(accumulate(reversed(momenta)))[::-1]
 
+    def _solver_constants(self) -> tuple[bool, list[float]]:
+        return False, [row[-1] for row in self._inertias]
+
     @cached_property
     def _weights(self) -> list[float]:
         """B_i g."""

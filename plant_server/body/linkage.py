@@ -7,6 +7,7 @@ M(q) q'' + b(q, q') = tau: `chain`, which defines the symbols, and `articulated`
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 
 from plant_server.body import runge_kutta
 from protocol.arithmetic.functions import LIBM, Arithmetic
@@ -96,6 +97,24 @@ class Linkage(ABC):
         self, angles_rad: Sequence[float], rate_changes_rad_s: Sequence[float]
     ) -> list[float]:
         """Return M(q) dq': the joint impulses that cause these changes of rate, in N m s."""
+
+    @abstractmethod
+    def _solver_constants(self) -> tuple[bool, list[float]]:
+        """Return whether this is the solver for trees, and its inertia for each segment."""
+
+    @cached_property
+    def c_fields(self) -> tuple[bool, bool, float, float, list[tuple[float, ...]]]:
+        """The parameters as `read_linkage` in `c/binding.c` reads them."""
+        is_tree, inertias = self._solver_constants()
+        segments = [
+            (
+                *(self.structure.parents[i], segment.mass_kg, segment.length_m, segment.com_m),
+                *(segment.inertia_kg_m2, segment.com_forward_m),
+                *(self.moments_kg_m[i], self.ahead_kg_m[i], inertias[i]),
+            )
+            for i, segment in enumerate(self.segments)
+        ]
+        return is_tree, self.arithmetic.portable, self.mass_kg, self.gravity_m_s2, segments
 
     def free_step(
         self,

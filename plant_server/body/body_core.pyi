@@ -1,0 +1,16 @@
+from typing import Any
+
+def load_built_in(
+    common: tuple[Any, ...], has_friction: bool, state: tuple[Any, ...], /
+) -> object: ...
+def load_free_body(
+    common: tuple[Any, ...],
+    model: tuple[Any, ...],
+    joints: list[tuple[int, int, float, float, float]],
+    sole_m: tuple[float, float],
+    state: tuple[Any, ...],
+    /,
+) -> object: ...
+def state(capsule: object, /) -> tuple[Any, ...]: ...
+def step(capsule: object, tick: int, torques_nm: list[float], /) -> bool: ...
+def truth(capsule: object, joint: int, imu_height_m: float, /) -> tuple[float, ...]: ...

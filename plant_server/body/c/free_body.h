@@ -1,0 +1,35 @@
+/* The body on a free foot (`free_body.py`). MuJoCo is called through its Python binding. */
+#pragma once
+
+#define PY_SSIZE_T_CLEAN
+#include <Python.h>
+
+#include "body.h"
+
+enum { TRANSLATION, TILT, SLIP, LIFT, TIP, ANKLE };
+#define WRENCH_SIZE 6
+
+/* `MujocoModel`: two bound methods, and views of MuJoCo's memory. */
+typedef struct {
+  PyObject *step, *evaluate;
+  double *positions, *rates, *accelerations, *forces, *reactions, *wrenches;
+  int wrench_rows;
+} model_t;
+
+typedef struct {
+  int coordinate, wrench_row;
+  double rad, rad_s, rad_s2; /* The ankle's are measured from the vertical. */
+} free_joint_t;
+
+typedef struct {
+  body_t base; /* Only the fields that both engines have. */
+  model_t model;
+  free_joint_t *joints;
+  double ahead_m, behind_m;
+  bool loaded;
+  pair_t ankle_m_s2;
+} free_body_t;
+
+bool free_body_step(simulated_body_t *public, int64_t tick, const double *torques_nm);
+imu_truth_t free_body_imu(simulated_body_t *public, int segment, double at_m);
+double free_body_passive_nm(const simulated_body_t *public, int joint);
