@@ -20,6 +20,7 @@ AHEAD_TICKS_MAX = 10_000
 """A value for a tick more than this far beyond the last one read is ignored, so that it cannot
 inflate a column.
 """
+RECEIPTS = TorqueFrame._fields.index("links")
 NO_FRAME = TorqueFrame(0, 0, NO_TICK, 0.0, 0, 0, 0.0, NO_EPOCH, 0, 0.0, -1, 0, 0, ())
 """Placeholder for the torque frame of a joint without a board."""
 
@@ -49,6 +50,11 @@ class RecordChunk:
             [decode(TorqueFrame, frame) if frame else NO_FRAME for frame in record.answers]
             for record in self.records.ticks
         ]
+
+    @cached_property
+    def sent_fields(self) -> list[list[list[Any] | None]]:
+        """`answers` as plain fields in their canonical wire form; None where there is no frame."""
+        return [[*map(_sent_fields, frames)] for frames in self.answers]
 
     @cached_property
     def traces(self) -> list[tuple[int, Trace | HeardFrame]]:
@@ -95,6 +101,14 @@ def chunked(parts: Iterable[Spool]) -> Iterator[RecordChunk]:
     yield RecordChunk(
         part._replace(ticks=[*ticks], walls=[*walls], reports=[*reports], realtime=(*traces,))
     )
+
+
+def _sent_fields(frame: TorqueFrame) -> list[Any] | None:
+    if frame is NO_FRAME:
+        return None
+    fields = [*frame.sent_fields()]
+    fields[RECEIPTS] = [receipt if receipt[-1] else receipt[:-1] for receipt in frame.links]
+    return fields
 
 
 def _last_tick(scenario: Scenario, board: int, frame: Any) -> int:

@@ -18,13 +18,15 @@ from typing import Any
 
 import msgspec
 
-from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.replay.torque_comparison import REJECTION_COUNTERS
 from plant_server.session.record import Outcome
 from protocol.robot.scenario import Scenario, digest_input
 from protocol.wire.frames import TorqueFrame
 
-_pack = msgspec.msgpack.Encoder().encode
+_encoder = msgspec.msgpack.Encoder()
+_pack, _pack_into = _encoder.encode, _encoder.encode_into
+_COUNTER, _COUNTED = map(TorqueFrame._fields.index, ("counter", "counted"))
 
 
 class LogicalDigest:
@@ -36,10 +38,12 @@ class LogicalDigest:
 
     def add(self, chunk: RecordChunk) -> None:
         """Include the next chunk."""
-        for record, frames in zip(chunk.records.ticks, chunk.answers, strict=True):
-            self._hash.update(_pack([*record[:4], [*map(_frame, frames)], record.events]))
+        packed = bytearray()
+        for record, frames in zip(chunk.records.ticks, chunk.sent_fields, strict=True):
+            _pack_into((*record[:4], [*map(_hashed, frames)], record.events), packed, -1)
             if record.foot is not None:
-                self._hash.update(_pack(record.foot))
+                _pack_into(record.foot, packed, -1)
+        self._hash.update(packed)
         self._outcome = chunk.records.outcome or self._outcome
 
     def finish(self) -> str:
@@ -48,10 +52,8 @@ class LogicalDigest:
         return self._hash.hexdigest()
 
 
-def _frame(frame: TorqueFrame) -> tuple[Any, ...] | None:
-    """Return the fields as on the wire. Unused optional ones would change earlier digests."""
-    if frame is NO_FRAME:
-        return None
-    counted = 0 if frame.counter in REJECTION_COUNTERS else frame.counted
-    receipts: Any = [receipt if receipt.sent_bytes else receipt[:-1] for receipt in frame.links]
-    return frame._replace(counted=counted, links=receipts).sent_fields()
+def _hashed(fields: list[Any] | None) -> list[Any] | None:
+    """Return the fields of a torque frame with a count of rejected frames set to 0."""
+    if fields and fields[_COUNTED] and fields[_COUNTER] in REJECTION_COUNTERS:
+        return [*fields[:_COUNTED], 0, *fields[_COUNTED + 1 :]]
+    return fields

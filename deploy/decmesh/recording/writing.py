@@ -4,12 +4,14 @@ The metadata precede the messages but depend on the whole run, so the caller fir
 into a `Recording`; writing is the second pass.
 """
 
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 import msgspec
+import numpy as np
+from numpy.typing import NDArray
 
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.twin import gc_disabled
@@ -18,22 +20,20 @@ from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.mcap import messages, topics
 from decmesh.recording.mcap.channel import ChannelKind
 from decmesh.recording.mcap.channels import channels
+from decmesh.recording.mcap.container import StoredMessage
 from decmesh.recording.mcap.log_time import RELEASE_NS, log_time_ns
 from decmesh.recording.mcap.messages import Series, single
-from decmesh.recording.mcap.non_finite import find_non_finite, non_finite_schema
+from decmesh.recording.mcap.non_finite import non_finite_rows, non_finite_schema
 from decmesh.recording.mcap.reader import FORMAT, METADATA, read_batches
 from decmesh.recording.mcap.viewer_messages import ViewerPublisher
 from decmesh.recording.mcap.writer import MessageWriter
 from decmesh.recording.replay.regenerated import regenerated_messages
 from decmesh.recording.source import RecordSource
-from decmesh.tabular.columns import release_pages
+from decmesh.tabular.columns import Integers, release_pages
 from decmesh.upgrade.origin import Origin
 from plant_server.session.record import CUT_OFF
 from protocol.version import RELEASE
 from protocol.wire.frames import VERSION
-
-Moments = Iterator[tuple[int, list[tuple[str, bytes]]]]
-"""Ticks, each with the topics and data of the messages that are logged at it."""
 
 
 def write_recording(
@@ -55,13 +55,11 @@ def write_recording(
         declared = _DeclaredChannels(writer, recording)
         if source.mcap is not None:
             for _, batch in read_batches(source.mcap, whole=False):
-                for topic, time_ns, data in batch:
-                    declared.add(time_ns, [(topic, data)] if topic in declared.kinds else [])
-                on_tick(round((time_ns - RELEASE_NS) / 1e9 / tick_s))
+                declared.copy(batch)
+                on_tick(round((batch[-1][1] - RELEASE_NS) / 1e9 / tick_s) if batch else 0)
         else:
             replay = regenerated or regenerated_messages(source)
-            for tick, logged in _moments(source, recording, replay, on_tick):
-                declared.add(log_time_ns(tick, tick_s), logged)
+            _write_chunks(declared, source, recording, replay, on_tick)
         writer.finish()
 
 
@@ -91,7 +89,8 @@ class _DeclaredChannels:
 
     def __init__(self, writer: MessageWriter, recording: Recording) -> None:
         scenario = recording.trajectory.scenario
-        self.kinds = channels(
+        self._tick_s = scenario.run.tick_s
+        self._kinds = channels(
             scenario.joints,
             scenario.adjacency,
             in_realtime=scenario.realtime is not None,
@@ -103,61 +102,83 @@ class _DeclaredChannels:
         relaxed: dict[str, list[str]] = {"required": []} if Origin(recording.facts).upgraded else {}
         self._schemas = {
             kind: kind.schema(scenario.joints) | relaxed
-            for kind in dict.fromkeys(self.kinds.values())
+            for kind in dict.fromkeys(self._kinds.values())
         }
         numbers = {kind: self._add_schema(schema) for kind, schema in self._schemas.items()}
-        for topic, kind in self.kinds.items():
-            writer.add_channel(topic, numbers[kind])
+        self._numbers = {
+            topic: writer.add_channel(topic, numbers[kind]) for topic, kind in self._kinds.items()
+        }
+        self._topics = {number: topic for topic, number in self._numbers.items()}
         self._non_finite_schemas: dict[ChannelKind[Any], int] = {}
-        self._non_finite_keys: dict[str, str] = {}
+        self._non_finite_numbers: dict[str, int] = {}
 
-    def add(self, time_ns: int, logged: Iterable[tuple[str, bytes]]) -> None:
-        """Write messages of one time, each with its topic."""
-        keyed = (
-            (self._non_finite_key(topic) if find_non_finite(data) else topic, data)
-            for topic, data in logged
-        )
-        self._writer.add_messages(time_ns, keyed)
+    def add(self, all_series: Iterable[Series], *, by_tick: bool = True) -> None:
+        """Write series one after another, or merged by tick with their order kept within a tick."""
+        used = [series for series in all_series if series[2]]
+        if not used:
+            return
+        names, logged_at, encoded = zip(*used, strict=True)
+        ticks, data = [*chain(*logged_at)], [*chain(*encoded)]
+        numbers = np.repeat([self._numbers[topic] for topic in names], [*map(len, encoded)])
+        log_times = {tick: log_time_ns(tick, self._tick_s) for tick in set(ticks)}
+        times_ns = np.fromiter(map(log_times.__getitem__, ticks), np.uint64)
+        if by_tick:
+            order = np.fromiter(ticks, np.int64).argsort(kind="stable")
+            numbers, times_ns = numbers[order], times_ns[order]
+            data = [*map(data.__getitem__, order.tolist())]
+        self._write(numbers, times_ns, data)
 
-    def _non_finite_key(self, topic: str) -> str:
-        """Return the key of a topic's second channel, which is declared on first use."""
-        if topic not in self._non_finite_keys:
-            kind, schemas = self.kinds[topic], self._non_finite_schemas
-            if kind not in schemas:
-                schemas[kind] = self._add_schema(non_finite_schema(self._schemas[kind]))
-            key = self._non_finite_keys[topic] = f"{topic} non-finite"
-            self._writer.add_channel(topic, schemas[kind], key)
-        return self._non_finite_keys[topic]
+    def copy(self, stored: Iterable[StoredMessage]) -> None:
+        """Write the messages of another file, except those of unknown topics."""
+        if known := [message for message in stored if message[0] in self._numbers]:
+            names, times_ns, data = zip(*known, strict=True)
+            numbers = np.array([self._numbers[topic] for topic in names])
+            self._write(numbers, np.array(times_ns, np.uint64), data)
+
+    def _write(
+        self, numbers: Integers, times_ns: NDArray[np.uint64], data: Sequence[bytes]
+    ) -> None:
+        """Write messages in order. A topic's second channel is declared just before its use."""
+        first = 0
+        for row in non_finite_rows(data):
+            topic = self._topics[numbers[row]]
+            if topic not in self._non_finite_numbers:
+                self._writer.add_messages(numbers[first:row], times_ns[first:row], data[first:row])
+                self._declare_non_finite(topic)
+                first = row
+            numbers[row] = self._non_finite_numbers[topic]
+        self._writer.add_messages(numbers[first:], times_ns[first:], data[first:])
+
+    def _declare_non_finite(self, topic: str) -> None:
+        kind, schemas = self._kinds[topic], self._non_finite_schemas
+        if kind not in schemas:
+            schemas[kind] = self._add_schema(non_finite_schema(self._schemas[kind]))
+        self._non_finite_numbers[topic] = self._writer.add_channel(topic, schemas[kind])
 
     def _add_schema(self, schema: dict[str, Any]) -> int:
         return self._writer.add_schema(schema["title"], msgspec.json.encode(schema))
 
 
-def _moments(
+def _write_chunks(
+    declared: _DeclaredChannels,
     source: RecordSource,
     recording: Recording,
     regenerated: Iterator[list[Series]],
     on_tick: Callable[[int], None],
-) -> Moments:
+) -> None:
     scenario, support = source.scenario, recording.trajectory.support
     viewers, first_tick = ViewerPublisher(scenario), source.head.ticks[0].tick
-    yield from _by_tick(messages.opening(scenario, recording.facts, first_tick))
-    yield from _by_tick(single(topic, first_tick, log) for topic, log in viewers.begin(first_tick))
+    declared.add(messages.opening(scenario, recording.facts, first_tick))
+    declared.add(single(topic, first_tick, log) for topic, log in viewers.begin(first_tick))
     for chunk, frames in zip(source.chunks(), regenerated, strict=True):
         ticks, outcome = [record.tick for record in chunk.records.ticks], chunk.records.outcome
         if support is not None:  # During warm-up it rests in its initial position.
             states = [*ticks, outcome.tick] if outcome else ticks
             chunk.support = {tick: support[max(tick, 0)].tolist() for tick in states}
-        per_tick = *messages.tick_series(chunk, frames), *_derived(chunk, recording, viewers)
-        yield from _by_tick(per_tick)
-        for topic, logged_at, data in messages.trailing_series(chunk, ticks[-1]):
-            yield from (
-                (tick, [(topic, message)]) for tick, message in zip(logged_at, data, strict=True)
-            )
+        declared.add([*messages.tick_series(chunk, frames), *_derived(chunk, recording, viewers)])
+        declared.add(messages.trailing_series(chunk, ticks[-1]), by_tick=False)
         if outcome:
-            yield from _by_tick(
-                [single(topic, outcome.tick, log) for topic, log in viewers.end(outcome)]
-            )
+            declared.add(single(topic, outcome.tick, log) for topic, log in viewers.end(outcome))
         release_pages()
         on_tick(ticks[-1])
 
@@ -168,8 +189,10 @@ def _derived(
     """Yield the messages for viewers and the elections that end within a chunk."""
     ticks, epochs = chunk.records.ticks, recording.epochs
     for record, frames in zip(ticks, chunk.answers, strict=True):
-        for topic, body in viewers.tick(record, frames, messages.support_at(chunk, record.tick)):
-            yield single(topic, record.tick, body)
+        if viewers.is_due(record):
+            support = messages.support_at(chunk, record.tick)
+            for topic, body in viewers.tick(record, frames, support):
+                yield single(topic, record.tick, body)
     if epochs is None:
         return
     for row in range(*epochs.latch_tick.searchsorted([ticks[0].tick, ticks[-1].tick + 1])):
@@ -177,12 +200,3 @@ def _derived(
         yield messages.series(topics.EPOCH, [election])
         for topic, body in viewers.election(election):
             yield single(topic, election.tick, body)
-
-
-def _by_tick(all_series: Iterable[Series]) -> Moments:
-    """Merge series by tick; within a tick they keep their order."""
-    moments = defaultdict(list)
-    for topic, ticks, data in all_series:
-        for tick, message in zip(ticks, data, strict=True):
-            moments[tick].append((topic, message))
-    return iter(sorted(moments.items()))

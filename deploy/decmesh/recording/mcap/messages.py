@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from decmesh.recording.chunk import NO_FRAME, RecordChunk
+from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import DeliveryStatus, FrameOutcome
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.mcap import channels, topics
@@ -25,11 +25,12 @@ from protocol.wire.compact import is_compact
 from protocol.wire.fields import fields
 from protocol.wire.frames import (
     CRC_BYTES,
+    KINDS,
+    VERSION,
     LinkFrame,
     LinkUse,
     Neighbour,
     TorqueFrame,
-    encode,
     receive,
 )
 from protocol.wire.trace import HeardFrame, Trace
@@ -39,7 +40,8 @@ Series = tuple[str, list[int], list[bytes]]
 """Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
 _STATUS_NAMES = [status.name.lower() for status in DeliveryStatus]
 _Neighbour, _Receipt = mirror(Neighbour), mirror(LinkUse)
-_unpack = msgspec.msgpack.Decoder().decode
+_pack, _unpack = msgspec.msgpack.Encoder().encode, msgspec.msgpack.Decoder().decode
+_TORQUE_KIND = KINDS[TorqueFrame]
 
 
 def series(topic: str, messages: Sequence[Any]) -> Series:
@@ -76,12 +78,7 @@ def tick_series(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[S
     yield series(topics.EVENT, [event_message(*entry, records.scenario) for entry in chunk.events])
     yield from regenerated
     for board, joint in enumerate(joints):
-        sent = {
-            record.tick: _torque(frames[board], record.answers[board])
-            for record, frames in zip(records.ticks, chunk.answers, strict=True)
-            if frames[board] is not NO_FRAME
-        }
-        yield topics.torque(joint), [*sent], encode_all([*sent.values()])
+        yield topics.torque(joint), *_torques(chunk, board)
     states = [
         channels.TickMessage(
             record.tick,
@@ -200,12 +197,21 @@ def epoch_message(epochs: Epochs, row: int, joints: Sequence[str]) -> EpochMessa
     )
 
 
-def _torque(frame: TorqueFrame, payload: bytes) -> Any:
-    message = channels.TORQUE.message(*frame.sent_fields())
-    message.counter, message.links = COUNTERS[frame.counter], [*starmap(_Receipt, frame.links)]
-    if encode(frame) != payload:  # msgpack has several encodings of a number.
-        message.frame_hex = payload.hex()
-    return message
+def _torques(chunk: RecordChunk, board: int) -> tuple[list[int], list[bytes]]:
+    """Return the ticks and messages of a board's torque frames."""
+    ticks, sent = [], []
+    for record, frames in zip(chunk.records.ticks, chunk.sent_fields, strict=True):
+        if (values := frames[board]) is None:
+            continue
+        message = channels.TORQUE.message(*values)
+        message.counter = COUNTERS[message.counter]
+        message.links = [*starmap(_Receipt, message.links)]
+        # msgpack has several encodings of a number. The CRC-32 has been checked.
+        if _pack((VERSION, _TORQUE_KIND, values)) != record.answers[board][:-CRC_BYTES]:
+            message.frame_hex = record.answers[board].hex()
+        ticks.append(record.tick)
+        sent.append(message)
+    return ticks, encode_all(sent)
 
 
 def _iterations(trace: Trace, payload: bytes, ticks_per_period: int) -> list[Any]:

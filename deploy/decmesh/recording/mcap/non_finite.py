@@ -7,13 +7,22 @@ strings, so viewers omit only those messages.
 """
 
 import re
+from collections.abc import Sequence
 from typing import Any
 
 _SPELLINGS = "NaN|Infinity|-Infinity"
-find_non_finite = re.compile(rf'"(?:{_SPELLINGS})"'.encode()).search
-"""Search function for messages. It also matches string fields with such a value, which both schemas
-allow.
-"""
+_find = re.compile(rf'"(?:{_SPELLINGS})"'.encode()).search
+
+
+def non_finite_rows(messages: Sequence[bytes]) -> list[int]:
+    """Return the positions of the messages with a non-finite number.
+
+    A string field with such a value counts too; both schemas allow it.
+    """
+    text = b"".join(messages)
+    if b"N" not in text and b"I" not in text:  # Capitals are rare, and one byte is found fastest.
+        return []
+    return [row for row, message in enumerate(messages) if _find(message)]
 
 
 def non_finite_schema(schema: dict[str, Any]) -> dict[str, Any]:

@@ -37,6 +37,10 @@ class ViewerPublisher:
         for text in self._formatter.initial_faults():
             yield self._log(tick, viewers.WARNING, text)
 
+    def is_due(self, record: TickRecord) -> bool:
+        """Return whether a tick has messages."""
+        return bool(record.events) or not record.tick % self._every_ticks
+
     def tick(
         self,
         record: TickRecord,

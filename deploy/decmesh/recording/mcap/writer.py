@@ -1,17 +1,18 @@
 """A fast MCAP writer for many small messages, byte-identical to the library's writer.
 
 The library creates an object and makes seven writes per message, which is a fifth of the time
-needed for a recording of 100,000 messages. This writer packs a message in one call and uses the
-library's classes for the other records. A test compares the files at the same compression level.
+needed for a recording of 100,000 messages. This writer packs the headers and indexes of many
+messages as arrays, and uses the library's classes for the other records. A test compares the files
+at the same compression level.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
-from itertools import count
+from collections.abc import Sequence
 from struct import Struct
 from typing import IO
 from zlib import crc32
 
+import numpy as np
 import zstandard
 from mcap.data_stream import RecordBuilder
 from mcap.opcode import Opcode
@@ -30,15 +31,20 @@ from mcap.records import (
     SummaryOffset,
 )
 from mcap.writer import MCAP0_MAGIC
+from numpy.typing import ArrayLike, NDArray
+
+from decmesh.tabular.columns import Integers
 
 CHUNK_BYTES = 1024 * 1024
 LEVEL = 1
 """Zstd level. It makes these messages smaller than the library's level 3 does, in little over half
 the time.
 """
-_MESSAGE = Struct("<BQHIQQ")
-_MESSAGE_HEAD_BYTES = 22
-_MESSAGE_OPCODE = int(Opcode.MESSAGE)
+_RECORD_FIELDS = [("opcode", "u1"), ("length", "<u8")]
+_MESSAGE_FIELDS = [("channel", "<u2"), ("sequence", "<u4"), ("log_ns", "<u8"), ("sent_ns", "<u8")]
+_HEADER = np.dtype(_RECORD_FIELDS + _MESSAGE_FIELDS)
+_MESSAGE_HEAD_BYTES = np.dtype(_MESSAGE_FIELDS).itemsize
+_CHANNELS_MAX = 2**16 - 1
 _INDEX = Struct("<BQHI")
 _FOOTER = Struct("<BQQQ")
 
@@ -57,10 +63,12 @@ class MessageWriter:
         """Kept encoded, because an hour of recording has about 16,000."""
         self._spans_ns: list[tuple[int, int]] = []
         self._chunk = bytearray()
-        self._numbers: dict[str, tuple[int, Iterator[int]]] = {}
-        """Channel number and the topic's sequence counter, by key."""
-        self._index: defaultdict[int, list[int]] = defaultdict(list)
-        """Alternating log times and offsets of the messages in this chunk, by channel."""
+        self._first_channels: dict[str, int] = {}
+        self._counters = [0]
+        """By channel number, the first channel of its topic, which counts the topic's messages."""
+        self._sequences = np.zeros(_CHANNELS_MAX + 1, np.int64)
+        self._index: list[NDArray[np.uint64]] = []
+        """Channel, log time and offset of the messages in this chunk, in parts of shape (M, 3)."""
         self._counts: defaultdict[int, int] = defaultdict(int)
         self._write(MCAP0_MAGIC)
         self._write(_serialised(Header("", library)))
@@ -78,27 +86,39 @@ class MessageWriter:
         self._chunk += _serialised(self._schemas[-1])
         return len(self._schemas)
 
-    def add_channel(self, topic: str, schema: int, key: str = "") -> int:
+    def add_channel(self, topic: str, schema: int) -> int:
         """Register a channel of JSON messages and return its number.
 
-        A second channel of a topic needs a `key`, which replaces the topic in `add_messages`.
+        The channels of one topic share their sequence numbers.
         """
         number = len(self._channels) + 1
-        self._numbers[key or topic] = number, self._numbers[topic][1] if key else count()
+        self._counters.append(self._first_channels.setdefault(topic, number))
         self._channels.append(Channel(number, topic, "json", {}, schema))
         self._chunk += _serialised(self._channels[-1])
         return number
 
-    def add_messages(self, time_ns: int, messages: Iterable[tuple[str, bytes]]) -> None:
-        """Add messages of one time, each with its topic."""
-        chunk, pack = self._chunk, _MESSAGE.pack
-        for topic, data in messages:
-            channel, sequence = self._numbers[topic]
-            self._index[channel] += time_ns, len(chunk)
-            length = _MESSAGE_HEAD_BYTES + len(data)
-            chunk += pack(_MESSAGE_OPCODE, length, channel, next(sequence), time_ns, time_ns)
-            chunk += data
-            if len(chunk) > CHUNK_BYTES:
+    def add_messages(self, channels: ArrayLike, times_ns: ArrayLike, data: Sequence[bytes]) -> None:
+        """Add messages in the given order, each with its channel number and log time."""
+        if not data:
+            return
+        headers, sizes = np.empty(len(data), _HEADER), np.fromiter(map(len, data), np.int64)
+        headers["opcode"], headers["length"] = Opcode.MESSAGE, _MESSAGE_HEAD_BYTES + sizes
+        headers["channel"] = channels
+        headers["sequence"] = self._next_sequences(headers["channel"])
+        headers["log_ns"] = headers["sent_ns"] = np.asarray(times_ns, np.uint64)
+        parts = [b""] * (2 * len(data))
+        parts[::2], parts[1::2] = headers.view(f"V{_HEADER.itemsize}").tolist(), data
+        starts, first = np.append(0, np.cumsum(_HEADER.itemsize + sizes)), 0
+        while first < len(data):
+            offsets = starts[first:] + (len(self._chunk) - starts[first])
+            # A chunk ends with the first message that makes it too long.
+            count = 1 + int(offsets[1:-1].searchsorted(CHUNK_BYTES, "right"))
+            added = headers[first : first + count]
+            columns = added["channel"], added["log_ns"], offsets[:count].astype(np.uint64)
+            self._index.append(np.stack(columns, axis=1))
+            self._chunk += b"".join(parts[2 * first : 2 * (first + count)])
+            first += count
+            if len(self._chunk) > CHUNK_BYTES:
                 self._end_chunk()
 
     def finish(self) -> None:
@@ -108,24 +128,33 @@ class MessageWriter:
         self._write(_serialised(DataEnd(self._crc)))
         self._write_summary()
 
+    def _next_sequences(self, channels: NDArray[np.uint16]) -> Integers:
+        """Count the messages of each topic, and return the sequence number of each message."""
+        counters = np.array(self._counters, np.uint16)[channels]
+        order = counters.argsort(kind="stable")
+        grouped, sequences = counters[order], np.empty(len(order), np.int64)
+        ranks = np.arange(len(order)) - grouped.searchsorted(grouped)
+        sequences[order] = self._sequences[grouped] + ranks
+        counts = np.bincount(counters)
+        self._sequences[: len(counts)] += counts
+        return sequences
+
     def _write(self, data: bytes) -> None:
         self._crc = crc32(data, self._crc)
         self._file.write(data)
 
     def _end_chunk(self) -> None:
-        data, times = self._chunk, [time for index in self._index.values() for time in index[::2]]
+        data, index = self._chunk, np.concatenate(self._index)
         compressed = self._compress(data)
-        first_ns, last_ns, start = min(times), max(times), self._file.tell()
+        first_ns, last_ns, start = int(index[:, 1].min()), int(index[:, 1].max()), self._file.tell()
         record = _serialised(Chunk("zstd", compressed, last_ns, first_ns, crc32(data), len(data)))
         self._write(record)
         index_start, offsets = self._file.tell(), {}
-        for channel, entries in self._index.items():
-            self._counts[channel] += len(entries) // 2
-            offsets[channel] = self._file.tell()
-            head = _INDEX.pack(
-                Opcode.MESSAGE_INDEX, 6 + 8 * len(entries), channel, 8 * len(entries)
-            )
-            self._write(head + Struct(f"<{len(entries)}Q").pack(*entries))
+        for channel, entries in _by_channel(index):
+            self._counts[channel] += len(entries)
+            offsets[channel], size = self._file.tell(), entries.nbytes
+            head = _INDEX.pack(Opcode.MESSAGE_INDEX, 6 + size, channel, size)
+            self._write(head + entries.astype("<u8").tobytes())
         self._spans_ns.append((first_ns, last_ns))
         self._chunk_indexes += _serialised(
             ChunkIndex(
@@ -174,6 +203,15 @@ class MessageWriter:
             metadata_count=len(self._metadata),
             schema_count=len(self._schemas),
         )
+
+
+def _by_channel(index: NDArray[np.uint64]) -> list[tuple[int, NDArray[np.uint64]]]:
+    """Return each channel with its log times and offsets, in the order of first appearance."""
+    channels = index[:, 0].astype(np.uint16)
+    order = channels.argsort(kind="stable")
+    groups = np.split(order, 1 + np.flatnonzero(np.diff(channels[order])))
+    groups.sort(key=lambda rows: rows[0])
+    return [(int(channels[rows[0]]), index[rows, 1:]) for rows in groups]
 
 
 def _serialised(*records: McapRecord) -> bytes:

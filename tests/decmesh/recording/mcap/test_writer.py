@@ -11,9 +11,12 @@ from decmesh.recording.mcap.writer import CHUNK_BYTES, MessageWriter
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("bytes_of_messages", [0, 3000, 3 * CHUNK_BYTES])
-def test_the_files_are_equal(bytes_of_messages: int) -> None:
-    """The cases are no message, one chunk and several chunks."""
+@pytest.mark.parametrize(
+    ("bytes_of_messages", "batch_size"),
+    [(0, 1), (3000, 1), (3 * CHUNK_BYTES, 70), (3 * CHUNK_BYTES, 12_000)],
+)
+def test_the_files_are_equal(bytes_of_messages: int, batch_size: int) -> None:
+    """The cases are no message, one chunk, several chunks, and several chunks in one batch."""
     rng, actual, expected = random.Random(5), BytesIO(), BytesIO()
     fast, reference = (
         MessageWriter(actual, library="x", level=3),
@@ -30,12 +33,15 @@ def test_the_files_are_equal(bytes_of_messages: int) -> None:
     ]
     written, sequences = 0, {1: 0, 2: 0}
     while written < bytes_of_messages:
-        channel, time_ns = rng.choice((1, 2)), rng.randrange(10**12)
-        data = rng.randbytes(rng.randrange(500))
-        fast.add_messages(time_ns, [(("/x", "/y")[channel - 1], data)])
-        reference.add_message(channel, time_ns, data, time_ns, sequences[channel])
-        sequences[channel] += 1
-        written += len(data)
+        batch = [
+            (rng.choice((1, 2)), rng.randrange(10**12), rng.randbytes(rng.randrange(500)))
+            for _ in range(batch_size)
+        ]
+        fast.add_messages(*zip(*batch, strict=True))
+        for channel, time_ns, data in batch:
+            reference.add_message(channel, time_ns, data, time_ns, sequences[channel])
+            sequences[channel] += 1
+            written += len(data)
     fast.finish()
     reference.finish()
     assert actual.getvalue() == expected.getvalue()
