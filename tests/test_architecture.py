@@ -18,6 +18,8 @@ PRODUCT = ("protocol", "module_agent", "plant_server", "deploy")
 FOLDERS = {*PRODUCT, "tests", ".ci"}
 SCRATCH = {"runs", "build", "__pycache__"}
 """Top-level folders that are created by using the project."""
+LISTED_IMPORTS = {"decmesh.cli.command_table": {entry.module for entry in ENTRIES.values()}}
+"""The only dynamic imports, by importer. They are checked like import statements."""
 
 RUNTIME_FOLDERS = ("module_agent/process/", "plant_server/process/")
 """The only folders in which boards and plant use the operating system and the network."""
@@ -89,7 +91,8 @@ def _imports(path: Path) -> set[str]:
             assert node.module is not None
             modules.add(node.module.partition(".")[0])
         elif isinstance(node, ast.Call) and ast.unparse(node.func).endswith("import_module"):
-            raise AssertionError(f"{_name(path)}: dynamic imports cannot be checked")
+            assert _module(path) in LISTED_IMPORTS, f"{_name(path)}: unlisted dynamic import"
+            modules |= {module.partition(".")[0] for module in LISTED_IMPORTS[_module(path)]}
     return modules
 
 
@@ -211,7 +214,7 @@ def _module(path: Path) -> str:
 def _module_graph() -> dict[str, set[str]]:
     """Map each product module to those that it imports, also in functions or only for types."""
     paths = {_module(path): path for path in _files(*PRODUCT)}
-    graph = {module: set() for module in paths}
+    graph = {module: set(LISTED_IMPORTS.get(module, ())) for module in paths}
     for module, path in paths.items():
         for node in _nodes(path):
             if isinstance(node, ast.Import):
