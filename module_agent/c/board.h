@@ -12,6 +12,8 @@
 #include "failsafe.h"
 #include "sensing.h"
 
+#define BOARD_CAPSULE "module_agent.firmware.board_t" /* names a `board_t *` in Python */
+
 typedef enum {
     TO_TICK,  /* It is of the next tick, and in `now`. */
     ANSWERED, /* It is of the last one: say that again. */

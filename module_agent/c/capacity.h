@@ -51,3 +51,9 @@
 #ifndef PORTABLE_ONLY
 #define PORTABLE_ONLY BOARD_ON_CHIP
 #endif
+
+/* 1: `board_play` leaves `said` and `torque` unwritten, and `link_put_direct` exists. This is for
+ * the native tick loop, which passes frames as structs and encodes them only where it must. */
+#ifndef DIRECT_FRAMES
+#define DIRECT_FRAMES 0
+#endif

@@ -43,6 +43,8 @@ static void encode(board_t *board, statement_t *statement) {
     link_frame_t *frame = &statement->links[i];
     frame->tick = tick;
     frame->heard_tick = link->newest_tick;
+    if (DIRECT_FRAMES)
+      continue;
     if (has_feature(board->file, FEATURE_COMPACT_FRAME))
       write_compact(&board->said[i], frame);
     else
@@ -55,7 +57,8 @@ static void encode(board_t *board, statement_t *statement) {
   torque->tick = tick;
   torque->counter = (int64_t)((uint64_t)slot % COUNTERS);
   torque->counted = counted(board, torque->counter);
-  write_torque_frame(&board->torque, torque, uses, links);
+  if (!DIRECT_FRAMES)
+    write_torque_frame(&board->torque, torque, uses, links);
 }
 
 static void state_link(const board_t *board, int link, link_frame_t *frame) {

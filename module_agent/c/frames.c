@@ -78,6 +78,22 @@ refusal_t read_link_frame(const uint8_t *payload, size_t size, link_frame_t *sai
     return read && from.at == from.end ? FINE : REFUSED_MALFORMED;
 }
 
+#if DIRECT_FRAMES
+bool is_out_of_range(const link_frame_t *frame) {
+    bool wrong = false;
+#pragma GCC unroll 32 /* The table's entries then become constants. */
+    for (size_t i = 0; i < LINK_FRAME_NUMBERS; i++) {
+        union { int64_t whole; double real; } field;
+        memcpy(&field, (const char *)frame + i * sizeof field, sizeof field);
+        double number = LINK_FRAME[i].type == INTEGER ? (double)field.whole : field.real;
+        bool within = number >= LINK_FRAME[i].least && number <= LINK_FRAME[i].most;
+        wrong |= LINK_FRAME[i].bounded && !within;
+    }
+    for (int i = 0; i < frame->payload.count; i++) wrong |= !isfinite(frame->payload.at[i]);
+    return wrong;
+}
+#endif
+
 refusal_t read_observation(const uint8_t *payload, size_t size, seen_t *seen) {
     reader_t from;
     const uint8_t *command;

@@ -26,6 +26,9 @@ typedef struct { /* an observation with all its parts */
 
 /* `wrong`: a number is none that can be, which counts only if nothing else is amiss. */
 refusal_t read_link_frame(const uint8_t *payload, size_t size, link_frame_t *said, bool *wrong);
+#if DIRECT_FRAMES
+bool is_out_of_range(const link_frame_t *frame); /* the value of `wrong` for its full encoding */
+#endif
 refusal_t read_observation(const uint8_t *payload, size_t size, seen_t *seen);
 bool read_numbers(reader_t *from, const field_t *fields, uint32_t count, void *into, bool *wrong);
 bool is_end_of(const uint8_t *payload, size_t size, int64_t run_id);

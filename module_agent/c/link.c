@@ -145,22 +145,20 @@ static bool keep(link_t *link, const heard_t *heard) {
     return true;
 }
 
-int64_t link_put(link_t *link, const uint8_t *payload, size_t size) {
-    heard_t heard;
-    bool out_of_range, realtime = link->file->realtime;
-    refusal_t refusal = read_link_frame(payload, size, &heard.said, &out_of_range);
-    if (refusal == FINE) refusal = check(link, &heard.said, out_of_range);
+static int64_t put(link_t *link, const heard_t *heard, refusal_t refusal, bool out_of_range) {
+    bool realtime = link->file->realtime;
+    if (refusal == FINE) refusal = check(link, &heard->said, out_of_range);
     if (refusal != FINE) {
         link->refused[refusal]++;
         return NO_TICK;
     }
-    int64_t tick = heard.said.tick;
+    int64_t tick = heard->said.tick;
     bool again = !realtime && tick == link->heard_slot - 1;
-    if (again || !keep(link, &heard)) return tick;
+    if (again || !keep(link, heard)) return tick;
     uint32_t rivals = 0, oldest = link->waiting_count;
     for (uint32_t i = link->waiting_count; i-- > 0;) {
         int64_t from = link->waiting[i].said.incarnation;
-        if (realtime && from != heard.said.incarnation) continue;
+        if (realtime && from != heard->said.incarnation) continue;
         rivals++;
         oldest = i;
     }
@@ -172,6 +170,21 @@ int64_t link_put(link_t *link, const uint8_t *payload, size_t size) {
     link->refused[REFUSED_TICK] += !realtime;
     return tick;
 }
+
+int64_t link_put(link_t *link, const uint8_t *payload, size_t size) {
+    heard_t heard;
+    bool out_of_range;
+    refusal_t refusal = read_link_frame(payload, size, &heard.said, &out_of_range);
+    return put(link, &heard, refusal, out_of_range);
+}
+
+#if DIRECT_FRAMES
+int64_t link_put_direct(link_t *link, const link_frame_t *frame) {
+    heard_t heard;
+    heard.said = *frame;
+    return put(link, &heard, FINE, is_out_of_range(frame));
+}
+#endif
 
 bool link_has(const link_t *link, int64_t said_tick, int64_t incarnation) {
     for (uint32_t i = 0; i < link->waiting_count; i++) {

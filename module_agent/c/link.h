@@ -51,6 +51,10 @@ bool link_can_simulate(const double *parameters); /* whether the delays fit LATE
 void link_change(link_t *link, const void *parameters); /* so many doubles */
 /* Take what the network brings; gives the tick in which it was said, NO_TICK if it is no use. */
 int64_t link_put(link_t *link, const uint8_t *payload, size_t size);
+#if DIRECT_FRAMES
+/* As `link_put` with the full encoding of the frame. */
+int64_t link_put_direct(link_t *link, const link_frame_t *frame);
+#endif
 bool link_has(const link_t *link, int64_t said_tick, int64_t incarnation);
 /* Hear in a tick, or an own period: gives how many frames arrive, and which. */
 int link_take(link_t *link, int64_t slot, const neighbour_t *other, const link_frame_t **arrived);

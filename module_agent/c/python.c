@@ -151,6 +151,11 @@ static PyObject *next_tick_of(PyObject *self, void *none) {
     return tick == NO_TICK ? Py_NewRef(Py_None) : PyLong_FromLongLong(tick);
 }
 
+static PyObject *capsule_of(PyObject *self, void *none) {
+    (void)none;
+    return PyCapsule_New(&((core_t *)self)->board, BOARD_CAPSULE, NULL);
+}
+
 static void core_free(PyObject *self) {
     PyTypeObject *type = Py_TYPE(self);
     Py_XDECREF(((core_t *)self)->actuation);
@@ -173,6 +178,7 @@ static PyMethodDef METHODS[] = {
 };
 static PyGetSetDef FIELDS[] = {
     {"state", state_of, NULL, NULL, NULL},
+    {"capsule", capsule_of, NULL, NULL, NULL},
     {"next_tick", next_tick_of, NULL, NULL, NULL},
     {0},
 };

@@ -4,6 +4,7 @@ from protocol.robot.states import State
 class Core:
     state: State
     next_tick: int | None
+    capsule: object
 
     def hear(self, link: int, payload: bytes, /) -> int: ...
     def observe(self, payload: bytes, /) -> int: ...

@@ -36,6 +36,14 @@ class FrameBits(NamedTuple):
     data: int = 0
 
 
+class Fragments(NamedTuple):
+    """The transmissions of a link frame. All but the last take as long as the first."""
+
+    number: int
+    first_ns: int
+    last_ns: int
+
+
 def frame_bits(bus: BusSettings, data_bytes: int) -> FrameBits:
     """Count the bits of one transmission whose data fit into a single frame of the bus."""
     if not bus.is_can:
@@ -66,16 +74,23 @@ def fragment_sizes(bus: BusSettings, size_bytes: int) -> list[int]:
 @lru_cache(maxsize=1024)
 def fragment_times_ns(bus: BusSettings, size_bytes: int) -> tuple[int, ...]:
     """Return the duration of each transmission of a link frame, rounded down."""
-    bits = [frame_bits(bus, size) for size in fragment_sizes(bus, size_bytes)]
-    return tuple(
-        _time_ns(nominal + bus.gap_bits, bus.bit_rate) + _time_ns(data, bus.data_bit_rate)
-        for nominal, data in bits
-    )
+    return tuple(_transmission_ns(bus, size) for size in fragment_sizes(bus, size_bytes))
+
+
+def fragments(bus: BusSettings, size_bytes: int) -> Fragments:
+    """Return `fragment_times_ns` in a fixed size."""
+    sizes = fragment_sizes(bus, size_bytes)
+    return Fragments(len(sizes), _transmission_ns(bus, sizes[0]), _transmission_ns(bus, sizes[-1]))
 
 
 def frame_time_ns(bus: BusSettings, size_bytes: int) -> int:
     """Return the bus time of a link frame with all its fragments."""
     return sum(fragment_times_ns(bus, size_bytes))
+
+
+def _transmission_ns(bus: BusSettings, data_bytes: int) -> int:
+    nominal, data = frame_bits(bus, data_bytes)
+    return _time_ns(nominal + bus.gap_bits, bus.bit_rate) + _time_ns(data, bus.data_bit_rate)
 
 
 def _stuffed(bus: BusSettings, bits: int) -> int:

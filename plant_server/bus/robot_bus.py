@@ -11,13 +11,21 @@ Rule 3: the bus is idle during warm-up, in which every frame arrives at once.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from enum import Enum, auto
+from operator import attrgetter
 from typing import NamedTuple
 
 from plant_server.bus.frame_times import NS_PER_S
 from plant_server.bus.links import BusLayout
-from plant_server.bus.scheduler import BusFrame, BusScheduler, Link, Transmission
+from plant_server.bus.scheduler import (
+    ArbiterState,
+    BusFrame,
+    BusScheduler,
+    Link,
+    QueuedFrame,
+    Transmission,
+)
 from protocol.robot.bus import AGE_TICKS_MAX, BusSettings
 from protocol.wire.frames import TorqueFrame
 
@@ -62,6 +70,61 @@ class LinkTally:
     gap_ticks_max: int = 0
 
 
+_tally_values = attrgetter(*(field.name for field in fields(LinkTally)))
+
+
+class BusRules(NamedTuple):
+    """The constants of a bus, for the native tick loop."""
+
+    tick_ns: int
+    ready_ns: int
+    every_ticks: int
+    queue_frames: int
+    age_ticks_max: int
+
+
+class LinkState(NamedTuple):
+    """A directed link with its `LinkTally`, for the native tick loop."""
+
+    sender: int
+    receiver: int
+    sender_place: int
+    """The receiver's place among the sender's neighbours."""
+    receiver_place: int
+    arbiter: int
+    sender_incarnation: int
+    receiver_incarnation: int
+    mask: int
+    sent: int
+    delivered: int
+    late: int
+    dropped: int
+    delay_ns: int
+    delay_ns_max: int
+    gap_ticks: int
+    gap_ticks_max: int
+    offered_bytes: int = 0
+    """Used within a tick."""
+
+
+class LineState(NamedTuple):
+    """The occupation of a line, for the native tick loop."""
+
+    busy_ns: int
+    free_ns: int
+    tick_busy_ns: int = 0
+    """Used within a tick."""
+
+
+class BusState(NamedTuple):
+    """A bus between two ticks, for the native tick loop."""
+
+    links: list[LinkState]
+    queues: list[QueuedFrame]
+    arbiters: list[ArbiterState]
+    lines: list[LineState]
+
+
 def starves(bus: BusSettings, gap_ticks: int) -> bool:
     """Return whether a gap in arrivals exceeds the sending interval by a frame's lifetime."""
     return gap_ticks >= bus.every_ticks + AGE_TICKS_MAX
@@ -93,6 +156,41 @@ class RobotBus:
     def busy_ns(self) -> int:
         """Total busy time of the busiest line."""
         return max(self._busy_ns)
+
+    @property
+    def rules(self) -> BusRules:
+        """The constants that `step` depends on, besides the state and the frame times."""
+        bus = self.layout.settings
+        return BusRules(
+            self.tick_ns, self._ready_ns, bus.every_ticks, bus.queue_frames, AGE_TICKS_MAX
+        )
+
+    def export_state(self) -> BusState:
+        """Return the state between two ticks."""
+        arbiters, queues = self._scheduler.export_state()
+        owners = [
+            number
+            for number, arbiter in enumerate(arbiters)
+            for _ in range(arbiter.link_start, arbiter.link_stop)
+        ]
+        links = []
+        for (link, tally), arbiter in zip(self.tallies.items(), owners, strict=True):
+            places = self._link_indices[link], self._link_indices[link[1], link[0]]
+            state = *self._ends[link], self._masks[link], *_tally_values(tally)
+            links.append(LinkState(*link, *places, arbiter, *state))
+        return BusState(links, queues, arbiters, [*map(LineState, self._busy_ns, self._free_ns)])
+
+    def import_state(self, state: BusState, ticks: int) -> None:
+        """Continue from an exported state that the native tick loop has advanced by `ticks`."""
+        self.ticks += ticks
+        self._scheduler.import_state(state.arbiters, state.queues)
+        for row in state.links:
+            link = row.sender, row.receiver
+            self._ends[link] = row.sender_incarnation, row.receiver_incarnation
+            self._masks[link] = row.mask
+            self.tallies[link] = LinkTally(*_tally_values(row))
+        self._busy_ns = [line.busy_ns for line in state.lines]
+        self._free_ns = [line.free_ns for line in state.lines]
 
     def delivered_to(self, board: int) -> tuple[int, ...]:
         """Return, per neighbour, a mask of the frames that the board consumes in the next tick."""

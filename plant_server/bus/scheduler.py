@@ -15,17 +15,22 @@ Each link has a queue. When it overflows, the oldest frame that has not started 
 """
 
 from collections import deque
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from math import ceil
 from typing import NamedTuple
 
 from plant_server.bus.frame_times import NS_PER_S, fragment_times_ns, frame_time_ns
-from protocol.robot.bus import BusSettings
+from protocol.robot.bus import QUEUE_FRAMES_MAX, BusSettings
 
 Link = tuple[int, int]
 """Sender and receiver."""
 BACKGROUND_BYTES = 8
 NEVER_NS = 2**63
+EXPORTED_NEVER_NS = 2**62
+"""Exported times end here, after 146 years, so that their sums fit 64-bit integers."""
+NO_LINK = -1
+QUEUE_PLACES = QUEUE_FRAMES_MAX + 3
+"""An exported queue also has room for a started frame, an overflowing one and an empty entry."""
 
 
 class BusFrame(NamedTuple):
@@ -71,6 +76,35 @@ class BusProgress(NamedTuple):
     transmissions: list[Transmission]
 
 
+class QueuedFrame(NamedTuple):
+    """An entry of a queue, for the native tick loop. By default it is empty."""
+
+    size_bytes: int = 0
+    ready_ns: int = 0
+    fragments_sent: int = 0
+
+
+class ArbiterState(NamedTuple):
+    """An arbiter, for the native tick loop. Links are numbered in order of priority."""
+
+    line: int
+    link_start: int
+    link_stop: int
+    background_period_ns: int
+    background_length_ns: int
+    slot_first_ns: int
+    slot_period_ns: int
+    """0 without a slot."""
+    slot_length_ns: int
+    now_ns: int
+    free_ns: int
+    background_ns: int
+    ending_link: int = NO_LINK
+    ending_bytes: int = 0
+    ending_ready_ns: int = 0
+    ending_arrived_ns: int = 0
+
+
 class BusScheduler:
     """A bus with its queues. `links` gives each link's largest frame, highest priority first."""
 
@@ -103,6 +137,16 @@ class BusScheduler:
     def discard(self, link: Link, ready_before_ns: int = NEVER_NS) -> list[BusFrame]:
         """Remove and return a link's queued frames. A fragment that has started still ends."""
         return self._line_of[link].discard(link, ready_before_ns)
+
+    def export_state(self) -> tuple[list[ArbiterState], list[QueuedFrame]]:
+        """Return the arbiters, and `QUEUE_PLACES` entries per link. All frames must be ready."""
+        queues: list[QueuedFrame] = []
+        return [line.export_state(queues) for line in self._lines], queues
+
+    def import_state(self, arbiters: Sequence[ArbiterState], queues: Sequence[QueuedFrame]) -> None:
+        """Continue from an exported state that the native tick loop has advanced."""
+        for line, state in zip(self._lines, arbiters, strict=True):
+            line.import_state(state, queues)
 
 
 def schedule(
@@ -196,6 +240,53 @@ class _Arbiter:
             self._fragments_sent.pop(link, None)
             self._queued -= 1
         return removed
+
+    def export_state(self, queues: list[QueuedFrame]) -> ArbiterState:
+        """Return the state, and append the queues to those of the preceding links."""
+        assert not self.upcoming
+        link_start = len(queues) // QUEUE_PLACES
+        for link, queue in self.queues.items():
+            for place, frame in enumerate(queue):
+                sent = self._fragments_sent.get(link, 0) if place == 0 else 0
+                queues.append(QueuedFrame(frame.size_bytes, frame.ready_ns, sent))
+            queues += [QueuedFrame()] * (QUEUE_PLACES - len(queue))
+        background = self._background or PeriodicInterval(0, 0, 0)
+        state = ArbiterState(
+            self._index,
+            link_start,
+            link_start + len(self.queues),
+            min(background.period_ns, EXPORTED_NEVER_NS),
+            background.length_ns,
+            *(self._slot or PeriodicInterval(0, 0, 0)),
+            self._now_ns,
+            self._free_ns,
+            min(self._background_ns, EXPORTED_NEVER_NS),
+        )
+        if self._ending is None:
+            return state
+        frame, arrived_ns = self._ending
+        return state._replace(
+            ending_link=link_start + list(self.queues).index(frame[:2]),
+            ending_bytes=frame.size_bytes,
+            ending_ready_ns=frame.ready_ns,
+            ending_arrived_ns=arrived_ns or 0,
+        )
+
+    def import_state(self, state: ArbiterState, queues: Sequence[QueuedFrame]) -> None:
+        """Continue from a state, given the queues of all links of the bus."""
+        self._now_ns, self._free_ns = state.now_ns, state.free_ns
+        self._background_ns = state.background_ns
+        self._fragments_sent, self._ending = {}, None
+        for number, link in enumerate(self.queues, state.link_start):
+            entries = queues[number * QUEUE_PLACES : (number + 1) * QUEUE_PLACES]
+            frames = (BusFrame(*link, size, ready_ns) for size, ready_ns, _ in entries if size)
+            self.queues[link] = deque(frames)
+            if entries[0].fragments_sent:
+                self._fragments_sent[link] = entries[0].fragments_sent
+            if number == state.ending_link:
+                frame = BusFrame(*link, state.ending_bytes, state.ending_ready_ns)
+                self._ending = Delivery(frame, state.ending_arrived_ns)
+        self._queued = sum(map(len, self.queues.values()))
 
     def _next_start_ns(self) -> int:
         ready_ns = 0 if self._queued else self.upcoming[0].ready_ns if self.upcoming else NEVER_NS

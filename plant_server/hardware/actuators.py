@@ -9,14 +9,33 @@ Rule 3: an undriven motor switches off at once. Its torque is 0, and it restarts
 """
 
 from collections.abc import Collection, Sequence
-from math import copysign, fabs, floor, isfinite
+from math import copysign, fabs, floor, inf, isfinite
+from typing import NamedTuple
 
 from plant_server.body.interface import SimulatedBody
-from plant_server.hardware.foot import Foot
+from plant_server.hardware.foot import Foot, SoleState
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import IDEAL, FootSpec, MotorSpec
 
 SAFE_TORQUE_NM = 0.0
+
+
+class MotorState(NamedTuple):
+    """One joint's command and motor, for the native tick loop. By default the motor is ideal."""
+
+    limit_nm: float
+    hold_ticks: int
+    command_nm: float
+    invalid_ticks: int
+    saturated: int = 0
+    """Saturated commands since the export."""
+    modelled: bool = False
+    step_nm: float = 0.0
+    change_nm_max: float = inf
+    end_share: float = 1.0
+    mean_share: float = 1.0
+    slewed_nm: float = 0.0
+    reached_nm: float = 0.0
 
 
 class Motor:
@@ -62,6 +81,22 @@ class Motor:
     def stop(self) -> None:
         """Switch the motor off, which resets its torque to 0."""
         self._slewed_nm = self._reached_nm = 0.0
+
+    def export_state(self, ideal: MotorState) -> MotorState:
+        """Add this model to the state of an ideal motor."""
+        return ideal._replace(
+            modelled=True,
+            step_nm=self._step_nm or 0.0,
+            change_nm_max=inf if self._change_nm_max is None else self._change_nm_max,
+            end_share=self._end_share,
+            mean_share=self._mean_share,
+            slewed_nm=self._slewed_nm,
+            reached_nm=self._reached_nm,
+        )
+
+    def import_state(self, state: MotorState) -> None:
+        """Continue from a state."""
+        self._slewed_nm, self._reached_nm = state.slewed_nm, state.reached_nm
 
 
 class Actuators:
@@ -137,3 +172,21 @@ class Actuators:
             torques[0] = self._foot.limit_torque(torques[0], body) if driven else self._foot.idle()
             self.tipping = self._foot.tipping
         return torques
+
+    def export_state(self) -> tuple[list[MotorState], SoleState]:
+        """Return the state of each joint's motor, and that of the foot."""
+        columns = self._limits_nm, self._hold_ticks, self._commands_nm, self._invalid_ticks
+        motors = list(map(MotorState, *columns))
+        for joint, motor in self._motors.items():
+            motors[joint] = motor.export_state(motors[joint])
+        return motors, SoleState() if self._foot is None else self._foot.export_state()
+
+    def import_state(self, motors: Sequence[MotorState], sole: SoleState) -> None:
+        """Continue from exported states that the native tick loop has advanced."""
+        self._commands_nm = [state.command_nm for state in motors]
+        self._invalid_ticks = [state.invalid_ticks for state in motors]
+        self.saturated += sum(state.saturated for state in motors)
+        for joint, motor in self._motors.items():
+            motor.import_state(motors[joint])
+        if self._foot is not None:
+            self.tipping = self._foot.tipping = bool(sole.tipping)

@@ -11,8 +11,19 @@ motor's torque is clipped, and the plant records the interval as *tipping*. F is
 reading, the mean over the previous tick.
 """
 
+from typing import NamedTuple
+
 from plant_server.body.interface import SimulatedBody
 from protocol.robot.hardware import FootSpec
+
+
+class SoleState(NamedTuple):
+    """The foot, for the native tick loop. By default it bears any torque."""
+
+    limits: bool = False
+    ahead_m: float = 0.0
+    behind_m: float = 0.0
+    tipping: bool = False
 
 
 class Foot:
@@ -21,6 +32,13 @@ class Foot:
     def __init__(self, spec: FootSpec) -> None:
         self._spec = spec
         self.tipping = False
+
+    def export_state(self) -> SoleState:
+        """Return the sole and whether it is tipping."""
+        spec = self._spec
+        return SoleState(
+            limits=True, ahead_m=spec.ahead_m, behind_m=spec.behind_m, tipping=self.tipping
+        )
 
     def limit_torque(self, motor_nm: float, body: SimulatedBody) -> float:
         """Clip the motor's torque so that its sum with the passive torque is within limits."""

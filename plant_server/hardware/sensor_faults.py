@@ -9,13 +9,14 @@ delayed sensor repeats its first value until the delay has passed, and lags from
 """
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import MutableSequence, Sequence
 from typing import NamedTuple, assert_never
 
 from protocol.robot.events import SensorFault
 from protocol.robot.random_hash import GARBAGE, INTERMITTENT, RandomStream
 from protocol.robot.sensors import (
     ALL,
+    FAULTS,
     FULL_SCALES,
     READING_INDICES,
     FaultKind,
@@ -24,6 +25,7 @@ from protocol.robot.sensors import (
 )
 
 NAN = float("nan")
+NEVER_TICK = 2**63 - 1
 
 Values = tuple[float, ...]
 
@@ -37,6 +39,23 @@ class ActiveFault(NamedTuple):
     until_tick: int | None
     memory: deque[Values]
     """Earlier readings, as many as the kind of fault needs."""
+
+
+class ReadingFault(NamedTuple):
+    """An `ActiveFault` of one reading, for the native tick loop."""
+
+    reading: int
+    kind: int
+    """Index into `FAULTS`."""
+    amount: float
+    full_scale: float
+    since_tick: int
+    until_tick: int
+    memory_start: int
+    """Position of its ring of earlier values in the memory that all faults share."""
+    capacity: int
+    filled: int
+    oldest: int
 
 
 class SensorFaults:
@@ -79,6 +98,39 @@ class SensorFaults:
             ):
                 faulty[index] = value
         return Readings(*faulty)
+
+    def export_state(self, memory: MutableSequence[float]) -> list[ReadingFault]:
+        """Return the fault of each faulty reading, and append its earlier values to `memory`."""
+        rows = []
+        for name, fault in self._faults.items():
+            capacity, filled = fault.memory.maxlen or 1, len(fault.memory)
+            for place, reading in enumerate(READING_INDICES[name]):
+                row = ReadingFault(
+                    reading=reading,
+                    kind=FAULTS.index(fault.kind),
+                    amount=fault.amount,
+                    full_scale=FULL_SCALES[reading],
+                    since_tick=fault.since_tick,
+                    until_tick=NEVER_TICK if fault.until_tick is None else fault.until_tick,
+                    memory_start=len(memory),
+                    capacity=capacity,
+                    filled=filled,
+                    oldest=0,
+                )
+                rows.append(row)
+                memory.extend([values[place] for values in fault.memory])
+                memory.extend([0.0] * (capacity - filled))
+        return rows
+
+    def import_state(self, rows: Sequence[ReadingFault], memory: Sequence[float]) -> None:
+        """Continue from exported faults that the native tick loop has advanced."""
+        histories = {}
+        for row in rows:
+            ring = memory[row.memory_start : row.memory_start + row.filled]
+            histories[row.reading] = [*ring[row.oldest :], *ring[: row.oldest]]
+        for name, fault in self._faults.items():
+            fault.memory.clear()
+            fault.memory.extend(zip(*(histories[i] for i in READING_INDICES[name]), strict=True))
 
     def _readings_in(self, ticks: float) -> int:
         """Convert ticks to a number of readings, at least 1."""

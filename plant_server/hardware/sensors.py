@@ -11,13 +11,14 @@ Rule 3: the sensors are read once per tick, or once per board period in realtime
         them have state.
 """
 
+from array import array
 from collections.abc import Collection, Sequence
 from math import floor, isfinite, sqrt
-from typing import Final
+from typing import Final, NamedTuple
 
 from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.accelerometer import specific_force_m_s2
-from plant_server.hardware.sensor_faults import SensorFaults
+from plant_server.hardware.sensor_faults import ReadingFault, SensorFaults
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.clocks import Clock
 from protocol.robot.events import SensorFault
@@ -36,6 +37,52 @@ from protocol.robot.sensors import (
 
 IMU: Final[SensorName] = "imu"
 FOOT: Final[SensorName] = "foot"
+
+
+class BoardSensors(NamedTuple):
+    """One board's sensors, for the native tick loop. By default they are exact."""
+
+    has_imu: bool
+    has_foot: bool
+    imu_height_m: float
+    noise_start: int
+    noise_stop: int
+    """The board's slice of `SensorState.noises`."""
+    fault_start: int
+    fault_stop: int
+    """The board's slice of `SensorState.faults`."""
+    modelled: bool = False
+    clock_phase: float = 0.0
+    clock_skew: float = 0.0
+    clock_jitter_ticks: float = 0.0
+    encoder_step_rad: float = 0.0
+    encoder_offset_rad: float = 0.0
+    imu_bias_rad: float = 0.0
+    imu_rate_bias_rad_s: float = 0.0
+    imu_force_bias_m_s2: float = 0.0
+    differentiates: bool = False
+    filter_s: float = 0.0
+    has_last: bool = False
+    last_tick: int = 0
+    last_rad: float = 0.0
+    rate_rad_s: float = 0.0
+
+
+class ReadingNoise(NamedTuple):
+    """The noise of one reading, for the native tick loop."""
+
+    reading: int
+    purpose: int
+    deviation: float
+
+
+class SensorState(NamedTuple):
+    """The sensors of all boards, for the native tick loop."""
+
+    boards: list[BoardSensors]
+    noises: list[ReadingNoise]
+    faults: list[ReadingFault]
+    fault_memory: "array[float]"
 
 
 def truth(
@@ -95,6 +142,23 @@ class Differentiator:
         """Reset the state for a new board."""
         self._last, self._rate_rad_s = None, 0.0
 
+    def export_state(self, sensors: BoardSensors) -> BoardSensors:
+        """Add this filter to a board's sensors."""
+        last_tick, last_rad = self._last or (0, 0.0)
+        return sensors._replace(
+            differentiates=True,
+            filter_s=self._filter_s,
+            has_last=self._last is not None,
+            last_tick=last_tick,
+            last_rad=last_rad,
+            rate_rad_s=self._rate_rad_s,
+        )
+
+    def import_state(self, sensors: BoardSensors) -> None:
+        """Continue from a state."""
+        self._last = (sensors.last_tick, sensors.last_rad) if sensors.has_last else None
+        self._rate_rad_s = sensors.rate_rad_s
+
 
 class Instruments:
     """One board's sensors with the errors of their spec, sampled by the board's clock."""
@@ -153,6 +217,29 @@ class Instruments:
             for field, deviation, purpose in self._noises
         }
         return readings._replace(**noisy)
+
+    def export_noises(self) -> list[ReadingNoise]:
+        """Return the noise of each noisy reading."""
+        return [
+            ReadingNoise(Readings._fields.index(field), purpose, deviation)
+            for field, deviation, purpose in self._noises
+        ]
+
+    def export_state(self, exact: BoardSensors) -> BoardSensors:
+        """Add the other errors to exact sensors."""
+        spec, (phase, skew, jitter_ticks) = self.spec, self._clock.age_parameters
+        sensors = exact._replace(
+            modelled=True,
+            clock_phase=phase,
+            clock_skew=skew,
+            clock_jitter_ticks=jitter_ticks,
+            encoder_step_rad=spec.encoder_step_rad,
+            encoder_offset_rad=spec.encoder_offset_rad,
+            imu_bias_rad=spec.imu_bias_rad,
+            imu_rate_bias_rad_s=spec.imu_rate_bias_rad_s,
+            imu_force_bias_m_s2=spec.imu_force_bias_m_s2,
+        )
+        return sensors if self.differentiator is None else self.differentiator.export_state(sensors)
 
 
 class Sensors:
@@ -242,3 +329,28 @@ class Sensors:
     def faults(self, board: int, tick: int) -> dict[SensorName, FaultKind]:
         """Return the kind of fault of each of a board's faulty sensors."""
         return self._faults[board].active(tick) if board in self._faults else {}
+
+    def export_state(self) -> SensorState:
+        """Return the parameters and the state of all sensors, which are read in every tick."""
+        state = SensorState([], [], [], array("d"))
+        for board, has in enumerate(self._has):
+            instruments = self._instruments.get(board)
+            noise_start, fault_start = len(state.noises), len(state.faults)
+            if instruments is not None:
+                state.noises.extend(instruments.export_noises())
+            if board in self._faults:
+                state.faults.extend(self._faults[board].export_state(state.fault_memory))
+            slices = noise_start, len(state.noises), fault_start, len(state.faults)
+            exact = BoardSensors(IMU in has, FOOT in has, self._imu_heights_m[board], *slices)
+            state.boards.append(exact if instruments is None else instruments.export_state(exact))
+        return state
+
+    def import_state(self, state: SensorState) -> None:
+        """Continue from an exported state that the native tick loop has advanced."""
+        for board, instruments in self._instruments.items():
+            if instruments.differentiator is not None:
+                instruments.differentiator.import_state(state.boards[board])
+        for board, faults in self._faults.items():
+            sensors = state.boards[board]
+            rows = state.faults[sensors.fault_start : sensors.fault_stop]
+            faults.import_state(rows, state.fault_memory)

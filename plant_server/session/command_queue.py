@@ -36,6 +36,11 @@ class CommandQueue:
         for tick, command in scheduled:
             self.add(tick, command)
 
+    @property
+    def next_tick(self) -> int | None:
+        """The tick of the first pending command, which may be overdue; None without one."""
+        return self._entries[0].tick if self._entries else None
+
     def add(self, tick: int, command: Scheduled) -> Entry:
         """Schedule a command for a tick."""
         entry = Entry(tick, self._number, command)

@@ -30,6 +30,7 @@ from plant_server.session.board_frames import checked_frame
 from plant_server.session.command_queue import CommandQueue, StartUp
 from plant_server.session.config import PlantConfig
 from plant_server.session.engines import simulated_body
+from plant_server.session.plant_state import JointState, PlantProgress
 from plant_server.session.record import COMPLETE, DIVERGED, FELL, Outcome, TickRecord
 from plant_server.session.roster import Roster
 from plant_server.session.socket_rules import SocketPlan
@@ -138,8 +139,8 @@ class Plant:
         self.sockets = Sockets(self, self._undriven_joints)
         self._departed: dict[int, DepartureCause] = {}
         """Boards that left during the open tick without replying."""
-        self._disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
-        self._platform = Platform(config.run.tick_s, config.run.math)
+        self.disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
+        self.platform = Platform(config.run.tick_s, config.run.math)
         self._sides = [list(range(self.size - len(self.sockets.boards)))]
         self._tipping = False
         self._keep_final_state()
@@ -168,9 +169,9 @@ class Plant:
         if isinstance(command, LinkCommand):
             self.roster.change(command)
         elif isinstance(command, Disturbance):
-            self._disturbances.begin(command)
+            self.disturbances.begin(command)
         elif isinstance(command, SupportCommand):
-            self._platform.begin(self.tick, command)
+            self.platform.begin(self.tick, command)
         elif isinstance(command, BodyCommand):
             self._refit(command)
         elif isinstance(command, ReferenceChange):
@@ -318,7 +319,7 @@ class Plant:
         angles, rates, foot = tuple(body.angles_rad), tuple(body.rates_rad_s), body.foot
         undriven = self._undriven_joints.undriven_since
         if undriven or self._departed or self.config.fail_operational:
-            self._update_joint_modes(answers)
+            self.update_joint_modes(answers)
         if tick < 0:
             applied = [0.0] * self.size
         else:
@@ -326,23 +327,26 @@ class Plant:
             if (actuators.tipping or body.tipping) != self._tipping:
                 self._tipping = not self._tipping
                 self.events.append(Tipping(self._tipping))
-            body.loads = self._disturbances.next_loads()
+            body.loads = self.disturbances.next_loads()
         events = self._take_events() if self.events else ()
         self.roster.complete(tick, answers)
         if self.bus is not None and tick >= 0:
             self.bus.step(tick, self.latest)
-        if self._platform.moves and tick >= 0:
+        if self.platform.moves and tick >= 0:
             self._step_on_moving_support(applied)
         else:
             body.step(applied)
         for joint, lost_j in body.impacts:  # These go into the next tick's record.
             if lost_j > RECORDED_IMPACT_J_MIN:
                 self.events.append(EnergyLoss(joint, lost_j))
+        self._finish_tick(tick)
+        return TickRecord._make((tick, angles, rates, tuple(applied), tuple(answers), events, foot))
+
+    def _finish_tick(self, tick: int) -> None:
         self.tick = tick + 1
         if self.tick == self._ticks:
-            body.check_motion()
+            self.body.check_motion()
         self._keep_final_state()
-        return TickRecord._make((tick, angles, rates, tuple(applied), tuple(answers), events, foot))
 
     def _keep_final_state(self) -> None:
         """Keep the state for `outcome`.
@@ -358,10 +362,36 @@ class Plant:
     def _take_events(self) -> tuple[Event, ...]:
         """Remove and return the events of the tick that is ending."""
         events, self.events = tuple(self.events), []
-        self._lost.extend((self.tick, event) for event in events if is_loss(event))
-        self.newest_events.extend((self.tick, event) for event in events)
-        self.events_recorded += len(events)
+        self.record_events([(self.tick, event) for event in events])
         return events
+
+    def record_events(self, events: Sequence[tuple[int, Event]]) -> None:
+        """Note the events of closed ticks, for the status and the outcome."""
+        self._lost.extend((tick, event) for tick, event in events if is_loss(event))
+        self.newest_events.extend(events)
+        self.events_recorded += len(events)
+
+    def export_state(self) -> tuple[PlantProgress, list[JointState]]:
+        """Return the plant's own state for the native tick loop; its parts export theirs."""
+        joints = self._undriven_joints
+        progress = PlantProgress(
+            self.tick, self._tipping, is_open=False, impact_j_min=RECORDED_IMPACT_J_MIN
+        )
+        return progress, [
+            JointState(
+                completed_tick,
+                driven=board not in joints.undriven_since,
+                mode_change_states=sum(1 << state for state in joints.mode_change_states(board)),
+            )
+            for board, completed_tick in enumerate(self.roster.completed_ticks)
+        ]
+
+    def import_state(self, progress: PlantProgress, joints: Sequence[JointState]) -> None:
+        """Continue after ticks of the native loop. The body must be up to date."""
+        self._tipping = bool(progress.tipping)
+        self.roster.completed_ticks = [joint.completed_tick for joint in joints]
+        self.next_command_tick = progress.tick
+        self._finish_tick(progress.tick - 1)
 
     @property
     def lost(self) -> BoardLosses:
@@ -377,12 +407,12 @@ class Plant:
         return Outcome(self.tick, *state, ending, wall_s, undriven, self._final_foot)
 
     def _step_on_moving_support(self, torques_nm: Sequence[float]) -> None:
-        body, goal = self.body, self._platform.at(self.tick + 1)
+        body, goal = self.body, self.platform.at(self.tick + 1)
         body.support = body.support.towards(goal, self.config.run.tick_s)
         body.step(torques_nm)
         body.support = body.support.with_state_of(goal)  # Removes rounding errors.
 
-    def _update_joint_modes(self, answers: Sequence[bytes]) -> None:
+    def update_joint_modes(self, answers: Sequence[bytes]) -> None:
         """Release the joints of boards that stopped in this tick, and engage newly ready boards."""
         for board, why in sorted(self._departed.items()):
             self._abandon_joint(board, why)

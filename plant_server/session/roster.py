@@ -90,6 +90,11 @@ class Roster:
                 self.completed_ticks[board] = tick
         self.just_admitted.clear()
 
+    @property
+    def is_quiet(self) -> bool:
+        """Whether no board is new, and none has a command waiting for it."""
+        return not (self.just_admitted or any(self._outboxes))
+
     def present(self, board: int) -> bool:
         """Return whether a joint has a board."""
         return self.incarnations[board] != 0

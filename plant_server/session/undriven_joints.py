@@ -69,6 +69,13 @@ class UndrivenJoints:
             elif board in self.undriven_since and frame.state in DRIVING:
                 self.drive(board)
 
+    def mode_change_states(self, board: int) -> Sequence[State]:
+        """Return the reported states on which `drive_if_ready` or `follow_states` would act."""
+        undriven = board in self.undriven_since
+        if self.config.fail_operational:
+            return DRIVING if undriven else SHUT_DOWN_STATES
+        return [state for state in State if state not in NOT_READY_STATES] if undriven else ()
+
     def leave(self, board: int, tick: int) -> EnergyLoss | None:
         """Put a joint into its unattended mode; return the energy loss if it is braked."""
         if self.config.fail_operational and board in self.undriven_since:

@@ -30,6 +30,11 @@ class Clock:
         self._random = RandomStream(seed=seed, board=board)
         self._phase = self._random.uniform(0, PHASE) if self._skew else 0.0
 
+    @property
+    def age_parameters(self) -> tuple[float, float, float]:
+        """Phase, skew and largest jitter in the formula for the age."""
+        return self._phase, self._skew, self._jitter_ticks
+
     def age_ticks(self, tick: int) -> float:
         """Return the age of the board's readings in a tick, from 0 to 2 ticks."""
         phase = self._phase + self._skew * tick

@@ -1,5 +1,6 @@
 """`decmesh.Robot`: an in-process simulation that the caller steps tick by tick."""
 
+import operator
 import time
 from collections.abc import Mapping
 from os import PathLike, fspath
@@ -11,6 +12,8 @@ from pydantic import TypeAdapter, ValidationError
 from decmesh.api.result import Result
 from decmesh.api.scenario import Changes, EditableScenario, resolve
 from decmesh.launch.emulation import check_emulation
+from decmesh.launch.native.block import Detail
+from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
@@ -31,6 +34,8 @@ from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import Report, decode_report
 
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+NATIVE_TICKS_MIN = 6
+"""For fewer ticks, the hand-over to the native loop takes longer than it saves."""
 
 
 class ObjectParts:
@@ -95,12 +100,13 @@ class Robot:
         self._reports: list[tuple[int, Report]] = []
         self._forwarded: list[tuple[int, bytes]] = []
         self._plant = self._twin.lockstep.plant
+        self._loop = NativeLoop(self._twin)
         self._watch = PlantWatch(self.scenario.joints)
         self._records: list[TickRecord] = []
         self._elapsed_s = 0.0
         self._facts = facts("twin", self.scenario)
         while self._plant.tick < 0:
-            self._advance()
+            self._advance(-self._plant.tick)
 
     @property
     def joints(self) -> list[str]:
@@ -159,16 +165,21 @@ class Robot:
             True if the run can continue, False if it is over.
 
         """
-        start_s = time.perf_counter()
+        start_s, stop_tick = time.perf_counter(), self.tick + operator.index(ticks)
         with gc_disabled():
-            for _ in range(ticks):
-                if self.over:
-                    break
-                self._advance()
+            while self.tick < stop_tick and not self.over:
+                self._advance(stop_tick - self.tick)
         self._elapsed_s += time.perf_counter() - start_s
         return not self.over
 
-    def _advance(self) -> None:
+    def _advance(self, ticks_max: int) -> None:
+        """Run at least one tick."""
+        block = None
+        if ticks_max >= NATIVE_TICKS_MIN:
+            block = self._loop.advance(ticks_max, Detail.RECORDS)
+        if block is not None:
+            self._records += block.records
+            return
         self._records.append(self._twin.tick())
         if self.scenario.emulated:
             self._collect_loads(final=False)

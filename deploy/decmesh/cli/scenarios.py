@@ -125,6 +125,7 @@ def _print_report(
     name: str, scenario: Scenario, loop: "Stability", imported: list[str], *, as_json: bool
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
+    from decmesh.launch.native.choice import choose_loop
     from decmesh.metrics.lost_events import event_warnings
     from decmesh.stability import bus, stability_text
 
@@ -133,7 +134,7 @@ def _print_report(
     for joint, host in remote_boards(scenario):
         problem = name_problem(host) or "not an address of this machine; use decmesh run --by-hand"
         warnings.append(f"{joint} has host {host}: {problem}")
-    backends, size = _backends(scenario), expected_size(scenario)
+    backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
     robot, forecast = fixed_robot(bus.without_bus(scenario)), bus.bus_forecast(scenario)
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
@@ -150,7 +151,7 @@ def _print_report(
         details: dict[str, Any] = {"boards": scenario.joints, "digest": scenario.digest.hex()}
         details |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
         details |= {"backends": backends, "recording": size, "bus": forecast}
-        details["requirements"] = scenario.requirements
+        details |= {"requirements": scenario.requirements, "tick_loop": tick_loop}
         print_json({"scenario": name, "fine": True, **details})
         return
     status = "valid, with warnings" if warnings else "valid"
@@ -170,6 +171,7 @@ def _print_report(
         *stability_text.agreement_lines(loop),
         *size_notes(size),
         *_backend_lines(backends),
+        f"tick loop of in-process runs: {tick_loop.backend} ({tick_loop.reason})",
     ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     if loop.joints:

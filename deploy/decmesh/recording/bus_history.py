@@ -3,15 +3,16 @@
 A time range starts with empty queues, so its first ticks can differ from those of the whole run.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
+from decmesh.launch.native.bus_log import BusLog, BusTickRow, TransmissionRow
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers
 from plant_server.bus.links import BusLayout, bus_layout
 from plant_server.bus.robot_bus import LinkTally, RobotBus
-from plant_server.bus.scheduler import Link
+from plant_server.bus.scheduler import NO_LINK, Link
 from protocol.robot.scenario import Scenario
 
 BACKGROUND = -1
@@ -73,3 +74,30 @@ class BusHistoryBuilder:
         if (bus := self._bus) is None:
             return None
         return BusHistory(bus.layout, bus.tallies, bus.busy_ns / 1e9, load, transmissions)
+
+
+class BusColumns:
+    """Collects the history of a running bus from its logs, without computing it again."""
+
+    def __init__(self, bus: RobotBus) -> None:
+        self._bus = bus
+        self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, 4)
+
+    def add(self, log: BusLog) -> None:
+        """Add the next ticks."""
+        self._load.append(np.frombuffer(log.tick_rows)[:: len(BusTickRow._fields)])
+        rows = np.frombuffer(log.transmissions, np.int64).reshape(-1, len(TransmissionRow._fields))
+        _, start_ns, end_ns, link, _, ready_ns = rows.T
+        is_background = link == NO_LINK
+        link = np.where(is_background, BACKGROUND, link)
+        sent_tick = np.where(is_background, BACKGROUND, ready_ns // self._bus.tick_ns)
+        sent = np.stack([start_ns, end_ns, link, sent_tick], axis=1)
+        is_sorted = np.all(start_ns[1:] > start_ns[:-1])  # True for a single arbiter.
+        self._transmissions.append(sent if is_sorted else sent[np.lexsort(sent.T[::-1])])
+
+    def snapshot(self) -> BusHistory:
+        """Return the history so far."""
+        bus = self._bus
+        tallies = {link: replace(tally) for link, tally in bus.tallies.items()}
+        load, transmissions = self._load.snapshot(), self._transmissions.snapshot()
+        return BusHistory(bus.layout, tallies, bus.busy_ns / 1e9, load, transmissions)

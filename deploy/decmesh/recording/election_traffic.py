@@ -11,8 +11,10 @@ A wireless election is analogue: each broadcast is one message, and it has no si
 
 from collections.abc import Sequence
 from functools import partial
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
 from decmesh.tabular.columns import ColumnBuffer, Integers
@@ -23,6 +25,10 @@ from protocol.robot.quorum import vote_round
 from protocol.robot.scenario import Scenario
 from protocol.wire.compact import link_frame_bytes
 from protocol.wire.frames import LinkFrame, TorqueFrame, encode
+
+INTEGER_LIMITS = (1 << 7, 1 << 8, 1 << 16, 1 << 32)
+INTEGER_EXTRA_BYTES = np.array([0, 1, 2, 4, 8])
+"""A MessagePack integer takes one byte below the first limit, and so many more from each limit."""
 
 
 class ElectionTrafficBuilder:
@@ -49,9 +55,81 @@ class ElectionTrafficBuilder:
                 if frame.round < election.rounds and 0 <= frame.epoch - epoch <= 1:
                     self._count(board, frames, origin)
             self._previous = frames
+        self._store(epoch)
+
+    def add_frames(self, first_tick: int, frames: NDArray[Any]) -> None:
+        """Process the next ticks of a lockstep run of built-in rules, as a (T, N) record array."""
+        election = self._scenario.election
+        if not election.enabled:
+            return
+        epochs = (first_tick + np.arange(len(frames))) // election.period_ticks
+        rows, boards = np.nonzero(frames["round"] < election.rounds)
+        ahead = frames["epoch"][rows, boards] - epochs[rows]
+        counts = (ahead >= 0) & (ahead <= 1)
+        rows, boards = rows[counts], boards[counts]
+        if election.air is None:
+            messages, size = self._wired_traffic(frames, rows, boards)
+        else:
+            messages, size = self._broadcast_flags(frames, rows, boards), np.zeros(len(rows))
+        numbers, groups = np.unique(frames["epoch"][rows, boards], return_inverse=True)
+        totals = np.stack([np.bincount(groups, messages), np.bincount(groups, size)], axis=1)
+        for number, sums in zip(numbers.tolist(), totals.astype(np.int64).tolist(), strict=True):
+            earlier = self._open.get(number, [0, 0])
+            self._open[number] = [earlier[0] + sums[0], earlier[1] + sums[1]]
+        self._previous = [TorqueFrame(*numbers, ()) for numbers in frames[-1].tolist()]
+        self._store(int(epochs[-1]))
+
+    def snapshot(self) -> Integers:
+        """Return the totals so far, as `finish` does."""
+        return self._totals.snapshot()
+
+    def _store(self, epoch: int) -> None:
+        """Write the open totals, and close those of the epochs before this one."""
         if self._open:
             self._totals.put(np.array([*self._open]), slice(None), [*self._open.values()])
         self._open = {number: sums for number, sums in self._open.items() if number >= epoch}
+
+    def _wired_traffic(
+        self, frames: NDArray[Any], rows: Integers, boards: Integers
+    ) -> tuple[Integers, Integers]:
+        """Return the messages and bytes that go with the selected frames, as `_count` does."""
+        scenario, votes = self._scenario, frames[rows, boards]
+        neighbours, below = np.zeros((2, len(rows)), np.int64)
+        for place in range(max(map(len, scenario.adjacency))):
+            table = [near[place] if place < len(near) else -1 for near in scenario.adjacency]
+            others = np.array(table)[boards]
+            receives = (others >= 0) & (frames["incarnation"][rows, others] > 0)
+            if scenario.bus is not None:
+                receives &= votes["tick"] % scenario.bus.every_ticks == 0
+            neighbours += receives
+            below += receives & (others < boards)
+        payloads = [
+            self._payload(NO_FRAME._replace(round=r)) for r in (0, scenario.election.rounds)
+        ]
+        variant = (votes["round"] >= vote_round(scenario.election.rounds)).astype(np.int64)
+        if scenario.run.link_frame == "compact":
+            size = partial(link_frame_bytes, compact=True)
+            down, up = (
+                np.array([size(downward=downward, payload=len(payload)) for payload in payloads])
+                for downward in (True, False)
+            )
+            return neighbours, below * down[variant] + (neighbours - below) * up[variant]
+        shortest = NO_FRAME._replace(tick=1, epoch=0, candidate=0)
+        sizes = np.array([len(_link_frame(shortest, payload)) for payload in payloads])[variant]
+        names = "run_id", "incarnation", "tick", "tick", "epoch", "round", "candidate"
+        for integers in (*(votes[name] for name in names), votes["tick"] - 1):
+            sizes += INTEGER_EXTRA_BYTES[np.searchsorted(INTEGER_LIMITS, integers, side="right")]
+        return neighbours, neighbours * sizes
+
+    def _broadcast_flags(self, frames: NDArray[Any], rows: Integers, boards: Integers) -> Integers:
+        """Return `_broadcasts` for the selected frames."""
+        fields = len(frames.dtype.names or ())
+        first = np.array([[frame[:fields] for frame in self._previous]], frames.dtype)
+        now, before = frames[rows, boards], np.vstack([first, frames])[rows, boards]
+        moved = (now["epoch"] != before["epoch"]) | (now["round"] != before["round"])
+        raised = (now["urgency"] != before["urgency"]) | (now["candidate"] != before["candidate"])
+        flags: Integers = (moved & ((now["round"] == 0) | ~raised)).astype(np.int64)
+        return flags
 
     def finish(self) -> Integers:
         """Return messages and bytes by epoch number, (E, 2); trailing epochs may be missing."""

@@ -1,6 +1,7 @@
 """The motion of a run as arrays: the basis of every index, figure and table."""
 
 import hashlib
+import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
@@ -9,7 +10,10 @@ from typing import Any, Self
 import numpy as np
 from numpy.typing import NDArray
 
-from decmesh.launch.twin import run_twin
+from decmesh.launch.native.choice import loop_obstacle
+from decmesh.launch.native.loop import NativeLoop
+from decmesh.launch.twin import Twin, gc_disabled, run_twin
+from decmesh.recording.block_columns import BlockColumns
 from decmesh.recording.bus_history import BusHistory, BusHistoryBuilder
 from decmesh.recording.chunk import NO_FRAME, RecordChunk, chunked
 from decmesh.recording.election_traffic import ElectionTrafficBuilder
@@ -18,6 +22,7 @@ from decmesh.recording.receipts import RECEIPT_FIELDS, receipt_columns
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS, EXCERPT
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
+from module_agent.assembly import build_board
 from plant_server.body.foot_state import FootState
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord, UndrivenJoint
 from plant_server.session.termination import BoardLosses, losses
@@ -323,10 +328,57 @@ def trajectory(
     return builder.finish()
 
 
+class Simulation:
+    """An in-process run without emulated boards, which keeps only its trajectory."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._twin = Twin(scenario, build_board)
+        self.plant = self._twin.lockstep.plant
+        self._loop = NativeLoop(self._twin)
+        self._records: list[TickRecord] = []
+        self._columns = None
+        election = scenario.election
+        reports_votes = election.rule is not None or election.protocol == "event-triggered"
+        if not (loop_obstacle(scenario) or reports_votes):
+            self._columns = BlockColumns(scenario, self.plant, frame_sources(scenario))
+
+    def run_until(self, stop_tick: int) -> None:
+        """Run the ticks before `stop_tick`, or until the run is over."""
+        plant, columns = self.plant, self._columns
+        with gc_disabled():
+            while plant.tick < stop_tick and not plant.over:
+                if columns is None:
+                    self._records.append(self._twin.tick())
+                elif block := self._loop.advance(stop_tick - plant.tick):
+                    columns.add_block(block)
+                else:
+                    columns.add_record(self._twin.tick())
+
+    def trajectory(self, end: Outcome) -> Trajectory:
+        """Return the run so far, given the plant's outcome. It is valid until the run continues."""
+        scenario = self._twin.scenario
+        if self._columns is None:
+            return trajectory(scenario, self._records, end)
+        return Trajectory(
+            scenario=scenario,
+            events=list(self._columns.events),
+            ending=end.ending,
+            wall_s=end.wall_s,
+            undriven=end.undriven,
+            **self._columns.arrays(end),
+        )
+
+
 def simulated(scenario: Scenario) -> Trajectory:
     """Run a scenario in this process and return its trajectory."""
-    reports: list[tuple[int, Report]] = []
-    return trajectory(scenario, *run_twin(scenario, reports), reports)
+    if scenario.emulated:
+        reports: list[tuple[int, Report]] = []
+        return trajectory(scenario, *run_twin(scenario, reports), reports)
+    simulation = Simulation(scenario)
+    simulation.run_until(0)
+    released_s = time.perf_counter()
+    simulation.run_until(scenario.run.ticks)
+    return simulation.trajectory(simulation.plant.outcome(time.perf_counter() - released_s))
 
 
 def spans(flags: NDArray[np.bool_]) -> Iterator[tuple[int, int]]:

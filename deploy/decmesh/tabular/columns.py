@@ -55,19 +55,28 @@ class ColumnBuffer:
 
     def finish(self, rows: int | None = None) -> NDArray[Any]:
         """Return the array, cut or padded to `rows`. The buffer cannot be used afterwards."""
-        rows = self.rows if rows is None else rows
-        shape, size = (rows, *self._row_shape), rows * self._row_bytes
         try:
-            if not size or not (self.rows or self._fill):
-                return np.zeros(shape, self._dtype)  # Untouched zeros occupy no memory.
-            self._extend(rows)
-            if size <= RESIDENT_BYTES_MAX:
-                return self._read(0, rows)
-            mapping = mmap.mmap(self._file.fileno(), size)
-            _mappings.add(mapping)
-            return np.frombuffer(mapping, self._dtype).reshape(shape)
+            return self._array(self.rows if rows is None else rows)
         finally:
             self._close()
+
+    def snapshot(self, extra_rows: ArrayLike = ()) -> NDArray[Any]:
+        """Return the rows so far and some extra ones, which later rows will overwrite."""
+        rows = self.rows
+        self.append(extra_rows)
+        array, self.rows = self._array(self.rows), rows
+        return array
+
+    def _array(self, rows: int) -> NDArray[Any]:
+        shape, size = (rows, *self._row_shape), rows * self._row_bytes
+        if not size or not (self.rows or self._fill):
+            return np.zeros(shape, self._dtype)  # Untouched zeros occupy no memory.
+        self._extend(rows)
+        if size <= RESIDENT_BYTES_MAX:
+            return self._read(0, rows)
+        mapping = mmap.mmap(self._file.fileno(), size)
+        _mappings.add(mapping)
+        return np.frombuffer(mapping, self._dtype).reshape(shape)
 
     def _extend(self, rows: int) -> None:
         while self.rows < rows:

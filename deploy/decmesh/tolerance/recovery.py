@@ -9,12 +9,11 @@ from math import ceil, radians
 
 import numpy as np
 
-from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import VerdictKind
-from decmesh.recording.trajectory import Trajectory, trajectory
-from module_agent.assembly import build_board
-from plant_server.session.record import CUT_OFF, TickRecord
+from decmesh.recording.trajectory import Simulation, Trajectory
+from plant_server.session.plant import Plant
+from plant_server.session.record import CUT_OFF
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
 
@@ -41,33 +40,35 @@ def checkpoints(run: Trajectory) -> Checkpoints:
 
 def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints) -> RunAnalysis:
     """Run a scenario whose added faults end at `end_tick`. An early end is `CUT_OFF`."""
-    twin, interval = Twin(scenario, build_board), _interval_ticks(scenario)
-    plant = twin.lockstep.plant
+    simulation, interval = Simulation(scenario), _interval_ticks(scenario)
+    plant = simulation.plant
     quiet_tick = max(end_tick, *(event.tick for event in scenario.events))
-    records: list[TickRecord] = []
     matches = 0
-    for record in twin.run():
-        records.append(record)
-        number, rest = divmod(record.tick, interval)
-        if rest or record.tick <= quiet_tick or number >= len(expected) or plant.over:
-            continue
-        matches = matches + 1 if _matches(record, expected[number]) else 0
+    for number in range(quiet_tick // interval + 1, len(expected)):
+        simulation.run_until(number * interval)
+        if plant.over:
+            break
+        matches = matches + 1 if _matches(plant, expected[number]) else 0
         if matches == MATCHES:
-            analysis = RunAnalysis(trajectory(scenario, records, plant.outcome(0.0, CUT_OFF)))
+            simulation.run_until(plant.tick + 1)
+            if plant.over:
+                break
+            analysis = RunAnalysis(simulation.trajectory(plant.outcome(0.0, CUT_OFF)))
             if _is_settled(analysis):
                 return analysis
-    return RunAnalysis(trajectory(scenario, records, plant.outcome(0.0)))
+    simulation.run_until(scenario.run.ticks)
+    return RunAnalysis(simulation.trajectory(plant.outcome(0.0)))
 
 
 def _interval_ticks(scenario: Scenario) -> int:
     return ceil(INTERVAL_S / scenario.run.tick_s)
 
 
-def _matches(record: TickRecord, expected: tuple[float, ...]) -> bool:
+def _matches(plant: Plant, expected: tuple[float, ...]) -> bool:
     angles_rad, rates_rad_s = np.split(np.array(expected), 2)
     return bool(
-        np.all(np.abs(angles_rad - record.angles_rad) < ANGLE_RAD)
-        and np.all(np.abs(rates_rad_s - record.rates_rad_s) < RATE_RAD_S)
+        np.all(np.abs(angles_rad - plant.body.angles_rad) < ANGLE_RAD)
+        and np.all(np.abs(rates_rad_s - plant.body.rates_rad_s) < RATE_RAD_S)
     )
 
 

@@ -1,0 +1,133 @@
+"""The results of consecutive ticks of the native loop."""
+
+from enum import IntEnum
+from functools import cached_property
+from itertools import repeat
+from typing import NamedTuple
+
+from decmesh.launch.native.bus_log import BusLog
+from decmesh.launch.native.table import layout, unpack
+from plant_server.body.foot_state import FootState
+from plant_server.bus.links import BusLayout
+from plant_server.session.record import TickRecord
+from protocol.robot.events import Event
+
+Draw = tuple[tuple[int, ...], bool, bool]
+"""As in `BoardInC.drawn`: the delays of the copies, and whether it is corrupt or the link cut."""
+
+
+class Detail(IntEnum):
+    """The frames that a block contains in encoded form. Each level includes the lower ones."""
+
+    NUMBERS = 0
+    """None. This is the fastest, because boards exchange their frames as structs."""
+    RECORDS = 1
+    """Torque frames, as a `TickRecord` needs them."""
+    FRAMES = 2
+    """Observations and link frames, and the draws of the link models."""
+
+
+class DrawRow(NamedTuple):
+    """The draw of one link model in one tick."""
+
+    drawn: bool
+    corrupt: bool
+    cut: bool
+    copies: int
+    first_late_ticks: int
+    second_late_ticks: int
+
+
+class Stretch(NamedTuple):
+    """The results of one call of the C code; see the attributes of `Block`."""
+
+    motion: bytes
+    frames: bytes
+    support: bytes
+    foot: bytes
+    events: bytes
+    draws: bytes
+    bus_ticks: bytes
+    settled: bytes
+    transmissions: bytes
+    answers: list[bytes]
+    observations: list[bytes]
+    links: list[bytes]
+    latest: list[bytes]
+    """Each board's torque frame of the last tick."""
+
+
+class Block:
+    """T ticks of a robot with N joints and L directed links, without commands or a roster change.
+
+    Numbers have eight bytes. Lists are flat, tick by tick, with empty bytes for an absent board.
+    Links are ordered by board, and then by neighbour.
+    """
+
+    def __init__(self, first_tick: int, joints: int, bus: BusLayout | None) -> None:
+        self.first_tick, self.ticks, self.joints = first_tick, 0, joints
+        self.events: list[tuple[int, Event]] = []
+        self.motion = bytearray()
+        """Angles and rates before each tick, and the applied torques, (T, 3, N)."""
+        self.frames = bytearray()
+        """The fields of each torque frame up to `counted`, (T, N, 13)."""
+        self.support = bytearray()
+        """Tilt, tilt rate, translation and velocity of the support after each tick, (T, 4)."""
+        self.foot = bytearray()
+        """The `FootState` before each tick; empty unless the foot is free."""
+        self.bus = None if bus is None else BusLog(bus)
+        self.answers: list[bytes] = []
+        """The torque frames, (T N,); needs `Detail.RECORDS`."""
+        self.observations: list[bytes] = []
+        """The observations, (T N,); needs `Detail.FRAMES`."""
+        self.links: list[bytes] = []
+        """The link frames, by sender, (T L,); needs `Detail.FRAMES`."""
+        self._draws = bytearray()
+
+    def extend(self, stretch: Stretch) -> None:
+        """Append a stretch, except for its events and its number of ticks."""
+        self.motion += stretch.motion
+        self.frames += stretch.frames
+        self.support += stretch.support
+        self.foot += stretch.foot
+        self.answers += stretch.answers
+        self.observations += stretch.observations
+        self.links += stretch.links
+        self._draws += stretch.draws
+        if self.bus is not None:
+            self.bus.extend(stretch.bus_ticks, stretch.settled, stretch.transmissions)
+
+    def append_numbers(self, later: "Block") -> None:
+        """Append the ticks of the following block, without their events and encoded frames."""
+        self.ticks += later.ticks
+        self.motion += later.motion
+        self.frames += later.frames
+        self.support += later.support
+        self.foot += later.foot
+        if self.bus is not None and (bus := later.bus) is not None:
+            self.bus.extend(bus.tick_rows, bus.settled, bus.transmissions)
+
+    def draw(self, row: int, link: int) -> Draw | None:
+        """Return the draw of a receiver's link model in tick `first_tick + row`, if it made one."""
+        entry = layout(DrawRow)
+        offset = (row * (len(self.links) // self.ticks) + link) * entry.size
+        drawn, corrupt, cut, copies, *late_ticks = entry.unpack_from(self._draws, offset)
+        return (tuple(late_ticks[:copies]), bool(corrupt), bool(cut)) if drawn else None
+
+    @cached_property
+    def records(self) -> list[TickRecord]:
+        """The ticks as `Twin.tick` returns them; needs `Detail.RECORDS`."""
+        assert self.answers, "the block has encoded torque frames"
+        vectors = list(zip(*[iter(memoryview(self.motion).cast("d"))] * self.joints, strict=True))
+        events: list[tuple[Event, ...]] = [()] * self.ticks
+        for tick, event in self.events:
+            events[tick - self.first_tick] += (event,)
+        columns = zip(
+            range(self.first_tick, self.first_tick + self.ticks),
+            *(vectors[part::3] for part in range(3)),
+            zip(*[iter(self.answers)] * self.joints, strict=True),
+            events,
+            unpack(FootState, self.foot) or repeat(None, self.ticks),
+            strict=True,
+        )
+        return list(map(TickRecord._make, columns))

@@ -1,0 +1,103 @@
+"""The events on the bus in consecutive ticks, as tables."""
+
+from collections.abc import Iterable
+from itertools import islice
+from typing import NamedTuple
+
+from decmesh.launch.native.table import Table, layout, pack, unpack
+from plant_server.bus.links import BusLayout
+from plant_server.bus.robot_bus import BusStatus, BusTick
+from plant_server.bus.scheduler import NO_LINK, BusFrame, Transmission
+
+
+class BusTickRow(NamedTuple):
+    """The load of a tick, and its number of rows in the other two tables."""
+
+    load: float
+    settled: int
+    transmissions: int
+
+
+class SettledRow(NamedTuple):
+    """A frame whose `BusStatus` became known. Links are numbered in order of priority."""
+
+    link: int
+    sent_tick: int
+    status: int
+
+
+class TransmissionRow(NamedTuple):
+    """A `Transmission`. Background traffic has `NO_LINK`."""
+
+    line: int
+    start_ns: int
+    end_ns: int
+    link: int
+    size_bytes: int
+    ready_ns: int
+
+
+class BusLog:
+    """The bus in consecutive ticks after warm-up."""
+
+    def __init__(self, bus: BusLayout) -> None:
+        self._links = list(bus.sizes)
+        self.tick_rows, self.settled, self.transmissions = bytearray(), bytearray(), bytearray()
+
+    def extend(self, tick_rows: Table, settled: Table, transmissions: Table) -> None:
+        """Append the tables of further ticks."""
+        self.tick_rows += tick_rows
+        self.settled += settled
+        self.transmissions += transmissions
+
+    def append(self, tick: BusTick) -> None:
+        """Append a tick of the Python bus."""
+        number = {link: i for i, link in enumerate(self._links)}
+        settled = [
+            SettledRow(number[link], sent_tick, status.value)
+            for (link, sent_tick), status in tick.settled.items()
+        ]
+        transmissions = [
+            TransmissionRow(line, start_ns, end_ns, NO_LINK, 0, 0)
+            if frame is None
+            else TransmissionRow(line, start_ns, end_ns, number[frame[:2]], *frame[2:])
+            for line, start_ns, end_ns, frame in tick.transmissions
+        ]
+        totals = BusTickRow(tick.load, len(settled), len(transmissions))
+        self.tick_rows += pack(BusTickRow, [totals])
+        self.settled += pack(SettledRow, settled)
+        self.transmissions += pack(TransmissionRow, transmissions)
+
+    def ticks(self) -> list[BusTick]:
+        """Return every tick as `RobotBus.step` does."""
+        settled = iter(unpack(SettledRow, self.settled))
+        sent = iter(unpack(TransmissionRow, self.transmissions))
+        return [
+            self._tick(row.load, islice(settled, row.settled), islice(sent, row.transmissions))
+            for row in unpack(BusTickRow, self.tick_rows)
+        ]
+
+    def last(self) -> BusTick | None:
+        """Return the last tick; None if there is none."""
+        if not self.tick_rows:
+            return None
+        (row,) = unpack(BusTickRow, _tail(self.tick_rows, layout(BusTickRow).size))
+        settled = _tail(self.settled, row.settled * layout(SettledRow).size)
+        sent = _tail(self.transmissions, row.transmissions * layout(TransmissionRow).size)
+        return self._tick(row.load, unpack(SettledRow, settled), unpack(TransmissionRow, sent))
+
+    def _tick(
+        self, load: float, settled: Iterable[SettledRow], sent: Iterable[TransmissionRow]
+    ) -> BusTick:
+        statuses = {(self._links[link], tick): BusStatus(status) for link, tick, status in settled}
+        return BusTick(statuses, [self._transmission(row) for row in sent], load)
+
+    def _transmission(self, row: TransmissionRow) -> Transmission:
+        frame = None
+        if row.link != NO_LINK:
+            frame = BusFrame(*self._links[row.link], row.size_bytes, row.ready_ns)
+        return Transmission(row.line, row.start_ns, row.end_ns, frame)
+
+
+def _tail(table: bytearray, size: int) -> bytearray:
+    return table[len(table) - size :]

@@ -1,0 +1,105 @@
+#include "loop.h"
+
+static const frame_t ABSENT = {.size = 0};
+static const torque_frame_t NO_FRAME = {.tick = NO_TICK, .epoch = NO_EPOCH, .candidate = -1};
+
+static void log_frame(log_t *log, const frame_t *frame) {
+  log_append(log, &frame->size, sizeof frame->size);
+  log_append(log, frame->bytes, frame->size);
+}
+
+/* Give a board what it would read from its observation. */
+static void observe(loop_t *loop, int index) {
+  board_t *board = loop->boards[index];
+  seen_t *now = &board->now;
+  now->about.tick = loop->progress->tick;
+  now->readings = sensors_read(&loop->sensors, loop->body, index, now->about.tick);
+  now->command_size = 0;
+  for (uint32_t i = 0; i < now->neighbour_count; i++) {
+    int64_t other = loop->cables[index][i].neighbour;
+    int64_t incarnation = incarnation_of(loop->boards[other]);
+    now->neighbours[i] = (neighbour_t){incarnation, loop->joints[other].completed_tick, 1};
+  }
+}
+
+static void announce_bus_arrivals(loop_t *loop) {
+  for (size_t i = 0; i < loop->bus.link_count; i++) {
+    const bus_link_t *link = &loop->bus.links[i];
+    board_t *receiver = loop->boards[link->receiver];
+    if (receiver != NULL)
+      receiver->links[link->receiver_place].delivered_mask = (uint64_t)link->mask;
+  }
+}
+
+/* Compact frames round their values, so they travel encoded. Full frames travel as structs. */
+static void deliver_frames(loop_t *loop, int index) {
+  board_t *board = loop->boards[index];
+  bool compact = has_feature(board->file, FEATURE_COMPACT_FRAME);
+  if (compact || loop->detail != NUMBERS || loop->bus.rules != NULL)
+    encode_links(board);
+  for (int i = 0; i < board->file->neighbours.count; i++) {
+    cable_t cable = loop->cables[index][i];
+    if (loop->boards[cable.neighbour] == NULL)
+      continue;
+    link_t *link = &loop->boards[cable.neighbour]->links[cable.place_there];
+    if (compact)
+      link_put(link, board->said[i].bytes, board->said[i].size);
+    else
+      link_put_direct(link, &current_output(board)->links[i]);
+  }
+}
+
+static void step_board(loop_t *loop, int index) {
+  board_t *board = loop->boards[index];
+  observe(loop, index);
+  if (loop->detail == FRAMES) {
+    frame_t observation;
+    encode_observation(board, &observation);
+    log_frame(&loop->logs[OBSERVATION_LOG], &observation);
+  }
+  board_play(board, loop->progress->tick);
+  motor_command(&loop->motors[index], current_output(board)->torque.torque_nm);
+  deliver_frames(loop, index);
+  if (loop->detail != NUMBERS)
+    encode_torque(board);
+}
+
+static void log_links(loop_t *loop, int index) {
+  const board_t *board = loop->boards[index];
+  for (int i = 0; i < NEIGHBOURS_MAX && loop->cables[index][i].neighbour >= 0; i++) {
+    draw_t draw = board == NULL ? (draw_t){.there = false} : board->links[i].drawn;
+    /* `DrawRow` */
+    int64_t row[] = {draw.there,  draw.corrupt,       draw.cut,
+                     draw.copies, draw.late_ticks[0], draw.late_ticks[1]};
+    log_append(&loop->logs[DRAW_LOG], row, sizeof row);
+    log_frame(&loop->logs[LINK_LOG], board == NULL ? &ABSENT : &board->said[i]);
+  }
+}
+
+void step_boards(loop_t *loop) {
+  announce_bus_arrivals(loop);
+  for (int i = 0; i < loop->size; i++) {
+    const board_t *board = loop->boards[i];
+    if (board != NULL)
+      step_board(loop, i);
+    else if (loop->detail == FRAMES)
+      log_frame(&loop->logs[OBSERVATION_LOG], &ABSENT);
+    const torque_frame_t *torque = board == NULL ? &NO_FRAME : &current_output(board)->torque;
+    log_append(&loop->logs[TORQUE_FRAME_LOG], torque, sizeof *torque);
+    if (loop->detail != NUMBERS)
+      log_frame(&loop->logs[ANSWER_LOG], board == NULL ? &ABSENT : &board->torque);
+    if (loop->detail == FRAMES)
+      log_links(loop, i);
+  }
+}
+
+void log_latest_frames(loop_t *loop) {
+  for (int i = 0; i < loop->size; i++) {
+    board_t *board = loop->boards[i];
+    if (board != NULL) {
+      encode_links(board);
+      encode_torque(board);
+    }
+    log_frame(&loop->logs[LATEST_LOG], board == NULL ? &ABSENT : &board->torque);
+  }
+}

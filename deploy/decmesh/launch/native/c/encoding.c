@@ -1,0 +1,68 @@
+#include "encoding.h"
+
+#include <string.h>
+
+#include "module_agent/c/compact.h"
+
+void encode_links(board_t *board) {
+  for (int i = 0; i < board->file->neighbours.count; i++) {
+    if (has_feature(board->file, FEATURE_COMPACT_FRAME))
+      write_compact(&board->said[i], &current_output(board)->links[i]);
+    else
+      write_link_frame(&board->said[i], &current_output(board)->links[i]);
+  }
+}
+
+void encode_torque(board_t *board) {
+  uint32_t links = (uint32_t)board->file->neighbours.count;
+  link_use_t receipts[LINKS_MAX];
+  for (uint32_t i = 0; i < links; i++) {
+    const link_t *link = &board->links[i];
+    int64_t size = has_feature(board->file, FEATURE_BUS) ? (int64_t)board->said[i].size : 0;
+    receipts[i] = (link_use_t){(int64_t)link->heard_mask, sent_crc(&board->said[i]),
+                               link->unheard_ticks, size};
+  }
+  write_torque_frame(&board->torque, &current_output(board)->torque, receipts, links);
+}
+
+/* Write the `BusOrder`, or no command if exactly the frames of the last tick have arrived. */
+static void write_command(writer_t *to, const board_t *board) {
+  uint8_t bytes[FRAME_BYTES_MAX];
+  writer_t order = {bytes, 0, sizeof bytes};
+  bool punctual = true;
+  write_array(&order, 3);
+  write_int(&order, BUS_ORDER_TAG);
+  write_array(&order, board->now.neighbour_count);
+  for (uint32_t i = 0; i < board->now.neighbour_count; i++) {
+    write_unsigned(&order, board->links[i].delivered_mask);
+    punctual &= board->links[i].delivered_mask == 1;
+  }
+  write_bytes(&order, "", 0);
+  write_bytes(to, bytes, punctual ? 0 : order.size);
+}
+
+void encode_observation(const board_t *board, frame_t *frame) {
+  const seen_t *now = &board->now;
+  writer_t to = {frame->bytes, 0, FRAME_BYTES_MAX};
+  double readings[READINGS_NUMBERS];
+  memcpy(readings, &now->readings, sizeof readings);
+  write_array(&to, 3);
+  write_int(&to, WIRE_VERSION);
+  write_int(&to, OBSERVATION_KIND);
+  write_array(&to, OBSERVATION_FIELDS);
+  write_int(&to, now->about.run_id);
+  write_int(&to, now->about.incarnation);
+  write_int(&to, now->about.tick);
+  write_array(&to, READINGS_FIELDS);
+  for (int i = 0; i < READINGS_NUMBERS; i++)
+    write_float(&to, readings[i]);
+  write_command(&to, board);
+  write_array(&to, now->neighbour_count);
+  for (uint32_t i = 0; i < now->neighbour_count; i++) {
+    write_array(&to, NEIGHBOUR_FIELDS);
+    write_int(&to, now->neighbours[i].incarnation);
+    write_int(&to, now->neighbours[i].completed_tick);
+    write_int(&to, now->neighbours[i].waits);
+  }
+  frame->size = write_crc32(&to);
+}

@@ -1,0 +1,15 @@
+/* The encoded frames of a board's tick. In the loop, boards leave the encoding to their caller. */
+#pragma once
+
+#include "module_agent/c/board.h"
+
+static inline const statement_t *current_output(const board_t *board) {
+  return &board->output.statements[board->output.current];
+}
+
+/* Encode the link frames into `board->said`. */
+void encode_links(board_t *board);
+/* Encode the torque frame into `board->torque`. Its receipts need `encode_links` first. */
+void encode_torque(board_t *board);
+/* Encode the observation in `board->now` as `Plant.observation` does. Call it before the tick. */
+void encode_observation(const board_t *board, frame_t *frame);

@@ -1,0 +1,100 @@
+#include "loop.h"
+
+#define TIPPING_EVENT (-1)
+
+typedef struct { /* `EventRow` */
+  int64_t tick, joint;
+  double value;
+} event_t;
+
+static void log_event(loop_t *loop, event_t event) {
+  log_append(&loop->logs[EVENT_LOG], &event, sizeof event);
+}
+
+static void log_joints(loop_t *loop, const double *values) {
+  log_append(&loop->logs[MOTION_LOG], values, (size_t)loop->size * sizeof *values);
+}
+
+static bool needs_mode_change(const loop_t *loop) {
+  for (int i = 0; i < loop->size; i++) {
+    const board_t *board = loop->boards[i];
+    int64_t states = loop->joints[i].mode_change_states;
+    if (board != NULL && states >> current_output(board)->torque.state & 1)
+      return true;
+  }
+  return false;
+}
+
+static void open_tick(loop_t *loop) {
+  const simulated_body_t *body = loop->body;
+  log_joints(loop, body->angles_rad);
+  log_joints(loop, body->rates_rad_s);
+  if (body->has_free_foot)
+    log_append(&loop->logs[FOOT_LOG], &body->foot, sizeof body->foot);
+  step_boards(loop);
+}
+
+static void apply_torques(loop_t *loop) {
+  progress_t *progress = loop->progress;
+  double *applied_nm = loop->applied_nm;
+  for (int i = 0; i < loop->size; i++)
+    applied_nm[i] = motor_torque_nm(&loop->motors[i], loop->joints[i].driven);
+  applied_nm[0] = sole_limit_nm(loop->sole, loop->body, applied_nm[0], loop->joints[0].driven);
+  bool tipping = loop->sole->tipping || loop->body->tipping;
+  if (tipping != progress->tipping)
+    log_event(loop, (event_t){progress->tick, TIPPING_EVENT, tipping});
+  progress->tipping = tipping;
+}
+
+static void step_bus(loop_t *loop) {
+  bus_t *bus = &loop->bus;
+  bus_begin_tick(bus, loop->progress->tick);
+  for (size_t i = 0; i < bus->link_count; i++) {
+    const bus_link_t *link = &bus->links[i];
+    const board_t *sender = loop->boards[link->sender], *receiver = loop->boards[link->receiver];
+    size_t size = sender == NULL ? 0 : sender->said[link->sender_place].size;
+    bus_offer(bus, (int64_t)i, incarnation_of(sender), incarnation_of(receiver), (int64_t)size);
+  }
+  bus_end_tick(bus);
+}
+
+static bool close_tick(loop_t *loop) {
+  simulated_body_t *body = loop->body;
+  int64_t tick = loop->progress->tick;
+  if (tick >= 0)
+    apply_torques(loop); /* During warm-up they stay 0. */
+  log_joints(loop, loop->applied_nm);
+  for (int i = 0; i < loop->size; i++) {
+    if (loop->boards[i] != NULL)
+      loop->joints[i].completed_tick = tick;
+  }
+  if (loop->bus.rules != NULL && tick >= 0)
+    step_bus(loop);
+  if (!body->step(body, tick, loop->applied_nm))
+    return false;
+  log_append(&loop->logs[SUPPORT_LOG], body->support, sizeof body->support);
+  for (int i = 0; i < body->impact_count; i++) {
+    impact_t impact = body->impacts[i];
+    if (impact.lost_j > loop->progress->impact_j_min)
+      log_event(loop, (event_t){tick + 1, impact.joint, impact.lost_j});
+  }
+  loop->progress->tick++;
+  return true;
+}
+
+bool loop_run(loop_t *loop, int64_t stop_tick) {
+  progress_t *progress = loop->progress;
+  if (progress->is_open && !close_tick(loop))
+    return false;
+  progress->is_open = false;
+  while (progress->tick < stop_tick && !loop->body->fallen && !loop->body->diverged) {
+    open_tick(loop);
+    progress->is_open = needs_mode_change(loop);
+    if (progress->is_open)
+      break;
+    if (!close_tick(loop))
+      return false;
+  }
+  log_latest_frames(loop);
+  return true;
+}

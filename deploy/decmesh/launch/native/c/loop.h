@@ -1,0 +1,73 @@
+/* The ticks between two events: `boards.c` mirrors `Twin.step_boards`, `loop.c` `Plant.advance`.
+ *
+ * A struct whose comment names a Python class has that class's fields, each in eight bytes.
+ */
+#pragma once
+
+#include "actuators.h"
+#include "bus.h"
+#include "encoding.h"
+#include "sensors.h"
+
+typedef enum { NUMBERS, RECORDS, FRAMES } detail_t; /* `Detail` */
+
+typedef enum { /* The results, in the order of `Stretch`. */
+               MOTION_LOG,
+               TORQUE_FRAME_LOG,
+               SUPPORT_LOG,
+               FOOT_LOG,
+               EVENT_LOG,
+               DRAW_LOG,
+               BUS_TICK_LOG,
+               SETTLED_LOG,
+               TRANSMISSION_LOG,
+               /* In the following, each entry is a size_t and an encoded frame of that size. */
+               ANSWER_LOG,
+               OBSERVATION_LOG,
+               LINK_LOG,
+               LATEST_LOG,
+               LOGS
+} log_index_t;
+
+typedef struct { /* `PlantProgress` */
+  int64_t tick, tipping, is_open;
+  double impact_j_min;
+} progress_t;
+
+typedef struct { /* `JointState` */
+  int64_t completed_tick, driven, mode_change_states;
+} joint_t;
+
+typedef struct { /* `Cable` */
+  int64_t neighbour, place_there;
+} cable_t;
+
+typedef struct {
+  int size;
+  detail_t detail;
+  progress_t *progress;
+  board_t **boards;                        /* NULL where there is none */
+  const cable_t (*cables)[NEIGHBOURS_MAX]; /* by board; unused ones have a negative neighbour */
+  joint_t *joints;
+  simulated_body_t *body;
+  sensors_t sensors;
+  motor_t *motors;
+  sole_t *sole;
+  bus_t bus;
+  double *applied_nm; /* scratch, one per joint */
+  log_t logs[LOGS];
+} loop_t;
+
+/* Run until `stop_tick` or the end of the motion. If a board's state calls for another mode of its
+ * joint, return with that tick open; the next call closes it. Returns false if the body's step has
+ * raised a Python exception. */
+bool loop_run(loop_t *loop, int64_t stop_tick);
+
+static inline int64_t incarnation_of(const board_t *board) {
+  return board == NULL ? 0 : board->incarnation;
+}
+
+/* Step every board through the tick, deliver its link frames and pass its torque to the motor. */
+void step_boards(loop_t *loop);
+/* Log each board's torque frame of its last tick. */
+void log_latest_frames(loop_t *loop);

@@ -1,0 +1,137 @@
+/* The loop for Python. Its state comes in tables (`table.py`), which it updates in place. */
+#define PY_SSIZE_T_CLEAN
+#include <Python.h>
+
+#include "loop.h"
+
+#define ANY_ROWS (-1)
+
+typedef struct {
+  PyObject *tuple;
+  Py_ssize_t next;
+  size_t rows; /* of the table that was taken last */
+} tables_t;
+
+/* Return the rows of the next table, or set an exception if it does not fit the struct. */
+static void *take(tables_t *tables, size_t row_size, Py_ssize_t rows) {
+  PyObject *table = PyErr_Occurred() ? NULL : PyTuple_GetItem(tables->tuple, tables->next++);
+  if (table == NULL)
+    return NULL;
+  if (!PyByteArray_Check(table))
+    return PyErr_Format(PyExc_TypeError, "table %zd is not a bytearray", tables->next - 1);
+  size_t size = (size_t)PyByteArray_GET_SIZE(table);
+  tables->rows = rows == ANY_ROWS ? size / row_size : (size_t)rows;
+  if (size != tables->rows * row_size)
+    return PyErr_Format(PyExc_ValueError, "table %zd does not fit its struct; rebuild decmesh",
+                        tables->next - 1);
+  return size == 0 ? NULL : PyByteArray_AS_STRING(table);
+}
+
+#define TAKE(target, rows) ((target) = take(&tables, sizeof *(target), rows))
+
+static void take_plant(loop_t *loop, PyObject *tuple) {
+  tables_t tables = {.tuple = tuple};
+  TAKE(loop->progress, 1);
+  TAKE(loop->cables, loop->size);
+  TAKE(loop->joints, loop->size);
+  TAKE(loop->motors, loop->size);
+  TAKE(loop->sole, 1);
+  TAKE(loop->sensors.boards, loop->size);
+  TAKE(loop->sensors.noises, ANY_ROWS);
+  TAKE(loop->sensors.faults, ANY_ROWS);
+  TAKE(loop->sensors.fault_memory, ANY_ROWS);
+}
+
+static void take_bus(loop_t *loop, PyObject *tuple) {
+  tables_t tables = {.tuple = tuple};
+  bus_t *bus = &loop->bus;
+  TAKE(bus->rules, 1);
+  TAKE(bus->fragments, FRAME_BYTES_MAX + 1);
+  TAKE(bus->links, ANY_ROWS);
+  bus->link_count = tables.rows;
+  TAKE(bus->queues, (Py_ssize_t)bus->link_count);
+  TAKE(bus->arbiters, ANY_ROWS);
+  bus->arbiter_count = tables.rows;
+  TAKE(bus->lines, ANY_ROWS);
+  bus->line_count = tables.rows;
+  bus->tick_log = &loop->logs[BUS_TICK_LOG];
+  bus->settled_log = &loop->logs[SETTLED_LOG];
+  bus->transmission_log = &loop->logs[TRANSMISSION_LOG];
+}
+
+static void take_boards(loop_t *loop, PyObject *capsules) {
+  for (int i = 0; i < loop->size && !PyErr_Occurred(); i++) {
+    PyObject *capsule = PyList_GetItem(capsules, i);
+    if (capsule != NULL && capsule != Py_None)
+      loop->boards[i] = PyCapsule_GetPointer(capsule, BOARD_CAPSULE);
+  }
+}
+
+static PyObject *frame_list(const log_t *log) {
+  PyObject *frames = PyList_New(0);
+  for (size_t at = 0, size; frames != NULL && at < log->size; at += sizeof size + size) {
+    memcpy(&size, log->bytes + at, sizeof size);
+    PyObject *frame = PyBytes_FromStringAndSize(log->bytes + at + sizeof size, (Py_ssize_t)size);
+    if (frame == NULL || PyList_Append(frames, frame) < 0)
+      Py_CLEAR(frames);
+    Py_XDECREF(frame);
+  }
+  return frames;
+}
+
+static PyObject *results(const loop_t *loop) {
+  PyObject *logs = PyTuple_New(LOGS);
+  for (int i = 0; logs != NULL && i < LOGS; i++) {
+    const log_t *log = &loop->logs[i];
+    PyObject *result = log->failed ? PyErr_NoMemory()
+                       : i >= ANSWER_LOG
+                           ? frame_list(log)
+                           : PyBytes_FromStringAndSize(log->bytes, (Py_ssize_t)log->size);
+    if (result == NULL)
+      Py_CLEAR(logs);
+    else
+      PyTuple_SET_ITEM(logs, i, result);
+  }
+  return logs;
+}
+
+static PyObject *run(PyObject *module, PyObject *arguments) {
+  PyObject *body, *boards, *plant, *bus, *result = NULL;
+  long long stop_tick;
+  unsigned long long seed;
+  int detail, portable;
+  loop_t loop = {0};
+  (void)module;
+  if (!PyArg_ParseTuple(arguments, "OO!O!O!(Kdp)Li", &body, &PyList_Type, &boards, &PyTuple_Type,
+                        &plant, &PyTuple_Type, &bus, &seed, &loop.sensors.tick_s, &portable,
+                        &stop_tick, &detail))
+    return NULL;
+  loop.body = PyCapsule_GetPointer(body, SIMULATED_BODY_CAPSULE);
+  if (loop.body == NULL)
+    return NULL;
+  loop.size = loop.body->size;
+  loop.detail = (detail_t)detail;
+  loop.sensors.seed = (int64_t)seed;
+  loop.sensors.portable = portable;
+  loop.boards = calloc((size_t)loop.size, sizeof *loop.boards);
+  loop.applied_nm = calloc((size_t)loop.size, sizeof *loop.applied_nm);
+  if (loop.boards == NULL || loop.applied_nm == NULL)
+    PyErr_NoMemory();
+  take_boards(&loop, boards);
+  take_plant(&loop, plant);
+  if (PyTuple_GET_SIZE(bus) > 0)
+    take_bus(&loop, bus);
+  if (!PyErr_Occurred() && loop_run(&loop, stop_tick))
+    result = results(&loop);
+  for (int i = 0; i < LOGS; i++)
+    free(loop.logs[i].bytes);
+  free(loop.boards);
+  free(loop.applied_nm);
+  return result;
+}
+
+static PyMethodDef METHODS[] = {{"run", run, METH_VARARGS, NULL}, {0}};
+static struct PyModuleDef MODULE = {PyModuleDef_HEAD_INIT, .m_name = "loop_core", .m_size = -1,
+                                    .m_methods = METHODS};
+
+PyMODINIT_FUNC PyInit_loop_core(void) { return PyModule_Create(&MODULE); }

@@ -1,0 +1,86 @@
+#include "sensors.h"
+
+#include "quantise.h"
+
+typedef union {
+  readings_t named;
+  double at[READINGS_NUMBERS];
+} indexed_readings_t;
+
+static readings_t truth(const board_sensors_t *own, simulated_body_t *body, int board) {
+  readings_t readings = {.joint_rad = body->angles_rad[board],
+                         .joint_rad_s = body->rates_rad_s[board],
+                         .joint_torque_nm = body->torques_nm[board]};
+  if (own->has_imu) {
+    imu_truth_t imu = body->imu(body, board, own->imu_height_m);
+    readings.imu_rad = imu.rad;
+    readings.imu_rad_s = imu.rad_s;
+    readings.imu_across_m_s2 = imu.across_m_s2;
+    readings.imu_along_m_s2 = imu.along_m_s2;
+  }
+  if (own->has_foot) {
+    readings.foot_force_n = body->foot_force_n;
+    readings.foot_cop_m = body->foot_cop_m;
+  }
+  return readings;
+}
+
+/* `Clock.age_ticks` */
+static double age_ticks(const board_sensors_t *own, random_stream_t random) {
+  double phase = own->clock_phase + own->clock_skew * (double)random.tick;
+  double age = phase - floor(phase);
+  if (own->clock_jitter_ticks != 0.0)
+    age += own->clock_jitter_ticks * random_uniform(random, FOR_CLOCK_JITTER);
+  return age;
+}
+
+/* Apply clock error, quantisation and bias. */
+static void measure(const board_sensors_t *own, double age_s, readings_t *readings) {
+  double joint_rad = readings->joint_rad - age_s * readings->joint_rad_s + own->encoder_offset_rad;
+  if (own->encoder_step_rad != 0.0 && isfinite(joint_rad))
+    joint_rad = quantise(joint_rad, own->encoder_step_rad);
+  readings->joint_rad = joint_rad;
+  if (own->has_imu) {
+    readings->imu_rad = readings->imu_rad - age_s * readings->imu_rad_s + own->imu_bias_rad;
+    readings->imu_rad_s += own->imu_rate_bias_rad_s;
+    readings->imu_across_m_s2 += own->imu_force_bias_m_s2;
+  }
+}
+
+/* `Differentiator.rate_rad_s` */
+static double differentiate(const sensors_t *sensors, board_sensors_t *own, int64_t tick,
+                            double rad) {
+  if (!isfinite(rad))
+    return rad;
+  if (own->has_last) {
+    double elapsed_s = (double)(tick - own->last_tick) * sensors->tick_s;
+    double raw_rad_s = (rad - own->last_rad) / elapsed_s, share = 1.0;
+    if (own->filter_s != 0.0)
+      share -= arithmetic_exp(sensors->portable, -elapsed_s / own->filter_s);
+    own->rate_rad_s += share * (raw_rad_s - own->rate_rad_s);
+  }
+  own->has_last = true;
+  own->last_tick = tick;
+  own->last_rad = rad;
+  return own->rate_rad_s;
+}
+
+readings_t sensors_read(sensors_t *sensors, simulated_body_t *body, int board, int64_t tick) {
+  board_sensors_t *own = &sensors->boards[board];
+  random_stream_t random = {sensors->seed, board, tick};
+  indexed_readings_t readings = {truth(own, body, board)};
+  if (own->modelled)
+    measure(own, age_ticks(own, random) * sensors->tick_s, &readings.named);
+  for (int64_t i = own->noise_start; i < own->noise_stop; i++) {
+    const reading_noise_t *noise = &sensors->noises[i];
+    double normal = random_normal(random, noise->purpose, sensors->portable);
+    readings.at[noise->reading] += noise->deviation * normal;
+  }
+  for (int64_t i = own->fault_start; i < own->fault_stop; i++) {
+    double *reading = &readings.at[sensors->faults[i].reading];
+    *reading = faulty_reading(&sensors->faults[i], sensors->fault_memory, random, *reading);
+  }
+  if (own->differentiates)
+    readings.named.joint_rad_s = differentiate(sensors, own, tick, readings.named.joint_rad);
+  return readings.named;
+}

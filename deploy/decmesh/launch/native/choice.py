@@ -1,0 +1,45 @@
+"""Choose between the native tick loop and the Python plant. Both give bit-identical results."""
+
+import os
+
+from module_agent.backend import BackendChoice, choose_backend
+from module_agent.firmware.config import board_config
+from plant_server.body.native import native_obstacle
+from protocol.robot.scenario import Scenario
+
+try:
+    import decmesh.launch.native.loop_core  # noqa: F401 - only to see whether it loads
+except ImportError:
+    LOOP_AVAILABLE = False
+else:
+    LOOP_AVAILABLE = True
+"""Whether the C extension was built."""
+
+LOOP_VARIABLE = "DECMESH_LOOP"
+"""Environment variable: "python" disables the native loop, e.g. for debugging."""
+
+
+def loop_obstacle(scenario: Scenario) -> str | None:
+    """Return why the native loop cannot run a scenario, whatever its boards' backends."""
+    if os.environ.get(LOOP_VARIABLE) == "python":
+        return f"{LOOP_VARIABLE}=python is set"
+    if not LOOP_AVAILABLE:
+        return "the C extension is not built"
+    if scenario.realtime is not None:
+        return "realtime mode needs processes"
+    if emulated := [board.joint for board in scenario.boards if board.mcu is not None]:
+        return f"emulated boards at {', '.join(emulated)}"
+    return native_obstacle()
+
+
+def choose_loop(scenario: Scenario) -> BackendChoice:
+    """Return the tick loop of an in-process run with the initial boards, and the reason."""
+    if obstacle := loop_obstacle(scenario):
+        return BackendChoice("Python", obstacle)
+    joints = [scenario.joints[board] for board in scenario.built_in]
+    in_python = [
+        joint for joint in joints if choose_backend(board_config(scenario, joint)).backend != "C"
+    ]
+    if in_python:
+        return BackendChoice("Python", f"Python boards at {', '.join(in_python)}")
+    return BackendChoice("C", "all features are supported")

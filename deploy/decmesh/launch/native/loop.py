@@ -1,0 +1,120 @@
+"""Runs the ticks of a `Twin` in C, on the same boards and with bit-identical results.
+
+    block = loop.advance(ticks_max)     many ticks, up to the next command
+    record = twin.tick()                one tick in Python, if that returned None
+
+The Python objects own the state: each call copies it to C and back, so the two can alternate
+freely. Python runs the ticks in which a command is executed or sent to a board, or a board is
+admitted. It also brakes and releases joints, which interrupts a tick but does not end a block.
+The plant's `telemetry`, which serves only status queries, omits the native ticks.
+"""
+
+from typing import Any, NamedTuple
+
+from decmesh.launch.native.block import Block, Detail, Stretch
+from decmesh.launch.native.bus_log import BusTickRow
+from decmesh.launch.native.choice import LOOP_AVAILABLE, loop_obstacle
+from decmesh.launch.native.table import layout, unpack
+from decmesh.launch.native.transfer import (
+    cable_table,
+    export_bus,
+    export_plant,
+    import_bus,
+    import_plant,
+)
+from decmesh.launch.twin import Twin
+from module_agent.firmware.board_in_c import BoardInC
+from plant_server.body.native import NativeBody
+from protocol.robot.events import EnergyLoss, Event, Tipping
+from protocol.wire.frames import TorqueFrame, decode
+
+if LOOP_AVAILABLE:
+    from decmesh.launch.native import loop_core
+
+BLOCK_STEPS_MAX = 8192
+"""Ticks times joints times substeps in a block. This bounds its memory and its time, a few
+milliseconds, after which Python handles signals.
+"""
+TIPPING_EVENT = -1
+
+
+class EventRow(NamedTuple):
+    """An impact with its energy in J, or `TIPPING_EVENT` with 1 if tipping begins."""
+
+    tick: int
+    joint: int
+    value: float
+
+    def event(self) -> Event:
+        """Convert the row."""
+        if self.joint == TIPPING_EVENT:
+            return Tipping(bool(self.value))
+        return EnergyLoss(self.joint, self.value)
+
+
+class NativeLoop:
+    """The native loop of one in-process run. Where it cannot run, its methods return None."""
+
+    def __init__(self, twin: Twin[Any]) -> None:
+        self._twin, self._plant = twin, twin.lockstep.plant
+        scenario = twin.scenario
+        self._usable = loop_obstacle(scenario) is None
+        self._cables = cable_table(scenario.adjacency)
+        self._ticks_max = max(1, BLOCK_STEPS_MAX // (self._plant.size * scenario.run.substeps))
+
+    def advance(self, ticks_max: int, detail: Detail = Detail.NUMBERS) -> Block | None:
+        """Like `run`, but stop before the next command in the plant's queue."""
+        due_tick = self._plant.command_queue.next_tick
+        if due_tick is not None:
+            ticks_max = min(ticks_max, due_tick - self._plant.tick)
+        return self.run(ticks_max, detail)
+
+    def run(self, ticks_max: int, detail: Detail = Detail.NUMBERS) -> Block | None:
+        """Run at most so many ticks; return None if the run is over or Python must run a tick."""
+        plant = self._plant
+        if not self._usable or ticks_max <= 0 or plant.over or not plant.roster.is_quiet:
+            return None
+        if not all(board is None or isinstance(board, BoardInC) for board in self._twin.boards):
+            return None
+        stop_tick = min(plant.tick + min(ticks_max, self._ticks_max), plant.config.run.ticks)
+        block = Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
+        plant.start_tick()
+        is_open = self._run_stretch(block, stop_tick, detail, is_open=False)
+        while is_open:
+            is_open = self._run_stretch(block, stop_tick, detail, is_open=True)
+        block.ticks = plant.tick - block.first_tick
+        if plant.bus is not None and block.bus is not None:
+            plant.bus.last = block.bus.last()
+        return block
+
+    def _run_stretch(self, block: Block, stop_tick: int, detail: Detail, *, is_open: bool) -> bool:
+        """Call the C code once; return whether it left a tick open for a change of joint modes."""
+        plant, run, first_tick = self._plant, self._plant.config.run, self._plant.tick
+        body = NativeBody(plant.body, plant.disturbances, plant.platform)
+        boards = [None if board is None else board.capsule for board in self._twin.boards]
+        tables = export_plant(plant, self._cables, is_open=is_open)
+        bus = () if plant.bus is None else export_bus(plant.bus)
+        settings = run.seed, run.tick_s, run.math.portable
+        stretch = Stretch._make(
+            loop_core.run(body.capsule, boards, tables, bus, settings, stop_tick, detail)
+        )
+        body.store()
+        is_open = import_plant(plant, tables)
+        if plant.bus is not None:
+            import_bus(plant.bus, bus, len(stretch.bus_ticks) // layout(BusTickRow).size)
+        plant.latest = [decode(TorqueFrame, frame) if frame else None for frame in stretch.latest]
+        block.extend(stretch)
+        self._record_events(block, first_tick, unpack(EventRow, stretch.events))
+        if is_open:
+            plant.update_joint_modes(stretch.latest)
+        return is_open
+
+    def _record_events(self, block: Block, first_tick: int, rows: list[EventRow]) -> None:
+        """Record the events of the closed ticks. Those of the next tick stay with the plant."""
+        plant = self._plant
+        events = [(first_tick, event) for event in plant.events]
+        events += [(row.tick, row.event()) for row in rows]
+        plant.events = [event for tick, event in events if tick == plant.tick]
+        closed = [(tick, event) for tick, event in events if tick < plant.tick]
+        plant.record_events(closed)
+        block.events += closed

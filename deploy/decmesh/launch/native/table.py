@@ -1,0 +1,27 @@
+"""Tables: named tuples of numbers, packed like an array of C structs with 8-byte fields."""
+
+from collections.abc import Iterable
+from functools import cache
+from itertools import starmap
+from struct import Struct
+from typing import Any, TypeVar, get_type_hints
+
+Table = bytes | bytearray
+Row = TypeVar("Row", bound=tuple[Any, ...])
+_CODES = {float: "d", int: "q", bool: "q"}
+
+
+@cache
+def layout(kind: type[tuple[Any, ...]]) -> Struct:
+    """Return the layout of one row."""
+    return Struct("".join(_CODES[hint] for hint in get_type_hints(kind).values()))
+
+
+def pack(kind: type[Row], rows: Iterable[Row]) -> bytearray:
+    """Convert rows to a table."""
+    return bytearray().join(starmap(layout(kind).pack, rows))
+
+
+def unpack(kind: type[Row], table: Table) -> list[Row]:
+    """Convert a table to rows. Flags become 0 and 1."""
+    return list(starmap(kind, layout(kind).iter_unpack(table)))

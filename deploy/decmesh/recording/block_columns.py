@@ -1,0 +1,133 @@
+"""Collects the arrays of a trajectory from blocks of the native loop, with no object per tick."""
+
+from collections.abc import Mapping
+from struct import pack
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from decmesh.launch.native.block import Block
+from decmesh.recording.bus_history import BusColumns
+from decmesh.recording.chunk import NO_FRAME
+from decmesh.recording.election_traffic import ElectionTrafficBuilder
+from decmesh.recording.support_motion import SupportState, support_motion
+from decmesh.recording.time_range import ALL_TICKS
+from decmesh.tabular.columns import ColumnBuffer, Floats
+from plant_server.body.foot_state import FootState
+from plant_server.session.plant import Plant
+from plant_server.session.record import Outcome, TickRecord
+from protocol.robot.events import Event, SupportCommand
+from protocol.robot.scenario import Scenario
+from protocol.wire.frames import TorqueFrame
+
+FRAME_NUMBERS = TorqueFrame._fields.index("links")
+FRAME_TYPE = np.dtype(
+    [(name, type(getattr(NO_FRAME, name))) for name in TorqueFrame._fields[:FRAME_NUMBERS]]
+)
+"""A row of `Block.frames`."""
+MOTION = ("angles_rad", "rates_rad_s", "torques_nm")
+ABSENT_FIELDS = {"silent": NO_FRAME.silent, "estimate": np.nan, "tolerance": NO_FRAME.tolerance}
+"""The values of the vote fields, which only custom and event-triggered elections report."""
+PENDING_BYTES_MAX = 1 << 19
+"""Short blocks are joined up to this size, because each conversion has a fixed cost."""
+
+
+class BlockColumns:
+    """The columns of an in-process run. `sources` names the torque frame field of each array."""
+
+    def __init__(self, scenario: Scenario, plant: Plant, sources: Mapping[str, str]) -> None:
+        self._scenario, self._plant, self._sources = scenario, plant, sources
+        self.events: list[tuple[int, Event]] = []
+        self._columns = {name: ColumnBuffer(float, plant.size) for name in MOTION}
+        for name, source in sources.items():
+            self._columns[name] = ColumnBuffer(type(getattr(NO_FRAME, source)), plant.size)
+        if scenario.run.free_foot:
+            self._columns["foot"] = ColumnBuffer(float, len(FootState._fields))
+        self._support = ColumnBuffer(float, len(SupportState._fields))
+        self._traffic = ElectionTrafficBuilder(scenario, ALL_TICKS)
+        self._bus = None if plant.bus is None else BusColumns(plant.bus)
+        self._pending = self._new_block()
+
+    def add_block(self, block: Block) -> None:
+        """Add the next ticks."""
+        self.events += block.events
+        self._pending.append_numbers(block)
+        if len(self._pending.frames) >= PENDING_BYTES_MAX:
+            self._convert_pending()
+
+    def add_record(self, record: TickRecord) -> None:
+        """Add the tick that the Python plant has just run."""
+        plant, block = self._plant, self._new_block()
+        frames = [(frame or NO_FRAME)[:FRAME_NUMBERS] for frame in plant.latest]
+        support = [getattr(plant.body.support, name) for name in SupportState._fields]
+        block.ticks, block.events = 1, [(record.tick, event) for event in record.events]
+        block.motion += _doubles(*record.angles_rad, *record.rates_rad_s, *record.torques_nm)
+        block.frames += np.array(frames, FRAME_TYPE).tobytes()
+        block.support += _doubles(*support)
+        block.foot += _doubles(*record.foot or ())
+        if block.bus is not None and plant.bus is not None and plant.bus.last is not None:
+            block.bus.append(plant.bus.last)
+        self.add_block(block)
+
+    def arrays(self, end: Outcome) -> dict[str, Any]:
+        """Return the arrays of `Trajectory` so far. Adding more ticks makes them invalid."""
+        self._convert_pending()
+        ticks, arrays = max(0, end.tick), dict[str, Any]()
+        for name, column in self._columns.items():
+            is_state = name in Outcome._fields
+            arrays[name] = column.snapshot([getattr(end, name)] if is_state else [])
+        return arrays | {
+            "support": self._support_motion(ticks),
+            "election_traffic": self._traffic.snapshot(),
+            "bus": None if self._bus is None else self._bus.snapshot(),
+        }
+
+    def _new_block(self) -> Block:
+        plant = self._plant
+        return Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
+
+    def _convert_pending(self) -> None:
+        block, self._pending = self._pending, self._new_block()
+        warm_up = max(0, -block.first_tick)
+        if block.ticks <= warm_up:
+            return
+        first_tick, size = block.first_tick + warm_up, block.joints
+        motion = np.frombuffer(block.motion).reshape(-1, len(MOTION), size)[warm_up:]
+        frames = np.frombuffer(block.frames, FRAME_TYPE).reshape(-1, size)[warm_up:]
+        for part, name in enumerate(MOTION):
+            self._columns[name].append(motion[:, part])
+        for name, source in self._sources.items():
+            self._columns[name].append(_frame_column(frames, source))
+        if block.foot:
+            self._columns["foot"].append(_rows(block.foot, block.ticks)[warm_up:])
+        if self._plant.platform.moves:  # Earlier rows are zeros, which the column fills in.
+            rows = np.arange(first_tick, first_tick + len(frames)) + 1
+            self._support.put(rows, slice(None), _rows(block.support, block.ticks)[warm_up:])
+        self._traffic.add_frames(first_tick, frames)
+        if self._bus is not None and block.bus is not None:
+            self._bus.add(block.bus)
+
+    def _support_motion(self, ticks: int) -> Floats | None:
+        if not any(isinstance(event, SupportCommand) for _, event in self.events):
+            return None
+        run = self._scenario.run
+        initial = support_motion(self.events, ticks=0, tick_s=run.tick_s, arithmetic=run.math)
+        assert initial is not None
+        self._support.put(np.array([0]), slice(None), initial)
+        assert self._support.rows == ticks + 1
+        return self._support.snapshot()
+
+
+def _frame_column(frames: NDArray[Any], source: str) -> NDArray[Any]:
+    if source in ABSENT_FIELDS:
+        return np.full(frames.shape, ABSENT_FIELDS[source])
+    return frames[source]
+
+
+def _doubles(*values: float) -> bytes:
+    return pack(f"{len(values)}d", *values)
+
+
+def _rows(table: bytearray, rows: int) -> Floats:
+    return np.frombuffer(table).reshape(rows, -1)
