@@ -39,6 +39,7 @@ from protocol.wire.trace_differences import encode_trace
 Series = tuple[str, list[int], list[bytes]]
 """Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
 _STATUS_NAMES = [status.name.lower() for status in DeliveryStatus]
+_SKIPPED = DeliveryStatus.SKIPPED
 _Neighbour, _Receipt = mirror(Neighbour), mirror(LinkUse)
 _pack, _unpack = msgspec.msgpack.Encoder().encode, msgspec.msgpack.Decoder().decode
 _TORQUE_KIND = KINDS[TorqueFrame]
@@ -157,7 +158,7 @@ def link_message(
         frame.sent_tick,
         _STATUS_NAMES[frame.delivery],
         frame.consumed_tick,
-        size,
+        0 if frame.delivery is _SKIPPED else size,
         sent_crc,
         *content,
     )

@@ -10,10 +10,9 @@ from collections.abc import Iterator, Sequence
 from msgspec import Struct
 
 from decmesh.recording.delivery_status import NEVER, DeliveryStatus, FrameOutcome
-from decmesh.recording.replay.engine import Link, LinkDraw, ReplayedTick
+from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
 from plant_server.bus.robot_bus import BusStatus
 from protocol.robot.structure import Adjacency
-from protocol.wire.frames import TorqueFrame
 
 MASK = 2**64 - 1
 ON_TIME = DeliveryStatus.HEARD
@@ -49,33 +48,47 @@ class DeliveryTracker:
         """
 
     def tick(
-        self, replayed: ReplayedTick, answers: Sequence[TorqueFrame | None]
+        self, replayed: ReplayedTick, masks: Sequence[Sequence[int] | None]
     ) -> Iterator[FrameOutcome]:
         """Process a tick and yield the frames whose status it settles.
 
-        `answers` are the recorded torque frames, None for a board that sent none.
+        `masks` has each board's recorded `heard_mask` for each link; None if it did not reply.
         """
         tick = replayed.record.tick
         for link, index, pending in self._links:
             sender, receiver = link
-            answer = answers[receiver]
+            consumed_masks = masks[receiver]
             if pending:
-                if answer is None or receiver in replayed.admitted:
+                if consumed_masks is None or receiver in replayed.admitted:
                     yield from self._settle_all(DeliveryStatus.NOBODY, link, pending)
                 else:
-                    consumed_mask = answer.links[index].heard_mask
+                    consumed_mask = consumed_masks[index]
                     if consumed_mask == 1 and tick - 1 in pending:  # The common case.
                         del pending[tick - 1]
                         yield FrameOutcome(link, tick - 1, ON_TIME, tick)
                     if pending:
                         yield from _settle(link, pending, replayed, consumed_mask)
-            if answers[sender] is not None:
+            if masks[sender] is not None:
                 pending[tick] = PendingFrame(replayed.incarnations[sender], tick + 1)
             else:
                 present = replayed.incarnations[sender] != 0
                 yield FrameOutcome(
                     link, tick, DeliveryStatus.VOID if present else DeliveryStatus.UNSAID, NEVER
                 )
+
+    def oldest_tick(self) -> int | None:
+        """Return the sending tick of the oldest frame without a status, if there is one."""
+        return min((next(iter(pending)) for _, _, pending in self._links if pending), default=None)
+
+    def skip_to(self, tick: int) -> None:
+        """Continue after `tick`, leaving out ticks in which every frame was consumed on time.
+
+        Every link must have exactly one pending frame. Neither it nor the frames that were sent
+        before `tick` get a `FrameOutcome`.
+        """
+        for _, _, pending in self._links:
+            _, frame = pending.popitem()
+            pending[tick] = PendingFrame(frame.incarnation, tick + 1)
 
     def end(self) -> Iterator[FrameOutcome]:
         """Yield the frames that were still in transit at the end of the recording."""

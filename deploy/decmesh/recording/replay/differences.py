@@ -9,7 +9,8 @@ from struct import pack
 from typing import Any, NamedTuple
 
 from decmesh.recording.replay.deviation import Deviation
-from decmesh.recording.replay.engine import ImpossibleRunError, Replay, ReplayedTick
+from decmesh.recording.replay.engine import ImpossibleRunError, Replay
+from decmesh.recording.replay.replayed_tick import ReplayedTick
 from decmesh.recording.replay.torque_comparison import NOTHING, Pair, answer_values, first_pair
 from plant_server.body.foot_state import FootState
 from plant_server.session.record import NATURAL_ENDINGS, Outcome, TickRecord
@@ -63,11 +64,14 @@ class TickComparison:
             impossible = Difference(recorded.tick, f"event ({error})", recorded.events, NOTHING)
             self.first = self.first or impossible
             raise MismatchError from error
-        if not _same(recorded, replayed.record):
-            self.deviation.add(recorded, replayed.record)
-            joints = replay.twin.scenario.joints
-            self._note(recorded.tick, _tick_values(recorded, replayed.record, joints))
+        self.compare(replay, recorded, replayed.record)
         return replayed
+
+    def compare(self, replay: Replay, recorded: TickRecord, replayed: TickRecord) -> None:
+        """Compare one tick that has been replayed."""
+        if not _same(recorded, replayed):
+            self.deviation.add(recorded, replayed)
+            self._note(recorded.tick, _tick_values(recorded, replayed, replay.twin.scenario.joints))
 
     def end(self, replay: Replay, outcome: Outcome) -> None:
         """Compare the outcome."""

@@ -8,15 +8,16 @@ Every outside influence on a run, such as an interactive command or the death of
 its events. A replay that is not bit-identical therefore indicates an error.
 """
 
-from collections.abc import Callable
 from contextlib import redirect_stdout
 from io import TextIOBase
-from typing import Any, NamedTuple, assert_never
+from typing import Any, assert_never
 
-from msgspec import Struct
-
+from decmesh.launch.native.block import Detail
+from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin
+from decmesh.recording.replay.blocks import ReplayedBlock
 from decmesh.recording.replay.external_boards import ExternalBoards
+from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble, build_native_board
 from module_agent.firmware.board import Board
@@ -24,7 +25,6 @@ from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.firmware import Firmware
 from module_agent.firmware.link_model import FrameDelivery, LinkModel
 from module_agent.firmware.overrun import OverrunRule
-from plant_server.bus.robot_bus import BusTick
 from plant_server.session.record import TickRecord
 from protocol.robot.events import (
     Admission,
@@ -44,9 +44,6 @@ from protocol.robot.events import (
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import ProtocolError, TorqueFrame, decode
 
-Link = tuple[int, int]
-"""A directed link: sender and receiver."""
-
 
 class DiscardedOutput(TextIOBase):
     """Discards the output of custom controllers, which the original run has already printed."""
@@ -63,17 +60,6 @@ class ImpossibleRunError(ValueError):
     """The recording describes an impossible run."""
 
 
-class LinkDraw(NamedTuple):
-    """The random outcome that the link model drew for one frame."""
-
-    late_ticks: tuple[int, ...]
-    """Delay of each copy that arrives; empty if the frame is lost."""
-    corrupt: bool
-    """Whether a bit was flipped, so that the receiver rejected the frame."""
-    cut: bool
-    """Whether the link was cut, so that the loss was not random."""
-
-
 class RecordingLinkModel(LinkModel):
     """A link model that remembers its last draw."""
 
@@ -85,25 +71,6 @@ class RecordingLinkModel(LinkModel):
         cut = bool(self.parameters.cut)
         self.drawn = LinkDraw(delivery.late_ticks, delivery.flipped_bit is not None, cut)
         return delivery
-
-
-class ReplayedTick(Struct, gc=False):
-    """The result of replaying one tick."""
-
-    record: TickRecord
-    """The tick as the replay would record it."""
-    incarnations: tuple[int, ...]
-    """Incarnation of each joint's board when the tick was opened; 0 if there was none."""
-    admitted: frozenset[int]
-    """Boards that were just admitted. Earlier frames were not addressed to them."""
-    observations: dict[int, bytes]
-    """The observation of each board that completed the tick."""
-    sent: dict[int, tuple[bytes, ...]]
-    """The link frames that these boards sent, one per neighbour; empty if unknown."""
-    drawn: Callable[[Link], LinkDraw | None]
-    """`Replay.drawn`, which is valid until the next tick is replayed."""
-    bus: BusTick | None = None
-    """The bus in the previous tick, whose deliveries are consumed in this one."""
 
 
 class Replay:
@@ -118,7 +85,7 @@ class Replay:
         use_c: bool = False,
         origin: Origin | None = None,
     ) -> None:
-        """Create a robot without boards. With `fast_elections`, boards run in C where possible."""
+        """Create a robot without boards. With `use_c`, boards and ticks run in C where possible."""
         self.origin = origin or Origin({})
         self.external = external
         """The external boards; None if all boards are built-in."""
@@ -131,6 +98,18 @@ class Replay:
         self._discard_stdout = redirect_stdout(DISCARDED_OUTPUT)
         self.all_boards: list[Firmware] = []
         """All boards admitted so far, including those that have left."""
+        as_computed = not (scenario.external or scenario.emulated or self.origin.upgraded)
+        self._loop = NativeLoop(self.twin) if use_c and as_computed else None
+        """None if the output of some board has to be adapted to the recording in every tick."""
+
+    def run(self, ticks_max: int) -> ReplayedBlock | None:
+        """Replay up to `ticks_max` ticks without events in C; None if `step` must do the next."""
+        if self._loop is None or not self.all_boards:
+            return None
+        plant = self.twin.lockstep.plant
+        bus = None if plant.bus is None else plant.bus.last
+        block = self._loop.run(ticks_max, Detail.FRAMES)
+        return None if block is None else ReplayedBlock(block, plant.roster, bus)
 
     def step(self, recorded: TickRecord) -> ReplayedTick:
         """Replay the next tick. Raises `ImpossibleRunError`."""

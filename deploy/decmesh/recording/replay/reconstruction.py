@@ -4,23 +4,30 @@
   sender's recorded receipt (S22).
 - Recorded board output takes precedence over replayed output. A run with external boards, or with
   another machine's arithmetic, therefore still has the delivery status of its frames.
+- The C loop replays the ticks between events where it can. A block of them that differs from the
+  recording in any bit is examined tick by tick, like all other ticks.
 - In realtime a link frame is not due in a fixed tick and so has no delivery status. Only
   observations are reconstructed.
 """
 
 from collections import Counter
+from collections.abc import Iterator
+from itertools import groupby
 
+import msgspec
 from msgspec import Struct
 
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import FrameOutcome
+from decmesh.recording.replay.blocks import ReplayedBlock
 from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.replay.deliveries import DeliveryTracker
 from decmesh.recording.replay.deviation import on_track
 from decmesh.recording.replay.differences import TickComparison
-from decmesh.recording.replay.engine import Link, Replay
+from decmesh.recording.replay.engine import Replay
 from decmesh.recording.replay.external_boards import ExternalBoards
 from decmesh.recording.replay.realtime import BoardReplays, PlantReplay
+from decmesh.recording.replay.replayed_tick import Link, ReplayedTick
 from decmesh.recording.replay.torque_comparison import REJECTION_COUNTERS, crc_of
 from decmesh.upgrade.origin import Origin
 from plant_server.session.record import TickRecord
@@ -35,6 +42,7 @@ from protocol.wire.frames import (
 )
 
 Answers = tuple[TorqueFrame | None, ...]
+_pack = msgspec.msgpack.Encoder().encode
 
 
 class ReconstructedTick(Struct, gc=False):
@@ -51,8 +59,20 @@ class ReconstructedTick(Struct, gc=False):
     """Frames of this or an earlier tick whose delivery status became known in this tick."""
 
 
+class ReconstructedBlock(Struct, gc=False):
+    """Recorded ticks that the C loop has reproduced bit for bit."""
+
+    block: ReplayedBlock
+    settled: list[FrameOutcome]
+    """As in `ReconstructedTick`, but frames of the block that were consumed on time may be omitted.
+    """
+
+
+Reconstructed = ReconstructedTick | ReconstructedBlock
+
+
 class Reconstruction:
-    """Reconstructs a lockstep run tick by tick. With a `comparison`, it also verifies it."""
+    """Reconstructs a lockstep run. With a `comparison`, it also verifies it."""
 
     def __init__(
         self,
@@ -83,12 +103,15 @@ class Reconstruction:
         self._custom.preview(chunk)
         self.external.preview(chunk)
 
-    def reconstruct(self, chunk: RecordChunk) -> list[ReconstructedTick]:
+    def reconstruct(self, chunk: RecordChunk) -> list[Reconstructed]:
         """Reconstruct the ticks of the next chunk. Raises as `tick`."""
-        ticks = [*map(self.tick, chunk.records.ticks)]
+        parts: list[Reconstructed] = []
+        for has_events, group in groupby(chunk.records.ticks, lambda record: bool(record.events)):
+            records = [*group]
+            parts += map(self.tick, records) if has_events else self._without_events(records)
         if self._comparison and chunk.records.outcome:
             self._comparison.end(self.replay, chunk.records.outcome)
-        return ticks
+        return parts
 
     def tick(self, recorded: TickRecord) -> ReconstructedTick:
         """Reconstruct one tick. Raises `ImpossibleRunError`, `MismatchError` or `ProtocolError`."""
@@ -96,11 +119,52 @@ class Reconstruction:
             replayed = self.replay.step(recorded)
         else:
             replayed = self._comparison.step(self.replay, recorded)
-        same = (
-            replayed.record.answers == recorded.answers
-        )  # If so, the plant has just decoded them.
-        latest = self.replay.twin.lockstep.plant.latest
-        answers = tuple(latest) if same else _answers(recorded, self._adjacency)
+        if replayed.record.answers == recorded.answers:  # The plant has just decoded them.
+            return self._examine(recorded, replayed, (*self.replay.twin.lockstep.plant.latest,))
+        return self._examine(recorded, replayed, _answers(recorded, self._adjacency))
+
+    def is_settled(self, tick: int) -> bool:
+        """Return whether the frames that were sent up to a past tick all have their status."""
+        oldest_tick = self._deliveries.oldest_tick()
+        return oldest_tick is None or tick < oldest_tick
+
+    def _without_events(self, records: list[TickRecord]) -> Iterator[Reconstructed]:
+        row = 0
+        while row < len(records):
+            if (block := self.replay.run(len(records) - row)) is None:
+                yield self.tick(records[row])
+                row += 1
+                continue
+            recorded = records[row : row + len(block.ticks)]
+            row += len(recorded)
+            if not self._excess_rejections and _pack(recorded) == _pack(block.records):
+                yield ReconstructedBlock(block, [*self._settle(block)])
+                continue
+            for index, record in enumerate(recorded):
+                replayed = block.whole_tick(index)
+                if self._comparison is not None:
+                    self._comparison.compare(self.replay, record, replayed.record)
+                yield self._examine(record, replayed, _answers(record, self._adjacency))
+
+    def _settle(self, block: ReplayedBlock) -> Iterator[FrameOutcome]:
+        """Track the frames of a block, skipping the ticks in which all are consumed on time."""
+        tracker, masks, row = self._deliveries, block.masks(), 0
+        all_on_time = [[1] * len(neighbours) for neighbours in self._adjacency]
+        on_time = [*(tick_masks == all_on_time for tick_masks in masks), False]
+        while row < len(block.ticks):
+            # The frames of the first tick and before are always reported.
+            if row > 1 and on_time[row] and tracker.oldest_tick() == block.ticks[row - 1]:
+                row = on_time.index(False, row)
+                tracker.skip_to(block.ticks[row - 1])
+            else:
+                yield from tracker.tick(block.tick(row), masks[row])
+                row += 1
+
+    def _examine(
+        self, recorded: TickRecord, replayed: ReplayedTick, answers: Answers
+    ) -> ReconstructedTick:
+        """Keep those frames of a replayed tick that the recording confirms."""
+        same = replayed.record.answers == recorded.answers
         if self._excess_rejections or not same:
             self._count_rejections(recorded, replayed.record, answers)
         links, trusted = {}, same and self._all_built_in
@@ -116,7 +180,8 @@ class Reconstruction:
                 )
             ):
                 links[link] = frame
-        settled = list(self._deliveries.tick(replayed, answers))
+        masks = [answer and [use.heard_mask for use in answer.links] for answer in answers]
+        settled = list(self._deliveries.tick(replayed, masks))
         observations = replayed.observations if on_track(recorded, replayed.record) else {}
         return ReconstructedTick(recorded, answers, observations, links, settled)
 
@@ -172,9 +237,9 @@ class RealtimeReconstruction:
         if self.boards:
             self.boards.preview(chunk)
 
-    def reconstruct(self, chunk: RecordChunk) -> list[ReconstructedTick]:
+    def reconstruct(self, chunk: RecordChunk) -> list[Reconstructed]:
         """Reconstruct the ticks of the next chunk."""
-        ticks = []
+        ticks: list[Reconstructed] = []
         for record, frames in zip(chunk.records.ticks, chunk.answers, strict=True):
             observations, valid = self._plant.step(record)
             if self.boards:
@@ -183,6 +248,10 @@ class RealtimeReconstruction:
         if self.boards:
             self.boards.advance()
         return ticks
+
+    def is_settled(self, _tick: int) -> bool:
+        """Return True, because realtime frames are not tracked."""
+        return True
 
     def end(self) -> list[FrameOutcome]:
         """Return no frames, because realtime frames are not tracked."""

@@ -6,16 +6,23 @@ A chunk is therefore held back until the status of all its frames is known.
 
 from collections import defaultdict, deque
 from collections.abc import Iterator
+from itertools import repeat, starmap
+from typing import Any
 
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import DeliveryStatus, FrameOutcome
 from decmesh.recording.mcap import messages, topics
 from decmesh.recording.mcap.messages import Series
+from decmesh.recording.replay.blocks import ReplayedBlock
 from decmesh.recording.replay.reconstruction import (
     RealtimeReconstruction,
+    Reconstructed,
+    ReconstructedBlock,
     ReconstructedTick,
     Reconstruction,
 )
+from decmesh.recording.replay.replayed_tick import Link
+from decmesh.recording.replay.torque_comparison import crc_of
 from decmesh.recording.replay.window import previewed
 from decmesh.recording.source import RecordSource
 from decmesh.upgrade.origin import Origin
@@ -37,48 +44,81 @@ def regenerate(
     """Yield each chunk with its regenerated messages. Raises as `Reconstruction.tick`."""
     head, chunks = source.head, source.chunks()
     replay = replay or (RealtimeReconstruction if head.in_realtime else Reconstruction)(head)
-    held: deque[tuple[RecordChunk, list[ReconstructedTick]]] = deque()
+    held: deque[tuple[RecordChunk, list[Reconstructed], int]] = deque()
     deliveries: Deliveries = defaultdict(list)
-    links, last_tick = len(replay.links), 0
+    last_tick = 0
     for chunk in previewed(chunks, replay.preview) if replay.needs_preview else chunks:
-        held.append((chunk, replay.reconstruct(chunk)))
-        for tick in held[-1][1]:
-            last_tick = tick.recorded.tick
-            for frame in tick.settled:
+        parts = replay.reconstruct(chunk)
+        last_tick = chunk.records.ticks[-1].tick if parts else last_tick
+        held.append((chunk, parts, last_tick))
+        for part in parts:
+            for frame in part.settled:
                 deliveries[frame.sent_tick].append(frame)
-        while len(held) > 1 and all(
-            len(deliveries[held_tick.recorded.tick]) == links for held_tick in held[0][1]
-        ):
-            oldest, ticks = held.popleft()
-            yield oldest, _frames(head, ticks, deliveries)
+        while len(held) > 1 and replay.is_settled(held[0][-1]):
+            oldest, parts, _ = held.popleft()
+            yield oldest, _FrameMessages(head, deliveries).series(parts)
     for frame in replay.end():
         deliveries[frame.sent_tick].append(frame)
     while held:
-        oldest, ticks = held.popleft()
+        oldest, parts, _ = held.popleft()
         closing = [] if held else [_rejections(replay, head.scenario.joints, last_tick)]
-        yield oldest, _frames(head, ticks, deliveries) + closing
+        yield oldest, _FrameMessages(head, deliveries).series(parts) + closing
 
 
-def _frames(head: Spool, ticks: list[ReconstructedTick], deliveries: Deliveries) -> list[Series]:
-    joints, adjacency, origin = head.scenario.joints, head.scenario.adjacency, Origin(head.facts)
-    observations, links = defaultdict(list), defaultdict(list)
-    unsent = DeliveryStatus.UNSAID
-    for tick in ticks:
+class _FrameMessages:
+    """The observations and link frames of one chunk. It removes their entries from `deliveries`."""
+
+    def __init__(self, head: Spool, deliveries: Deliveries) -> None:
+        self._joints, self._adjacency = head.scenario.joints, head.scenario.adjacency
+        self._origin, self._deliveries = Origin(head.facts), deliveries
+        self._observations: defaultdict[int, list[Any]] = defaultdict(list)
+        self._links: defaultdict[Link, list[Any]] = defaultdict(list)
+
+    def series(self, parts: list[Reconstructed]) -> list[Series]:
+        """Return the messages by topic. The links are in the order in which they first settled."""
+        for part in parts:
+            if isinstance(part, ReconstructedBlock):
+                self._add_block(part.block)
+            else:
+                self._add_tick(part)
+        joints = self._joints
+        by_topic = {topics.observation(joints[i]): m for i, m in self._observations.items()}
+        by_topic |= {topics.link(joints[a], joints[b]): m for (a, b), m in self._links.items()}
+        return [*starmap(messages.series, by_topic.items())]
+
+    def _add_tick(self, tick: ReconstructedTick) -> None:
+        adjacency = self._adjacency
         for board, observation in tick.observations.items():
-            observations[board].append(messages.observation_message(observation))
-        for frame in deliveries.pop(tick.recorded.tick, ()):
-            if frame.delivery is unsent:
-                continue
+            self._observations[board].append(messages.observation_message(observation))
+        for frame in self._sent(tick.recorded.tick):
             sender, receiver = link = frame.link
             answer, payload = tick.answers[sender], tick.links.get(link)
             sent_crc = answer and answer.links[adjacency[sender].index(receiver)].sent_crc
-            size = len(origin.link_frame(payload)) if payload else 0
-            size = 0 if frame.delivery is DeliveryStatus.SKIPPED else size
-            links[link].append(messages.link_message(frame, sent_crc, payload, size))
-    return [
-        *(messages.series(topics.observation(joints[i]), m) for i, m in observations.items()),
-        *(messages.series(topics.link(joints[a], joints[b]), m) for (a, b), m in links.items()),
-    ]
+            size = len(self._origin.link_frame(payload)) if payload else 0
+            self._links[link].append(messages.link_message(frame, sent_crc, payload, size))
+
+    def _add_block(self, block: ReplayedBlock) -> None:
+        for board, observations in block.observations.items():
+            self._observations[board] += map(messages.observation_message, observations)
+        first, end = block.ticks.start, block.ticks.stop
+        on_time = block.ticks, repeat(DeliveryStatus.HEARD), range(first + 1, end + 1)
+        # All frames of the first tick are reported, in the order in which they settled.
+        frames = {
+            frame.link: [*map(FrameOutcome, repeat(frame.link), *on_time)]
+            for frame in self._deliveries[first]
+            if frame.link in block.sent
+        }
+        for tick in self._deliveries.keys() & block.ticks:
+            for frame in self._sent(tick):
+                frames[frame.link][tick - first] = frame
+        for link, outcomes in frames.items():
+            sent = block.sent[link]
+            checksums, sizes = map(crc_of, sent), map(len, sent)
+            self._links[link] += map(messages.link_message, outcomes, checksums, sent, sizes)
+
+    def _sent(self, tick: int) -> list[FrameOutcome]:
+        frames = self._deliveries.pop(tick, ())
+        return [frame for frame in frames if frame.delivery is not DeliveryStatus.UNSAID]
 
 
 def _rejections(replay: AnyReconstruction, joints: list[str], tick: int) -> Series:

@@ -1,0 +1,72 @@
+"""Consecutive ticks that the C loop has replayed, with their frames by board and by link."""
+
+from functools import partial
+
+import msgspec
+
+from decmesh.launch.native.block import Block
+from decmesh.recording.chunk import RECEIPTS
+from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
+from plant_server.bus.robot_bus import BusTick
+from plant_server.session.roster import Roster
+from protocol.wire.frames import CRC_BYTES
+
+Masks = list[list[int] | None]
+"""Each board's `heard_mask` for each of its links in one tick; None for an absent board."""
+_unpack = msgspec.msgpack.Decoder().decode
+
+
+class ReplayedBlock:
+    """The result of replaying some ticks in which the roster does not change."""
+
+    def __init__(self, block: Block, roster: Roster, bus_before: BusTick | None) -> None:
+        """Describe a block; `bus_before` is the bus in the tick before it."""
+        self.records = block.records
+        self.ticks = range(block.first_tick, block.first_tick + block.ticks)
+        self._block, self._adjacency = block, roster.adjacency
+        self._incarnations = tuple(roster.incarnations)
+        links = [(board, other) for board, near in enumerate(self._adjacency) for other in near]
+        self._places = {link: place for place, link in enumerate(links)}
+        self.observations = {
+            board: block.observations[board :: roster.size]
+            for board in filter(roster.present, range(roster.size))
+        }
+        """The observations of each board that is present."""
+        self.sent = {
+            link: block.links[place :: len(links)]
+            for link, place in self._places.items()
+            if roster.present(link[0])
+        }
+        """The frames of each link whose sender is present."""
+        on_bus = [] if block.bus is None else block.bus.ticks()  # It rests during warm-up.
+        self._bus = [*[bus_before] * (1 + block.ticks - len(on_bus)), *on_bus]
+
+    def masks(self) -> list[Masks]:
+        """Return the frames that the boards consumed in each tick."""
+        return [[*map(_masks, record.answers)] for record in self.records]
+
+    def tick(self, row: int) -> ReplayedTick:
+        """Return one tick without its observations and link frames."""
+        record, drawn = self.records[row], partial(self._drawn, row)
+        return ReplayedTick(record, self._incarnations, frozenset(), {}, {}, drawn, self._bus[row])
+
+    def whole_tick(self, row: int) -> ReplayedTick:
+        """Return one tick as `Replay.step` does."""
+        tick = self.tick(row)
+        for board, observations in self.observations.items():
+            tick.observations[board] = observations[row]
+            tick.sent[board] = (*(self.sent[board, to][row] for to in self._adjacency[board]),)
+        return tick
+
+    def _drawn(self, row: int, link: Link) -> LinkDraw | None:
+        sender, receiver = link
+        draw = self._block.draw(row, self._places[receiver, sender])
+        return None if draw is None else LinkDraw(*draw)
+
+
+def _masks(answer: bytes) -> list[int] | None:
+    """Read the masks from a torque frame. It comes from a built-in board, and so is valid."""
+    if not answer:
+        return None
+    _, _, fields = _unpack(answer[:-CRC_BYTES])
+    return [receipt[0] for receipt in fields[RECEIPTS]]
