@@ -11,6 +11,7 @@ import errno
 import os
 import struct
 import threading
+import time
 from collections import deque
 from collections.abc import Iterator
 from pathlib import Path
@@ -25,7 +26,8 @@ CHUNK_BYTES_MAX = SCENARIO_BYTES_MAX + BACKLOG_BYTES_MAX
 """A longer chunk is corrupt: the writer ends a chunk after a record as large as a scenario."""
 WRITE_EVERY_S = 1.0
 CLOSE_WITHIN_S = 5.0
-"""The time that `close` waits for the disk."""
+"""The time that `close` and `wait_for_disk` wait for the disk."""
+POLL_S = 0.002
 _HEADER = struct.Struct("<4sII")
 MAGIC = b"DECM"
 
@@ -63,6 +65,14 @@ class ChunkWriter:
         self._wake.set()
         if backlog_bytes > self._backlog_bytes_max:
             self.error = OSError(errno.EAGAIN, "the disk is too slow")
+
+    def wait_for_disk(self) -> None:
+        """Wait until at most a quarter of the backlog is in use; a timeout stops the writing."""
+        until_s = time.monotonic() + CLOSE_WITHIN_S
+        while self.error is None and self._put_bytes - self._taken_bytes > BACKLOG_BYTES_MAX // 4:
+            if time.monotonic() > until_s:
+                self.error = OSError(errno.EAGAIN, "the disk is too slow")
+            time.sleep(POLL_S)
 
     def close(self) -> None:
         """Write the remaining records, waiting at most `CLOSE_WITHIN_S`."""

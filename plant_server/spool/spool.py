@@ -99,6 +99,10 @@ class SpoolWriter:
         else:
             self._log_error(f"recording stopped at tick {record.tick}", "; the run continues")
 
+    def wait_for_disk(self) -> None:
+        """Wait until the backlog is short. For a run that no board or clock is waiting for."""
+        self._chunks.wait_for_disk()
+
     def close(self, outcome: Outcome | None) -> None:
         """Record the outcome, if any, and write the remaining records. Idempotent."""
         if self._closed:

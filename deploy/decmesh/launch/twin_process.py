@@ -12,6 +12,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from decmesh.launch.native.block import Detail
+from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from module_agent.assembly import build_board
@@ -36,6 +38,7 @@ from protocol.process.streams import reserve_stdout
 from protocol.robot.events import BoardFault
 from protocol.robot.scenario import Scenario, ScenarioError
 
+BLOCK_TICKS = 1024
 LogLine = Callable[[str], None]
 
 
@@ -87,17 +90,13 @@ def run_to_spool(scenario: Scenario, spool_file: Path, console: Console, log: Lo
             ):
                 for board in scenario.built_in:
                     twin.plug(board)
+                loop = NativeLoop(twin)
                 while not plant.over:
                     if plant.tick == 0:
                         released_s = time.monotonic()
-                    twin.step_boards()  # A custom controller may hang, so signals must get through.
-                    with signals_deferred:
-                        record = twin.lockstep.close()
-                        spool.append(record, None)
-                        if scenario.emulated:
-                            _spool_reports(reports, spool)
-                    console.show(record.tick, released_s)
-                    _log_faults(twin, record, log)
+                    if not _spool_block(loop, plant.tick, spool):
+                        _log_faults(twin, _spool_tick(twin, reports, spool), log)
+                    console.show(plant.tick - 1, released_s)
         except StoppedError:
             cut_short = STOPPED
         with signals_deferred:
@@ -109,6 +108,28 @@ def run_to_spool(scenario: Scenario, spool_file: Path, console: Console, log: Lo
     if outcome.ending not in (COMPLETE, STOPPED):
         log(last_line(outcome, scenario.run.tick_s))
     return exit_code(outcome.ending, plant.lost)
+
+
+def _spool_tick(twin: Twin[Firmware], reports: TwinReports, spool: SpoolWriter) -> TickRecord:
+    twin.step_boards()  # A custom controller may hang, so signals must get through.
+    with signals_deferred:
+        record = twin.lockstep.close()
+        spool.append(record, None)
+        if twin.scenario.emulated:
+            _spool_reports(reports, spool)
+    return record
+
+
+def _spool_block(loop: NativeLoop, tick: int, spool: SpoolWriter) -> bool:
+    """Run and record a block of ticks in C, if possible. The release is timed, so it ends one."""
+    with signals_deferred:
+        block = loop.advance(min(-tick, BLOCK_TICKS) if tick < 0 else BLOCK_TICKS, Detail.RECORDS)
+        if block is None:
+            return False
+        for record in block.records:
+            spool.append(record, None)
+    spool.wait_for_disk()  # The loop can be faster than the disk.
+    return True
 
 
 def _spool_reports(reports: TwinReports, spool: SpoolWriter, *, final: bool = False) -> None:

@@ -348,6 +348,38 @@ def test_a_disk_that_is_far_too_slow_ends_the_recording(
     assert logged[0].endswith(": the disk is too slow; the run continues")
 
 
+def test_a_run_that_waits_for_the_disk_loses_no_record(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It writes many times the backlog, faster than the disk."""
+    monkeypatch.setattr(os, "fsync", lambda _file: time.sleep(0.005))
+    monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
+    monkeypatch.setattr(chunks, "BACKLOG_BYTES_MAX", 5000)
+    monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 30.0)
+    path, ticks = tmp_path / "run", records(300)
+    writer = SpoolWriter(path, SCENARIO)
+    for tick in ticks:
+        writer.append(tick, None)
+        writer.wait_for_disk()
+    writer.close(OUTCOME)
+    assert read_spool(path).ticks == ticks
+
+
+@pytest.mark.usefixtures("slow_disk")
+def test_waiting_for_a_stalled_disk_ends_the_recording(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(chunks, "BACKLOG_BYTES_MAX", 5000)
+    monkeypatch.setattr(chunks, "CLOSE_WITHIN_S", 0.01)
+    logged: list[str] = []
+    with SpoolWriter(tmp_path / "run", SCENARIO, log=logged.append) as writer:
+        for tick in records(300):
+            writer.append(tick, None)
+            writer.wait_for_disk()
+    assert len(logged) == 1
+    assert logged[0].endswith(": the disk is too slow; the run continues")
+
+
 def test_closing_times_out_on_a_slow_disk(
     tmp_path: Path, slow_disk: SlowDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
