@@ -29,6 +29,7 @@ from tests.bench import (
     same_job,
     security,
     startup,
+    ticks,
     turning,
     twin,
     watched,
@@ -45,6 +46,7 @@ GROUPS = {
     "systems": same_job.group,
     "decmesh": decmesh_job.group,
     "twin": twin.group,
+    "ticks": ticks.group,
     "plant": plant.group,
     "growth": growth.in_twin,
     "processes": growth.processes,
@@ -59,12 +61,13 @@ GROUPS = {
     "loss": loss.group,
     "reading": reading.group,
     "commands": commands.times,
+    "batches": commands.batches,
     "search": fault_search.group,
     "peaks": commands.memory,
     "knobs": turning.decmesh_group,
     "knobs-bare": turning.bare_zenoh_group,
 }
-ON_REQUEST = {"peaks", "loss", "knobs", "knobs-bare"}
+ON_REQUEST = {"batches", "peaks", "loss", "knobs", "knobs-bare"}
 """Groups that are measured only when they are named."""
 
 
@@ -155,7 +158,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--baseline",
         metavar="CHECKOUT",
-        help="another checkout, installed in its .venv, for the groups commands and peaks",
+        help="another checkout, installed in its .venv, to measure interleaved with this one",
     )
     parser.add_argument(
         "--durations",

@@ -17,13 +17,29 @@ import psutil
 
 from decmesh.tabular.columns import scratch_folder
 from tests.bench.children import ChildFailedError
-from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
+from tests.bench.registry import (
+    BASELINE,
+    LOOP_OFF,
+    PYTHON_LOOP,
+    Contender,
+    Figures,
+    Group,
+    Ratio,
+    Settings,
+)
 
+EXECUTABLE = Path(sys.executable).with_name("decmesh")
 TWIN, LIVE = "run paper --twin", "live run"
-TIMED = (TWIN, "replay run", "paper")
+TIMED = {TWIN: 1.6, "replay run": 1.4, "--help": 1.7, "paper": None}
+"""Each command with the speed-up that it should reach, if it has a goal."""
+STUDY, TUNE, STRESS = "study paper --vary link.loss=0,0.1,0.2,0.3", "tune paper", "stress paper"
+WHOLE_BATCHES = f"{STUDY} --seeds 50", TUNE, STRESS
+SMALL_BATCHES = f"{STUDY} --seeds 5", f"{TUNE} --gains damping", f"{STRESS} --runs 60"
+BATCH_GOAL, STRESS_GOAL = 8, 10
+OUTPUTS = {"run": "run", "paper": "paper", "study": "study", "stress": "stress", "tune": "t.toml"}
+"""The `--out` of each command that has one."""
 MEASURED = (TWIN, "run paper", "replay run", "export run --to parquet", "report run", LIVE)
 """The commands that read a recording use the latest run, in the folder `run`."""
-BASELINE = ", baseline"
 BASELINE_S_MAX = 100
 """A baseline may keep its whole recording in memory, so it skips longer runs."""
 POLL_S = 0.05
@@ -33,8 +49,9 @@ PLAYBACK_VIEWS = 100
 class Checkout:
     """Runs the commands of one installation in a temporary folder."""
 
-    def __init__(self, executable: Path) -> None:
+    def __init__(self, executable: Path, environment: dict[str, str] | None = None) -> None:
         self._executable = executable
+        self._variables = [f"{name}={value}" for name, value in (environment or {}).items()]
         self._folder = TemporaryDirectory(prefix="decmesh-bench-", dir=scratch_folder())
         self._log = Path(self._folder.name, "stderr.log")
 
@@ -59,13 +76,15 @@ class Checkout:
 
     def _start(self, command: str) -> subprocess.Popen[str]:
         name, *arguments = command.split()
-        if name in ("run", "paper"):
-            shutil.rmtree(Path(self._folder.name, name), ignore_errors=True)
-            arguments += ["--out", name]
+        if name in OUTPUTS:
+            output = Path(self._folder.name, OUTPUTS[name])
+            shutil.rmtree(output, ignore_errors=True)
+            output.unlink(missing_ok=True)
+            arguments += ["--out", output.name]
         headless = ["env", "-u", "DISPLAY", "-u", "WAYLAND_DISPLAY"]
         with self._log.open("w") as log:
             return subprocess.Popen(
-                [*headless, self._executable, name, *arguments],
+                [*headless, *self._variables, self._executable, name, *arguments],
                 cwd=self._folder.name,
                 stdout=subprocess.PIPE,
                 stderr=log,
@@ -79,15 +98,41 @@ class Checkout:
 
 
 def times(settings: Settings) -> Group:
-    """Time the commands of the paper's experiment."""
+    """Time the short commands."""
     checkouts = _checkouts(settings)
-    contenders = [
+    contenders = [contender for command in TIMED for contender in _timed(command, checkouts)]
+    ratios = [_speed_up(command, BASELINE, goal) for command, goal in TIMED.items()]
+    return Group("commands", "whole commands, s", contenders, ratios)
+
+
+def batches(settings: Settings) -> Group:
+    """Time the commands that simulate many runs."""
+    study, tune, stress = WHOLE_BATCHES if settings.whole_batches else SMALL_BATCHES
+    checkouts = _checkouts(settings)
+    loops = {"": checkouts[""], LOOP_OFF: Checkout(EXECUTABLE, PYTHON_LOOP)}
+    return Group(
+        "batches",
+        "whole commands with many runs, s",
+        [*_timed(study, checkouts), *_timed(tune, checkouts), *_timed(stress, loops)],
+        [
+            _speed_up(study, BASELINE, BATCH_GOAL),
+            _speed_up(tune, BASELINE, BATCH_GOAL),
+            _speed_up(stress, LOOP_OFF, STRESS_GOAL),
+        ],
+    )
+
+
+def _timed(command: str, checkouts: dict[str, Checkout]) -> list[Contender]:
+    return [
         Contender(command + label, partial(checkout.timed, command))
-        for command in TIMED
         for label, checkout in checkouts.items()
     ]
-    ratios = [Ratio(f"{name}, of baseline", name, name + BASELINE, "seconds") for name in TIMED]
-    return Group("commands", "whole commands, s", contenders, ratios if settings.baseline else ())
+
+
+def _speed_up(command: str, label: str, goal: float | None) -> Ratio:
+    name = f"{command}, speed-up over {label.removeprefix(', ')}"
+    name += f" (goal: {goal})" if goal else ""
+    return Ratio(name, command, command + label, "seconds", inverted=True)
 
 
 def memory(settings: Settings) -> Group:
@@ -104,7 +149,7 @@ def memory(settings: Settings) -> Group:
 
 
 def _checkouts(settings: Settings) -> dict[str, Checkout]:
-    checkouts = {"": Checkout(Path(sys.executable).with_name("decmesh"))}
+    checkouts = {"": Checkout(EXECUTABLE)}
     if settings.baseline:
         checkouts[BASELINE] = Checkout(Path(settings.baseline, ".venv/bin/decmesh").absolute())
     return checkouts

@@ -13,8 +13,9 @@ from decmesh.scenario.load import load
 from module_agent.backend import BACKEND_VARIABLE
 from protocol.robot.scenario import Scenario, canonical
 from tests.bench.children import Children
+from tests.bench.in_checkout import measure_in
 from tests.bench.job import JobSetup, job_figures
-from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
+from tests.bench.registry import BASELINE, Contender, Figures, Group, Ratio, Settings
 from tests.bench.systems import ZENOH_DEFAULT, ZENOH_TUNED, ZENOH_UNPINNED, System, run_job
 
 OFF, ON = "decmesh in processes, recording off", "decmesh in processes, everything on"
@@ -101,6 +102,8 @@ def group(settings: Settings) -> Group:
     def bare(system: System) -> Callable[[], Figures]:
         return partial(run_job, system, warm_up=settings.warm_up, ticks=settings.ticks)
 
+    job = "recorded-processes", settings.warm_up, settings.ticks
+    baseline = Contender(ON + BASELINE, partial(measure_in, settings.baseline, *job))
     return Group(
         "decmesh",
         "plant and 3 boards, a process each, ticks/s",
@@ -113,6 +116,7 @@ def group(settings: Settings) -> Group:
                 IN_PYTHON, partial(lockstep, settings, recorded=False, options={"boards": "python"})
             ),
             Contender(ON, partial(lockstep, settings, recorded=True)),
+            *([baseline] if settings.baseline else []),
         ],
         [
             Ratio(
@@ -129,5 +133,12 @@ def group(settings: Settings) -> Group:
                 "everything on, of bare Zenoh, our settings", ON, ZENOH_TUNED.name, "ticks_per_s"
             ),
             Ratio("everything on, of recording off", ON, OFF, "ticks_per_s"),
+            Ratio(
+                "baseline, everything on, of bare Zenoh, our settings",
+                baseline.name,
+                ZENOH_TUNED.name,
+                "ticks_per_s",
+            ),
+            Ratio("everything on, of baseline (goal: 1)", ON, baseline.name, "ticks_per_s"),
         ],
     )

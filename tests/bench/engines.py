@@ -13,27 +13,29 @@ from protocol.robot.hardware import GRAVITY_M_S2
 from tests.bench.plant import TICK_S
 
 Floats = NDArray[np.float64]
+KP_NM_RAD, KD_NM_S_RAD = (1200.0, 900.0, 300.0), (200.0, 40.0, 20.0)
+"""Gains with which independent joint servos hold the body upright."""
 
 
 class Mujoco:
     """A MuJoCo model with hinges about y and z up, without contacts, friction or constraints."""
 
-    def __init__(self, config: PlantConfig, integrator: str) -> None:
+    def __init__(self, config: PlantConfig, integrator: str, actuators: str = "") -> None:
         import mujoco  # noqa: PLC0415 - may be missing
 
         body = ""
         heights = [0.0, *(link.length_m for link in config.segment_specs[:-1])]
-        for height, link in zip(reversed(heights), reversed(config.segment_specs), strict=True):
+        for i, link in reversed(list(enumerate(config.segment_specs))):
             inertia = " ".join([repr(link.inertia_kg_m2)] * 3)
             body = (
-                f'<body pos="0 0 {height!r}"><joint type="hinge" axis="0 1 0"/>'
+                f'<body pos="0 0 {heights[i]!r}"><joint name="j{i}" type="hinge" axis="0 1 0"/>'
                 f'<inertial pos="0 0 {link.com_m!r}" mass="{link.mass_kg!r}"'
                 f' diaginertia="{inertia}"/>{body}</body>'
             )
         model = mujoco.MjModel.from_xml_string(
             f'<mujoco><option timestep="{TICK_S}" integrator="{integrator}"'
             f' gravity="0 0 -{GRAVITY_M_S2}"><flag constraint="disable" contact="disable"/>'
-            f"</option><worldbody>{body}</worldbody></mujoco>"
+            f"</option><worldbody>{body}</worldbody><actuator>{actuators}</actuator></mujoco>"
         )
         self._model, self._data, self._step = model, mujoco.MjData(model), mujoco.mj_step
         self._data.qpos[:] = config.initial_angles_rad
@@ -48,6 +50,31 @@ class Mujoco:
         """Advance by one tick."""
         self._torques[:] = torques_nm
         self._step(self._model, self._data)
+
+    def hold_upright(self, ticks: int) -> None:
+        """Run a PD law in Python, on MuJoCo's own arrays."""
+        kp, kd = np.array(KP_NM_RAD), np.array(KD_NM_S_RAD)
+        for _ in range(ticks):
+            self._torques[:] = -kp * self._angles - kd * self._rates
+            self._step(self._model, self._data)
+
+
+class MujocoRollout(Mujoco):
+    """MuJoCo with RK4 and the PD law in position actuators, so that no tick returns to Python."""
+
+    def __init__(self, config: PlantConfig) -> None:
+        from mujoco.rollout import rollout  # noqa: PLC0415 - may be missing
+
+        gains = enumerate(zip(KP_NM_RAD, KD_NM_S_RAD, strict=True))
+        servos = (f'<position joint="j{i}" kp="{kp}" kv="{kd}"/>' for i, (kp, kd) in gains)
+        super().__init__(config, "RK4", "".join(servos))
+        self._rollout = rollout
+
+    def hold_upright(self, ticks: int) -> None:
+        """Compute all ticks in one call, which returns the state of each."""
+        initial = np.concatenate([[0.0], self._angles, self._rates])
+        states, _ = self._rollout(self._model, self._data, initial, nstep=ticks)
+        self._angles[:], self._rates[:] = np.split(states[0, -1, 1:], 2)
 
 
 def mujoco_rk4(config: PlantConfig) -> Mujoco:

@@ -55,7 +55,7 @@ class BuiltIn:
 
 
 def feedback(engine: Engine, ticks: int) -> None:
-    """Hold the body upright with a PD controller in each joint."""
+    """Drive the body with a PD controller in each joint."""
     state, step = engine.state, engine.step
     for _ in range(ticks):
         angles, rates = state()

@@ -9,6 +9,9 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 Figures = dict[str, float]
+BASELINE, LOOP_OFF = ", baseline", ", loop off"
+"""Suffixes of contenders that run in the baseline checkout, or with `PYTHON_LOOP`."""
+PYTHON_LOOP = {"DECMESH_LOOP": "python"}
 
 
 class Settings(NamedTuple):
@@ -24,10 +27,12 @@ class Settings(NamedTuple):
     """Another checkout, whose commands run interleaved with this one's."""
     durations_s: Sequence[int] = (10, 100, 600)
     """Simulated durations at which peak memory is measured."""
+    whole_batches: bool = True
+    """Whether the study, the tuning and the stress test have their full size."""
 
 
 FULL = Settings(repeats=5, warm_up=1000, ticks=5000, boards_max=1000)
-QUICK = Settings(repeats=3, warm_up=200, ticks=1000, boards_max=100)
+QUICK = Settings(repeats=3, warm_up=200, ticks=1000, boards_max=100, whole_batches=False)
 
 
 class Contender(NamedTuple):
@@ -44,6 +49,8 @@ class Ratio(NamedTuple):
     numerator: str
     denominator: str
     figure: str
+    inverted: bool = False
+    """Whether to report the reciprocal, which turns a ratio of times into a speed-up."""
 
 
 class Group(NamedTuple):

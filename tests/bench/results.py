@@ -59,14 +59,18 @@ class GroupResult:
 
     def compute_ratios(self, ratios: Sequence[Ratio]) -> None:
         """Compute each ratio from values of the same repeat."""
-        for name, numerator, denominator, figure in ratios:
+        for name, numerator, denominator, figure, inverted in ratios:
             if numerator in self.entries and denominator in self.entries:
                 divisors = self.entries[denominator].values(figure)
                 values = self.entries[numerator].values(figure)
                 if quotients := [
                     value / divisors[n] for n, value in values.items() if n in divisors
                 ]:
-                    self.ratios[name] = RatioResult(figure, quotients)
+                    self.ratios[name] = (
+                        RatioResult("ratio", [1.0 / quotient for quotient in quotients])
+                        if inverted
+                        else RatioResult(figure, quotients)
+                    )
 
 
 @dataclass(slots=True)
