@@ -30,7 +30,7 @@ test: lint
 	$(PYTEST) $(shell expr $(CORES) + 1)
 
 # These C files are formatted by hand or generated. Every other one follows .clang-format.
-C_EXEMPT := plant_server/body/chain_core.c plant_server/body/tree_core.c $(addprefix module_agent/c/, \
+C_EXEMPT := $(addprefix module_agent/c/, \
   board.c board.h board_file.c body_view.c body_view.h frames.c frames.h hal.h hal_pipe.c \
   hal_zenoh.c link.c link.h main.c msgpack.c msgpack.h own_time.c own_time.h plausibility.c \
   plausibility.h python.c wire_tables.h)
@@ -77,7 +77,7 @@ docs: .venv/run
 .venv/bin/python:
 	$(PYTHON) -m venv .venv
 
-.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/*.c plant_server/body/*.c plant_server/body/c/*.[ch] deploy/decmesh/launch/native/c/*.[ch] protocol/arithmetic/*.[ch])
+.venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/*.c plant_server/body/c/*.[ch] deploy/decmesh/launch/native/c/*.[ch] protocol/arithmetic/*.[ch])
 	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements.lock
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	@# A plain path entry takes precedence over a folder named decmesh, such as this clone.

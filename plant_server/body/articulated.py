@@ -31,22 +31,13 @@ without rates and gravity, the same equations describe an impact.
 """
 
 from collections.abc import Sequence
-from functools import cached_property
 from operator import add
-from struct import pack
 
 from plant_server.body.chain import SEGMENTS_MAX, Chain
 from plant_server.body.linkage import Linkage
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import GRAVITY_M_S2, Segment
 from protocol.robot.structure import GROUND, Structure
-
-ShortChain: type[Chain]
-try:
-    from plant_server.body.chain_in_c import ChainInC as ShortChain
-    from plant_server.body.tree_core import tree_accelerations_rad_s2
-except ImportError:  # Installed without a C compiler.
-    ShortChain = Chain
 
 SegmentTerms = tuple[float, float, float, float, float, float, float, float]
 """m, s_x, s_y, e_x, e_y, J_0, w^2, t in kg, kg m, m, kg m^2, rad^2/s^2, N m.
@@ -224,31 +215,21 @@ class Tree(Linkage):
         return moments[::-1]
 
 
-class TreeInC(Tree):
-    """A bit-identical `Tree` that computes the accelerations, its hot path, in `tree_core.c`."""
+ShortChain: type[Chain]
+FastestTree: type[Tree]
+try:
+    from plant_server.body.body_core import Equations
+except ImportError:  # Installed without a C compiler.
+    ShortChain, FastestTree = Chain, Tree
+else:
 
-    def braked_accelerations_rad_s2(
-        self,
-        angles_rad: Sequence[float],
-        rates_rad_s: Sequence[float],
-        torques_nm: Sequence[float],
-        braked: Sequence[bool],
-    ) -> list[float]:
-        """Solve for the joint accelerations; those of braked joints are exactly 0."""
-        return tree_accelerations_rad_s2(
-            self._packed,
-            self.gravity_m_s2,
-            self.arithmetic.portable,
-            angles_rad,
-            rates_rad_s,
-            torques_nm,
-            braked,
-        )
+    class ChainInC(Equations, Chain):
+        """A bit-identical `Chain` of up to `SEGMENTS_MAX` segments, computed in C."""
 
-    @cached_property
-    def _packed(self) -> bytes:
-        segments = zip(self._constants, self.structure.parents, strict=True)
-        return b"".join(pack("6d", *constants, parent) for constants, parent in segments)
+    class TreeInC(Equations, Tree):
+        """A bit-identical `Tree`, computed in C."""
+
+    ShortChain, FastestTree = ChainInC, TreeInC
 
 
 def chain_of(
@@ -259,8 +240,7 @@ def chain_of(
 ) -> Linkage:
     """Return the fastest solver for this body."""
     short = len(segments) <= SEGMENTS_MAX and (structure is None or structure.is_line)
-    tree = Tree if ShortChain is Chain else TreeInC
-    solver = ShortChain if short else tree
+    solver = ShortChain if short else FastestTree
     return solver(segments, gravity_m_s2, structure, arithmetic)
 
 

@@ -20,7 +20,7 @@ from plant_server.body.support import LEVEL, Support
 from protocol.arithmetic.functions import ordered_sum
 
 try:
-    from plant_server.body.chain_core import moved, weighted
+    from plant_server.body.body_core import moved, weighted
 except ImportError:  # Installed without a C compiler.
     from plant_server.body.runge_kutta import moved, weighted
 

@@ -1,5 +1,10 @@
+from collections.abc import Sequence
 from typing import Any
 
+class Equations: ...  # Its methods take their types from those of `Linkage` that they override.
+
+def moved(values: Sequence[float], rates: Sequence[float], time_s: float, /) -> list[float]: ...
+def weighted(*stages: Sequence[float]) -> list[float]: ...
 def load_built_in(
     common: tuple[Any, ...], has_friction: bool, state: tuple[Any, ...], /
 ) -> object: ...

@@ -197,13 +197,14 @@ def _axis_fields(axis: Axis) -> Fields:
 def _store_built_in(
     body: Body, joints: list[JointState], state: Fields, impacts: list[tuple[int, float]]
 ) -> None:
+    ticks_before = body._ticks
     body._ticks, body._ankle_nm, body._ankle_impulse_nms, body._rise_m_s, *rest = state
     has_momentum, momentum, *energy = rest
     body._momentum_kg_m_s = momentum if has_momentum else None
     body._energy._minimum_j, body._energy.work_j, body._energy._turnover_j = energy
     body._braked = [joint.braked for joint in joints]
     if isinstance(body, StoppedBody):
-        body.impacts = impacts
+        body.impacts = impacts if body._ticks > ticks_before else body.impacts
         body._pressed = {i: joint.pressed for i, joint in enumerate(joints) if joint.pressed}
     if isinstance(body, FrictionBody):
         body._stuck = {i for i, joint in enumerate(joints) if joint.stuck}

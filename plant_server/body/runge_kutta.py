@@ -1,6 +1,6 @@
 """The classical fourth-order Runge-Kutta method, on lists with one value per joint.
 
-`chain_core.c` has the same operations in the same order.
+`c/runge_kutta.h` has the same operations in the same order.
 """
 
 from collections.abc import Callable, Sequence

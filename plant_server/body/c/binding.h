@@ -1,4 +1,4 @@
-/* Helpers shared by the Python bindings of the two engines. */
+/* The parts of the Python module `body_core`, and their helpers. */
 #pragma once
 
 #define PY_SSIZE_T_CLEAN
@@ -18,5 +18,7 @@ int read_linkage(PyObject *fields, linkage_t *chain, PyObject *owner);
 /* Read the arguments of `load_built_in` or `load_free_body`; return the body or NULL. */
 void *read_built_in(PyObject *arguments, PyObject *owner);
 void *read_free_body(PyObject *arguments, PyObject *owner);
+/* Add the type `Equations` and the functions of `runge_kutta` to a module. */
+int add_equations(PyObject *module);
 /* Raise ValueError unless `valid`; return `valid`. */
 int require(bool valid, const char *what);

@@ -2,6 +2,7 @@
 #include <stddef.h>
 
 #include "body.h"
+#include "runge_kutta.h"
 
 static bool any_braked(const body_t *body) {
   for (int i = 0; i < body->chain.size; i++) {
@@ -113,13 +114,9 @@ void body_runge_kutta(body_t *body, double step_s) {
   double q[n], v[4][n], a[4][n], power_w[4], sixth = step_s / 6.0;
   support_t support = body->support;
   for (int k = 0; k < 4; k++) {
-    double time_s = k == 3 ? step_s : 0.5 * step_s;
-    for (int i = 0; i < n; i++) {
-      q[i] = k == 0 ? angles[i] : angles[i] + time_s * v[k - 1][i];
-      v[k][i] = k == 0 ? rates[i] : rates[i] + time_s * a[k - 1][i];
-    }
+    runge_kutta_stage(n, k, step_s, angles, rates, q, v, a);
     if (k > 0 && support.moves)
-      support = support_ahead(&body->support, time_s);
+      support = support_ahead(&body->support, runge_kutta_time_s(k, step_s));
     stage_accelerations(body, q, v[k], &support, a[k]);
     power_w[k] = support.moves ? support_power_w(body, q, v[k], a[k], &support) : 0.0;
   }
@@ -127,8 +124,5 @@ void body_runge_kutta(body_t *body, double step_s) {
     body->support_j += sixth * ((power_w[0] + power_w[3]) + 2.0 * (power_w[1] + power_w[2]));
     body->support = support;
   }
-  for (int i = 0; i < n; i++) {
-    angles[i] += sixth * (v[0][i] + 2.0 * (v[1][i] + v[2][i]) + v[3][i]);
-    rates[i] += sixth * (a[0][i] + 2.0 * (a[1][i] + a[2][i]) + a[3][i]);
-  }
+  runge_kutta_finish(n, step_s, angles, rates, v, a);
 }

@@ -144,4 +144,9 @@ static struct PyModuleDef MODULE = {
     .m_methods = FUNCTIONS,
 };
 
-PyMODINIT_FUNC PyInit_body_core(void) { return PyModule_Create(&MODULE); }
+PyMODINIT_FUNC PyInit_body_core(void) {
+  PyObject *module = PyModule_Create(&MODULE);
+  if (module != NULL && !add_equations(module))
+    Py_CLEAR(module);
+  return module;
+}

@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 
 from plant_server.body import runge_kutta
-from plant_server.body.articulated import ShortChain, Tree, TreeInC
+from plant_server.body.articulated import FastestTree, ShortChain, Tree
 from plant_server.body.chain import SEGMENTS_MAX, Chain
 from protocol.arithmetic.functions import ARITHMETICS
 from protocol.robot.structure import GROUND, Structure
 from tests.plant_server.body.oracle import random_segments
 
-core = pytest.importorskip("plant_server.body.chain_core", reason="installed without a C compiler")
+core = pytest.importorskip("plant_server.body.body_core", reason="installed without a C compiler")
 
 
 def method_arguments(rng: random.Random, size: int) -> dict[str, tuple[Any, ...]]:
@@ -27,6 +27,8 @@ def method_arguments(rng: random.Random, size: int) -> dict[str, tuple[Any, ...]
     return {
         "accelerations_rad_s2": (q, v, f),
         "braked_accelerations_rad_s2": (q, v, f, [rng.random() < 0.5 for _ in q]),
+        "braked_rates_rad_s": (q, v, [rng.random() < 0.5 for _ in q]),
+        "energy_j": (q, v),
         "inverse_nm": (q, v, f),
         "impulses_nms": (q, v),
         "push_torques_nm": (q, f),
@@ -51,7 +53,7 @@ def test_integrator_functions_are_bit_identical(size):
 
 def test_every_method_in_c_is_compared() -> None:
     in_c = {name for name in vars(core.Equations) if not name.startswith("_")}
-    assert in_c == {*method_arguments(random.Random(0), 1), "take_constants"}
+    assert in_c == set(method_arguments(random.Random(0), 1))
 
 
 @pytest.mark.slow
@@ -74,16 +76,15 @@ def test_chain_methods_are_bit_identical(size: int, beside: float, math) -> None
 @pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", [1, 2, 5, 9, 40])
-def test_tree_accelerations_are_bit_identical(size: int, beside: float, math) -> None:
+def test_tree_methods_are_bit_identical(size: int, beside: float, math) -> None:
     segments, rng = random_segments(size, seed=size, beside=beside), random.Random(size)
-    for reach in (1, 2, size) * 20:
+    for reach in (1, 2, size) * 6:
         structure = Structure((GROUND, *(rng.choice(range(i)[-reach:]) for i in range(1, size))))
         in_python, in_c = (
             Tree(segments, 3.7, structure, math),
-            TreeInC(segments, 3.7, structure, math),
+            deepcopy(FastestTree(segments, 3.7, structure, math)),
         )
-        for name in ("accelerations_rad_s2", "braked_accelerations_rad_s2"):
-            arguments = method_arguments(rng, size)[name]
+        for name, arguments in method_arguments(rng, size).items():
             assert repr(getattr(in_c, name)(*arguments)) == repr(
                 getattr(in_python, name)(*arguments)
             )
@@ -92,7 +93,7 @@ def test_tree_accelerations_are_bit_identical(size: int, beside: float, math) ->
 @pytest.mark.parametrize("angles", [[0.0], ["a", "b"], 1.0, [0.0, float("inf")]])
 def test_tree_rejects_invalid_angles(angles: Any) -> None:
     with pytest.raises((TypeError, ValueError, IndexError)):
-        TreeInC(random_segments(2, seed=1)).accelerations_rad_s2(angles, [0.0] * 2, [0.0] * 2)
+        FastestTree(random_segments(2, seed=1)).accelerations_rad_s2(angles, [0.0] * 2, [0.0] * 2)
 
 
 @pytest.mark.parametrize(
