@@ -269,7 +269,9 @@ class Body:
     def specific_force_m_s2(self, segment: int, at_m: float) -> tuple[float, float]:
         """Return acceleration minus gravity at a point of a segment: across it and along it."""
         q, v, a = self.motion_in_space()
-        return self.chain.specific_force_m_s2(q, v, a, self.support.translation_m_s2, segment, at_m)
+        ground_m_s2 = self.support.translation_m_s2
+        across, along = self.chain.specific_force_m_s2(q, v, a, ground_m_s2, segment, at_m)
+        return _canonical(across), _canonical(along)
 
     def _angles_in_space_rad(self) -> list[float]:
         """Return the joint angles, with the ankle's measured from the vertical."""
@@ -308,9 +310,8 @@ class Body:
         """Update `fallen` and `diverged`."""
         # The sum is non-finite if any term is.
         if not isfinite(ordered_sum(self.angles_rad) + ordered_sum(self.rates_rad_s)):
-            # The final state is hashed, and the sign of a computed NaN depends on the machine code.
-            self.angles_rad = [nan if isnan(rad) else rad for rad in self.angles_rad]
-            self.rates_rad_s = [nan if isnan(rad_s) else rad_s for rad_s in self.rates_rad_s]
+            self.angles_rad = list(map(_canonical, self.angles_rad))
+            self.rates_rad_s = list(map(_canonical, self.rates_rad_s))
             self.diverged = True
             return
         self.fallen = self.chain.com_m(self._angles_in_space_rad())[1] < self._fallen_below_m
@@ -485,3 +486,8 @@ class Body:
         self.support = end
         self.angles_rad = moved(q, weighted(v, v2, v3, v4), sixth)
         self.rates_rad_s = moved(v, weighted(a1, a2, a3, a4), sixth)
+
+
+def _canonical(value: float) -> float:
+    """Give a NaN fixed bits for hashing. A computed one has a sign that depends on the compiler."""
+    return nan if isnan(value) else value

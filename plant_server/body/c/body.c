@@ -6,6 +6,9 @@
 #define CHECK_INTERVAL_TICKS 16
 #define ENERGY_SHARE_MAX 1e-3
 
+/* Give a NaN fixed bits. A computed one has a sign that depends on the compiler. */
+static double canonical(double value) { return isnan(value) ? NAN : value; }
+
 static double spring_energy_j(const spring_t *spring, double rad) {
   double stretch_rad = rad - spring->rest_rad;
   return 0.5 * spring->stiffness_nm_rad * stretch_rad * stretch_rad;
@@ -42,9 +45,9 @@ static void update_termination(body_t *body, const double *q, const double *v) {
   simulated_body_t *public = &body->public;
   int n = public->size;
   if (!isfinite(ordered_sum(n, public->angles_rad) + ordered_sum(n, public->rates_rad_s))) {
-    for (int i = 0; i < n; i++) { /* The sign of a computed NaN depends on the machine code. */
-      public->angles_rad[i] = isnan(public->angles_rad[i]) ? NAN : public->angles_rad[i];
-      public->rates_rad_s[i] = isnan(public->rates_rad_s[i]) ? NAN : public->rates_rad_s[i];
+    for (int i = 0; i < n; i++) {
+      public->angles_rad[i] = canonical(public->angles_rad[i]);
+      public->rates_rad_s[i] = canonical(public->rates_rad_s[i]);
     }
     public->diverged = true;
     return;
@@ -196,5 +199,5 @@ imu_truth_t body_imu(simulated_body_t *public, int segment, double at_m) {
   pair_t orientation = linkage_orientation(chain, q, v, segment);
   if (chain->error)
     force = (pair_t){NAN, NAN};
-  return (imu_truth_t){orientation.x, orientation.y, force.x, force.y};
+  return (imu_truth_t){orientation.x, orientation.y, canonical(force.x), canonical(force.y)};
 }

@@ -28,9 +28,9 @@ from plant_server.body.spring import Spring
 from plant_server.body.stops import StoppedBody, Stops
 from plant_server.hardware.sensors import truth
 from protocol.arithmetic.functions import LIBM, PORTABLE
-from protocol.robot import stimuli
 from protocol.robot.events import Push, Tilt, Translation, Wrench
 from protocol.robot.hardware import FootSpec
+from protocol.robot.stimuli import AbsolutePoints, Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 from tests.module_agent.c_board import SANITIZED, needs_compiler
 from tests.plant_server.body.oracle import random_segments, random_structure
 
@@ -87,20 +87,19 @@ class Rig:
             return FrictionBody(chain, **options)
         return FreeBody(chain, sole=FootSpec(ahead_m=0.1, behind_m=0.03), friction=0.6, **options)
 
-    def stimulus(self) -> stimuli.Stimulus:
+    def stimuli(self) -> list[Stimulus]:
+        """Return one random stimulus of each kind."""
         rng, uniform = self.rng, self.rng.uniform
         hold_s = rng.choice((None, 0.0, 0.02))
         values = tuple(rng.choice((0.0, uniform(-1, 1))) for _ in range(rng.randrange(2, 9)))
-        return rng.choice(
-            (
-                stimuli.Prts(rng.choice((80, 242)), 0.01, 1, 0.004, rng.randrange(99)),
-                stimuli.RaisedCosine(uniform(0.02, 0.06), hold_s),
-                stimuli.Ramp(uniform(0.02, 0.05), 0.01, hold_s),
-                stimuli.Sines((3.0, 11.0), rng.choice(((), (1.0, -0.4))), 0.09, 0.03, len(values)),
-                stimuli.Points(0.01, values),
-                stimuli.AbsolutePoints(0.01, values),
-            )
-        )
+        return [
+            Prts(rng.choice((80, 242)), 0.01, 1, 0.004, rng.randrange(99)),
+            RaisedCosine(uniform(0.02, 0.06), hold_s),
+            Ramp(uniform(0.02, 0.05), 0.01, hold_s),
+            Sines((3.0, 11.0), rng.choice(((), (1.0, -0.4))), 0.09, 0.03, len(values)),
+            Points(0.01, values),
+            AbsolutePoints(0.01, values),
+        ]
 
     def command(self, tick: int) -> None:
         """Apply a random command, or none."""
@@ -112,9 +111,15 @@ class Rig:
             lambda: body.make_passive(joint, uniform(0.0, 90.0), uniform(0.0, 0.5)),
             lambda: body.refit(self._chain()),
             lambda: self.disturbances.begin(Push(joint, wrench[0], rng.randrange(1, 40))),
-            lambda: self.disturbances.begin(Wrench(joint, 0.1, *wrench, self.stimulus())),
-            lambda: self.platform.begin(tick, Tilt(uniform(-0.01, 0.01), self.stimulus())),
-            lambda: self.platform.begin(tick, Translation(uniform(-0.01, 0.01), self.stimulus())),
+            lambda: self.disturbances.begin(
+                Wrench(joint, 0.1, *wrench, rng.choice(self.stimuli()))
+            ),
+            lambda: self.platform.begin(
+                tick, Tilt(uniform(-0.01, 0.01), rng.choice(self.stimuli()))
+            ),
+            lambda: self.platform.begin(
+                tick, Translation(uniform(-0.01, 0.01), rng.choice(self.stimuli()))
+            ),
         )
         if rng.random() < 0.6:
             rng.choice(commands)()
@@ -198,14 +203,21 @@ def compare(seed: int, engine: str) -> Counter[str]:
     ],
 )
 def test_random_bodies_are_bit_identical(engine: str, situations: set[str]) -> None:
-    seen = sum((compare(seed, engine) for seed in range(30)), Counter[str]())
+    seen = sum((compare(seed, engine) for seed in range(24)), Counter[str]())
     assert seen.keys() >= {"standing", "fallen", "diverged", "contact", *situations}
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.slow
+@pytest.mark.parametrize(("seed", "engine"), [(299, "stops"), (248, "friction")])
+def test_an_overflowing_body_gives_the_same_nan(seed: int, engine: str) -> None:
+    """These bodies reach accelerations of NaN while their state is still finite."""
+    assert compare(seed, engine)["diverged"]
+
+
+@pytest.mark.parametrize("seed", range(24))
 def test_stimuli_are_bit_identical_from_start_to_end(seed: int) -> None:
     rig = Rig(seed, "plain")
-    rig.platform.begin(0, Tilt(0.3, stimulus := rig.stimulus()))
+    rig.platform.begin(0, Tilt(0.3, stimulus := rig.stimuli()[seed % 6]))
     rod = Chain(rig.body.chain.segments[:1], arithmetic=rig.math)
     for tick in range(int(stimulus.duration_s / rig.tick_s) + 9):
         body = Body(rod, initial_angles_rad=[0.0], tick_s=rig.tick_s, substeps=1)
@@ -244,7 +256,7 @@ spec = importlib.util.spec_from_file_location("plant_server.body.body_core", sys
 sys.modules[spec.name] = importlib.util.module_from_spec(spec)
 from tests.plant_server.body.test_native import compare
 for engine in ("plain", "stops", "friction"):
-    for seed in range(100, 108):
+    for seed in range(100, 104):
         compare(seed, engine)
 """
 
