@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
+from decmesh.recording.sent_fields import SentFields, sent_fields
 from plant_server.session.record import TickRecord, TickWallTimes
 from plant_server.spool.spool import PLANT, Spool
 from protocol.robot.events import Event
@@ -20,7 +21,6 @@ AHEAD_TICKS_MAX = 10_000
 """A value for a tick more than this far beyond the last one read is ignored, so that it cannot
 inflate a column.
 """
-RECEIPTS = TorqueFrame._fields.index("links")
 NO_FRAME = TorqueFrame(0, 0, NO_TICK, 0.0, 0, 0, 0.0, NO_EPOCH, 0, 0.0, -1, 0, 0, ())
 """Placeholder for the torque frame of a joint without a board."""
 
@@ -46,15 +46,13 @@ class RecordChunk:
     @cached_property
     def answers(self) -> list[list[TorqueFrame]]:
         """The decoded torque frames, by tick and board. Raises `ProtocolError`."""
-        return [
-            [decode(TorqueFrame, frame) if frame else NO_FRAME for frame in record.answers]
-            for record in self.records.ticks
-        ]
+        return [*map(decoded_answers, self.records.ticks)]
 
     @cached_property
-    def sent_fields(self) -> list[list[list[Any] | None]]:
-        """`answers` as plain fields in their canonical wire form; None where there is no frame."""
-        return [[*map(_sent_fields, frames)] for frames in self.answers]
+    def sent_fields(self) -> list[list[SentFields | None]]:
+        """The torque frames in canonical wire form, by board and tick. Raises `ProtocolError`."""
+        by_board = zip(*(record.answers for record in self.records.ticks), strict=True)
+        return [[*map(sent_fields, frames)] for frames in by_board]
 
     @cached_property
     def traces(self) -> list[tuple[int, Trace | HeardFrame]]:
@@ -103,12 +101,9 @@ def chunked(parts: Iterable[Spool]) -> Iterator[RecordChunk]:
     )
 
 
-def _sent_fields(frame: TorqueFrame) -> list[Any] | None:
-    if frame is NO_FRAME:
-        return None
-    fields = [*frame.sent_fields()]
-    fields[RECEIPTS] = [receipt if receipt[-1] else receipt[:-1] for receipt in frame.links]
-    return fields
+def decoded_answers(record: TickRecord) -> list[TorqueFrame]:
+    """Decode the torque frames of a tick. Raises `ProtocolError`."""
+    return [decode(TorqueFrame, frame) if frame else NO_FRAME for frame in record.answers]
 
 
 def _last_tick(scenario: Scenario, board: int, frame: Any) -> int:

@@ -14,19 +14,17 @@ each link frame.
 """
 
 from hashlib import sha256
-from typing import Any
 
 import msgspec
 
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.replay.torque_comparison import REJECTION_COUNTERS
+from decmesh.recording.sent_fields import COUNTED, COUNTER, SentFields
 from plant_server.session.record import Outcome
 from protocol.robot.scenario import Scenario, digest_input
-from protocol.wire.frames import TorqueFrame
 
 _encoder = msgspec.msgpack.Encoder()
 _pack, _pack_into = _encoder.encode, _encoder.encode_into
-_COUNTER, _COUNTED = map(TorqueFrame._fields.index, ("counter", "counted"))
 
 
 class LogicalDigest:
@@ -39,8 +37,9 @@ class LogicalDigest:
     def add(self, chunk: RecordChunk) -> None:
         """Include the next chunk."""
         packed = bytearray()
-        for record, frames in zip(chunk.records.ticks, chunk.sent_fields, strict=True):
-            _pack_into((*record[:4], [*map(_hashed, frames)], record.events), packed, -1)
+        by_tick = zip(*map(_hashed, chunk.sent_fields), strict=True)
+        for record, frames in zip(chunk.records.ticks, by_tick, strict=True):
+            _pack_into((*record[:4], frames, record.events), packed, -1)
             if record.foot is not None:
                 _pack_into(record.foot, packed, -1)
         self._hash.update(packed)
@@ -52,8 +51,11 @@ class LogicalDigest:
         return self._hash.hexdigest()
 
 
-def _hashed(fields: list[Any] | None) -> list[Any] | None:
-    """Return the fields of a torque frame with a count of rejected frames set to 0."""
-    if fields and fields[_COUNTED] and fields[_COUNTER] in REJECTION_COUNTERS:
-        return [*fields[:_COUNTED], 0, *fields[_COUNTED + 1 :]]
-    return fields
+def _hashed(frames: list[SentFields | None]) -> list[SentFields | None]:
+    """Return torque frames with their counts of rejected frames set to 0."""
+    return [
+        (*fields[:COUNTED], 0, *fields[COUNTED + 1 :])
+        if fields and fields[COUNTED] and fields[COUNTER] in REJECTION_COUNTERS
+        else fields
+        for fields in frames
+    ]

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.twin import gc_disabled
 from decmesh.recording.arrays import Recording
-from decmesh.recording.chunk import RecordChunk
+from decmesh.recording.chunk import RecordChunk, decoded_answers
 from decmesh.recording.mcap import messages, topics
 from decmesh.recording.mcap.channel import ChannelKind
 from decmesh.recording.mcap.channels import channels
@@ -188,11 +188,10 @@ def _derived(
 ) -> Iterator[Series]:
     """Yield the messages for viewers and the elections that end within a chunk."""
     ticks, epochs = chunk.records.ticks, recording.epochs
-    for record, frames in zip(ticks, chunk.answers, strict=True):
-        if viewers.is_due(record):
-            support = messages.support_at(chunk, record.tick)
-            for topic, body in viewers.tick(record, frames, support):
-                yield single(topic, record.tick, body)
+    for record in filter(viewers.is_due, ticks):
+        support = messages.support_at(chunk, record.tick)
+        for topic, body in viewers.tick(record, decoded_answers(record), support):
+            yield single(topic, record.tick, body)
     if epochs is None:
         return
     for row in range(*epochs.latch_tick.searchsorted([ticks[0].tick, ticks[-1].tick + 1])):

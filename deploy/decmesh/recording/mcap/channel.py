@@ -9,6 +9,7 @@ import math
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
+from io import BytesIO
 from types import GenericAlias, NoneType, UnionType
 from typing import Annotated, Any, Generic, Literal, TypeVar, get_args, get_origin, get_type_hints
 
@@ -68,9 +69,10 @@ class ChannelKind(Generic[M]):
 def encode_all(messages: Sequence[Any]) -> list[bytes]:
     """Encode messages of any channel."""
     lines = _encoder.encode_lines(messages)
-    if b"null" in lines:  # The encoder writes non-finite numbers as null.
+    # The encoder writes non-finite numbers as null. `in` and `split` take twice as long.
+    if lines.rfind(b"null") >= 0:
         lines = _encoder.encode_lines(_non_finite_as_text(msgspec.to_builtins(messages)))
-    return lines.split(b"\n")[:-1]
+    return [line[:-1] for line in BytesIO(lines)]
 
 
 def message_type(name: str, *specs: FieldSpec) -> Any:

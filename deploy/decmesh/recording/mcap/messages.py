@@ -1,8 +1,8 @@
 """Encoding of records as messages, for each channel in `channels`."""
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
-from itertools import starmap
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import compress, repeat, starmap
 from typing import Any
 
 import msgspec
@@ -13,6 +13,7 @@ from decmesh.recording.epochs import Epochs
 from decmesh.recording.mcap import channels, topics
 from decmesh.recording.mcap.channel import encode_all, mirror
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
+from decmesh.recording.sent_fields import COUNTER, RECEIPTS, SentFields, is_canonical
 from plant_server.body.foot_state import FootState
 from plant_server.session.record import Outcome
 from plant_server.spool.spool import PLANT
@@ -25,12 +26,9 @@ from protocol.wire.compact import is_compact
 from protocol.wire.fields import fields
 from protocol.wire.frames import (
     CRC_BYTES,
-    KINDS,
-    VERSION,
     LinkFrame,
     LinkUse,
     Neighbour,
-    TorqueFrame,
     receive,
 )
 from protocol.wire.trace import HeardFrame, Trace
@@ -38,11 +36,12 @@ from protocol.wire.trace_differences import encode_trace
 
 Series = tuple[str, list[int], list[bytes]]
 """Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
+SentFrame = tuple[FrameOutcome, int | None, bytes | None, int]
+"""A link frame's outcome, its reported checksum, its content if that is known, and its size."""
 _STATUS_NAMES = [status.name.lower() for status in DeliveryStatus]
 _SKIPPED = DeliveryStatus.SKIPPED
 _Neighbour, _Receipt = mirror(Neighbour), mirror(LinkUse)
-_pack, _unpack = msgspec.msgpack.Encoder().encode, msgspec.msgpack.Decoder().decode
-_TORQUE_KIND = KINDS[TorqueFrame]
+_unpack = msgspec.msgpack.Decoder().decode
 
 
 def series(topic: str, messages: Sequence[Any]) -> Series:
@@ -78,20 +77,15 @@ def tick_series(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[S
     records, joints = chunk.records, chunk.records.scenario.joints
     yield series(topics.EVENT, [event_message(*entry, records.scenario) for entry in chunk.events])
     yield from regenerated
-    for board, joint in enumerate(joints):
-        yield topics.torque(joint), *_torques(chunk, board)
-    states = [
-        channels.TickMessage(
-            record.tick,
-            _named(joints, record.angles_rad),
-            _named(joints, record.rates_rad_s),
-            _named(joints, record.torques_nm),
-            support_at(chunk, record.tick),
-            _foot(record.foot),
-        )
-        for record in records.ticks
-    ]
-    yield series(topics.PLANT_TICK, states)
+    if not records.ticks:
+        return
+    ticks, *motion, answers, _, feet = zip(*records.ticks, strict=True)
+    for joint, *frames in zip(joints, zip(*answers, strict=True), chunk.sent_fields, strict=True):
+        yield topics.torque(joint), *_torques(ticks, *frames)
+    named = (map(dict, map(zip, repeat(joints), values)) for values in motion)
+    supports = map(support_at, repeat(chunk), ticks)
+    states = map(channels.TickMessage, ticks, *named, supports, map(_foot, feet))
+    yield topics.PLANT_TICK, [*ticks], encode_all([*states])
     times = [
         channels.WallTimeMessage(
             record.tick, walls.opened_ns, _named(joints, walls.answered_ns), walls.closed_ns
@@ -134,34 +128,34 @@ def event_message(tick: int, event: Event, scenario: Scenario) -> Any:
     return channels.EVENT.message(tick, tag_of(event), **fields_with_names(event, scenario))
 
 
-def observation_message(payload: bytes) -> Any:
-    """Return the message of a valid observation frame."""
-    _, _, (run_id, incarnation, tick, readings, command, neighbours) = _unpack(payload[:-CRC_BYTES])
-    return channels.OBSERVATION.message(
-        run_id, incarnation, tick, *readings, command.hex(), [*starmap(_Neighbour, neighbours)]
-    )
+def observation_messages(payloads: Iterable[bytes]) -> list[Any]:
+    """Return the messages of valid observation frames."""
+    build = channels.OBSERVATION.message
+    return [
+        build(run_id, incarnation, tick, *readings, command.hex(), [*starmap(_Neighbour, others)])
+        for _, _, (run_id, incarnation, tick, readings, command, others) in (
+            _unpack(payload[:-CRC_BYTES]) for payload in payloads
+        )
+    ]
 
 
-def link_message(
-    frame: FrameOutcome, sent_crc: int | None, payload: bytes | None, size: int
-) -> Any:
-    """Return the message of a link frame; `payload` is None if its content is unknown."""
-    content: list[Any] = []
-    if payload:
-        if is_compact(payload):
+def link_messages(frames: Iterable[SentFrame]) -> list[Any]:
+    """Return the messages of link frames."""
+    sent, build = [], channels.LINK.message
+    for outcome, sent_crc, payload, size in frames:
+        content: list[Any]
+        if not payload:
+            content = []
+        elif is_compact(payload):
             *content, numbers, silent = receive(LinkFrame, payload)[0]
             content += [numbers or None, silent or None]
         else:
             _, _, content = _unpack(payload[:-CRC_BYTES])
-        del content[2]  # The tick.
-    return channels.LINK.message(
-        frame.sent_tick,
-        _STATUS_NAMES[frame.delivery],
-        frame.consumed_tick,
-        0 if frame.delivery is _SKIPPED else size,
-        sent_crc,
-        *content,
-    )
+        del content[2:3]  # The tick.
+        status, size_sent = outcome.delivery, 0 if outcome.delivery is _SKIPPED else size
+        delivery = outcome.sent_tick, _STATUS_NAMES[status], outcome.consumed_tick
+        sent.append(build(*delivery, size_sent, sent_crc, *content))
+    return sent
 
 
 def rejections_message(
@@ -198,21 +192,20 @@ def epoch_message(epochs: Epochs, row: int, joints: Sequence[str]) -> EpochMessa
     )
 
 
-def _torques(chunk: RecordChunk, board: int) -> tuple[list[int], list[bytes]]:
+def _torques(
+    ticks: Sequence[int], payloads: Sequence[bytes], frames: Sequence[SentFields | None]
+) -> tuple[list[int], list[bytes]]:
     """Return the ticks and messages of a board's torque frames."""
-    ticks, sent = [], []
-    for record, frames in zip(chunk.records.ticks, chunk.sent_fields, strict=True):
-        if (values := frames[board]) is None:
-            continue
-        message = channels.TORQUE.message(*values)
-        message.counter = COUNTERS[message.counter]
-        message.links = [*starmap(_Receipt, message.links)]
-        # msgpack has several encodings of a number. The CRC-32 has been checked.
-        if _pack((VERSION, _TORQUE_KIND, values)) != record.answers[board][:-CRC_BYTES]:
-            message.frame_hex = record.answers[board].hex()
-        ticks.append(record.tick)
-        sent.append(message)
-    return ticks, encode_all(sent)
+    sent, build = [], channels.TORQUE.message
+    for payload, values in zip(payloads, frames, strict=True):
+        if values is not None:
+            message = build(*values)
+            message.counter = COUNTERS[values[COUNTER]]
+            message.links = [*starmap(_Receipt, values[RECEIPTS])]
+            if not is_canonical(payload, values):
+                message.frame_hex = payload.hex()
+            sent.append(message)
+    return [*compress(ticks, payloads)], encode_all(sent)
 
 
 def _iterations(trace: Trace, payload: bytes, ticks_per_period: int) -> list[Any]:

@@ -5,8 +5,8 @@ from functools import partial
 import msgspec
 
 from decmesh.launch.native.block import Block
-from decmesh.recording.chunk import RECEIPTS
 from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
+from decmesh.recording.sent_fields import RECEIPTS
 from plant_server.bus.robot_bus import BusTick
 from plant_server.session.roster import Roster
 from protocol.wire.frames import CRC_BYTES

@@ -6,13 +6,12 @@ A chunk is therefore held back until the status of all its frames is known.
 
 from collections import defaultdict, deque
 from collections.abc import Iterator
-from itertools import repeat, starmap
-from typing import Any
+from itertools import repeat
 
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import DeliveryStatus, FrameOutcome
 from decmesh.recording.mcap import messages, topics
-from decmesh.recording.mcap.messages import Series
+from decmesh.recording.mcap.messages import SentFrame, Series
 from decmesh.recording.replay.blocks import ReplayedBlock
 from decmesh.recording.replay.reconstruction import (
     RealtimeReconstruction,
@@ -71,8 +70,8 @@ class _FrameMessages:
     def __init__(self, head: Spool, deliveries: Deliveries) -> None:
         self._joints, self._adjacency = head.scenario.joints, head.scenario.adjacency
         self._origin, self._deliveries = Origin(head.facts), deliveries
-        self._observations: defaultdict[int, list[Any]] = defaultdict(list)
-        self._links: defaultdict[Link, list[Any]] = defaultdict(list)
+        self._observations: defaultdict[int, list[bytes]] = defaultdict(list)
+        self._links: defaultdict[Link, list[SentFrame]] = defaultdict(list)
 
     def series(self, parts: list[Reconstructed]) -> list[Series]:
         """Return the messages by topic. The links are in the order in which they first settled."""
@@ -81,25 +80,29 @@ class _FrameMessages:
                 self._add_block(part.block)
             else:
                 self._add_tick(part)
-        joints = self._joints
-        by_topic = {topics.observation(joints[i]): m for i, m in self._observations.items()}
-        by_topic |= {topics.link(joints[a], joints[b]): m for (a, b), m in self._links.items()}
-        return [*starmap(messages.series, by_topic.items())]
+        joints, series = self._joints, []
+        for board, payloads in self._observations.items():
+            topic = topics.observation(joints[board])
+            series.append(messages.series(topic, messages.observation_messages(payloads)))
+        for (sender, receiver), frames in self._links.items():
+            topic = topics.link(joints[sender], joints[receiver])
+            series.append(messages.series(topic, messages.link_messages(frames)))
+        return series
 
     def _add_tick(self, tick: ReconstructedTick) -> None:
         adjacency = self._adjacency
         for board, observation in tick.observations.items():
-            self._observations[board].append(messages.observation_message(observation))
+            self._observations[board].append(observation)
         for frame in self._sent(tick.recorded.tick):
             sender, receiver = link = frame.link
             answer, payload = tick.answers[sender], tick.links.get(link)
             sent_crc = answer and answer.links[adjacency[sender].index(receiver)].sent_crc
             size = len(self._origin.link_frame(payload)) if payload else 0
-            self._links[link].append(messages.link_message(frame, sent_crc, payload, size))
+            self._links[link].append((frame, sent_crc, payload, size))
 
     def _add_block(self, block: ReplayedBlock) -> None:
         for board, observations in block.observations.items():
-            self._observations[board] += map(messages.observation_message, observations)
+            self._observations[board] += observations
         first, end = block.ticks.start, block.ticks.stop
         on_time = block.ticks, repeat(DeliveryStatus.HEARD), range(first + 1, end + 1)
         # All frames of the first tick are reported, in the order in which they settled.
@@ -113,8 +116,7 @@ class _FrameMessages:
                 frames[frame.link][tick - first] = frame
         for link, outcomes in frames.items():
             sent = block.sent[link]
-            checksums, sizes = map(crc_of, sent), map(len, sent)
-            self._links[link] += map(messages.link_message, outcomes, checksums, sent, sizes)
+            self._links[link] += zip(outcomes, map(crc_of, sent), sent, map(len, sent), strict=True)
 
     def _sent(self, tick: int) -> list[FrameOutcome]:
         frames = self._deliveries.pop(tick, ())
