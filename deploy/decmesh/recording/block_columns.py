@@ -5,7 +5,7 @@ from struct import pack
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import DTypeLike, NDArray
 
 from decmesh.launch.native.block import Block
 from decmesh.recording.bus_history import BusColumns
@@ -29,8 +29,8 @@ FRAME_TYPE = np.dtype(
 MOTION = ("angles_rad", "rates_rad_s", "torques_nm")
 ABSENT_FIELDS = {"silent": NO_FRAME.silent, "estimate": np.nan, "tolerance": NO_FRAME.tolerance}
 """The values of the vote fields, which only custom and event-triggered elections report."""
-PENDING_BYTES_MAX = 1 << 19
-"""Short blocks are joined up to this size, because each conversion has a fixed cost."""
+PENDING_FRAMES_MAX = 4096
+"""Short blocks are joined up to this many torque frames, since a conversion has a fixed cost."""
 
 
 class BlockColumns:
@@ -47,25 +47,30 @@ class BlockColumns:
         self._support = ColumnBuffer(float, len(SupportState._fields))
         self._traffic = ElectionTrafficBuilder(scenario, ALL_TICKS)
         self._bus = None if plant.bus is None else BusColumns(plant.bus)
-        self._pending = self._new_block()
+        self._pending: list[Block] = []
+        self._pending_ticks = 0
 
     def add_block(self, block: Block) -> None:
         """Add the next ticks."""
         self.events += block.events
-        self._pending.append_numbers(block)
-        if len(self._pending.frames) >= PENDING_BYTES_MAX:
+        if block.first_tick + block.ticks <= 0:
+            return
+        self._pending.append(block)
+        self._pending_ticks += block.ticks
+        if self._pending_ticks * block.joints >= PENDING_FRAMES_MAX:
             self._convert_pending()
 
     def add_record(self, record: TickRecord) -> None:
         """Add the tick that the Python plant has just run."""
-        plant, block = self._plant, self._new_block()
+        plant = self._plant
+        block = Block(record.tick, plant.size, None if plant.bus is None else plant.bus.layout)
         frames = [(frame or NO_FRAME)[:FRAME_NUMBERS] for frame in plant.latest]
         support = [getattr(plant.body.support, name) for name in SupportState._fields]
         block.ticks, block.events = 1, [(record.tick, event) for event in record.events]
-        block.motion += _doubles(*record.angles_rad, *record.rates_rad_s, *record.torques_nm)
-        block.frames += np.array(frames, FRAME_TYPE).tobytes()
-        block.support += _doubles(*support)
-        block.foot += _doubles(*record.foot or ())
+        block.motion = _doubles(*record.angles_rad, *record.rates_rad_s, *record.torques_nm)
+        block.frames = np.array(frames, FRAME_TYPE).tobytes()
+        block.support = _doubles(*support)
+        block.foot = _doubles(*record.foot or ())
         if block.bus is not None and plant.bus is not None and plant.bus.last is not None:
             block.bus.append(plant.bus.last)
         self.add_block(block)
@@ -83,30 +88,31 @@ class BlockColumns:
             "bus": None if self._bus is None else self._bus.snapshot(),
         }
 
-    def _new_block(self) -> Block:
-        plant = self._plant
-        return Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
-
     def _convert_pending(self) -> None:
-        block, self._pending = self._pending, self._new_block()
-        warm_up = max(0, -block.first_tick)
-        if block.ticks <= warm_up:
+        blocks, ticks = self._pending, self._pending_ticks
+        if not blocks:
             return
-        first_tick, size = block.first_tick + warm_up, block.joints
-        motion = np.frombuffer(block.motion).reshape(-1, len(MOTION), size)[warm_up:]
-        frames = np.frombuffer(block.frames, FRAME_TYPE).reshape(-1, size)[warm_up:]
-        for part, name in enumerate(MOTION):
-            self._columns[name].append(motion[:, part])
+        self._pending, self._pending_ticks = [], 0
+        warm_up = max(0, -blocks[0].first_tick)
+        first_tick = blocks[0].first_tick + warm_up
+
+        def joined(name: str, dtype: DTypeLike = float) -> NDArray[Any]:
+            table = b"".join([getattr(block, name) for block in blocks])
+            return np.frombuffer(table, dtype).reshape(ticks, -1)[warm_up:]
+
+        frames = joined("frames", FRAME_TYPE)
+        for name, values in zip(MOTION, np.hsplit(joined("motion"), len(MOTION)), strict=True):
+            self._columns[name].append(values)
         for name, source in self._sources.items():
             self._columns[name].append(_frame_column(frames, source))
-        if block.foot:
-            self._columns["foot"].append(_rows(block.foot, block.ticks)[warm_up:])
+        if "foot" in self._columns:
+            self._columns["foot"].append(joined("foot"))
         if self._plant.platform.moves:  # Earlier rows are zeros, which the column fills in.
             rows = np.arange(first_tick, first_tick + len(frames)) + 1
-            self._support.put(rows, slice(None), _rows(block.support, block.ticks)[warm_up:])
+            self._support.put(rows, slice(None), joined("support"))
         self._traffic.add_frames(first_tick, frames)
-        if self._bus is not None and block.bus is not None:
-            self._bus.add(block.bus)
+        if self._bus is not None:
+            self._bus.add([block.bus for block in blocks if block.bus is not None])
 
     def _support_motion(self, ticks: int) -> Floats | None:
         if not any(isinstance(event, SupportCommand) for _, event in self.events):
@@ -127,7 +133,3 @@ def _frame_column(frames: NDArray[Any], source: str) -> NDArray[Any]:
 
 def _doubles(*values: float) -> bytes:
     return pack(f"{len(values)}d", *values)
-
-
-def _rows(table: bytearray, rows: int) -> Floats:
-    return np.frombuffer(table).reshape(rows, -1)

@@ -3,6 +3,7 @@
 A time range starts with empty queues, so its first ticks can differ from those of the whole run.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -83,10 +84,12 @@ class BusColumns:
         self._bus = bus
         self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, 4)
 
-    def add(self, log: BusLog) -> None:
+    def add(self, logs: Sequence[BusLog]) -> None:
         """Add the next ticks."""
-        self._load.append(np.frombuffer(log.tick_rows)[:: len(BusTickRow._fields)])
-        rows = np.frombuffer(log.transmissions, np.int64).reshape(-1, len(TransmissionRow._fields))
+        tick_rows = b"".join([log.tick_rows for log in logs])
+        transmissions = b"".join([log.transmissions for log in logs])
+        self._load.append(np.frombuffer(tick_rows)[:: len(BusTickRow._fields)])
+        rows = np.frombuffer(transmissions, np.int64).reshape(-1, len(TransmissionRow._fields))
         _, start_ns, end_ns, link, _, ready_ns = rows.T
         is_background = link == NO_LINK
         link = np.where(is_background, BACKGROUND, link)

@@ -124,22 +124,19 @@ def _hardware(rng: Random, board: Table) -> Table:
         sensors |= _some(rng, 0.5, foot_cop_noise_m_per_sqrt_hz=1e-5)
     clock = _some(rng, 0.5, skew_ppm=rng.uniform(-1e4, 1e4), jitter_ms=0.2, start_up_ms=15.0)
     margin_deg = rng.uniform(0.05, 1.0)
-    return _some(
+    hardware = _some(
         rng,
         0.4,
         sensors=sensors,
         clock=clock | _some(rng, 0.5, overrun_at_s=[0.05, 0.051]),
         actuator=_some(rng, 0.6, torque_rate_nm_s=500.0, torque_step_nm=0.1, lag_ms=2.0),
         passive=_some(rng, 0.5, stiffness_nm_rad=20.0, damping_nm_s_rad=0.2, friction_nm=0.5),
-    ) | _some(
-        rng,
-        0.2,
-        stops={
-            "low_deg": board["initial_deg"] - margin_deg,
-            "high_deg": board["initial_deg"] + margin_deg,
-        },
         estimators={"gravity_gain": 0.2, "tilt_gain": 0.5, "contact_gain": 0.3},
     )
+    if board["controls"] == "joint-angle" and rng.random() < 0.6:
+        start_deg = board["initial_deg"]
+        hardware["stops"] = {"low_deg": start_deg - margin_deg, "high_deg": start_deg + margin_deg}
+    return hardware
 
 
 def _link_faults(rng: Random) -> Table:

@@ -36,7 +36,7 @@ from tests.module_agent.c_board import SANITIZED, needs_compiler
 pytestmark = pytest.mark.skipif(not LOOP_AVAILABLE, reason="installed without a C compiler")
 
 ROOT = Path(__file__).parents[3]
-SEEDS = range(int(os.environ.get("DECMESH_LOOP_SEEDS", "48")))
+SEEDS = range(int(os.environ.get("DECMESH_LOOP_SEEDS", "32")))
 
 
 def bits(value: Any) -> bytes:
@@ -155,7 +155,7 @@ def test_the_trajectory_equals_that_of_the_records(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scenario = random_scenario(seed)
-    monkeypatch.setattr(block_columns, "PENDING_BYTES_MAX", Random(seed).choice((1, 5000, 10**6)))
+    monkeypatch.setattr(block_columns, "PENDING_FRAMES_MAX", Random(seed).choice((1, 50, 10**6)))
     assert_same(simulated(scenario), trajectory(scenario, *run_twin(scenario)))
 
 

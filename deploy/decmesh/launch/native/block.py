@@ -67,13 +67,13 @@ class Block:
     def __init__(self, first_tick: int, joints: int, bus: BusLayout | None) -> None:
         self.first_tick, self.ticks, self.joints = first_tick, 0, joints
         self.events: list[tuple[int, Event]] = []
-        self.motion = bytearray()
+        self.motion = b""
         """Angles and rates before each tick, and the applied torques, (T, 3, N)."""
-        self.frames = bytearray()
+        self.frames = b""
         """The fields of each torque frame up to `counted`, (T, N, 13)."""
-        self.support = bytearray()
+        self.support = b""
         """Tilt, tilt rate, translation and velocity of the support after each tick, (T, 4)."""
-        self.foot = bytearray()
+        self.foot = b""
         """The `FootState` before each tick; empty unless the foot is free."""
         self.bus = None if bus is None else BusLog(bus)
         self.answers: list[bytes] = []
@@ -82,7 +82,7 @@ class Block:
         """The observations, (T N,); needs `Detail.FRAMES`."""
         self.links: list[bytes] = []
         """The link frames, by sender, (T L,); needs `Detail.FRAMES`."""
-        self._draws = bytearray()
+        self._draws = b""
 
     def extend(self, stretch: Stretch) -> None:
         """Append a stretch, except for its events and its number of ticks."""
@@ -96,16 +96,6 @@ class Block:
         self._draws += stretch.draws
         if self.bus is not None:
             self.bus.extend(stretch.bus_ticks, stretch.settled, stretch.transmissions)
-
-    def append_numbers(self, later: "Block") -> None:
-        """Append the ticks of the following block, without their events and encoded frames."""
-        self.ticks += later.ticks
-        self.motion += later.motion
-        self.frames += later.frames
-        self.support += later.support
-        self.foot += later.foot
-        if self.bus is not None and (bus := later.bus) is not None:
-            self.bus.extend(bus.tick_rows, bus.settled, bus.transmissions)
 
     def draw(self, row: int, link: int) -> Draw | None:
         """Return the draw of a receiver's link model in tick `first_tick + row`, if it made one."""

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from itertools import islice
 from typing import NamedTuple
 
-from decmesh.launch.native.table import Table, layout, pack, unpack
+from decmesh.launch.native.table import layout, pack, unpack
 from plant_server.bus.links import BusLayout
 from plant_server.bus.robot_bus import BusStatus, BusTick
 from plant_server.bus.scheduler import NO_LINK, BusFrame, Transmission
@@ -42,9 +42,9 @@ class BusLog:
 
     def __init__(self, bus: BusLayout) -> None:
         self._links = list(bus.sizes)
-        self.tick_rows, self.settled, self.transmissions = bytearray(), bytearray(), bytearray()
+        self.tick_rows, self.settled, self.transmissions = b"", b"", b""
 
-    def extend(self, tick_rows: Table, settled: Table, transmissions: Table) -> None:
+    def extend(self, tick_rows: bytes, settled: bytes, transmissions: bytes) -> None:
         """Append the tables of further ticks."""
         self.tick_rows += tick_rows
         self.settled += settled
@@ -99,5 +99,5 @@ class BusLog:
         return Transmission(row.line, row.start_ns, row.end_ns, frame)
 
 
-def _tail(table: bytearray, size: int) -> bytearray:
+def _tail(table: bytes, size: int) -> bytes:
     return table[len(table) - size :]

@@ -6,7 +6,6 @@ from itertools import starmap
 from struct import Struct
 from typing import Any, TypeVar, get_type_hints
 
-Table = bytes | bytearray
 Row = TypeVar("Row", bound=tuple[Any, ...])
 _CODES = {float: "d", int: "q", bool: "q"}
 
@@ -22,6 +21,6 @@ def pack(kind: type[Row], rows: Iterable[Row]) -> bytearray:
     return bytearray().join(starmap(layout(kind).pack, rows))
 
 
-def unpack(kind: type[Row], table: Table) -> list[Row]:
+def unpack(kind: type[Row], table: bytes | bytearray) -> list[Row]:
     """Convert a table to rows. Flags become 0 and 1."""
     return list(starmap(kind, layout(kind).iter_unpack(table)))

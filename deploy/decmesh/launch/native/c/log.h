@@ -11,17 +11,20 @@ typedef struct {
   bool failed; /* Memory ran out, so entries are missing. */
 } log_t;
 
-static inline void log_append(log_t *log, const void *entry, size_t size) {
-  if (log->size + size >= log->capacity) {
-    size_t capacity = 2 * (log->size + size) + 4096;
-    char *bytes = realloc(log->bytes, capacity);
-    if (bytes == NULL) {
-      log->failed = true;
-      return;
-    }
-    log->bytes = bytes;
-    log->capacity = capacity;
+static inline bool log_reserve(log_t *log, size_t capacity) {
+  char *bytes = realloc(log->bytes, capacity);
+  if (bytes == NULL) {
+    log->failed = true;
+    return false;
   }
+  log->bytes = bytes;
+  log->capacity = capacity;
+  return true;
+}
+
+static inline void log_append(log_t *log, const void *entry, size_t size) {
+  if (log->size + size >= log->capacity && !log_reserve(log, 2 * (log->size + size) + 4096))
+    return;
   memcpy(log->bytes + log->size, entry, size);
   log->size += size;
 }

@@ -84,6 +84,9 @@ static bool close_tick(loop_t *loop) {
 
 bool loop_run(loop_t *loop, int64_t stop_tick) {
   progress_t *progress = loop->progress;
+  size_t rows = (size_t)(stop_tick - progress->tick + 1) * (size_t)loop->size;
+  log_reserve(&loop->logs[MOTION_LOG], rows * 3 * sizeof(double));
+  log_reserve(&loop->logs[TORQUE_FRAME_LOG], rows * sizeof(torque_frame_t));
   if (progress->is_open && !close_tick(loop))
     return false;
   progress->is_open = false;
