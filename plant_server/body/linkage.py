@@ -103,7 +103,7 @@ class Linkage(ABC):
         """Return whether this is the solver for trees, and its inertia for each segment."""
 
     @cached_property
-    def c_fields(self) -> tuple[bool, bool, float, float, list[tuple[float, ...]]]:
+    def c_fields(self) -> tuple[bool, bool, float, float, Sequence[tuple[float, ...]]]:
         """The parameters as `read_linkage` in `c/binding.c` reads them."""
         is_tree, inertias = self._solver_constants()
         segments = [
