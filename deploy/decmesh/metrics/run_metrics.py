@@ -38,14 +38,20 @@ from decmesh.metrics.latency import Distribution, decisions_ns, spread
 from decmesh.metrics.link_counts import LinkCounts, counts
 from decmesh.metrics.plugs import PlugTiming, plug_timings
 from decmesh.metrics.realtime_summary import RealtimeKeys, realtime_summary
-from decmesh.metrics.sole_needed import SoleNeeded, sole_needed
+from decmesh.metrics.sole_needed import (
+    Pressure,
+    SoleNeeded,
+    centre_of_pressure,
+    sole_for,
+    sole_needed,
+)
 from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_rows, parts
-from decmesh.tabular.columns import Floats
+from decmesh.tabular.columns import Floats, blocks
 
 Mode = Literal["processes", "twin"]
 
@@ -139,9 +145,16 @@ class RunMetrics:
         return chatter(self.trajectory)
 
     @cached_property
+    def pressure(self) -> Pressure:
+        """The centre of pressure in each tick. Its memory grows with the length of the run."""
+        return centre_of_pressure(self.trajectory)
+
+    @cached_property
     def sole_needed(self) -> SoleNeeded:
         """The range of the centre of pressure."""
-        return sole_needed(self.trajectory)
+        run = self.trajectory
+        is_one_block = next(blocks(run.ticks)).stop == run.ticks
+        return sole_for([self.pressure]) if is_one_block else sole_needed(run)
 
     @cached_property
     def foot(self) -> FootMargin | None:

@@ -1,5 +1,6 @@
 """The smallest sole on which the foot would have stayed flat throughout a run."""
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import numpy as np
@@ -27,22 +28,32 @@ class SoleNeeded(NamedTuple):
     the two lengths omit them."""
 
 
+class Pressure(NamedTuple):
+    """The centre of pressure that each of T ticks needs."""
+
+    cop_m: Floats
+    """Its position; 0 in a tick with an unloaded foot, an impact or a non-finite state, (T,)."""
+    unloaded: Flags
+    """Whether the foot is unloaded, (T,)."""
+
+
 def sole_needed(run: Trajectory) -> SoleNeeded:
     """Find the extremes of the centre of pressure over all ticks without an impact."""
+    return sole_for(map(centre_of_pressure, run.blocks()))
+
+
+def sole_for(parts: Iterable[Pressure]) -> SoleNeeded:
+    """Find the extremes among the parts of a run."""
     ahead_m, behind_m, unloaded_ticks = 0.0, 0.0, 0
-    for part in run.blocks():
-        cop_m, unloaded = centre_of_pressure(part)
+    for cop_m, unloaded in parts:
         ahead_m = max(ahead_m, float(cop_m.max(initial=0.0)))
         behind_m = max(behind_m, -float(cop_m.min(initial=0.0)))
         unloaded_ticks += int(unloaded.sum())
     return SoleNeeded(ahead_m, behind_m, unloaded_ticks)
 
 
-def centre_of_pressure(run: Trajectory) -> tuple[Floats, Flags]:
-    """Return the centre of pressure that each tick needs, and whether the foot is unloaded, (T,).
-
-    The position is 0 in a tick with an unloaded foot, an impact or a non-finite state.
-    """
+def centre_of_pressure(run: Trajectory) -> Pressure:
+    """Compute the centre of pressure of a run that fits in memory."""
     least_n = LOADED_MIN * GRAVITY_M_S2 * sum(board.link.mass_kg for board in run.scenario.boards)
     ankle_nm, normal_n = ground_reaction(run)
     ankle_nm += _withheld_nm(run, ankle_nm)
@@ -50,7 +61,7 @@ def centre_of_pressure(run: Trajectory) -> tuple[Floats, Flags]:
     loaded = valid & (normal_n >= least_n)
     cop_m = np.zeros(run.ticks)
     cop_m[loaded] = -ankle_nm[loaded] / normal_n[loaded]
-    return cop_m, valid & ~loaded
+    return Pressure(cop_m, valid & ~loaded)
 
 
 def _impacts(run: Trajectory) -> Flags:

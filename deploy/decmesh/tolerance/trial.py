@@ -7,7 +7,6 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.sole_needed import centre_of_pressure
 from decmesh.metrics.verdicts import VerdictKind
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.studies.study.journal import Entry
@@ -85,7 +84,7 @@ def run_trial(trial: Trial) -> Outcome:
     run, first_tick = analysis.trajectory, trial.plan.first_tick or 0
     complete = run.ending in (COMPLETE, CUT_OFF)
     is_fault_free = not trial.plan.faults and trial.plan.loss is None
-    sole_load = _sole_load(run)[first_tick:]
+    sole_load = _sole_load(analysis)[first_tick:]
     shares = [
         result.value / result.limit
         for result in requirements
@@ -109,11 +108,11 @@ def _simulate(trial: Trial) -> RunAnalysis:
     return run_until_recovered(trial.scenario, end_tick, trial.expected)
 
 
-def _sole_load(run: Trajectory) -> Floats:
+def _sole_load(analysis: RunAnalysis) -> Floats:
     """Return the share of the sole that each tick needs."""
-    boards = run.scenario.boards
+    boards = analysis.trajectory.scenario.boards
     sole = boards[0].foot or plausible_sole(boards)
-    cop_m, unloaded = centre_of_pressure(run)
+    cop_m, unloaded = analysis.pressure
     reach_m = np.where(cop_m > 0.0, sole.ahead_m, sole.behind_m)
     return np.where(unloaded, LOAD_MAX, np.abs(cop_m) / np.maximum(reach_m, 1e-6))
 
