@@ -1,6 +1,7 @@
 """Wall time and peak memory of whole commands, interleaved with a baseline checkout."""
 
 import re
+import resource
 import shutil
 import subprocess
 import sys
@@ -56,11 +57,12 @@ class Checkout:
         self._log = Path(self._folder.name, "stderr.log")
 
     def timed(self, command: str) -> Figures:
-        """Measure a command from its start to its exit."""
+        """Measure a command from its start to its exit. The CPU time includes its children."""
         with self._start(command) as process:
-            began = time.perf_counter()
+            began, began_cpu_s = time.perf_counter(), _children_cpu_s()
             self._wait(process)
-            return {"seconds": time.perf_counter() - began}
+            elapsed_s = time.perf_counter() - began
+        return {"seconds": elapsed_s, "cpu_s": _children_cpu_s() - began_cpu_s}
 
     def peak(self, command: str, duration_s: int) -> Figures:
         """Measure the peak resident memory of a command's largest process."""
@@ -153,6 +155,11 @@ def _checkouts(settings: Settings) -> dict[str, Checkout]:
     if settings.baseline:
         checkouts[BASELINE] = Checkout(Path(settings.baseline, ".venv/bin/decmesh").absolute())
     return checkouts
+
+
+def _children_cpu_s() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 def _peak_mb(process: subprocess.Popen[str]) -> float:

@@ -79,6 +79,7 @@ KINDS = {
     "us_per_tick": Kind("per tick, µs", 1),
     "error_rad": Kind("off after 1 s, rad", 9),
     "seconds": Kind("s", 3),
+    "cpu_s": Kind("CPU time of all processes, s", 2),
     "notice_s": Kind("kill to detection by the plant, s", 4),
     "tick_us": Kind("whole tick, µs", 1),
     "open_us": Kind("plant opens the tick, puts observations up to this board's, µs", 1),
