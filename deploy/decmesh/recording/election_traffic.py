@@ -70,13 +70,15 @@ class ElectionTrafficBuilder:
         if election.air is None:
             messages, size = self._wired_traffic(frames, rows, boards)
         else:
-            messages, size = self._broadcast_flags(frames, rows, boards), np.zeros(len(rows))
+            messages, size = self._broadcast_flags(frames, rows, boards), np.zeros_like(rows)
         numbers, groups = np.unique(frames["epoch"][rows, boards], return_inverse=True)
         totals = np.stack([np.bincount(groups, messages), np.bincount(groups, size)], axis=1)
         for number, sums in zip(numbers.tolist(), totals.astype(np.int64).tolist(), strict=True):
             earlier = self._open.get(number, [0, 0])
             self._open[number] = [earlier[0] + sums[0], earlier[1] + sums[1]]
-        self._previous = [TorqueFrame(*numbers, ()) for numbers in frames[-1].tolist()]
+        self._previous = [
+            TorqueFrame._make(row + NO_FRAME[len(row) :]) for row in frames[-1].tolist()
+        ]
         self._store(int(epochs[-1]))
 
     def snapshot(self) -> Integers:
