@@ -181,6 +181,21 @@ def test_a_run_continues_after_its_trajectory_was_taken() -> None:
     assert_same(simulation.trajectory(simulation.plant.outcome(0.0)), simulated(scenario))
 
 
+def test_a_block_records_a_departure_that_precedes_it() -> None:
+    """A replay removes boards itself, so the C code empties the queues of their links."""
+    scenario = shortened("paper", 200, "bus.kind=can", "unattended.how=braked")
+    twin, reference = Twin(scenario, build_board), Twin(scenario, build_board)
+    for run in (twin, reference):
+        while run.lockstep.plant.tick < 50:
+            run.tick()
+        run.remove(1, "died")
+    block, seen = NativeLoop(twin).run(100, Detail.FRAMES), Counter[str]()
+    assert block is not None
+    compare_block(block, Detail.FRAMES, reference, seen)
+    assert set(seen) >= {"Departure", "Sides", "EnergyLoss", "ABANDONED"}
+    assert plant_state(twin) == plant_state(reference)
+
+
 def test_a_diverging_run_ends_alike() -> None:
     gains = "board.*.servo.kp_nm_rad=1e7", "board.*.servo.torque_limit_nm=1e9"
     scenario = shortened("paper", 300, *gains)
