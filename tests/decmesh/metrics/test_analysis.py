@@ -16,7 +16,7 @@ from decmesh.studies.study.task import StudyTask, run_task
 from tests.decmesh import recordings
 
 SHORT = "run.duration_s=0.3"
-HELPERS = {"spread", "matching_rows", "parts", "NamedTuple"}
+HELPERS = {"spread", "matching_rows", "parts", "blocks", "NamedTuple"}
 COMPUTATIONS = {
     function.__code__: name
     for name, function in vars(run_metrics).items()
