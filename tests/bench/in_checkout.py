@@ -8,8 +8,11 @@ import json
 import subprocess
 import sys
 import time
+from collections.abc import Callable
+from functools import partial
 from importlib import import_module
 from pathlib import Path
+from typing import Any
 
 ROOT = Path(__file__).parents[2]
 TIMEOUT_S = 300
@@ -39,29 +42,42 @@ def _has_old_layout() -> bool:
     return Path("deploy/scenario_file").is_dir()
 
 
-def _ticks(name: str, cpu_s: str) -> dict[str, float]:
-    """Repeat whole in-process runs of a scenario for some CPU time.
+def _module(name: str, old_name: str) -> Any:
+    return import_module(f"deploy.{old_name}" if _has_old_layout() else f"decmesh.{name}")
 
-    The result is a trajectory. In the old layout it is only the records, which favours that side.
-    """
-    if _has_old_layout():
-        load = import_module("deploy.scenario_file.load").load
-        run_twin = import_module("deploy.launch.twin").run_twin
 
-        def run(scenario: object) -> int:
-            return run_twin(scenario)[1].tick
-    else:
-        load = import_module("decmesh.scenario.load").load
-        simulated = import_module("decmesh.recording.trajectory").simulated
+def _ticks(name: str, cpu_s: str, detail: str = "NUMBERS") -> dict[str, float]:
+    """Measure whole in-process runs of a scenario, without and with building the trajectory."""
+    simulated = _module("recording.trajectory", "recording.trajectory").simulated
+    rates = {"ticks_per_s": _rate(partial(_run_ticks, detail=detail), name, float(cpu_s))}
+    if detail == "NUMBERS":
+        rates["trajectory_ticks_per_s"] = _rate(lambda s: simulated(s).ticks, name, float(cpu_s))
+    return rates
 
-        def run(scenario: object) -> int:
-            return simulated(scenario).ticks
 
+def _rate(run: Callable[[Any], int], name: str, cpu_s: float) -> float:
+    """Repeat a function that returns the ticks it ran, for at least `cpu_s` of CPU time."""
+    load = _module("scenario.load", "scenario_file.load").load
     run(load("paper", WARM_UP))
     scenario, ticks, started_s = load(name), 0, time.process_time()
-    while not ticks or time.process_time() - started_s < float(cpu_s):
+    while not ticks or time.process_time() - started_s < cpu_s:
         ticks += run(scenario)
-    return {"ticks_per_s": ticks / (time.process_time() - started_s)}
+    return ticks / (time.process_time() - started_s)
+
+
+def _run_ticks(scenario: Any, detail: str) -> int:
+    """Run all ticks and keep their results: blocks from the C loop, and records from Python."""
+    twin_module = _module("launch.twin", "launch.twin")
+    if not Path("deploy/decmesh/launch/native").is_dir():
+        return twin_module.run_twin(scenario)[1].tick
+    native = import_module("decmesh.launch.native.loop")
+    twin = twin_module.Twin(scenario, import_module("module_agent.assembly").build_board)
+    loop, plant, results = native.NativeLoop(twin), twin.lockstep.plant, []
+    with twin_module.gc_disabled():
+        while not plant.over:
+            block = loop.advance(scenario.run.ticks - plant.tick, native.Detail[detail])
+            results.append(block or twin.tick())
+    return plant.tick
 
 
 def _recorded_processes(warm_up: str, ticks: str) -> dict[str, float]:

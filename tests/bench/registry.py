@@ -72,6 +72,7 @@ class Kind(NamedTuple):
 
 KINDS = {
     "ticks_per_s": Kind("ticks/s", 0, more_is_better=True),
+    "trajectory_ticks_per_s": Kind("with the trajectory, ticks/s", 0, more_is_better=True),
     "p50_us": Kind("p50 of a tick, µs", 0),
     "p99_us": Kind("p99 of a tick, µs", 0),
     "cpu_us": Kind("CPU time per tick, all processes, µs", 0),

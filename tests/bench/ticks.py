@@ -1,7 +1,7 @@
 """Unrecorded in-process runs against the Python loop, a baseline checkout and MuJoCo.
 
-A run includes its set-up, its warm-up ticks and the conversion to a trajectory. MuJoCo computes
-only the body and a PD law: no sensors, delays, links or elections.
+A run includes its set-up and its warm-up ticks. MuJoCo computes only the body and a PD law: no
+sensors, delays, links or elections.
 """
 
 import time
@@ -20,7 +20,8 @@ from tests.bench.registry import (
     Settings,
 )
 
-GOALS = {"paper": 15, "lossy": 15, "hardware": 15, "can-fd": 6}
+ENCODED, ENCODED_GOAL = "paper, frames encoded", 6
+GOALS = {"paper": 15, "lossy": 15, "hardware": 15, "can-fd": ENCODED_GOAL}
 """The speed-up that each scenario should reach. The compact frames of `can-fd` must be encoded."""
 MUJOCO_ENGINES = {
     "MuJoCo RK4, PD loop in Python": "mujoco_rk4",
@@ -47,6 +48,12 @@ def group(settings: Settings) -> Group:
             contenders.append(Contender(name + BASELINE, baseline))
             label = f"{name}, of baseline (goal: {goal})"
             ratios.append(Ratio(label, name, name + BASELINE, "ticks_per_s"))
+            label = f"{name}, of baseline, both with the trajectory"
+            ratios.append(Ratio(label, name, name + BASELINE, "trajectory_ticks_per_s"))
+    job = "ticks", "paper", settings.ticks / TICKS_PER_CPU_S, "FRAMES"
+    contenders.append(Contender(ENCODED, partial(measure_in, None, *job)))
+    label = f"{ENCODED}, of baseline (goal: {ENCODED_GOAL})"
+    ratios.append(Ratio(label, ENCODED, "paper" + BASELINE, "ticks_per_s"))
     ticks = MUJOCO_TICKS_FACTOR * settings.ticks
     for name, engine_name in MUJOCO_ENGINES.items():
         contenders.append(Contender(name, partial(_mujoco, engine_name, ticks)))
