@@ -27,9 +27,11 @@ from decmesh.recording.trajectory import Simulation, Trajectory, simulated, traj
 from decmesh.scenario.load import load
 from module_agent.assembly import build_board
 from module_agent.backend import BACKEND_VARIABLE
+from plant_server.body.native import NativeBody
 from plant_server.session.record import CUT_OFF, TickRecord
 from protocol.robot.events import SensorFault
 from protocol.robot.scenario import Scenario
+from protocol.wire.frames import ProtocolError
 from tests.decmesh.launch.random_robots import random_scenario
 from tests.module_agent.c_board import SANITIZED, needs_compiler
 
@@ -194,6 +196,23 @@ def test_a_block_records_a_departure_that_precedes_it() -> None:
     compare_block(block, Detail.FRAMES, reference, seen)
     assert set(seen) >= {"Departure", "Sides", "EnergyLoss", "ABANDONED"}
     assert plant_state(twin) == plant_state(reference)
+
+
+def test_an_interrupted_robot_keeps_its_result_but_does_not_continue(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def interrupt(_body: NativeBody) -> None:
+        raise KeyboardInterrupt
+
+    robot = decmesh.Robot("paper")
+    robot.step(100)
+    with monkeypatch.context() as patch:
+        patch.setattr(NativeBody, "store", interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            robot.step(100)
+    assert robot.result().ticks.state_sha256 == simulated(shortened("paper", 100)).state_sha256
+    with pytest.raises(ProtocolError):
+        robot.step(100)
 
 
 def test_a_diverging_run_ends_alike() -> None:

@@ -24,6 +24,7 @@ from decmesh.launch.native.transfer import (
 )
 from decmesh.launch.twin import Twin
 from module_agent.firmware.board_in_c import BoardInC
+from module_agent.firmware.firmware import Firmware
 from plant_server.body.native import NativeBody
 from protocol.robot.events import EnergyLoss, Event, Tipping
 from protocol.wire.frames import TorqueFrame, decode
@@ -74,7 +75,7 @@ class NativeLoop:
         plant = self._plant
         if not self._usable or ticks_max <= 0 or plant.over or not plant.roster.is_quiet:
             return None
-        if not all(board is None or isinstance(board, BoardInC) for board in self._twin.boards):
+        if not all(map(self._can_step, self._twin.boards)):
             return None
         stop_tick = min(plant.tick + min(ticks_max, self._ticks_max), plant.config.run.ticks)
         block = Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
@@ -86,6 +87,12 @@ class NativeLoop:
         if plant.bus is not None and block.bus is not None:
             plant.bus.last = block.bus.last()
         return block
+
+    def _can_step(self, board: Firmware | None) -> bool:
+        """A board is ahead of the plant if an exception has interrupted a block or a tick."""
+        if board is None:
+            return True
+        return isinstance(board, BoardInC) and board.next_tick == self._plant.tick
 
     def _run_stretch(self, block: Block, stop_tick: int, detail: Detail, *, is_open: bool) -> bool:
         """Call the C code once; return whether it left a tick open for a change of joint modes."""
