@@ -83,7 +83,7 @@ def tick_series(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[S
     for joint, *frames in zip(joints, zip(*answers, strict=True), chunk.sent_fields, strict=True):
         yield topics.torque(joint), *_torques(ticks, *frames)
     named = (map(dict, map(zip, repeat(joints), values)) for values in motion)
-    supports = map(support_at, repeat(chunk), ticks)
+    supports = map(support_at, repeat(chunk), ticks) if chunk.support else repeat(None)
     states = map(channels.TickMessage, ticks, *named, supports, map(_foot, feet))
     yield topics.PLANT_TICK, [*ticks], encode_all([*states])
     times = [

@@ -7,7 +7,9 @@ at the same compression level.
 """
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from struct import Struct
 from typing import IO
 from zlib import crc32
@@ -69,12 +71,15 @@ class MessageWriter:
         self._sequences = np.zeros(_CHANNELS_MAX + 1, np.int64)
         self._index: list[NDArray[np.uint64]] = []
         """Channel, log time and offset of the messages in this chunk, in parts of shape (M, 3)."""
+        self._ended: tuple[Callable[[], Chunk], NDArray[np.uint64]] | None = None
+        """The chunk before this one, which is being compressed, and its index."""
         self._counts: defaultdict[int, int] = defaultdict(int)
         self._write(MCAP0_MAGIC)
         self._write(_serialised(Header("", library)))
 
     def add_metadata(self, name: str, metadata: dict[str, str]) -> None:
         """Write a metadata record, which can be read without scanning the messages."""
+        self._write_ended_chunk()
         offset = self._file.tell()
         record = _serialised(Metadata(name=name, metadata=metadata))
         self._write(record)
@@ -125,6 +130,7 @@ class MessageWriter:
         """Write the last chunk and the summary."""
         if self._index:
             self._end_chunk()
+        self._write_ended_chunk()
         self._write(_serialised(DataEnd(self._crc)))
         self._write_summary()
 
@@ -144,10 +150,23 @@ class MessageWriter:
         self._file.write(data)
 
     def _end_chunk(self) -> None:
-        data, index = self._chunk, np.concatenate(self._index)
-        compressed = self._compress(data)
-        first_ns, last_ns, start = int(index[:, 1].min()), int(index[:, 1].max()), self._file.tell()
-        record = _serialised(Chunk("zstd", compressed, last_ns, first_ns, crc32(data), len(data)))
+        """Compress the chunk in a thread, which does not need the GIL, while the next is filled."""
+        self._write_ended_chunk()
+        index = np.concatenate(self._index)
+        self._ended = _in_background(partial(self._compressed, self._chunk, index[:, 1])), index
+        self._chunk, self._index = bytearray(), []
+
+    def _compressed(self, data: bytearray, times_ns: NDArray[np.uint64]) -> Chunk:
+        first_ns, last_ns = int(times_ns.min()), int(times_ns.max())
+        return Chunk("zstd", self._compress(data), last_ns, first_ns, crc32(data), len(data))
+
+    def _write_ended_chunk(self) -> None:
+        if self._ended is None:
+            return
+        (compressed, index), self._ended = self._ended, None
+        chunk, start = compressed(), self._file.tell()
+        first_ns, last_ns = chunk.message_start_time, chunk.message_end_time
+        record = _serialised(chunk)
         self._write(record)
         index_start, offsets = self._file.tell(), {}
         for channel, entries in _by_channel(index):
@@ -161,16 +180,14 @@ class MessageWriter:
                 chunk_length=len(record),
                 chunk_start_offset=start,
                 compression="zstd",
-                compressed_size=len(compressed),
+                compressed_size=len(chunk.data),
                 message_end_time=last_ns,
                 message_index_length=self._file.tell() - index_start,
                 message_index_offsets=offsets,
                 message_start_time=first_ns,
-                uncompressed_size=len(data),
+                uncompressed_size=chunk.uncompressed_size,
             )
         )
-        self._chunk.clear()
-        self._index.clear()
 
     def _write_summary(self) -> None:
         start, summary = self._file.tell(), bytearray()
@@ -203,6 +220,20 @@ class MessageWriter:
             metadata_count=len(self._metadata),
             schema_count=len(self._schemas),
         )
+
+
+def _in_background(work: Callable[[], Chunk]) -> Callable[[], Chunk]:
+    """Start `work` in a thread, if one is available; return a function that waits for its result.
+
+    The thread ends with the work, because a process with several threads cannot fork.
+    """
+    thread = ThreadPoolExecutor(1, "compression")
+    try:
+        return thread.submit(work).result
+    except RuntimeError:
+        return work
+    finally:
+        thread.shutdown(wait=False)
 
 
 def _by_channel(index: NDArray[np.uint64]) -> list[tuple[int, NDArray[np.uint64]]]:

@@ -2,6 +2,7 @@
 
 import random
 from io import BytesIO
+from threading import Thread
 
 import pytest
 from mcap.writer import Writer
@@ -45,3 +46,21 @@ def test_the_files_are_equal(bytes_of_messages: int, batch_size: int) -> None:
     fast.finish()
     reference.finish()
     assert actual.getvalue() == expected.getvalue()
+
+
+def written() -> bytes:
+    file = BytesIO()
+    writer = MessageWriter(file, library="x")
+    channel = writer.add_channel("/x", writer.add_schema("a", b"{}"))
+    writer.add_messages([channel] * 5, range(5), [bytes([n]) * CHUNK_BYTES for n in range(5)])
+    writer.finish()
+    return file.getvalue()
+
+
+def test_the_file_is_the_same_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(_thread: Thread) -> None:
+        raise RuntimeError("can't start new thread")
+
+    expected = written()
+    monkeypatch.setattr(Thread, "start", fail)
+    assert written() == expected
