@@ -155,7 +155,7 @@ class _ElectionBlock:
 
     def _first_ticks(self, flags: Flags) -> Integers:
         """Return the first tick with each election's and board's flag, or `_never`, (E, N)."""
-        first = flags.argmax(axis=1)
+        first: Integers = flags.argmax(axis=1)
         return np.where((first > 0) | flags[:, 0], first, self._never)
 
     def _simulated_ticks(self, rounds: Integers | int, reported: Integers) -> Integers:

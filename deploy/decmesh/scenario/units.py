@@ -66,8 +66,7 @@ _SECONDS = _Conversion(lambda ms, _: ms / 1e3, lambda seconds, _: in_ms(seconds)
 _TICKS = _Conversion(lambda ms, tick_ms: whole_ticks(ms, tick_ms) or 0, duration)
 
 
-@cache
-def _field_of(key: str, spec_type: type) -> tuple[str, _Conversion]:
+def _find_field(key: str, spec_type: type) -> tuple[str, _Conversion]:
     """Return the name of the field that corresponds to a key, and the conversion between them."""
     candidates = [(key, _UNCHANGED), (key.replace("_deg", "_rad"), _RADIANS)]
     if key.endswith("_ms"):
@@ -77,6 +76,9 @@ def _field_of(key: str, spec_type: type) -> tuple[str, _Conversion]:
         if hasattr(spec_type, name):
             return name, conversion
     raise TypeError(f"{spec_type.__name__} has no field for the key {key!r}")
+
+
+_field_of: Callable[[str, type], tuple[str, _Conversion]] = cache(_find_field)
 
 
 def spec_of(
