@@ -41,7 +41,7 @@ def blocks(page: Page) -> dict[str, Figure | PageTable]:
 def test_realtime_section_replaces_the_lockstep_sections() -> None:
     page = page_of(realtime_recording(), drawn=True)
     anchors = [section.anchor for section in page.sections]
-    assert anchors == ["motion", "elections", "realtime", "happenings", "glance"]
+    assert anchors == ["motion", "elections", "performance", "realtime", "happenings", "glance"]
     assert {
         "Deadlines missed over time",
         "Control loop period",
