@@ -124,7 +124,8 @@ def test_by_hand_until_ctrl_c(start: Start, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("mode", ["", "--twin"])
 def test_ctrl_c_prints_the_result(start: Start, tmp_path: Path, mode: str) -> None:
-    with start(f"run paper {mode} {ENDLESS} --out run") as screen:
+    an_hour = "--set run.duration_s=3600"  # In-process, `ENDLESS` is over within seconds.
+    with start(f"run paper {mode} {an_hour} --out run") as screen:
         wait_for_ticks(screen, tmp_path / "run")
         screen.press_ctrl_c()
         check_stopped(screen, tmp_path / "run")
