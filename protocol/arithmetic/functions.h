@@ -42,3 +42,9 @@ static inline double arithmetic_hypot(bool portable, double x, double y) {
   double residual = (sum - root * root) - arithmetic_square_error(root);
   return root + (residual + (sum_error + squares_error)) / (2.0 * root);
 }
+
+/* A constant exponent would let the compiler replace `pow` by x * x. */
+static inline double arithmetic_square(bool portable, double x) {
+  volatile double exponent = 2.0;
+  return portable ? x * x : pow(x, exponent);
+}

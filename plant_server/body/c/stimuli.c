@@ -6,12 +6,6 @@
 
 static const moment_t REST = {0.0, 0.0};
 
-/* `Arithmetic.square`. A constant exponent would let the compiler replace `pow` by x * x. */
-static double square(double x, bool portable) {
-  volatile double exponent = 2.0;
-  return portable ? x * x : pow(x, exponent);
-}
-
 /* Each row of the table has a state and the position before it. */
 static moment_t prts(const stimulus_t *s, double time_s) {
   if (time_s >= s->duration_s)
@@ -42,11 +36,12 @@ static moment_t raised_cosine(const stimulus_t *s, double time_s, bool portable)
 static moment_t ramp(const stimulus_t *s, double time_s, bool portable) {
   double rate = 1.0 / s->interval_s, acceleration = rate / s->rise_s;
   if (time_s < s->rise_s)
-    return (moment_t){0.5 * acceleration * square(time_s, portable), acceleration * time_s};
+    return (moment_t){0.5 * acceleration * arithmetic_square(portable, time_s),
+                      acceleration * time_s};
   if (time_s < s->interval_s)
     return (moment_t){rate * (time_s - 0.5 * s->rise_s), rate};
   double remaining_s = s->interval_s + s->rise_s - time_s;
-  return (moment_t){1.0 - 0.5 * acceleration * square(remaining_s, portable),
+  return (moment_t){1.0 - 0.5 * acceleration * arithmetic_square(portable, remaining_s),
                     acceleration * remaining_s};
 }
 

@@ -41,6 +41,7 @@ def truncated(trajectory: Trajectory, ticks: int) -> Trajectory:
         angles_rad=trajectory.angles_rad[: ticks + 1],
         rates_rad_s=trajectory.rates_rad_s[: ticks + 1],
         candidate=trajectory.candidate[:ticks],
+        asked_nm=trajectory.asked_nm[:ticks],
         **{name: getattr(trajectory, name)[:ticks] for name in names},
     )
 

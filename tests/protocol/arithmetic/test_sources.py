@@ -28,13 +28,16 @@ EXEMPT = {
     "module_agent/c/fingerprint.c": "measures libm",
     "plant_server/session/pose.py": "for display only",
     "plant_server/body/free_body.py": "MuJoCo excludes portable arithmetic",
+    "plant_server/body/c/free_body.c": "MuJoCo excludes portable arithmetic",
     "plant_server/body/mujoco_model.py": "MuJoCo excludes portable arithmetic",
     "deploy/decmesh/scenario/conflicts.py": "validates input",
 }
 INTEGER_SUMS = {
     "plant_server/bus/frame_times.py": 1,
     "plant_server/bus/response_times.py": 3,
-    "plant_server/bus/scheduler.py": 2,
+    "plant_server/bus/scheduler.py": 3,
+    "plant_server/hardware/actuators.py": 1,
+    "plant_server/session/plant.py": 1,
     "module_agent/mcu/board.py": 1,
     "module_agent/mcu/image.py": 3,
     "module_agent/firmware/board.py": 1,
