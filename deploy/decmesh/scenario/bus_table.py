@@ -1,10 +1,10 @@
 """The `[bus]` table: the bus that carries the link frames."""
 
-from typing import Annotated, Any
+from typing import Annotated
 
-from pydantic import BeforeValidator, Field, model_validator
+from pydantic import BeforeValidator, Field
 
-from decmesh.scenario.board_tables import HardwareTable
+from decmesh.scenario.selecting_table import SelectingTable
 from protocol.robot.bus import (
     AGE_TICKS_MAX,
     BACKGROUND_LOAD_MAX,
@@ -29,8 +29,10 @@ def _integer_rate(rate: object) -> object:
 BitRate = Annotated[int, Field(ge=BIT_RATE_MIN, le=BIT_RATE_MAX), BeforeValidator(_integer_rate)]
 
 
-class BusTable(HardwareTable):
+class BusTable(SelectingTable):
     """A bus with a bit rate. Without it, links have unlimited bandwidth. Lockstep only."""
+
+    selection = "the bus with bus.kind"
 
     kind: BusKind
     """All links share a CAN, CAN-FD or RS-485 line. "uart" is a full-duplex line per cable."""
@@ -56,13 +58,6 @@ class BusTable(HardwareTable):
     """Send link frames only in every n-th tick. The control loop still runs in every tick."""
     ready_ms: Annotated[float, Field(ge=0.0, le=100.0)] = 0.0
     """Computing time from the start of a tick until its frames are queued; less than a tick."""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _is_table(cls, value: Any) -> Any:
-        if isinstance(value, str):
-            raise ValueError("must be a table; select the bus with bus.kind")  # noqa: TRY004
-        return value
 
 
 def resolve_bus(table: BusTable | None) -> BusSettings | None:

@@ -1,27 +1,18 @@
 """The `[failsafe]` table: the boards' response to faults."""
 
-from typing import Any
-
-from pydantic import model_validator
-
-from decmesh.scenario.board_tables import HardwareTable
+from decmesh.scenario.selecting_table import SelectingTable
 from protocol.robot.failsafe import FailsafeMode
 from protocol.robot.scenario import Scenario, ScenarioError
 
 
-class FailsafeTable(HardwareTable):
+class FailsafeTable(SelectingTable):
     """The boards' response to cut links, missing boards and failed sensors."""
+
+    selection = "the mode with failsafe.mode"
 
     mode: FailsafeMode = "basic"
     """The default bridges short gaps and stops a board whose sensor has failed.
     ["fail-operational"](failsafe.md) keeps the robot standing."""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _is_table(cls, value: Any) -> Any:
-        if isinstance(value, str):
-            raise ValueError("must be a table; select the mode with failsafe.mode")  # noqa: TRY004
-        return value
 
 
 def check_failsafe(scenario: Scenario) -> None:
