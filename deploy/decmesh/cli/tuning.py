@@ -75,9 +75,10 @@ def parse_generated(text: str, file: Path) -> WrittenScenario:
 
 def verify(text: str, file: Path) -> Verdicts:
     """Check that a generated scenario stands for its whole duration."""
-    scenario, verification = resolved(parse_generated(text, file)), Verification()
-    written = verification.standing(scenario)
-    return Verdicts(written, verify_parts(scenario, written, verification))
+    scenario, verification = resolved(parse_generated(text, file)), Verification(processes=cores())
+    retain_freed_memory()
+    parts = verify_parts(scenario, verification)  # The scenario usually has one of these sets.
+    return Verdicts(verification.standing(scenario), parts)
 
 
 def tuned_verdicts(result: TuningResult) -> Verdicts:

@@ -10,7 +10,7 @@ from decmesh.scenario.conflicts import MUJOCO_BOARDS_MAX
 from decmesh.stability.cuts import CutStability, fallback_stability
 from decmesh.stability.parts import PARTS, Parts, with_parts
 from decmesh.stability.stability_text import cut_growth
-from decmesh.studies.standing import StandingVerdict, Verification
+from decmesh.studies.standing import Lines, StandingVerdict, Verification
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 
@@ -30,22 +30,21 @@ class PartsVerdict(NamedTuple):
     """One line for each of these checks that failed."""
 
 
-def verify_parts(
-    scenario: Scenario, written: StandingVerdict, verification: Verification
-) -> dict[Parts, PartsVerdict]:
-    """Return the verdict for each set of parts. `written` is the verdict on `scenario` itself."""
-    verdicts = {}
-    for parts in PARTS:
-        robot = with_parts(scenario, parts)
-        standing = written if robot == scenario else verification.standing(robot)
-        verdicts[parts] = _verdict(robot, parts, standing, verification)
-    return verdicts
+def verify_parts(scenario: Scenario, verification: Verification) -> dict[Parts, PartsVerdict]:
+    """Return the verdict for each set of parts."""
+    robots = {parts: with_parts(scenario, parts) for parts in PARTS}
+    standings = dict(zip(PARTS, verification.standings([*robots.values()]), strict=True))
+    standing_robots = {parts: robots[parts] for parts in PARTS if standings[parts].stands}
+    free_problems = _free_foot_problems(standing_robots, verification)
+    return {
+        parts: _verdict(robots[parts], parts, standings[parts], free_problems.get(parts))
+        for parts in PARTS
+    }
 
 
 def _verdict(
-    robot: Scenario, parts: Parts, standing: StandingVerdict, verification: Verification
+    robot: Scenario, parts: Parts, standing: StandingVerdict, free_problems: Lines | None
 ) -> PartsVerdict:
-    free_problems = _free_foot_problems(robot, verification) if standing.stands else None
     cuts = fallback_stability(robot) if standing.stable_with_elections is not False else ()
     stable = {cut.stable for cut in cuts} or {None}
     return PartsVerdict(
@@ -73,18 +72,24 @@ def _warnings(
             yield f"with {parts} parts and the link {cut.link} cut, {cut_growth(cut)}"
 
 
-def _free_foot_problems(robot: Scenario, verification: Verification) -> tuple[str, ...] | None:
-    """Repeat the runs of a standing robot in MuJoCo; return None if that is impossible."""
-    if robot.run.free_foot:
-        return ()
-    if len(robot.boards) > MUJOCO_BOARDS_MAX or find_spec("mujoco") is None:
-        return None
+def _free_foot_problems(
+    robots: dict[Parts, Scenario], verification: Verification
+) -> dict[Parts, Lines]:
+    """Repeat the runs of standing robots in MuJoCo; omit those for which that is impossible."""
+    problems: dict[Parts, Lines] = {parts: () for parts in robots if robots[parts].run.free_foot}
+    freed = {
+        parts: _on_free_foot(robot)
+        for parts, robot in robots.items()
+        if parts not in problems and len(robot.boards) <= MUJOCO_BOARDS_MAX and find_spec("mujoco")
+    }
+    return problems | dict(zip(freed, verification.run_problems([*freed.values()]), strict=True))
+
+
+def _on_free_foot(robot: Scenario) -> Scenario:
     lowest, *others = robot.boards
     sole = lowest.foot or plausible_sole(robot.boards[: len(robot.built_in)])
-    return verification.run_problems(
-        structs.replace(
-            robot,
-            run=structs.replace(robot.run, engine="mujoco"),
-            boards=(structs.replace(lowest, foot=sole), *others),
-        )
+    return structs.replace(
+        robot,
+        run=structs.replace(robot.run, engine="mujoco"),
+        boards=(structs.replace(lowest, foot=sole), *others),
     )

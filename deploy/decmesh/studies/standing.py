@@ -1,11 +1,12 @@
 """Verify that a robot stands: its run has no warnings, and it is not unstable with elections."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from math import inf, radians
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 import numpy as np
 
+from decmesh.launch.forks import map_in_forks
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import RunVerdict, VerdictKind
 from decmesh.recording.trajectory import Trajectory
@@ -15,6 +16,7 @@ from decmesh.stability.stability_text import friction_notes
 from decmesh.stability.switched import switched_stability
 from decmesh.studies.tuning_cost import simulate
 from decmesh.studies.tuning_modules import fixed_robots, plug_runs
+from decmesh.studies.user_inputs import custom_folder
 from plant_server.session.record import COMPLETE
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.modules import Attach
@@ -26,6 +28,9 @@ LOST_RAD = radians(5.0)
 """A joint has left its reference when its error has grown by this much."""
 NOTED_KINDS = (VerdictKind.FAILED_ELECTIONS, VerdictKind.LOST_EVENT, VerdictKind.EARLY_FRAMES)
 """Warnings that no gain can remove."""
+Lines = tuple[str, ...]
+Result = TypeVar("Result")
+_Key = tuple[bytes, float]
 
 
 class StandingVerdict(NamedTuple):
@@ -42,57 +47,124 @@ class StandingVerdict(NamedTuple):
     stability_basis: str
 
 
-class Verification(NamedTuple):
-    """The runs that verify a scenario: one for each occupancy of its sockets."""
+class _Run(NamedTuple):
+    """A simulation that is part of a verification."""
 
-    modules: Sequence[Attach] = ()
-    min_s: float = 0.0
-    max_s: float = inf
-    """A run lasts as long as its scenario, within these limits."""
+    scenario: Scenario
+    duration_s: float
+
+    @property
+    def key(self) -> _Key:
+        return self.scenario.digest, self.duration_s
+
+
+class Verification:
+    """The runs that verify a scenario: one for each occupancy of its sockets.
+
+    The runs of one call share the cores, and none is simulated twice.
+    """
+
+    def __init__(
+        self,
+        modules: Sequence[Attach] = (),
+        min_s: float = 0.0,
+        max_s: float = inf,
+        *,
+        processes: int = 1,
+    ) -> None:
+        """A run lasts as long as its scenario, but from `min_s` to `max_s`."""
+        self._modules, self._processes = modules, processes
+        self._min_s, self._max_s = min_s, max_s
+        self._verdicts: dict[_Key, StandingVerdict] = {}
+        self._problems: dict[_Key, Lines] = {}
 
     def standing(self, scenario: Scenario) -> StandingVerdict:
-        """Return the combined verdict on all runs."""
-        return combined({case: verify_standing(*run) for case, run in self._runs(scenario).items()})
+        """Return the combined verdict on all runs of a scenario."""
+        return self.standings([scenario])[0]
 
-    def run_problems(self, scenario: Scenario) -> tuple[str, ...]:
-        """Return the problems of all runs, without a stability analysis."""
-        runs = self._runs(scenario)
-        return _labelled({case: run_problems(simulate(*run)) for case, run in runs.items()})
+    def standings(self, scenarios: Sequence[Scenario]) -> list[StandingVerdict]:
+        """Return the combined verdict on each scenario."""
+        cases = [self._runs(scenario) for scenario in scenarios]
+        for key, (verdict, problems) in self._computed(_verified, cases, self._verdicts):
+            self._verdicts[key], self._problems[key] = verdict, problems
+        return [combined(_results(runs, self._verdicts)) for runs in cases]
 
-    def _runs(self, scenario: Scenario) -> dict[str, tuple[Scenario, float]]:
-        runs = fixed_robots(scenario, self.modules) | plug_runs(scenario, self.modules)
+    def run_problems(self, scenarios: Sequence[Scenario]) -> list[Lines]:
+        """Return the problems in the runs of each scenario, without a stability analysis."""
+        cases = [self._runs(scenario) for scenario in scenarios]
+        self._problems.update(self._computed(_simulated_problems, cases, self._problems))
+        return [_labelled(_results(runs, self._problems)) for runs in cases]
+
+    def _runs(self, scenario: Scenario) -> dict[str, _Run]:
+        runs = fixed_robots(scenario, self._modules) | plug_runs(scenario, self._modules)
         return {
-            case: (run, min(max(run.run.ticks * run.run.tick_s, self.min_s), self.max_s))
+            case: _Run(run, min(max(run.run.ticks * run.run.tick_s, self._min_s), self._max_s))
             for case, run in runs.items()
         }
+
+    def _computed(
+        self,
+        work: Callable[[Scenario, float], Result],
+        cases: Sequence[Mapping[str, _Run]],
+        known: Container[_Key],
+    ) -> list[tuple[_Key, Result]]:
+        """Apply `work` once to each run that is not known."""
+        new = {run.key: run for runs in cases for run in runs.values() if run.key not in known}
+        pending = list(new.values())
+        pure = all(is_pure(run.scenario, self._modules) for run in pending)
+        processes = self._processes if pure else 1
+        results = map_in_forks(lambda i: work(*pending[i]), len(pending), processes)
+        return list(zip(new, results, strict=True))
+
+
+def is_pure(scenario: Scenario, modules: Sequence[Attach]) -> bool:
+    """Return whether a simulation has no side effects, so that it may run in a fork.
+
+    Custom code, which a module can also bring, may have some.
+    """
+    return not (modules or scenario.sockets or scenario.has_step_boards or custom_folder(scenario))
+
+
+def _results(runs: Mapping[str, _Run], known: Mapping[_Key, Result]) -> dict[str, Result]:
+    return {case: known[run.key] for case, run in runs.items()}
+
+
+def _simulated_problems(scenario: Scenario, duration_s: float) -> Lines:
+    return run_problems(simulate(scenario, duration_s))
 
 
 def verify_standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
     """Run the scenario's own boards for this long, and analyse the loop with its elections."""
+    return _verified(scenario, duration_s)[0]
+
+
+def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, Lines]:
+    """Return the verdict, and those of its problems that the simulation shows."""
     run = simulate(scenario, duration_s)
     warnings = RunAnalysis(run).verdicts
     if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.
         warnings = [warning for warning in warnings if warning.kind != VerdictKind.LOST_EVENT]
-    problems = list(_problems(run, warnings))
+    problems = simulated_problems = tuple(_problems(run, warnings))
     notes = [warning.message for warning in warnings if warning.kind in NOTED_KINDS]
     notes += _limits_reached(run)
     robot = fixed_robot(scenario)
     stability = switched_stability(robot)
     if stability.stable is False:
-        problems.append(f"small deviations do not decay ({stability.basis}){_oscillation(robot)}")
+        problems += (f"small deviations do not decay ({stability.basis}){_oscillation(robot)}",)
     if stability.stable is None:
         notes.append(f"long-term stability is not verified: {stability.basis}")
     notes += friction_notes(robot)
     if run.ending == COMPLETE and run.ticks < scenario.run.ticks:
         notes.append(f"the scenario's run after {duration_s:g} s is not verified")
-    return StandingVerdict(
+    verdict = StandingVerdict(
         stands=not problems,
-        problems=tuple(problems),
+        problems=problems,
         notes=tuple(notes),
         simulated_s=round(run.ticks * run.tick_s, 6),
         stable_with_elections=stability.stable,
         stability_basis=stability.basis,
     )
+    return verdict, simulated_problems
 
 
 def run_problems(run: Trajectory) -> tuple[str, ...]:

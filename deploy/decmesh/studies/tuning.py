@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts, with_parts
 from decmesh.studies.parts_verdicts import PartsVerdict, verify_parts
-from decmesh.studies.standing import StandingVerdict, Verification
+from decmesh.studies.standing import StandingVerdict, Verification, is_pure
 from decmesh.studies.tuning_cost import (
     FELL,
     INVALID,
@@ -31,7 +31,6 @@ from decmesh.studies.tuning_lookahead import Lookahead
 from decmesh.studies.tuning_modules import check_modules, fixed_robots, unused_sockets
 from decmesh.studies.tuning_parts import parts_penalty
 from decmesh.studies.tuning_search import Search
-from decmesh.studies.user_inputs import custom_folder
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import Scenario, ScenarioError
 
@@ -90,9 +89,8 @@ def tune_gains(
     budget *= MODULES_BUDGET_FACTOR if len(cases) > 1 else 1
 
     resolve = partial(scenario_with, source, gains)
-    # Custom code, which a module can also bring, may have side effects, so it never runs ahead.
-    custom = modules or initial.sockets or initial.has_step_boards or custom_folder(initial)
-    lookahead = Lookahead(partial(_evaluate, resolve, modules), 1 if custom else processes)
+    processes = processes if is_pure(initial, modules) else 1
+    lookahead = Lookahead(partial(_evaluate, resolve, modules), processes)
 
     def evaluated(values: Values) -> Evaluation:
         to_beat = search.costs.get(search.accepted[-1], inf)
@@ -105,7 +103,7 @@ def tune_gains(
     search = Search(gains, evaluated, budget)
     with closing(lookahead):
         search.run()
-    verification = Verification(modules, VERIFY_MIN_S, VERIFY_MAX_S)
+    verification = Verification(modules, VERIFY_MIN_S, VERIFY_MAX_S, processes=processes)
     best, verdict = _verify(search, resolve, verification)
     untried = [
         f"{socket} was tuned as an empty socket only; add --module {socket}=FILE"
@@ -118,7 +116,7 @@ def tune_gains(
         search.costs[best],
         len(search.costs),
         verdict._replace(notes=(*verdict.notes, *untried)),
-        verify_parts(resolve(best), verdict, verification),
+        verify_parts(resolve(best), verification),
         cases if initial.sockets else (),
     )
 
@@ -138,7 +136,7 @@ def _worst(robots: Sequence[Scenario], to_beat: float) -> Evaluation:
     """Return the highest cost among the robots, or the first that rules the candidate out."""
     costs, work = {}, 0
     for i in reversed(range(len(robots))):  # The last have the most modules.
-        costs[i], robot_work = evaluate(robots[i])
+        costs[i], robot_work = evaluate(robots[i], to_beat)
         work += robot_work
         if costs[i] >= to_beat:
             break
@@ -164,10 +162,11 @@ def _verify(
     work = 0.0
     for values in dict.fromkeys([best, *(fallbacks[place] for place in places)]):
         scenario = resolve(values)
-        verdicts[values] = verification.standing(scenario)
-        if verdicts[values].stands and not verification.run_problems(
-            with_parts(scenario, "typical")
-        ):
+        typical = with_parts(scenario, "typical")
+        # The best candidate usually passes, so its verdict with typical parts is needed as well.
+        robots = [scenario, typical] if values == best and search.best_cost < FELL else [scenario]
+        verdicts[values] = verification.standings(robots)[0]
+        if verdicts[values].stands and not verification.run_problems([typical])[0]:
             return values, verdicts[values]
         work += verdicts[values].simulated_s / scenario.run.tick_s * tick_work(scenario)
         if work > VERIFY_BUDGET:

@@ -10,6 +10,7 @@ Weighting it with time (the ITAE criterion) favours a short settling time, but u
 time it is defined for a body that never settles. The rate term penalises oscillation.
 """
 
+from collections.abc import Callable
 from math import inf, isfinite, log1p
 from typing import NamedTuple
 
@@ -51,20 +52,28 @@ class Evaluation(NamedTuple):
     """The work is estimated, not timed, so that a search does not depend on the machine's speed."""
 
 
-def evaluate(scenario: Scenario) -> Evaluation:
-    """Screen a candidate with the linear model, then simulate it if it is stable."""
-    trial = _trial(scenario)
-    work, penalty = RESOLVE_WORK * len(scenario.boards), 1.0
+def evaluate(scenario: Scenario, to_beat: float = inf) -> Evaluation:
+    """Screen a candidate with the linear model, then simulate it if it is stable.
+
+    A cost of at least `to_beat` may omit penalties.
+    """
+    trial, work = _trial(scenario), RESOLVE_WORK * len(scenario.boards)
     if (loop := screening_loop(scenario)) is not None:
         solve_work = len(loop.modes) * loop.states**2 // STATES_SQUARED_PER_WORK
-        growth_per_s, at_margin_per_s = growth_rates_per_s(loop)
+        growth_per_s = nominal_growth_per_s(loop)
         work += solve_work * (1 if growth_per_s >= 0.0 else 4)
         if growth_per_s >= 0.0:
             return Evaluation(min(UNSTABLE + log1p(growth_per_s), INVALID), work)
-        if at_margin_per_s >= 0.0:
-            penalty += PENALTY * (1.0 + log1p(at_margin_per_s))
     run = simulate(trial, trial_s(scenario))
-    return Evaluation(run_cost(run, penalty), work + run.ticks * tick_work(trial))
+    work += run.ticks * tick_work(trial)
+    if (fall_cost := _fall_cost(run)) is not None:
+        return Evaluation(fall_cost, work)
+    if to_beat <= (least_cost := _deviation_deg(run)) < FELL:
+        return Evaluation(least_cost, work)
+    penalty = 1.0
+    if loop is not None and (at_margin_per_s := margin_growth_per_s(loop)) >= 0.0:
+        penalty += PENALTY * (1.0 + log1p(at_margin_per_s))
+    return Evaluation(run_cost(run, penalty), work)
 
 
 def screening_loop(scenario: Scenario) -> ClosedLoop | None:
@@ -103,23 +112,38 @@ def tick_work(scenario: Scenario) -> int:
 
 def run_cost(run: Trajectory, penalty: float = 1.0) -> float:
     """Return the cost of a simulated run; `penalty` multiplies it if the body stands."""
-    faults = [tick for tick, event in run.events if isinstance(event, BoardFault)]
-    if run.ending != COMPLETE or faults:
-        return FELL * (2.0 - max(0, min([run.ticks, *faults])) / run.scenario.run.ticks)
+    if (fall_cost := _fall_cost(run)) is not None:
+        return fall_cost
     penalty += PENALTY * max(0.0, _sole_share(run) - SOLE_SHARE)
     penalty += PENALTY * any(posture_verdicts(RunAnalysis(run)))
     cost = penalty * _deviation_deg(run)
     return min(cost, FELL) if isfinite(cost) else FELL
 
 
-def growth_rates_per_s(loop: ClosedLoop) -> tuple[float, float]:
-    """Return the growth rate at the nominal gains, and the worst one within the gain margin."""
+def _fall_cost(run: Trajectory) -> float | None:
+    """Return the cost of a run that ends early or has a controller fault; None for any other."""
+    faults = [tick for tick, event in run.events if isinstance(event, BoardFault)]
+    if run.ending == COMPLETE and not faults:
+        return None
+    return FELL * (2.0 - max(0, min([run.ticks, *faults])) / run.scenario.run.ticks)
+
+
+def nominal_growth_per_s(loop: ClosedLoop) -> float:
+    """Return the growth rate at the nominal gains."""
+    return _growth_per_s(lambda: loop.worst(loop.tuning).growth_per_s)
+
+
+def margin_growth_per_s(loop: ClosedLoop) -> float:
+    """Return the worst growth rate within the gain margin."""
+    return _growth_per_s(lambda: growth_at_margin_per_s(loop, loop.tuning))
+
+
+def _growth_per_s(compute: Callable[[], float]) -> float:
     try:
         with np.errstate(all="ignore"):
-            nominal = loop.worst(loop.tuning).growth_per_s
-            return nominal, nominal if nominal >= 0 else growth_at_margin_per_s(loop, loop.tuning)
+            return compute()
     except (ArithmeticError, ValueError):  # Ill-conditioned: the simulation decides alone.
-        return -inf, -inf
+        return -inf
 
 
 def _deviation_deg(run: Trajectory) -> float:

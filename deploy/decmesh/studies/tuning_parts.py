@@ -10,7 +10,8 @@ from decmesh.stability.parts import PARTS, with_parts
 from decmesh.studies.standing import run_problems
 from decmesh.studies.tuning_cost import (
     PENALTY,
-    growth_rates_per_s,
+    margin_growth_per_s,
+    nominal_growth_per_s,
     screening_loop,
     simulate,
     trial_s,
@@ -34,7 +35,9 @@ def _growth_per_s(robot: Scenario) -> float:
     """Return the fastest growth within the gain margin or with a cut link."""
     if (loop := screening_loop(robot)) is None:
         return -inf
-    _, at_margin_per_s = growth_rates_per_s(loop)
+    if (nominal_per_s := nominal_growth_per_s(loop)) >= 0.0:
+        return nominal_per_s
+    at_margin_per_s = margin_growth_per_s(loop)
     cuts = fallback_stability(robot) if at_margin_per_s < 0.0 else ()
     rates_per_s = [cut.growth_per_s for cut in cuts if cut.growth_per_s is not None]
     return max([at_margin_per_s, *rates_per_s])

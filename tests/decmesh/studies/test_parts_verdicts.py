@@ -4,9 +4,10 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.scenario.load import load
-from decmesh.studies import parts_verdicts
+from decmesh.studies import parts_verdicts, standing
 from decmesh.studies.parts_verdicts import verify_parts
 from decmesh.studies.standing import Verification
+from decmesh.studies.tuning_cost import simulate
 from decmesh.studies.tuning_parts import parts_penalty
 
 pytestmark = pytest.mark.slow
@@ -15,8 +16,7 @@ NEEDS_IDEAL_PARTS = "board.knee.servo.kd_nm_s_rad=35"
 
 
 def verdicts_on(name, *overrides):
-    scenario, verification = load(name, list(overrides)), Verification(max_s=1.0)
-    return verify_parts(scenario, verification.standing(scenario), verification)
+    return verify_parts(load(name, list(overrides)), Verification(max_s=1.0))
 
 
 def test_gains_that_need_ideal_parts_are_reported_and_penalised():
@@ -31,9 +31,19 @@ def test_gains_that_need_ideal_parts_are_reported_and_penalised():
 def test_a_foot_that_slips_only_when_it_is_free_is_reported():
     paper, verification = load("paper"), Verification(max_s=1.0)
     on_ice = replace(paper, run=replace(paper.run, ground_friction=0.01))
-    ideal = verify_parts(on_ice, verification.standing(on_ice), verification)["ideal"]
+    ideal = verify_parts(on_ice, verification)["ideal"]
     assert (ideal.stands, ideal.stands_on_free_foot) == (True, False)
     assert "under ankle" in ideal.warnings[0]
+
+
+def test_no_run_is_repeated_and_forks_give_the_same_verdicts(monkeypatch):
+    paper, verification, runs = load("paper"), Verification(max_s=0.2), []
+    in_forks = verify_parts(paper, Verification(max_s=0.2, processes=2))
+    monkeypatch.setattr(standing, "simulate", lambda *run: runs.append(run) or simulate(*run))
+    assert verification.standing(paper).stands
+    assert verify_parts(paper, verification) == in_forks
+    assert verification.run_problems([paper]) == [()]
+    assert len(runs) == 4  # Two sets of parts, each on the fixed and on the free foot.
 
 
 def test_without_mujoco_the_free_foot_has_no_verdict(monkeypatch):

@@ -51,6 +51,14 @@ def test_the_cost_follows_a_changed_reference():
     assert costs[0] == pytest.approx(costs[1], rel=0.1)
 
 
+@pytest.mark.slow
+def test_penalties_are_omitted_only_if_the_candidate_loses_without_them():
+    without_margin = load("paper", ["board.knee.servo.kd_nm_s_rad=40"])
+    full, least = evaluate(without_margin), evaluate(without_margin, 0.0)
+    assert (least.work, least.cost < full.cost < FELL) == (full.work, True)
+    assert evaluate(without_margin, 1.01 * least.cost) == full
+
+
 def bowl(gains, values):
     """Evaluate a cost whose minimum is at a quarter of each initial value."""
     offsets = [log2(4.0 * value / gain.start) for gain, value in zip(gains, values, strict=True)]
