@@ -376,10 +376,16 @@ def event_of(values: Any, *, strict: bool = True) -> Event:
     Pass `strict=False` for values from JSON, where NaN is a string.
     """
     try:
-        event: Event = msgspec.convert(values, Event, strict=strict)
+        event: Event = msgspec.convert(values, _kind_of(values), strict=strict)
     except msgspec.ValidationError as error:
         raise EventError(_error_message(str(error), values, EVENTS)) from error
     return event
+
+
+def _kind_of(values: Any) -> Any:
+    """Select the struct by its tag, because msgspec analyses a union anew in every conversion."""
+    tag = values[0] if isinstance(values, list | tuple) and values else None
+    return EVENTS.get(tag, Event) if isinstance(tag, str) else Event
 
 
 def command_of(values: Any) -> Command:

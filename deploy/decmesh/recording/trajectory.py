@@ -189,7 +189,7 @@ class Trajectory:
         digest = hashlib.sha256()
         for part in self.blocks():
             ticks = np.hstack([part.angles_rad[:-1], part.rates_rad_s[:-1], part.torques_nm])
-            digest.update(ticks.astype("<f8").tobytes())
+            digest.update(np.ascontiguousarray(ticks, "<f8").data)
         last = np.hstack([self.angles_rad[-1], self.rates_rad_s[-1]])
         digest.update(last.astype("<f8").tobytes())
         return digest.hexdigest()

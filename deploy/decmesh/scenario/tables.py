@@ -39,6 +39,7 @@ from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot.hardware import BOARDS_MAX, ServoGains
 from protocol.robot.scenario import FRICTION_MAX, FRICTION_MIN, SUBSTEPS_MAX, EngineName
 
+SEED_LIMIT = 2**63
 NAME_PATTERN = r"^[a-z][a-z0-9_]{0,15}$"
 Name = Annotated[str, StringConstraints(pattern=NAME_PATTERN)]
 Positive = Annotated[float, Field(gt=0, allow_inf_nan=False)]
@@ -100,7 +101,7 @@ class RunTable(StrictTable):
     """Length of a tick."""
     substeps: Substeps = 1
     """Runge-Kutta steps per tick. "auto" selects enough for the body's fastest dynamics."""
-    seed: Annotated[int, Field(ge=0, lt=2**63)] = 1
+    seed: Annotated[int, Field(ge=0, lt=SEED_LIMIT)] = 1
     """Seed for all random processes."""
     fallen_below: Annotated[float, Field(gt=0, lt=1)] = 0.5
     """The body has fallen when its centre of mass is below this fraction of its upright height."""

@@ -10,6 +10,7 @@ import mmap
 import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import cache
 from math import prod
 from tempfile import SpooledTemporaryFile, gettempdir
 from typing import Any
@@ -84,14 +85,16 @@ class ColumnBuffer:
 
     def _read(self, first: int, end: int) -> NDArray[Any]:
         self._file.seek(first * self._row_bytes)
-        data = bytearray(self._file.read((end - first) * self._row_bytes))
-        return np.frombuffer(data, self._dtype).reshape(end - first, *self._row_shape)
+        block = np.empty((end - first, *self._row_shape), self._dtype)
+        size = self._file.readinto(block.data)
+        assert size == block.nbytes, "the rows have been written"
+        return block
 
     def _write(self, first: int, block: NDArray[Any]) -> None:
         assert block.nbytes == len(block) * self._row_bytes, "rows have the column's shape"
         self._file.seek(first * self._row_bytes)
         try:
-            self._file.write(block.tobytes())
+            self._file.write(np.ascontiguousarray(block).data)
             self._file.flush()
         except OSError as error:
             place = f"for temporary files in {scratch_folder() or gettempdir()} (set TMPDIR)"
@@ -106,13 +109,18 @@ def _discard(file: "SpooledTemporaryFile[bytes]") -> None:
 
 def scratch_folder() -> str | None:
     """Return the folder for large temporary files; None selects the default, such as `TMPDIR`."""
-    on_disk = "TMPDIR" not in os.environ and os.access(DISK_FOLDER, os.W_OK)
+    on_disk = "TMPDIR" not in os.environ and _is_writable(DISK_FOLDER)
     return DISK_FOLDER if on_disk else None
+
+
+@cache
+def _is_writable(folder: str) -> bool:
+    return os.access(folder, os.W_OK)
 
 
 def release_pages() -> None:
     """Free the memory of all mapped columns. Their values stay available."""
-    for mapping in list(_mappings):
+    for mapping in list(_mappings) if _mappings else ():
         mapping.madvise(mmap.MADV_DONTNEED)
 
 

@@ -12,6 +12,7 @@ from typing import Any
 
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.tables import SEED_LIMIT
 from decmesh.scenario.writing import scenario_text
 from decmesh.tolerance.faults import Fault, Plan, event_table, seconds
 from protocol.robot.events import Plug, Unplug
@@ -22,7 +23,6 @@ TAIL_S = 4.0
 """A run continues for at least this long after its last fault, so that a late fall is seen."""
 QUEUE_TICKS = 4
 """Allowance for commands that share a tick, of which the plant executes one per tick."""
-SEEDS = 2**63
 
 
 class Subject:
@@ -64,7 +64,7 @@ class Subject:
         if (late or plan.extended) and self.extended_ticks > self.ticks:
             tables.setdefault("run", {})["duration_s"] = seconds(self.extended_ticks, self.tick_s)
         if plan.seed_offset:
-            seed = (self.scenario.run.seed + plan.seed_offset) % SEEDS
+            seed = (self.scenario.run.seed + plan.seed_offset) % SEED_LIMIT
             tables.setdefault("run", {})["seed"] = seed
         if plan.loss is not None:
             tables.setdefault("link", []).append({"link": "all", "loss": plan.loss})

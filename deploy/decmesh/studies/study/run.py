@@ -13,6 +13,8 @@ from functools import cached_property, partial
 from operator import attrgetter
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from decmesh.launch.emulation import check_emulation
 from decmesh.metrics.fault_free import first_baseline_differs
 from decmesh.metrics.measures import (
@@ -22,6 +24,7 @@ from decmesh.metrics.measures import (
 from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.load import load
 from decmesh.scenario.stimulus_notes import stimulus_notes
+from decmesh.scenario.tables import SEED_LIMIT
 from decmesh.studies.run_status import FAILED, stored_status
 from decmesh.studies.study.design import Point, cell_of
 from decmesh.studies.study.journal import DIGEST, Entry
@@ -88,6 +91,8 @@ class Study:
         self._on_note = on_note
         self._notes: set[str] = set()
         self._tried: set[Source] = set()
+        self._latest: tuple[Point, Scenario] | None = None
+        """The point that was loaded last, without its seed, and its scenario."""
 
     @property
     def folder(self) -> Path:
@@ -126,13 +131,10 @@ class Study:
             """Validate each scenario lazily, when a worker is free to run it."""
             for number, point in enumerate(points):
                 try:
-                    scenario = load(self._source, self.settings_of(point), self._may_import)
-                    check_requirements(scenario)
-                    check_emulation(scenario)
+                    scenario = self._scenario_at(point)
                 except ScenarioError as error:
                     keep(number, failure_row(str(error)))
                     continue
-                self._report_notes(scenario)
                 yield self._make_task(number, scenario)
 
         self._sweep.run(tasks(), lambda task, row: keep(task.number, row, task.scenario))
@@ -146,6 +148,20 @@ class Study:
     def settings_of(self, point: Point) -> list[str]:
         """Return the `--set` options that turn the scenario into the run of a point."""
         return self._order.for_point(point)
+
+    def _scenario_at(self, point: Point) -> Scenario:
+        """Return the scenario of a run, loaded once for all seeds. Raises `ScenarioError`."""
+        others = {key: value for key, value in point.items() if key != SEED}
+        if self._seeds > 1 and self._latest is not None and int(point[SEED]) < SEED_LIMIT:
+            latest_others, latest = self._latest
+            if others == latest_others:
+                return replace(latest, run=replace(latest.run, seed=int(point[SEED])))
+        scenario = load(self._source, self.settings_of(point), self._may_import)
+        check_requirements(scenario)
+        check_emulation(scenario)
+        self._report_notes(scenario)
+        self._latest = others, scenario
+        return scenario
 
     def _report_notes(self, scenario: Scenario) -> None:
         for note in stimulus_notes(scenario):

@@ -47,6 +47,16 @@ def test_a_row_is_reproducible_as_a_single_run(tmp_path: Path) -> None:
     assert rows[1]["epochs"] == 2
 
 
+def test_each_seed_has_its_own_point_and_is_validated(tmp_path: Path) -> None:
+    settings = ["run.duration_s=0.01", f"run.seed={2**63 - 2}"]
+    with Journal(study_folder(tmp_path / "study", "")) as journal:
+        study = Study("paper", settings, Sweep(SCENARIO_RUNS, journal, SerialPool()), seeds=3)
+        rows = study.run([{"link.loss": "0.1"}, {"link.loss": "0.2"}])
+    assert [row["ending"] for row in rows] == ["complete", "complete", "failed"] * 2
+    last = load("paper", [*settings, "link.loss=0.2", f"run.seed={2**63 - 1}"])
+    assert rows[4]["digest"] == last.digest.hex()
+
+
 def test_invalid_scenario_gives_a_failed_row_with_its_error(tmp_path: Path) -> None:
     rows = rows_of(tmp_path / "study", SerialPool(), points([parse_vary("run.duration_s=0.01,-1")]))
     assert [row["ending"] for row in rows] == ["complete", "failed"]
