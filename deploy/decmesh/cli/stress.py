@@ -26,6 +26,7 @@ from decmesh.cli.terminal import (
     print_table,
 )
 from decmesh.failure import writing
+from decmesh.launch.preload import preloading
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
@@ -183,7 +184,10 @@ def _run(test: "StressTest", out_folder: Path | None, scheduler: str | None) -> 
     from decmesh.tolerance.result_text import counted
     from decmesh.tolerance.trial import TRIALS
 
-    with open_sweep(TRIALS, out_folder, folder_name(test), scheduler) as sweep:
+    with (
+        open_sweep(TRIALS, out_folder, folder_name(test), scheduler) as sweep,
+        preloading("decmesh.tolerance.page", "matplotlib.backends.backend_svg"),
+    ):
         try:
             return run_with_progress(test, sweep)
         except StoppedError:

@@ -20,6 +20,7 @@ from decmesh.cli.study_runner import (
 )
 from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, print_result
 from decmesh.failure import FailedError
+from decmesh.launch.preload import preloading
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -33,6 +34,13 @@ CANDIDATES = 200
 BEST_CANDIDATES_SHOWN = 10
 """Number of best candidates that an optimisation prints. `runs.csv` has all of them."""
 BEST = "best.toml"
+OUTPUT_MODULES = (
+    "decmesh.studies.study.figure",
+    "matplotlib.backends.backend_agg",
+    "matplotlib.backends.backend_svg",
+    "pyarrow.parquet",
+)
+"""The slow imports of the figure and the tables."""
 VaryOption = Annotated[
     list[str],
     typer.Option(
@@ -110,18 +118,21 @@ def study(
         scenario, settings, vary, names, sample_count, sampling, seeds=seeds, search=bool(optimise)
     )
     runs, best = len(request.points) or sample_count or 0, None
-    with open_study(
-        scenario,
-        request.settings,
-        out_folder,
-        f"study-{Path(scenario).stem}",
-        runs=runs,
-        seeds=seeds,
-        further=_needs_further_runs(request),
-        measured=request.measured,
-        optimising=optimise is not None,
-        scheduler=scheduler,
-    ) as sweep:
+    with (
+        open_study(
+            scenario,
+            request.settings,
+            out_folder,
+            f"study-{Path(scenario).stem}",
+            runs=runs,
+            seeds=seeds,
+            further=_needs_further_runs(request),
+            measured=request.measured,
+            optimising=optimise is not None,
+            scheduler=scheduler,
+        ) as sweep,
+        preloading(*OUTPUT_MODULES),
+    ):
         if optimise is None:
             sweep.run(request.points)
         else:
