@@ -14,8 +14,6 @@ from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.sparse import csr_array
-from scipy.sparse.csgraph import shortest_path
 
 from decmesh.tabular.columns import Floats, Integers
 from module_agent.firmware.link_model import LinkModel
@@ -120,12 +118,27 @@ def rounds_needed(scenario: Scenario, links: Links) -> int:
 
 def crossing_rounds(scenario: Scenario, links: Links) -> int:
     """Return the rounds after which every candidate has reached every board, if none is lost."""
-    timing, pairs, n = epoch_timing(scenario), all_pairs(scenario.adjacency), len(scenario.boards)
+    timing, pairs = epoch_timing(scenario), all_pairs(scenario.adjacency)
     if not pairs:
         return 1
-    rounds = [timing.rounds_for(late_ticks_max(links.get(pair, PERFECT))) for pair in pairs]
-    senders, receivers = np.array(pairs, dtype=np.int32).T.copy()
-    return int(shortest_path(csr_array((rounds, (senders, receivers)), shape=(n, n))).max())
+    rounds = {pair: timing.rounds_for(late_ticks_max(links.get(pair, PERFECT))) for pair in pairs}
+    return int(_distances(scenario, rounds).max())
+
+
+def _distances(scenario: Scenario, lengths: Mapping[tuple[int, int], int]) -> Floats:
+    """Return the length of the shortest path from each board to each other, (n, n)."""
+    distances = np.zeros((len(scenario.boards),) * 2)
+    if scenario.election.air is not None:
+        from scipy.sparse.csgraph import shortest_path  # noqa: PLC0415 - slow to import
+
+        for pair, length in lengths.items():
+            distances[pair] = length
+        return np.asarray(shortest_path(distances, method="D"))
+    # In a tree, the path between a board and any earlier one leads through its parent.
+    for board, parent in enumerate(scenario.structure.parents[1:], start=1):
+        distances[board, :board] = lengths[board, parent] + distances[parent, :board]
+        distances[:board, board] = distances[:board, parent] + lengths[parent, board]
+    return distances
 
 
 def deliveries(scenario: Scenario, links: Links) -> Deliveries:
@@ -170,11 +183,7 @@ def _flooded(
 
 def _paths(scenario: Scenario) -> Booleans:
     """Mark the boards on each path, including its ends. A wired network is a tree."""
-    n = len(scenario.boards)
-    adjacent = np.zeros((n, n))
-    for pair in all_pairs(scenario.adjacency):
-        adjacent[pair] = 1.0
-    hops = shortest_path(adjacent)
+    hops = _distances(scenario, dict.fromkeys(all_pairs(scenario.adjacency), 1))
     on_path: Booleans = hops[:, None, :] + hops[None, :, :] == hops[:, :, None]
     return on_path
 
