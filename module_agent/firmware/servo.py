@@ -42,9 +42,7 @@ class Servo:
         gains, load_nm_rad = config.gains, config.gains.load_stiffness_nm_rad
         self._uses_measured_load = gains.heard != "nothing"
         self._scales_gains = gains.heard == "gains"
-        configured_nm_rad = gains.kp_nm_rad if load_nm_rad is None else load_nm_rad
-        self._gravity_nm_rad = gains.gravity_weight * configured_nm_rad
-        """G_g for a configured load stiffness."""
+        self._configured_nm_rad = gains.kp_nm_rad if load_nm_rad is None else load_nm_rad
 
     def torque_nm(self, seen: ServoInput) -> float:
         """Advance the integral by one tick and return the joint torque.
@@ -60,12 +58,11 @@ class Servo:
             + gains.kd_nm_s_rad * seen.rate_rad_s
             + gains.ki_nm_rad_s * integral
         )
-        carried, gravity_nm_rad = seen.body.supported, self._gravity_nm_rad
-        if self._uses_measured_load:
-            load_nm_rad = load_stiffness_nm_rad(carried, self._arithmetic)
-            gravity_nm_rad = gains.gravity_weight * load_nm_rad
-            if self._scales_gains:
-                servo *= load_nm_rad
+        carried = seen.body.supported
+        load_nm_rad = self._load_nm_rad(carried)
+        if self._scales_gains:
+            servo *= load_nm_rad
+        gravity_nm_rad = gains.gravity_weight * load_nm_rad
         torque = -(gravity_nm_rad * carried.sway_rad() + gains.g_servo * servo)
         if torque > self.high_nm:
             winds_up, torque = error_rad < 0.0, self.high_nm
@@ -82,12 +79,16 @@ class Servo:
         gains, scale = self.gains, feedback_scale(self._config, carried)
         if scale * gains.kp_nm_rad == 0.0:
             return 0.0
-        gravity_nm_rad = self._gravity_nm_rad
-        if self._uses_measured_load:
-            gravity_nm_rad = gains.gravity_weight * load_stiffness_nm_rad(carried, self._arithmetic)
+        gravity_nm_rad = gains.gravity_weight * self._load_nm_rad(carried)
         load_nm = GRAVITY_M_S2 * carried.mass_kg * carried.x_m + passive_nm
         feedback = (load_nm - gravity_nm_rad * carried.sway_rad()) / scale
         return (feedback - gains.ki_nm_rad_s * self.integral_rad_s) / gains.kp_nm_rad
+
+    def _load_nm_rad(self, carried: CarriedMass) -> float:
+        """Return the load stiffness, of which G_g is the share `gravity_weight`."""
+        if self._uses_measured_load:
+            return load_stiffness_nm_rad(carried, self._arithmetic)
+        return self._configured_nm_rad
 
 
 class SlewingServo(Servo):
