@@ -1,0 +1,317 @@
+"""The tables of a resolved scenario, and the bounds of their values; see `scenario`."""
+
+from enum import StrEnum
+from typing import Annotated, Literal
+
+from msgspec import Meta, Struct, field
+
+from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName
+from protocol.robot.added_keys import ADDED
+from protocol.robot.events import (
+    Command,
+    check_changes,
+)
+from protocol.robot.hardware import (
+    BOARDS_MAX,
+    LUMPED_DELAY_TICKS_MAX,
+    Angle,
+    ClockSpec,
+    EstimatorSpec,
+    FootSpec,
+    MotorSpec,
+    PassiveElement,
+    Positive,
+    Segment,
+    ServoGains,
+    StopSpec,
+    Ticks,
+    UnattendedJoint,
+)
+from protocol.robot.mcu import McuSpec
+from protocol.robot.sensors import SensorName, SensorSpec, sensors_of
+from protocol.robot.step import StepSpec
+
+PositiveTicks = Annotated[int, Meta(ge=1, lt=2**31)]
+PeriodTicks = Annotated[int, Meta(ge=1, le=1_000_000)]
+SUBSTEPS_MAX = 1000
+EngineName = Literal["built-in", "mujoco"]
+LinkEncoding = Literal["full", "compact"]
+FRICTION_MIN, FRICTION_MAX = 0.01, 10.0
+TEXT_LENGTH_MAX = PATH_LENGTH_MAX = 4096
+Name = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9_]{0,15}\Z")]
+"""A joint, segment or rig name. The pattern makes it safe in keys, terminals and files."""
+Text = Annotated[str, Meta(max_length=TEXT_LENGTH_MAX)]
+REQUIREMENTS_MAX, REQUIREMENT_LENGTH_MAX = 64, 200
+Requirements = Annotated[tuple[Text, ...], Meta(max_length=REQUIREMENTS_MAX)]
+ProtocolName = Literal["max-consensus", "event-triggered", "quorum"]
+PARAMS_MAX, PARAM_LENGTH_MAX = 64, 64
+PARAM_NAME_PATTERN = r"^[A-Za-z_][A-Za-z0-9_]{0,63}\Z"
+_ParamText = Annotated[str, Meta(max_length=PARAM_LENGTH_MAX)]
+_ParamList = Annotated[tuple[float, ...], Meta(max_length=PARAM_LENGTH_MAX)]
+Params = Annotated[
+    dict[
+        Annotated[str, Meta(pattern=PARAM_NAME_PATTERN)],
+        bool | int | float | _ParamText | _ParamList,
+    ],
+    Meta(max_length=PARAMS_MAX),
+]
+"""Keyword arguments for the constructor of a controller or election rule."""
+
+
+class Controls(StrEnum):
+    """The controlled variable alpha of a module (paper, section III-B)."""
+
+    BODY_SWAY = "body-sway"
+    """Sway of the centre of mass of everything above the joint (the ankle's BS)."""
+    JOINT_ANGLE = "joint-angle"
+    """Angle of the joint itself (KNEE)."""
+    LINK_ORIENTATION = "link-orientation"
+    """Orientation in space of the segment above the joint (the hip's TS)."""
+
+
+class CustomClass(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A custom controller or election rule, identified by its class and its file's hash."""
+
+    reference: Annotated[
+        str,
+        Meta(pattern=r"^([A-Za-z_]\w*\.){0,16}[A-Za-z_]\w*:[A-Za-z_]\w*\Z", max_length=256),
+    ] = field(name="class")
+    """Module and class, e.g. `my_module:MyServo`."""
+    sha256: Annotated[str, Meta(pattern="^[0-9a-f]{64}$")]
+    """SHA-256 of the module's file, in hex."""
+
+    @property
+    def module(self) -> str:
+        """Name of the module that defines the class."""
+        return self.reference.partition(":")[0]
+
+
+class RunSettings(
+    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
+):
+    """The run's length, step size, numerical options and fall criterion."""
+
+    seed: Annotated[int, Meta(ge=0, le=2**63 - 1)]
+    """Seed of all randomness: link faults, noise and clocks."""
+    ticks: PositiveTicks
+    tick_s: Annotated[float, Meta(gt=0.0, le=1.0)]
+    substeps: Annotated[int, Meta(ge=1, le=SUBSTEPS_MAX)]
+    """Integration steps per tick."""
+    fallen_below: Annotated[float, Meta(lt=1.0)]
+    """The body has fallen when its centre of mass is below this fraction of its upright height.
+
+    Use a value below -1 for a hanging body, which never falls.
+    """
+    pace: Positive | None = None
+    """Simulated seconds per wall-clock second in lockstep; None runs as fast as possible."""
+    arithmetic: Annotated[ArithmeticName, ADDED] = "libm"
+    engine: Annotated[EngineName, ADDED] = "built-in"
+    ground_friction: Annotated[float, Meta(ge=FRICTION_MIN, le=FRICTION_MAX), ADDED] = 1.0
+    """Coefficient of friction under a free foot."""
+    link_frame: Annotated[LinkEncoding, ADDED] = "full"
+
+    @property
+    def free_foot(self) -> bool:
+        """Whether the foot can tip, lift and slip."""
+        return self.engine == "mujoco"
+
+    @property
+    def portable_plant(self) -> bool:
+        """Whether the plant rounds alike on every machine. MuJoCo never does."""
+        return self.math.portable and not self.free_foot
+
+    @property
+    def math(self) -> Arithmetic:
+        """The elementary functions that `arithmetic` selects."""
+        return ARITHMETICS[self.arithmetic]
+
+
+Host = Annotated[str, Meta(pattern=r"^[A-Za-z0-9_.:\[\]-]{1,255}\Z")]
+"""A name, an IPv4 address, or an IPv6 address with or without brackets."""
+Port = Annotated[int, Meta(ge=1024, le=65_535)]
+
+
+class BoardAddress(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """A board's network address, where it differs from the rig's default."""
+
+    host: Host | None = None
+    """The host that its neighbours connect to; None: the rig's host."""
+    port: Port | None = None
+    """None: the rig's base port + 1 + i, for board i."""
+    listen: Host | None = None
+    """The address to bind, if it differs from the one that peers use; None: its host."""
+
+
+class Security(StrEnum):
+    """The authentication required to join or control a run."""
+
+    SECRET = "secret"  # noqa: S105 - names the method, not a secret
+    """Processes of one user on one machine, which share a secret generated for the run."""
+    MTLS = "mtls"
+    """Holders of this robot's certificates, each limited to the keys of its role."""
+    OPEN = "open"
+    """No authentication: any process that can reach the addresses."""
+
+
+class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The settings outside the digest: addresses, security, local files and requirements."""
+
+    name: Name
+    host: Host
+    """The host at which boards and clients connect to the plant."""
+    base_port: Port
+    """The plant's port."""
+    listen: Host | None = None
+    """The address that the plant binds, if it differs from `host`."""
+    addresses: dict[Name, BoardAddress] = {}
+    """Addresses of the boards that do not use the default, by joint."""
+    security: Security = Security.SECRET
+    keys: Annotated[str, Meta(max_length=PATH_LENGTH_MAX)] | None = None
+    """Folder with the certificates that this machine needs, for `Security.MTLS`."""
+    sources: dict[str, Annotated[str, Meta(max_length=PATH_LENGTH_MAX)]] = {}
+    """Path of each custom Python module on this machine."""
+    commands: dict[Name, Annotated[tuple[Text, ...], Meta(min_length=1, max_length=256)]] = {}
+    """Command lines of the boards that are external programs, by joint."""
+    transport: Annotated[Literal["stream", "datagram"], ADDED] = "stream"
+    """The transport for periodic frames in realtime (`protocol.wire.datagrams`)."""
+    firmware: Annotated[dict[Name, Text], ADDED] = {}
+    """Path of each custom ELF file or C source on this machine, by joint."""
+    requirements: Annotated[Requirements, ADDED] = ()
+    """Limits on the run's measures. Only the analysis reads them."""
+
+
+class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The wireless election channel. Boards transmit simultaneously and receive only sums."""
+
+    reach: Annotated[int, Meta(ge=1, le=BOARDS_MAX)]
+    """Transmission range, in joints."""
+    weakest: Annotated[int, Meta(ge=1, le=1024)]
+    """The smallest fading coefficient, out of 1024."""
+    noise: Annotated[int, Meta(ge=0, le=511)]
+    """Maximum magnitude of the noise on a sum; less than half the weakest coefficient."""
+
+
+class ElectionSettings(
+    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
+):
+    """Election settings. Without elections every board is enabled, as in the original DEC."""
+
+    enabled: bool
+    period_ticks: PositiveTicks
+    """The epoch length T_e."""
+    rounds: PositiveTicks
+    """Number of consensus rounds from the start of an epoch to its latch."""
+    disabled_holds: Literal["controlled-variable", "link-orientation"]
+    """The quantity that a disabled board holds: its controlled variable (the paper's equation for
+    epsilon) or its segment's orientation in space (the paper's figure 4).
+    """
+    incomplete: Literal["each-side", "keep-last"]
+    """The policy at the latch if a neighbour's frame was missing (S12)."""
+    rule: CustomClass | None
+    """A custom election rule; None selects the built-in protocol."""
+    air: AirSettings | None = None
+    """The wireless channel; None for elections over the cables."""
+    protocol: Annotated[ProtocolName, ADDED] = "max-consensus"
+    """The built-in protocol; unused with a `rule`."""
+    params: Annotated[Params, ADDED] = {}
+    """Parameters of the protocol or the rule."""
+
+    @property
+    def in_python_only(self) -> bool:
+        """Whether neither the C firmware nor the analyses implement the election's rule."""
+        return self.rule is not None or self.protocol == "event-triggered"
+
+    @property
+    def has_quorum(self) -> bool:
+        """Whether quorum elections take place."""
+        return self.enabled and self.rule is None and self.protocol == "quorum"
+
+
+class RealtimeSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """Timing of realtime mode, in which no process waits for another."""
+
+    ticks_per_round: PeriodTicks
+    """Plant ticks per election round."""
+    settle_ticks: Annotated[int, Meta(ge=0, le=LUMPED_DELAY_TICKS_MAX)]
+    """Extra ticks for which the body stays locked after the delay lines are full."""
+    ahead_ticks_max: Ticks
+    """A frame further ahead than this belongs to another run, because clocks differ by less."""
+    age_ticks_max: Ticks
+    """Maximum age of a torque that the plant applies, or of an observation that a board uses."""
+    missed: Literal["skip", "catch-up"]
+    """A board's policy for missed periods."""
+
+
+class LinkFaults(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+    """The initial faults of a directed network link: `[sender, receiver, changes]`."""
+
+    sender: Annotated[int, Meta(ge=0)]
+    receiver: Annotated[int, Meta(ge=0)]
+    changes: dict[str, float]
+    """The `protocol.robot.events.LinkParameters` that differ from those of a perfect link."""
+
+    def __post_init__(self) -> None:
+        """Raise ValueError for an invalid link parameter."""
+        check_changes(self.changes)
+
+
+class ScenarioEvent(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+    """A scheduled command and its tick: `[tick, command]`."""
+
+    tick: Ticks
+    command: Command
+
+
+class BoardSettings(
+    Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
+):
+    """One board, the joint that it drives, and the segment above that joint."""
+
+    joint: Name
+    controls: Controls
+    reference_rad: Angle
+    """Initial setpoint of the controlled variable."""
+    initial_rad: Angle
+    """Initial orientation in space of the segment."""
+    lumped_delay_ticks: Annotated[int, Meta(ge=0, le=LUMPED_DELAY_TICKS_MAX)]
+    """Delay from a sample to the torque computed from it."""
+    imu: bool
+    """Whether the segment carries an IMU."""
+    force_plate: bool
+    """Whether the board reads a force plate under the foot."""
+    controller: CustomClass | None
+    """A custom controller; None selects the built-in servo."""
+    servo: ServoGains
+    unattended: UnattendedJoint
+    link: Segment
+    clock: ClockSpec
+    sensors: SensorSpec
+    actuator: MotorSpec
+    passive: PassiveElement
+    foot: FootSpec | None
+    """The sole, on the lowest board only; None: the ground supports any torque."""
+    ticks_per_period: PeriodTicks | None = None
+    """Plant ticks per period of the board's loop; None in lockstep."""
+    estimators: EstimatorSpec | None = None
+    """None selects the paper's printed equation, which has no estimators."""
+    stops: StopSpec | None = None
+    """The joint's end stops; None: its range is unlimited."""
+    parent: Annotated[int, Meta(ge=0, lt=BOARDS_MAX)] | None = None
+    """Index of the earlier board whose segment carries this joint. None means the previous board,
+    or the ground for the first board.
+    """
+    socket: Annotated[bool, ADDED] = False
+    """True for a free socket, whose entry is a placeholder (`protocol.robot.modules`)."""
+    mcu: Annotated[McuSpec | None, ADDED] = None
+    """The emulated microcontroller that runs the firmware; None: it runs on the host."""
+    params: Annotated[Params, ADDED] = {}
+    """Parameters of the custom controller or the step firmware."""
+    friction_nm: Annotated[float, Meta(ge=0.0, le=1e12), ADDED] = 0.0
+    """Dry friction of the joint. Unlike `passive`, it is unknown to the board."""
+    step: Annotated[StepSpec | None, ADDED] = None
+    """The firmware of a step board; None for a board that uses the built-in link frames."""
+
+    @property
+    def sensor_names(self) -> tuple[SensorName, ...]:
+        """Names of the board's sensors."""
+        return sensors_of(self.sensors, imu=self.imu, force_plate=self.force_plate)
