@@ -66,6 +66,14 @@ class DerivedGains(NamedTuple):
     kd_nm_s_rad: tuple[float, ...]
 
 
+class DampingRange(NamedTuple):
+    """The values of one joint's damping key that make a loop stable without switching."""
+
+    joint: str
+    key: str
+    bounds: Bounds
+
+
 class ModuleStability(NamedTuple):
     """The verdicts of `Stability` for one set of attached modules."""
 
@@ -74,6 +82,8 @@ class ModuleStability(NamedTuple):
     stable: bool | None
     stable_with_elections: bool | None
     cuts: tuple[CutStability, ...] = ()
+    damping: DampingRange | None = None
+    """If unstable: the smallest change of one joint's damping that suffices, if there is one."""
 
 
 class Stability(NamedTuple):
@@ -133,8 +143,21 @@ def _with_modules(scenario: Scenario) -> tuple[ModuleStability, ...]:
         names = {scenario.joints[socket]: module.name for socket, module in modules.items()}
         linear = _linear_stability(robot)
         verdicts = linear.stable, switched_stability(robot).stable
-        results.append(ModuleStability(names, *verdicts, _cuts(scenario, robot, linear)))
+        cuts = _cuts(scenario, robot, linear)
+        results.append(ModuleStability(names, *verdicts, cuts, _culprit_damping(robot, linear)))
     return tuple(results)
+
+
+def _culprit_damping(robot: Scenario, linear: Stability) -> DampingRange | None:
+    if linear.culprit is None:
+        return None
+    i = robot.joints.index(linear.culprit)
+    if (bounds := linear.joints[i].kd_nm_s_rad) is None:
+        return None
+    if robot.boards[i].servo.heard != "gains":
+        return DampingRange(linear.culprit, "kd_nm_s_rad", bounds)
+    kp_nm_rad = with_upright_gains(robot).boards[i].servo.kp_nm_rad
+    return DampingRange(linear.culprit, "kd_s", Bounds(*(bound / kp_nm_rad for bound in bounds)))
 
 
 def _cuts(scenario: Scenario, robot: Scenario, connected: Stability) -> tuple[CutStability, ...]:

@@ -245,9 +245,19 @@ def module_lines(result: Stability) -> list[str]:
     return [
         f"With {_modules(entry)}:"
         f" {verdicts[entry.stable]} without switching,"
-        f" {verdicts[entry.stable_with_elections]} with elections."
+        f" {verdicts[entry.stable_with_elections]} with elections.{_module_fix(entry)}"
         for entry in result.with_modules
     ]
+
+
+def _module_fix(entry: ModuleStability) -> str:
+    if entry.damping is not None:
+        joint, key, bounds = entry.damping
+        owner = f"the module {entry.modules[joint]}" if joint in entry.modules else joint
+        return f" Set servo.{key} of {owner} {_bounds(bounds)}."
+    if False in (entry.stable, entry.stable_with_elections):
+        return " Run decmesh tune for the body's gains, or change the module's own."
+    return ""
 
 
 def _modules(entry: ModuleStability) -> str:

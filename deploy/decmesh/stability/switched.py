@@ -52,6 +52,8 @@ class SwitchedStability(NamedTuple):
     """The method behind the verdict, or the reason why there is none."""
     growth_per_s: float | None = None
     """Growth rate of the worst trajectory: negative if it decays, 0.0 if it persists."""
+    joint: str | None = None
+    """If not stable with elections: the joint with the largest deviation in the end."""
 
 
 def switched_stability(scenario: Scenario) -> SwitchedStability:
@@ -132,7 +134,9 @@ def _simulated(system: SwitchedLoop) -> SwitchedStability:
                 break
             next_decision *= 2
     basis = f"{starts} simulations of the linearised body over {count * epoch_s:.4g} s"
-    return SwitchedStability(stable, basis, per_epoch / epoch_s)
+    deviations = np.abs(system.deviations[sizes[-1].argmax()])
+    joint = scenario.joints[int(deviations.argmax())] if stable is False else None
+    return SwitchedStability(stable, basis, per_epoch / epoch_s, joint)
 
 
 def postures_rad(starts: int, joints: int) -> Floats:

@@ -33,6 +33,8 @@ class SwitchedLoop:
         self.timing = epoch_timing(loop.scenario)
         self.flops = 0.0
         """Floating-point operations so far: a deterministic measure of the time spent."""
+        self.deviations: Floats = np.zeros((0, 0))
+        """The normalised joint deviations of each trajectory after the latest epoch, (k, n)."""
         n, plant_size = len(loop.scenario.boards), len(loop.plant.step)
         self._depth = max(int(loop.tuning.delay_ticks.max()), 1)
         end = plant_size + n * self._depth
@@ -82,6 +84,7 @@ class SwitchedLoop:
             states, urgencies = advanced[:, : self.size], np.abs(advanced[:, self.size :])
             norms = np.sqrt(np.einsum("ij,ij->i", states, states)) + 1e-300
             states /= norms[:, None]
+            self.deviations = states[:, : enabled.shape[1]]
             yield np.log(norms), enabled
 
     def _advanced(self, states: Floats, enabled: Booleans) -> Floats:

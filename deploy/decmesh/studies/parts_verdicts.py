@@ -1,6 +1,7 @@
 """Verify a robot with ideal and with typical parts: standing, the free foot and cut links."""
 
 from collections.abc import Iterator
+from importlib import import_module
 from importlib.util import find_spec
 from typing import NamedTuple
 
@@ -82,6 +83,8 @@ def _free_foot_problems(
         for parts, robot in robots.items()
         if parts not in problems and len(robot.boards) <= MUJOCO_BOARDS_MAX and find_spec("mujoco")
     }
+    if freed:
+        import_module("mujoco")  # Once, instead of in each fork.
     return problems | dict(zip(freed, verification.run_problems([*freed.values()]), strict=True))
 
 

@@ -150,7 +150,8 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     robot = fixed_robot(scenario)
     stability = switched_stability(robot)
     if stability.stable is False:
-        problems += (f"small deviations do not decay ({stability.basis}){_oscillation(robot)}",)
+        where = _oscillation(robot) or (stability.joint and f": {stability.joint} deviates most")
+        problems += (f"small deviations do not decay ({stability.basis}){where or ''}",)
     if stability.stable is None:
         notes.append(f"long-term stability is not verified: {stability.basis}")
     notes += friction_notes(robot)

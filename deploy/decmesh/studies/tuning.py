@@ -6,6 +6,7 @@ from functools import partial
 from math import inf, nextafter
 from typing import Any, NamedTuple
 
+from decmesh.metrics.fault_free import without_faults
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts, with_parts
 from decmesh.studies.parts_verdicts import PartsVerdict, verify_parts
@@ -105,6 +106,7 @@ def tune_gains(
         search.run()
     verification = Verification(modules, VERIFY_MIN_S, VERIFY_MAX_S, processes=processes)
     best, verdict = _verify(search, resolve, verification)
+    faults = [] if verdict.stands else _fault_notes(resolve(best), verification)
     untried = [
         f"{socket} was tuned as an empty socket only; add --module {socket}=FILE"
         for socket in unused_sockets(initial, modules)
@@ -115,10 +117,20 @@ def tune_gains(
         search.costs[search.accepted[0]],
         search.costs[best],
         len(search.costs),
-        verdict._replace(notes=(*verdict.notes, *untried)),
+        verdict._replace(notes=(*verdict.notes, *untried, *faults)),
         verify_parts(resolve(best), verification),
         cases if initial.sockets else (),
     )
+
+
+def _fault_notes(scenario: Scenario, verification: Verification) -> list[str]:
+    """Return a note if the scenario's faults are the reason why its robot does not stand."""
+    fault_free = without_faults(scenario)
+    if fault_free == scenario or not verification.standing(fault_free).stands:
+        return []
+    mode = "" if scenario.failsafe.operational else "add --set failsafe.mode=fail-operational, or "
+    problem = "the robot stands without the scenario's faults, but with them no gains were found"
+    return [f"{problem}; {mode}reduce the faults"]
 
 
 def _evaluate(

@@ -16,7 +16,7 @@ from decmesh.stability import cuts
 from decmesh.stability.cut_advice import with_cut_fixes
 from decmesh.stability.cuts import cut_loops, cut_stability
 from decmesh.stability.stability import Stability, stability
-from decmesh.stability.stability_text import cut_lines
+from decmesh.stability.stability_text import cut_lines, module_lines
 from module_agent.assembly import build_board
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from tests.decmesh.stability.bodies import chain
@@ -174,6 +174,14 @@ def test_cuts_are_analysed_with_each_module():
     assert lines[0] == "with one link cut (basic mode): 6 stable, 2 unstable"
     assert lines[1].startswith("  ankle-knee with head in neck: knee oscillates at 23.4 Hz")
     assert lines[-1] == f"  verified fix: --set {OPERATIONAL}"
+
+
+@pytest.mark.slow
+def test_an_unstable_module_gets_a_damping_range():
+    result = stability(load("add-module", ["event.2.module.servo.kd_nm_s_rad=30"]))
+    head, mast = module_lines(result)
+    assert head.endswith("stable with elections.")
+    assert mast.endswith("Set servo.kd_nm_s_rad of the module mast below 12.4.")
 
 
 def test_an_unstable_connected_loop_has_no_verdict_on_cuts():

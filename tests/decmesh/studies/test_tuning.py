@@ -1,5 +1,6 @@
 """Tuning: the cost orders all candidates, the search is bounded, and the verdict is verified."""
 
+import re
 from functools import partial
 from math import log2
 
@@ -8,8 +9,8 @@ import pytest
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.studies import parts_verdicts
-from decmesh.studies.standing import verify_standing
-from decmesh.studies.tuning import tune_gains
+from decmesh.studies.standing import Verification, verify_standing
+from decmesh.studies.tuning import _fault_notes, tune_gains
 from decmesh.studies.tuning_cost import FELL, UNSTABLE, Evaluation, evaluate, run_cost, simulate
 from decmesh.studies.tuning_gains import KINDS, scenario_with, tree_with, tunable_gains
 from decmesh.studies.tuning_search import Search
@@ -53,10 +54,24 @@ def test_the_cost_follows_a_changed_reference():
 
 @pytest.mark.slow
 def test_penalties_are_omitted_only_if_the_candidate_loses_without_them():
-    without_margin = load("paper", ["board.knee.servo.kd_nm_s_rad=40"])
+    without_margin = load("paper", ["board.knee.servo.kd_nm_s_rad=35"])
     full, least = evaluate(without_margin), evaluate(without_margin, 0.0)
     assert (least.work, least.cost < full.cost < FELL) == (full.work, True)
     assert evaluate(without_margin, 1.01 * least.cost) == full
+
+
+@pytest.mark.slow
+def test_a_failure_due_to_the_scenarios_faults_is_explained():
+    (note,) = _fault_notes(load("bad-sensors"), Verification(max_s=0.2))
+    assert "--set failsafe.mode=fail-operational" in note
+    assert _fault_notes(load("paper"), Verification(max_s=0.2)) == []
+    assert _fault_notes(load("bad-sensors", DRIFTING), Verification(max_s=0.2)) == []
+
+
+@pytest.mark.slow
+def test_a_drift_with_elections_names_a_joint():
+    (problem,) = verify_standing(load("paper", DRIFTING), 0.1).problems
+    assert re.search(r"do not decay \(.*\): (ankle|knee|hip) deviates most$", problem)
 
 
 def bowl(gains, values):
