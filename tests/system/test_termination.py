@@ -143,6 +143,29 @@ def test_repeated_ctrl_c_during_post_processing_gives_no_traceback(
     assert f"decmesh recover {launched.folder} " in errors
 
 
+CTRL_C_AS_THE_BAR_CLOSES = """
+import contextlib, signal
+from decmesh import __main__, progress
+
+@contextlib.contextmanager
+def interrupted(*_):
+    yield lambda _done: None
+    signal.raise_signal(signal.SIGINT)
+
+progress.progress = interrupted
+__main__.main()
+"""
+
+
+def test_ctrl_c_between_the_run_and_saving_gives_the_recover_hint(tmp_path: Path) -> None:
+    arguments = ["run", "paper", "--twin", "--set", "run.duration_s=0.1", "--out", str(tmp_path)]
+    command = [sys.executable, "-c", CTRL_C_AS_THE_BAR_CLOSES, *arguments]
+    launcher = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert launcher.returncode == ExitCode.STOPPED
+    assert f"decmesh recover {tmp_path} " in launcher.stderr
+    assert read_spool(tmp_path / "run.spool").complete
+
+
 def test_killed_launcher_leaves_no_process(launched: Launched) -> None:
     launched.launcher.kill()
     launched.launcher.communicate(timeout=TIMEOUT_S)

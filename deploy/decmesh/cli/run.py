@@ -471,7 +471,6 @@ def _run(
     stop_on_signals()
     stop_type: type[StoppedError] = _StopCommandError
     with tick_progress(label, scenario) as bar:
-        watch = LaunchWatch(bar, log, _preload_analysis)
         try:
             code = run_scenario(
                 scenario,
@@ -480,12 +479,14 @@ def _run(
                 by_hand=by_hand,
                 namespaces=namespaces,
                 cable_losses=cable_losses,
-                watch=watch,
+                watch=LaunchWatch(bar, log, _preload_analysis),
                 plant_options=plant_options,
                 gdb=gdb,
             )
+            _abandon_on_signal(folder)  # Within the `try`, so that no signal can miss both.
         except StoppedError:
             code, stop_type = ExitCode.STOPPED, StoppedError
+            _abandon_on_signal(folder)
     if code == ExitCode.STOPPED and bar.tick >= SLOW_TO_SAVE_TICKS:
         log("stopping; saving the run so far (press Ctrl-C to skip this)")
     finished, files = _write_results(folder, bar.tick)
@@ -519,7 +520,6 @@ def _write_results(folder: Path, reached_tick: int) -> "tuple[FinishedRun | None
 
     The analysis is None if there is nothing to summarise.
     """
-    exit_on_signal(partial(_abandon_results, folder))
     finished: FinishedRun | None = None
     files: list[Path] = []
     try:
@@ -544,6 +544,10 @@ def _write_results(folder: Path, reached_tick: int) -> "tuple[FinishedRun | None
     except FailedError as error:
         log(f"cannot write run.mcap: {error}; the raw data remains in {folder / SPOOL}")
     return finished, files
+
+
+def _abandon_on_signal(folder: Path) -> None:
+    exit_on_signal(partial(_abandon_results, folder))
 
 
 def _abandon_results(folder: Path) -> None:
