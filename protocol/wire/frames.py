@@ -13,6 +13,8 @@ vector to the specification. If it is only for the recording, also add it to `Re
 recorded and appears in `run.mcap`.
 """
 
+from collections.abc import Iterable, Sequence
+from functools import cache
 from operator import attrgetter
 from struct import Struct
 from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar
@@ -326,8 +328,12 @@ def _decoder(kind: int, fields: Any) -> Any:
     return msgspec.msgpack.Decoder(tuple[Literal[VERSION], Literal[kind], fields])  # type: ignore[valid-type]
 
 
+@cache
+def _lenient_decoder(frame: Any) -> Any:
+    return _decoder(KINDS[frame], without_bounds(frame))
+
+
 _decoders = {frame: _decoder(kind, frame) for frame, kind in KINDS.items()}
-_lenient = {frame: _decoder(kind, without_bounds(frame)) for frame, kind in KINDS.items()}
 _STATES_ON_WIRE = frozenset(map(int, ON_WIRE))
 """The numbers have a gap, which the bounds of the field cannot express."""
 _array = msgspec.msgpack.Decoder(tuple[Any, ...])
@@ -352,6 +358,18 @@ def is_sealed(payload: bytes) -> bool:
     """Return whether a payload has a valid size and CRC-32, regardless of its content."""
     has_size = CRC_BYTES < len(payload) <= FRAME_BYTES_MAX or is_long(payload)
     return has_size and crc32(payload) == _RESIDUE
+
+
+def are_sealed(payloads: Sequence[bytes]) -> bool:
+    """Return whether there are payloads, and all have a valid CRC-32 and the size of short ones."""
+    sizes = {*map(len, payloads)}
+    is_valid = {*map(crc32, payloads)} == {_RESIDUE}
+    return is_valid and min(sizes) > CRC_BYTES and max(sizes) <= FRAME_BYTES_MAX
+
+
+def bodies(payloads: Iterable[bytes]) -> list[bytes]:
+    """Return the payloads without their CRC-32, which is not checked."""
+    return [payload[_BODY] for payload in payloads]
 
 
 def is_long(payload: bytes) -> bool:
@@ -466,7 +484,7 @@ def _diagnose(
 ) -> tuple[Frame | None, ProtocolError]:
     """Return the frame (None unless only its values are out of range) and the error."""
     try:
-        _, _, fields = _lenient[expected].decode(body)
+        _, _, fields = _lenient_decoder(expected).decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError):
         version = _elements(body)[0]
         if version != VERSION:

@@ -7,7 +7,6 @@ from typing import Annotated
 import typer
 
 from decmesh.atomic_file import atomic_new
-from decmesh.cli.control.faults import quantity
 from decmesh.cli.terminal import JsonOption, log, print_files, print_json
 from decmesh.failure import writing
 from decmesh.launch.allocator import retain_freed_memory
@@ -62,6 +61,8 @@ VERIFIED = {
 
 def time_range(start: str | None, end: str | None) -> TimeRange:
     """Parse the values of `--start` and `--end`."""
+    from decmesh.cli.control.faults import quantity
+
     return TimeRange(*(None if text is None else quantity(text, "time") for text in (start, end)))
 
 
@@ -80,9 +81,8 @@ def replay(
 
     Example: decmesh replay runs/storm-20260101-120000
     """
-    # Numpy and the file libraries are slow to import.
     from decmesh.recording.replay.custom import RecordedParts, permitted_files
-    from decmesh.recording.replay.stored_messages import background_comparison
+    from decmesh.recording.replay.message_comparison import background_comparison
     from decmesh.recording.replay.verification import verify
     from decmesh.recording.source import RecordSource
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
-from decmesh.recording.sent_fields import SentFields, sent_fields
+from decmesh.recording.sent_fields import SentFields, all_sent_fields
 from plant_server.session.record import TickRecord, TickWallTimes
 from plant_server.spool.spool import PLANT, Spool
 from protocol.robot.events import Event
@@ -52,7 +52,7 @@ class RecordChunk:
     def sent_fields(self) -> list[list[SentFields | None]]:
         """The torque frames in canonical wire form, by board and tick. Raises `ProtocolError`."""
         by_board = zip(*(record.answers for record in self.records.ticks), strict=True)
-        return [[*map(sent_fields, frames)] for frames in by_board]
+        return [*map(all_sent_fields, by_board)]
 
     @cached_property
     def traces(self) -> list[tuple[int, Trace | HeardFrame]]:

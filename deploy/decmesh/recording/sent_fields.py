@@ -3,6 +3,9 @@
 Digests and messages are made from this form, so it is decoded directly where possible.
 """
 
+from collections.abc import Sequence
+from contextlib import suppress
+from itertools import repeat
 from types import GenericAlias
 from typing import Any, Literal, get_type_hints
 
@@ -16,6 +19,8 @@ from protocol.wire.frames import (
     VERSION,
     LinkUse,
     TorqueFrame,
+    are_sealed,
+    bodies,
     decode,
     encode_fields,
     is_long,
@@ -58,6 +63,21 @@ def sent_fields(payload: bytes) -> SentFields | None:
     fields = frame.sent_fields()
     receipts = [receipt if receipt.sent_bytes else receipt[:-1] for receipt in frame.links]
     return (*fields[:RECEIPTS], tuple(receipts), *fields[RECEIPTS + 1 :])
+
+
+def all_sent_fields(payloads: Sequence[bytes]) -> list[SentFields | None]:
+    """Apply `sent_fields` to many frames. This is faster if all are valid and plain."""
+    if are_sealed(payloads):
+        with suppress(msgspec.DecodeError, UnicodeDecodeError):
+            return [fields for _, _, fields in map(_decode_plain, bodies(payloads))]
+    return [*map(sent_fields, payloads)]
+
+
+def non_canonical_rows(payloads: Sequence[bytes], frames: Sequence[SentFields]) -> list[int]:
+    """Return the positions of the frames that fail `is_canonical`."""
+    if [*map(_pack, zip(*map(repeat, _HEAD), frames, strict=False))] == bodies(payloads):
+        return []
+    return [row for row, usual in enumerate(map(is_canonical, payloads, frames)) if not usual]
 
 
 def is_canonical(payload: bytes, fields: SentFields) -> bool:

@@ -62,7 +62,7 @@ class RecordSource:
     def chunks(
         self, ticks: range = ALL_TICKS, skipped: Container[str] = ()
     ) -> Iterator[RecordChunk]:
-        """Yield chunks that cover at least `ticks`, without messages of the `skipped` schemas."""
+        """Yield chunks that cover at least `ticks`, without the `skipped` schemas and topics."""
         with self._reading():
             if isinstance(self._origin, Spool):
                 yield from chunked([self._origin])

@@ -4,7 +4,14 @@ from typing import Any
 
 import pytest
 
-from decmesh.recording.sent_fields import RECEIPTS, STATE, is_canonical, sent_fields
+from decmesh.recording.sent_fields import (
+    RECEIPTS,
+    STATE,
+    all_sent_fields,
+    is_canonical,
+    non_canonical_rows,
+    sent_fields,
+)
 from protocol.wire.frames import (
     LinkUse,
     ProtocolError,
@@ -48,6 +55,8 @@ def test_the_fields_encode_to_the_frame(frame: TorqueFrame) -> None:
 def test_other_encodings_give_the_same_fields(payload: bytes) -> None:
     assert repr(sent_fields(payload)) == repr(PLAIN)
     assert not is_canonical(payload, PLAIN)
+    assert repr(all_sent_fields([encode(FRAME), payload])) == repr([PLAIN, PLAIN])
+    assert non_canonical_rows([encode(FRAME), payload], [PLAIN, PLAIN]) == [1]
 
 
 @pytest.mark.parametrize(
@@ -65,5 +74,5 @@ def test_an_invalid_frame_has_the_error_of_the_wire_decoder(payload: bytes) -> N
     with pytest.raises(ProtocolError) as expected:
         decode(TorqueFrame, payload)
     with pytest.raises(ProtocolError) as actual:
-        sent_fields(payload)
+        all_sent_fields([encode(FRAME), payload])
     assert str(actual.value) == str(expected.value)

@@ -32,8 +32,8 @@ One such chunk per file is accepted, because a scenario may repeat a long stimul
 """
 _RECORD = struct.Struct("<BQ")
 """Opcode and length."""
-_MESSAGE = struct.Struct("<BQH4xQ8x")
-"""Opcode, length, channel and log time."""
+_MESSAGE = struct.Struct("<xQH4xQ8x")
+"""Length, channel and log time."""
 _TIME_SPAN = struct.Struct("<QQ")
 _MESSAGE_OPCODE = int(Opcode.MESSAGE)
 
@@ -52,8 +52,8 @@ class CompressionError(ValueError):
 class McapContainer:
     """One pass over a file.
 
-    Messages of the schemas in `skipped` are left out. With `span_ns`, so are messages outside
-    that time range, unless their topic is in `timeless`; other chunks are not even read.
+    Messages of the schemas and topics in `skipped` are left out. With `span_ns`, so are messages
+    outside that time range, unless their topic is in `timeless`; other chunks are not even read.
     """
 
     def __init__(
@@ -154,15 +154,15 @@ class McapContainer:
         )
         while offset < size:
             if chunk[offset] == _MESSAGE_OPCODE:
-                _, length, number, time_ns = unpack(chunk, offset)
+                length, number, time_ns = unpack(chunk, offset)
+                end = offset + head + length
                 if topic := topics[number]:
-                    messages.append(
-                        (topic, time_ns, chunk[offset + fields : offset + head + length])
-                    )
+                    messages.append((topic, time_ns, chunk[offset + fields : end]))
             else:
                 opcode, length = _RECORD.unpack_from(chunk, offset)
-                self._register(opcode, chunk[offset + head : offset + head + length])
-            offset += head + length
+                end = offset + head + length
+                self._register(opcode, chunk[offset + head : end])
+            offset = end
         if offset > size:
             raise ValueError("a record exceeds its chunk")
         if self._span_ns is None:
@@ -180,7 +180,8 @@ class McapContainer:
         elif opcode == Opcode.CHANNEL:
             channel = Channel.read(_stream(content))
             name = self.schemas[channel.topic] = self._schema_names[channel.schema_id]
-            self._topics[channel.id] = "" if name in self._skipped else channel.topic
+            is_skipped = channel.topic in self._skipped or name in self._skipped
+            self._topics[channel.id] = "" if is_skipped else channel.topic
 
 
 def _stream(content: bytes) -> ReadDataStream:

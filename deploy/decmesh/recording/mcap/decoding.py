@@ -2,6 +2,8 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import repeat
+from operator import itemgetter
 from typing import Any
 
 from msgspec import to_builtins
@@ -19,11 +21,12 @@ from protocol.robot.events import Event
 from protocol.robot.named_events import event_from_fields
 from protocol.robot.states import COUNTERS
 from protocol.wire.fields import fields
-from protocol.wire.frames import Report, encode_torque
+from protocol.wire.frames import TORQUE_REQUIRED, Report, TorqueFrame, encode_fields
 from protocol.wire.trace import TickTrace, Trace
 from protocol.wire.trace_differences import encode_trace
 
 _COUNTER_NUMBERS = {name: number for number, name in enumerate(COUNTERS)}
+_NO_OPTIONAL_FIELDS = (None,) * len(channels.TORQUE.message.__struct_fields__[TORQUE_REQUIRED:])
 
 
 def decode_chunks(batches: Iterable[Batch]) -> Iterator[RecordChunk]:
@@ -59,49 +62,62 @@ class _ChunkDecoder:
         self._open_traces: defaultdict[str, list[TickTrace]] = defaultdict(list)
 
     def decode(self, metadata: dict[str, str], messages: list[StoredMessage]) -> RecordChunk:
-        stored: defaultdict[str, list[bytes]] = defaultdict(list)
-        rows: defaultdict[str, list[int]] = defaultdict(list)
-        plant_ticks = stored[topics.PLANT_TICK]
-        for topic, _, data in messages:
-            rows[topic].append(len(plant_ticks))  # Torque frames precede their plant tick.
-            stored[topic].append(data)
-        states = channels.PLANT_TICK.decode(plant_ticks)
+        stored, rows, in_order = self._by_topic(messages)
+        states = channels.PLANT_TICK.decode(stored[topics.PLANT_TICK])
         ends = channels.OUTCOME.decode(stored[topics.OUTCOME])
         answers = [
-            _torque_frames(stored[topic], rows[topic], len(states))
-            for topic in map(topics.torque, self._joints)
+            _torque_frames(stored[topic], board_rows, len(states))
+            for topic, board_rows in rows.items()
         ]
         events, walls = self._events(stored[topics.EVENT]), self._walls(stored[topics.TIMING])
-        ticks = [
-            TickRecord(
-                state.tick,
-                self._by_joint(state.angles_rad),
-                self._by_joint(state.rates_rad_s),
-                self._by_joint(state.torques_nm),
-                frames,
-                events.pop(state.tick, ()),
-                _foot(state.foot),
-            )
-            for state, frames in zip(states, zip(*answers, strict=True), strict=True)
-        ]
+        numbers = [state.tick for state in states]
+        columns = (
+            numbers,
+            self._all_by_joint([state.angles_rad for state in states]),
+            self._all_by_joint([state.rates_rad_s for state in states]),
+            self._all_by_joint([state.torques_nm for state in states]),
+            zip(*answers, strict=True),
+            map(events.pop, numbers, repeat(())),
+            [state.foot and _foot(state.foot) for state in states],
+        )
+        ticks = [*map(TickRecord._make, zip(*columns, strict=True))]
         records = Spool(
             self._scenario,
             self._facts,
             ticks,
-            [walls.get(state.tick) for state in states],
-            [self._report(message) for message in messages if message[0] in self._report_topics],
+            [*map(walls.get, numbers)],
+            [self._report(message) for message in in_order if message[0] in self._report_topics],
             self._outcome(ends[-1]) if ends else None,
             complete=metadata["complete"] == "true",
-            realtime=tuple(self._realtime([m for m in messages if m[0] in self._realtime_topics])),
+            realtime=tuple(self._realtime([m for m in in_order if m[0] in self._realtime_topics])),
         )
         others = [(tick, event) for tick, tick_events in events.items() for event in tick_events]
         support = {state.tick: astuple(state.support) for state in states + ends if state.support}
         return RecordChunk(records, stored, metadata, others, support)
 
+    def _by_topic(
+        self, messages: list[StoredMessage]
+    ) -> tuple[dict[str, list[bytes]], dict[str, list[int]], list[StoredMessage]]:
+        """Return the data by topic, the row of each torque frame, and the reports and traces."""
+        stored: defaultdict[str, list[bytes]] = defaultdict(list)
+        rows: dict[str, list[int]] = {topics.torque(joint): [] for joint in self._joints}
+        plant_ticks = stored[topics.PLANT_TICK]
+        for topic, _, data in messages:
+            stored[topic].append(data)
+            if topic in rows:
+                rows[topic].append(len(plant_ticks))  # Torque frames precede their plant tick.
+        ordered = stored.keys() & {*self._report_topics, *self._realtime_topics}
+        return stored, rows, [m for m in messages if m[0] in ordered] if ordered else []
+
     def _by_joint(self, values: Mapping[str, Any]) -> tuple[Any, ...]:
         if len(values) != len(self._joints):
             raise ValueError(f"expected values for {len(self._joints)} joints, got {len(values)}")
         return tuple(map(values.__getitem__, self._joints))
+
+    def _all_by_joint(self, rows: Sequence[Mapping[str, Any]]) -> Iterator[tuple[Any, ...]]:
+        if {*map(len, rows)} != {len(self._joints)}:
+            return map(self._by_joint, rows)
+        return zip(*(map(itemgetter(joint), rows) for joint in self._joints), strict=True)
 
     def _events(self, messages: Sequence[bytes]) -> dict[int, tuple[Event, ...]]:
         events: defaultdict[int, tuple[Event, ...]] = defaultdict(tuple)
@@ -158,20 +174,25 @@ def _torque_frames(messages: Sequence[bytes], rows: Sequence[int], ticks: int) -
     """Return one board's frame for each tick; empty where there is none."""
     frames = [b""] * (ticks + 1)
     for row, message in zip(rows, channels.TORQUE.decode(messages), strict=True):
-        *head, counter, counted, links, payload, silent, estimate, tolerance, sent, raw = astuple(
-            message
-        )
-        values = (*head, _COUNTER_NUMBERS[counter], counted, [*map(astuple, links)])
-        if payload is not None:
-            values += tuple(
-                value for value in (payload, silent, estimate, tolerance) if value is not None
-            )
-        if sent:
-            values += (
-                [(one.identifier, bytes.fromhex(one.data_hex), one.queued_ns) for one in sent],
-            )
-        frames[row] = bytes.fromhex(raw) if raw else encode_torque(values)
+        message.counter = _COUNTER_NUMBERS[message.counter]
+        message.links = [use if use[-1] else use[:-1] for use in map(astuple, message.links)]
+        values = astuple(message)
+        required, optional = values[:TORQUE_REQUIRED], values[TORQUE_REQUIRED:]
+        if optional == _NO_OPTIONAL_FIELDS:
+            frames[row] = encode_fields(TorqueFrame, required)
+        else:
+            frames[row] = _extended_frame(required, *optional)
     return frames[:ticks]
+
+
+def _extended_frame(values: tuple[Any, ...], *optional: Any) -> bytes:
+    """Return the torque frame of a message that has optional fields."""
+    *vote, sent, raw = optional
+    if vote[0] is not None:
+        values += tuple(value for value in vote if value is not None)
+    if sent:
+        values += ([(one.identifier, bytes.fromhex(one.data_hex), one.queued_ns) for one in sent],)
+    return bytes.fromhex(raw) if raw else encode_fields(TorqueFrame, values)
 
 
 def _wire_form(kind: Any, message: Any) -> Any:

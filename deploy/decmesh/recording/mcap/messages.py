@@ -3,17 +3,17 @@
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import compress, repeat, starmap
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 from decmesh.recording.chunk import RecordChunk
-from decmesh.recording.delivery_status import DeliveryStatus, FrameOutcome
-from decmesh.recording.epochs import Epochs
+from decmesh.recording.delivery_status import DeliveryStatus
+from decmesh.recording.link_columns import LinkColumns
 from decmesh.recording.mcap import channels, topics
 from decmesh.recording.mcap.channel import encode_all, mirror
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
-from decmesh.recording.sent_fields import COUNTER, RECEIPTS, SentFields, is_canonical
+from decmesh.recording.sent_fields import SentFields, non_canonical_rows
 from plant_server.body.foot_state import FootState
 from plant_server.session.record import Outcome
 from plant_server.spool.spool import PLANT
@@ -29,16 +29,18 @@ from protocol.wire.frames import (
     LinkFrame,
     LinkUse,
     Neighbour,
+    bodies,
     receive,
 )
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import encode_trace
 from protocol.wire.user_frames import UserFrame
 
+if TYPE_CHECKING:
+    from decmesh.recording.epochs import Epochs
+
 Series = tuple[str, list[int], list[bytes]]
 """Messages of one topic: the topic, their ticks and their JSON. Plain types cross a pipe fast."""
-SentFrame = tuple[FrameOutcome, int | None, bytes | None, int]
-"""A link frame's outcome, its reported checksum, its content if that is known, and its size."""
 _STATUS_NAMES = [status.name.lower() for status in DeliveryStatus]
 _SKIPPED = DeliveryStatus.SKIPPED
 _Neighbour, _Receipt, _UserFrame = mirror(Neighbour), mirror(LinkUse), mirror(UserFrame)
@@ -130,33 +132,45 @@ def event_message(tick: int, event: Event, scenario: Scenario) -> Any:
 
 
 def observation_messages(payloads: Iterable[bytes]) -> list[Any]:
-    """Return the messages of valid observation frames."""
-    build = channels.OBSERVATION.message
-    return [
-        build(run_id, incarnation, tick, *readings, command.hex(), [*starmap(_Neighbour, others)])
-        for _, _, (run_id, incarnation, tick, readings, command, others) in (
-            _unpack(payload[:-CRC_BYTES]) for payload in payloads
-        )
-    ]
+    """Return the messages of one or more valid observation frames."""
+    frames = [fields for _, _, fields in map(_unpack, bodies(payloads))]
+    *head, readings, commands, rosters = zip(*frames, strict=True)
+    neighbours = map(list, map(starmap, repeat(_Neighbour), rosters))
+    columns = *head, *zip(*readings, strict=True), map(bytes.hex, commands), neighbours
+    return [*map(channels.OBSERVATION.message, *columns)]
 
 
-def link_messages(frames: Iterable[SentFrame]) -> list[Any]:
-    """Return the messages of link frames."""
-    sent, build = [], channels.LINK.message
-    for outcome, sent_crc, payload, size in frames:
-        content: list[Any]
-        if not payload:
-            content = []
-        elif is_compact(payload):
-            *content, numbers, silent = receive(LinkFrame, payload)[0]
-            content += [numbers or None, silent or None]
-        else:
-            _, _, content = _unpack(payload[:-CRC_BYTES])
+def link_messages(frames: LinkColumns) -> list[Any]:
+    """Return the messages of one link's frames."""
+    statuses, sizes = frames.statuses, frames.sizes
+    if _SKIPPED in statuses:
+        sizes = [
+            0 if sent is _SKIPPED else size for sent, size in zip(statuses, sizes, strict=True)
+        ]
+    names = map(_STATUS_NAMES.__getitem__, statuses)
+    heads = zip(frames.sent_ticks, names, frames.consumed_ticks, sizes, frames.crcs, strict=True)
+    contents = _link_contents(frames.payloads)
+    for content, head in zip(contents, heads, strict=True):
         del content[2:3]  # The tick.
-        status, size_sent = outcome.delivery, 0 if outcome.delivery is _SKIPPED else size
-        delivery = outcome.sent_tick, _STATUS_NAMES[status], outcome.consumed_tick
-        sent.append(build(*delivery, size_sent, sent_crc, *content))
-    return sent
+        content[:0] = head
+    return [*starmap(channels.LINK.message, contents)]
+
+
+def _link_contents(payloads: list[bytes]) -> list[list[Any]]:
+    """Return the fields of link frames; none for an empty frame."""
+    if all(payloads) and not any(map(is_compact, {payload[:1] for payload in payloads})):
+        return [fields for _, _, fields in map(_unpack, bodies(payloads))]
+    return [*map(_link_content, payloads)]
+
+
+def _link_content(payload: bytes) -> list[Any]:
+    content: list[Any] = []
+    if payload and is_compact(payload):
+        *content, numbers, silent = receive(LinkFrame, payload)[0]
+        content += [numbers or None, silent or None]
+    elif payload:
+        _, _, content = _unpack(payload[:-CRC_BYTES])
+    return content
 
 
 def rejections_message(
@@ -177,7 +191,7 @@ def rejections_message(
     )
 
 
-def epoch_message(epochs: Epochs, row: int, joints: Sequence[str]) -> EpochMessage:
+def epoch_message(epochs: "Epochs", row: int, joints: Sequence[str]) -> EpochMessage:
     """Return the message of one election."""
     present = epochs.members[row]
     members = [joint for joint, member in zip(joints, present, strict=True) if member]
@@ -197,20 +211,19 @@ def _torques(
     ticks: Sequence[int], payloads: Sequence[bytes], frames: Sequence[SentFields | None]
 ) -> tuple[list[int], list[bytes]]:
     """Return the ticks and messages of a board's torque frames."""
-    sent, build = [], channels.TORQUE.message
-    for payload, values in zip(payloads, frames, strict=True):
-        if values is not None:
-            message = build(*values)
-            message.counter = COUNTERS[values[COUNTER]]
-            message.links = [*starmap(_Receipt, values[RECEIPTS])]
-            if message.frames:
-                message.frames = [
-                    _UserFrame(identifier, data.hex(), queued_ns)
-                    for identifier, data, queued_ns in message.frames
-                ]
-            if not is_canonical(payload, values):
-                message.frame_hex = payload.hex()
-            sent.append(message)
+    present = [*filter(None, frames)]
+    sent = [*starmap(channels.TORQUE.message, present)]
+    for message in sent:
+        message.counter = COUNTERS[message.counter]
+        message.links = [*starmap(_Receipt, message.links)]
+        if message.frames:
+            message.frames = [
+                _UserFrame(identifier, data.hex(), queued_ns)
+                for identifier, data, queued_ns in message.frames
+            ]
+    received = [*filter(None, payloads)]
+    for row in non_canonical_rows(received, present):
+        sent[row].frame_hex = received[row].hex()
     return [*compress(ticks, payloads)], encode_all(sent)
 
 

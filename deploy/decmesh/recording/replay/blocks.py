@@ -1,6 +1,9 @@
 """Consecutive ticks that the C loop has replayed, with their frames by board and by link."""
 
+from collections.abc import Sequence
 from functools import partial
+from itertools import repeat
+from operator import itemgetter
 
 import msgspec
 
@@ -9,7 +12,7 @@ from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
 from decmesh.recording.sent_fields import RECEIPTS
 from plant_server.bus.robot_bus import BusTick
 from plant_server.session.roster import Roster
-from protocol.wire.frames import CRC_BYTES
+from protocol.wire.frames import bodies
 
 Masks = list[list[int] | None]
 """Each board's `heard_mask` for each of its links in one tick; None for an absent board."""
@@ -43,7 +46,8 @@ class ReplayedBlock:
 
     def masks(self) -> list[Masks]:
         """Return the frames that the boards consumed in each tick."""
-        return [[*map(_masks, record.answers)] for record in self.records]
+        by_board = zip(*(record.answers for record in self.records), strict=True)
+        return [*map(list, zip(*map(_masks, by_board), strict=True))]
 
     def tick(self, row: int) -> ReplayedTick:
         """Return one tick without its observations and link frames."""
@@ -64,9 +68,8 @@ class ReplayedBlock:
         return None if draw is None else LinkDraw(*draw)
 
 
-def _masks(answer: bytes) -> list[int] | None:
-    """Read the masks from a torque frame. It comes from a built-in board, and so is valid."""
-    if not answer:
-        return None
-    _, _, fields = _unpack(answer[:-CRC_BYTES])
-    return [receipt[0] for receipt in fields[RECEIPTS]]
+def _masks(answers: Sequence[bytes]) -> list[list[int] | None]:
+    """Read the masks from the torque frames of a built-in board, which are valid."""
+    receipts = [fields[RECEIPTS] for _, _, fields in map(_unpack, bodies(filter(None, answers)))]
+    masks = map(list, map(map, repeat(itemgetter(0)), receipts))
+    return [next(masks) if answer else None for answer in answers]

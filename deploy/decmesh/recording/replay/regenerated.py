@@ -6,12 +6,12 @@ A chunk is therefore held back until the status of all its frames is known.
 
 from collections import defaultdict, deque
 from collections.abc import Iterator
-from itertools import repeat
 
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import DeliveryStatus, FrameOutcome
+from decmesh.recording.link_columns import LinkColumns
 from decmesh.recording.mcap import messages, topics
-from decmesh.recording.mcap.messages import SentFrame, Series
+from decmesh.recording.mcap.messages import Series
 from decmesh.recording.replay.blocks import ReplayedBlock
 from decmesh.recording.replay.reconstruction import (
     RealtimeReconstruction,
@@ -21,7 +21,6 @@ from decmesh.recording.replay.reconstruction import (
     Reconstruction,
 )
 from decmesh.recording.replay.replayed_tick import Link
-from decmesh.recording.replay.torque_comparison import crc_of
 from decmesh.recording.replay.window import previewed
 from decmesh.recording.source import RecordSource
 from decmesh.upgrade.origin import Origin
@@ -72,7 +71,7 @@ class _FrameMessages:
         self._origin, self._deliveries = Origin(head.facts), deliveries
         self._has_step_boards = head.scenario.has_step_boards
         self._observations: defaultdict[int, list[bytes]] = defaultdict(list)
-        self._links: defaultdict[Link, list[SentFrame]] = defaultdict(list)
+        self._links: defaultdict[Link, LinkColumns] = defaultdict(LinkColumns)
 
     def series(self, parts: list[Reconstructed]) -> list[Series]:
         """Return the messages by topic. The links are in the order in which they first settled."""
@@ -100,28 +99,25 @@ class _FrameMessages:
             sent_crc = answer and answer.links[adjacency[sender].index(receiver)].sent_crc
             if not self._has_step_boards:
                 size = len(self._origin.link_frame(payload)) if payload else 0
-                self._links[link].append((frame, sent_crc, payload, size))
+                self._links[link].add(frame, sent_crc, payload or b"", size)
             elif answer and answer.frames:  # Their content is in the torque message.
                 size = sum(len(user_frame.data) for user_frame in answer.frames)
-                self._links[link].append((frame, sent_crc, None, size))
+                self._links[link].add(frame, sent_crc, b"", size)
 
     def _add_block(self, block: ReplayedBlock) -> None:
         for board, observations in block.observations.items():
             self._observations[board] += observations
-        first, end = block.ticks.start, block.ticks.stop
-        on_time = block.ticks, repeat(DeliveryStatus.HEARD), range(first + 1, end + 1)
         # All frames of the first tick are reported, in the order in which they settled.
-        frames = {
-            frame.link: [*map(FrameOutcome, repeat(frame.link), *on_time)]
-            for frame in self._deliveries[first]
+        outcomes: dict[Link, list[FrameOutcome]] = {
+            frame.link: []
+            for frame in self._deliveries[block.ticks.start]
             if frame.link in block.sent
         }
         for tick in self._deliveries.keys() & block.ticks:
             for frame in self._sent(tick):
-                frames[frame.link][tick - first] = frame
-        for link, outcomes in frames.items():
-            sent = block.sent[link]
-            self._links[link] += zip(outcomes, map(crc_of, sent), sent, map(len, sent), strict=True)
+                outcomes[frame.link].append(frame)
+        for link, reported in outcomes.items():
+            self._links[link].add_block(block.ticks, block.sent[link], reported)
 
     def _sent(self, tick: int) -> list[FrameOutcome]:
         frames = self._deliveries.pop(tick, ())

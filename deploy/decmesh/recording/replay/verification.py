@@ -11,10 +11,10 @@ from decmesh.recording.replay.custom import NamedController, RecordedParts
 from decmesh.recording.replay.deviation import Deviation
 from decmesh.recording.replay.differences import Difference, MismatchError, TickComparison
 from decmesh.recording.replay.external_boards import ExternalBoardReport, unverified_reports
+from decmesh.recording.replay.message_comparison import MessageComparison
 from decmesh.recording.replay.realtime import RealtimeReplay
 from decmesh.recording.replay.reconstruction import RealtimeReconstruction, Reconstruction
 from decmesh.recording.replay.regenerated import AnyReconstruction, regenerate
-from decmesh.recording.replay.stored_messages import MessageComparison
 from decmesh.recording.source import RecordSource
 from decmesh.upgrade.origin import Origin
 from plant_server.spool.facts import host, installed
