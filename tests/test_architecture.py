@@ -186,6 +186,24 @@ def test_command_line_imports_heavy_libraries_lazily() -> None:
     }
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("modules", "unneeded"),
+    [
+        ("decmesh.cli.recordings, decmesh.recording.replay.verification", {"numpy", "psutil"}),
+        ("decmesh.cli.run, decmesh.metrics.results", {"psutil"}),
+        (
+            "decmesh.launch.twin_process, plant_server.spool.facts as facts; facts.versions()",
+            {"numpy", "psutil", "email", "tempfile"},
+        ),
+    ],
+    ids=["replay", "launcher", "in-process run"],
+)
+def test_a_run_and_its_replay_skip_unneeded_imports(modules: str, unneeded: set[str]) -> None:
+    """`importlib.metadata` would bring `email`, and `importlib.abc` would bring `tempfile`."""
+    assert not _loaded_by(modules) & unneeded
+
+
 def _loaded_by(modules: str) -> set[str]:
     """Return the packages that a new process has loaded after importing these modules."""
     code = f"import sys, {modules}; print(*sorted({{m.partition('.')[0] for m in sys.modules}}))"

@@ -9,6 +9,8 @@ from decmesh.packages import exit_if_shadowed
 
 YOUNG_OBJECTS_MAX = 50_000
 """Allocations between two garbage collections. Libraries and recordings are long-lived objects."""
+IMPORTED_OBJECTS_MAX = 200_000
+"""Allocations before the first collection. The imports of most commands need fewer."""
 
 
 def main() -> NoReturn:
@@ -18,7 +20,9 @@ def main() -> NoReturn:
 
     # The matrices are small, and idle BLAS threads would take cores from the robot.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
-    gc.set_threshold(YOUNG_OBJECTS_MAX)
+    os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")  # Pydantic would scan every package.
+    gc.set_threshold(IMPORTED_OBJECTS_MAX)
+    gc.callbacks.append(lambda _phase, _counts: gc.set_threshold(YOUNG_OBJECTS_MAX))
     run_main(_run, output_is_result=True)
 
 

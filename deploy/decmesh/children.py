@@ -16,8 +16,6 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import IO, Any, NamedTuple, Self
 
-import psutil
-
 from protocol.process.stop_signals import signals_deferred
 
 STOP_TIMEOUT_S = 1.5
@@ -80,6 +78,8 @@ class Child(NamedTuple):
 
     def orphans(self) -> list[str]:
         """Return "PID (name)" for each other process that is visible in the child's session."""
+        import psutil  # noqa: PLC0415 - slow to import, and rarely needed
+
         descriptions = []
         with suppress(OSError, psutil.Error):
             for pid in psutil.pids():

@@ -13,11 +13,11 @@ import traceback
 from collections.abc import Mapping
 from functools import cache
 from hashlib import sha256
-from importlib.abc import SourceLoader
+from importlib.machinery import SourceFileLoader
 from importlib.util import module_from_spec, spec_from_loader
 from pathlib import Path, PurePath
 from types import TracebackType
-from typing import Any
+from typing import Any, NoReturn
 
 from module_agent.custom.validation import valid_torque, valid_vote
 from module_agent.firmware.config import BoardConfig, Source
@@ -129,7 +129,7 @@ def load(source: Source) -> Any:
     """Execute a file and return its class. Raises `ScenarioError` or the file's own exception."""
     module_name, _, class_name = source.reference.partition(":")
     read(source)
-    loader = _Loader(source)
+    loader = _Loader(module_name, source)
     spec = spec_from_loader(module_name, loader)
     assert spec is not None
     module = module_from_spec(spec)
@@ -164,14 +164,15 @@ def read(source: Source) -> bytes:
     return content
 
 
-class _Loader(SourceLoader):
+class _Loader(SourceFileLoader):
     """A loader that compiles exactly the verified bytes and ignores cached bytecode."""
 
-    def __init__(self, source: Source) -> None:
+    def __init__(self, module_name: str, source: Source) -> None:
+        super().__init__(module_name, source.path)
         self.source = source
 
-    def get_filename(self, _fullname: str) -> str:
-        return self.source.path
+    def path_stats(self, _path: str) -> NoReturn:
+        raise OSError  # Bytecode is then neither read nor written.
 
     def get_data(self, _path: str | bytes) -> bytes:
         return read(self.source)

@@ -15,6 +15,8 @@ run also adds `reports_refused`, the number of rejected board reports by reason.
 
 import os
 import platform
+import sys
+from contextlib import suppress
 from datetime import UTC, datetime
 from functools import cache
 from pathlib import Path
@@ -69,12 +71,26 @@ def versions() -> dict[str, str | None]:
 @cache
 def installed(distribution: str) -> str | None:
     """Return the version of a distribution, or None if it is not installed."""
+    if version := _wheel_version(distribution):
+        return version
     from importlib import metadata  # noqa: PLC0415 - the import takes 30 ms, a third of start-up
 
     try:
         return metadata.version(distribution)
     except metadata.PackageNotFoundError:
         return None
+
+
+def _wheel_version(distribution: str) -> str | None:
+    """Read the version of an installed wheel from its metadata; None if there is no such wheel."""
+    prefix = f"{distribution.replace('-', '_')}-"
+    for folder in sys.path:
+        with suppress(OSError):
+            for name in os.listdir(folder or "."):  # noqa: PTH208 - paths take ten times as long
+                if name.startswith(prefix) and name.endswith(".dist-info"):
+                    text = Path(folder, name, "METADATA").read_text("utf-8", "replace")
+                    return text.partition("\nVersion:")[2].partition("\n")[0].strip() or None
+    return None
 
 
 def host() -> dict[str, str | int | None]:

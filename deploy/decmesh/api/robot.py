@@ -35,7 +35,7 @@ from protocol.robot.events import Command, EventError
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.frames import Report, decode_report
 
-_EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+_EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
 NATIVE_TICKS_MIN = 6
 """For fewer ticks, the hand-over to the native loop takes longer than it saves."""
 

@@ -7,8 +7,6 @@ core, where its caches are often cold. Pinning keeps each process on one core.
 import os
 from contextlib import suppress
 
-import psutil
-
 MEGABYTE = 1_000_000
 
 
@@ -19,6 +17,8 @@ def cores() -> int:
 
 def free_memory_mb() -> int | None:
     """Return the memory available to new processes, or None if the system does not report it."""
+    import psutil  # noqa: PLC0415 - slow to import, and rarely needed
+
     try:
         available: int = psutil.virtual_memory().available
     except OSError:

@@ -12,7 +12,7 @@ from math import pi
 from typing import Annotated, Literal
 
 from msgspec.structs import replace
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, ConfigDict, Field
 
 from decmesh.scenario.event_tables import EventContext
 from decmesh.scenario.strict_table import StrictTable
@@ -172,6 +172,8 @@ class FootTable(StrictTable):
 
 class BoardHardware(BaseModel):
     """The hardware keys of a `[[board]]` table."""
+
+    model_config = ConfigDict(defer_build=True)
 
     imu: bool = False
     """Whether an IMU measures the segment's orientation in space. Required on the top board."""

@@ -203,7 +203,7 @@ def _realtime_conflicts(
 
 
 ROUNDING_DEG = 1e-9
-_EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+_EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
 
 
 def _posture_conflicts(boards: list[BoardTable], run: RunTable) -> Iterator[str]:

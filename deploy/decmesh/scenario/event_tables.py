@@ -42,7 +42,7 @@ LinkName = Annotated[str, Field(pattern=LINK_PATTERN)]
 class LinkFaultTable(BaseModel):
     """Fault parameters of a link. Omitted keys keep their current values."""
 
-    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True, defer_build=True)
 
     loss: Probability | None = None
     """Probability that a frame is lost."""
@@ -79,7 +79,7 @@ class InitialLinkFaultTable(LinkFaultTable):
 class EventTable(BaseModel):
     """A scheduled event."""
 
-    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True, defer_build=True)
 
     at_s: Seconds
     """Time of the event, counted from the release of the body."""

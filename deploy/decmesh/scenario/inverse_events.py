@@ -26,7 +26,7 @@ from protocol.robot.stimuli import Stimulus
 from protocol.robot.structure import all_pairs
 
 TimedCommand = tuple[int, Command]
-_EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent)
+_EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
 
 
 def normalised(command: Command, scenario: Scenario) -> Command:

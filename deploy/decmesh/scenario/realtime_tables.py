@@ -22,7 +22,7 @@ Rate = Annotated[float, Field(gt=0, le=10_000, allow_inf_nan=False)]
 class RealtimeTable(BaseModel):
     """Settings for realtime mode, in which processes follow the wall clock and never wait."""
 
-    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True, defer_build=True)
 
     rate_hz: Rate = 500.0
     """Default control loop rate; the period must be a whole number of ticks."""

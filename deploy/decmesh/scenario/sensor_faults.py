@@ -2,7 +2,7 @@
 
 from typing import Annotated
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, ConfigDict, Field
 
 from decmesh.scenario.fault_amount import amount_of
 from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
@@ -11,6 +11,8 @@ from protocol.robot.sensors import FaultKind, amount_problem
 
 class FaultAmounts(BaseModel):
     """The keys for a fault's parameter. Each kind of fault uses at most one of them."""
+
+    model_config = ConfigDict(defer_build=True)
 
     period_ms: Annotated[float, Field(ge=0, le=100_000)] | None = None
     """For "slow": interval between new readings. Default: 20 ms."""

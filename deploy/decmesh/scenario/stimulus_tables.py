@@ -37,7 +37,7 @@ Seed = Annotated[int, Field(ge=0, lt=2**31)]
 class StimulusTable(BaseModel):
     """A waveform over time."""
 
-    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True, defer_build=True)
 
 
 class PrtsTable(StimulusTable):
