@@ -1,4 +1,3 @@
-from array import array
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -17,5 +16,3 @@ def load(
     /,
     *model_methods: Callable[..., object],
 ) -> object: ...
-def step(torques_nm: array[float], capsule: object, tick: int, /) -> None: ...
-def truth(capsule: object, joint: int, imu_height_m: float, /) -> tuple[float, ...]: ...

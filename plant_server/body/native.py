@@ -1,7 +1,7 @@
 """Hands a body over to C (`c/`) for a stretch of ticks without commands, and takes it back.
 
     native = NativeBody(body, disturbances, platform)       pack the state into tables
-    native.step(tick, torques_nm)                           or from C, through `native.capsule`
+    native.capsule                                          the tick loop steps the body through it
     native.store()                                          unpack the tables, which C has updated
 
 The results are bit-identical to those of the Python classes, which are the reference. Commands
@@ -93,18 +93,6 @@ class NativeBody:
             engine.tables,
             *engine.model_methods,
         )
-
-    def step(self, tick: int, torques_nm: list[float]) -> bool:
-        """Integrate one tick; return whether the body has fallen or diverged."""
-        if len(torques_nm) != self._engine.body.chain.size:
-            raise ValueError(f"invalid number of torques {len(torques_nm)}; expected one per joint")
-        body_core.step(array("d", torques_nm), self.capsule, tick)
-        (status,) = unpack(Status, self._tables.status)
-        return bool(status.fallen or status.diverged)
-
-    def truth(self, joint: int, imu_height_m: float) -> tuple[float, ...]:
-        """Return a joint's true `Readings` with all sensors, followed by its passive torque."""
-        return body_core.truth(self.capsule, joint, imu_height_m)
 
     def store(self) -> None:
         """Copy the state back to the body and the disturbances."""

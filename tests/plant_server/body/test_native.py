@@ -32,6 +32,7 @@ from protocol.robot.events import Push, Tilt, Translation, Wrench
 from protocol.robot.hardware import FootSpec
 from protocol.robot.stimuli import AbsolutePoints, Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 from tests.module_agent.c_board import SANITIZED, needs_compiler
+from tests.plant_server.body.c_interface import SteppedBody
 from tests.plant_server.body.oracle import random_segments, random_structure, with_rotors
 
 pytestmark = pytest.mark.skipif(not COMPILED, reason="installed without a C compiler")
@@ -171,7 +172,7 @@ def compare(seed: int, engine: str) -> Counter[str]:
     while tick < 100 and not body.ended:
         reference.command(tick)
         rig.command(tick)
-        native = NativeBody(rig.body, rig.disturbances, rig.platform)
+        native = SteppedBody(rig.body, rig.disturbances, rig.platform)
         for _ in range(rng.randrange(25)):
             for joint in range(rig.size):
                 actual, expected = native.truth(joint, IMU_HEIGHT_M), reference.truth(joint)
@@ -223,7 +224,7 @@ def test_stimuli_are_bit_identical_from_start_to_end(seed: int) -> None:
     rod = Chain(rig.body.chain.segments[:1], arithmetic=rig.math)
     for tick in range(int(stimulus.duration_s / rig.tick_s) + 9):
         body = Body(rod, initial_angles_rad=[0.0], tick_s=rig.tick_s, substeps=1)
-        native = NativeBody(body, Disturbances(1, rig.tick_s), rig.platform)
+        native = SteppedBody(body, Disturbances(1, rig.tick_s), rig.platform)
         native.step(tick, [0.0])
         native.store()
         assert bits(body.support[:2]) == bits(rig.platform.at(tick + 1)[:2]), (stimulus, tick)
@@ -232,11 +233,6 @@ def test_stimuli_are_bit_identical_from_start_to_end(seed: int) -> None:
 @pytest.mark.parametrize("push", [Push(-1, 1.0, 1), Push(99, 1.0, 1)])
 def test_an_index_outside_the_body_is_rejected(push: Push) -> None:
     rig = Rig(1, "plain")
-    native = NativeBody(rig.body, rig.disturbances, rig.platform)
-    with pytest.raises(ValueError, match="joint index"):
-        native.truth(push.link, 0.0)
-    with pytest.raises(ValueError, match="number of torques"):
-        native.step(0, [])
     rig.disturbances.begin(push)
     with pytest.raises(ValueError, match="joint index"):
         NativeBody(rig.body, rig.disturbances, rig.platform)
@@ -249,7 +245,7 @@ def test_an_exception_in_mujoco_reaches_the_caller(monkeypatch: pytest.MonkeyPat
     rig = Rig(1, "mujoco")
     monkeypatch.setattr(rig.body.model, "evaluate", interrupt)
     with pytest.raises(InterruptedError):
-        NativeBody(rig.body, rig.disturbances, rig.platform).step(0, [0.0] * rig.size)
+        SteppedBody(rig.body, rig.disturbances, rig.platform).step(0, [0.0] * rig.size)
 
 
 SANITIZED_RUN = """
