@@ -125,7 +125,7 @@ static bool take_sample(board_t *board, int64_t slot, bool safe, sample_t *sampl
 void board_play(board_t *board, int64_t slot) {
     const seen_t *now = &board->now;
     election_t *election = &board->election;
-    int64_t seen_slot = floor_div(now->about.tick, board->file->ticks_per_period);
+    int64_t seen_slot = floor_div(now->about.tick, PERIOD_TICKS(board->file->ticks_per_period));
     double torque = 0.0;
     angle_t controlled = {0.0, 0.0};
     sample_t sample;

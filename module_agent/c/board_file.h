@@ -12,6 +12,8 @@ static inline bool has_feature(const board_file_t *file, feature_t feature) {
 }
 
 /* A board counts time in its loop periods, which are ticks in lockstep. */
+#define IS_REALTIME(file) (!DIRECT_FRAMES && (file)->realtime)
+#define PERIOD_TICKS(ticks) (DIRECT_FRAMES ? 1 : (ticks)) /* The constant saves divisions. */
 double period_s(const board_file_t *file);
 int64_t lumped_delay_periods(const board_file_t *file);
 int64_t estimator_delay_periods(const board_file_t *file);

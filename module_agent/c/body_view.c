@@ -9,6 +9,30 @@
 #define MAGNITUDE_MAX 1e6
 #define TOLD offsetof(link_frame_t, lower_link_rad)
 
+#if DIRECT_FRAMES
+/* Consecutive calls often have the same arguments, so keep the last result; the caller holds the
+ * GIL. A zero is never reused, because == ignores its sign. */
+static sincos_t cached_sincos(bool portable, double x) {
+    static struct { bool portable; double x; sincos_t result; } last;
+    if (x != last.x || x == 0.0 || portable != last.portable) {
+        last.portable = portable;
+        last.result = arithmetic_sincos(portable, last.x = x);
+    }
+    return last.result;
+}
+
+static double cached_atan2(bool portable, double y, double x) {
+    static struct { bool portable; double y, x, result; } last;
+    if (y != last.y || x != last.x || y == 0.0 || x == 0.0 || portable != last.portable) {
+        last.portable = portable;
+        last.result = arithmetic_atan2(portable, last.y = y, last.x = x);
+    }
+    return last.result;
+}
+#define arithmetic_sincos cached_sincos
+#define arithmetic_atan2 cached_atan2
+#endif
+
 /* The brackets of every sum are those of the specification: a float 64 depends on them. */
 
 static carried_t add_link(const view_t *view, angle_t angle, const carried_t *above) {

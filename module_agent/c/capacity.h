@@ -53,7 +53,15 @@
 #endif
 
 /* 1: `board_play` leaves `said` and `torque` unwritten, and `link_put_direct` exists. This is for
- * the native tick loop, which passes frames as structs and encodes them only where it must. */
+ * the native tick loop, which passes frames as structs and encodes them only where it must.
+ * It runs only in lockstep, and takes shortcuts that leave the results unchanged. */
 #ifndef DIRECT_FRAMES
 #define DIRECT_FRAMES 0
+#endif
+
+/* In that loop, inline all calls in a function. A frame's writer then stays in registers. */
+#if DIRECT_FRAMES
+#define FLATTEN __attribute__((flatten))
+#else
+#define FLATTEN
 #endif

@@ -104,13 +104,24 @@ static void play_round(election_t *election, int64_t round, uint32_t count,
   end_round(election, voted, roster);
 }
 
+/* Lockstep: whether a tick follows the last one, after the rounds of the same epoch. */
+static bool is_idle(const election_t *election, int64_t tick) {
+  return !election->playing && election->epoch >= 0 && tick == election->played_round + 1 &&
+         tick < (election->epoch + 1) * election->file->period_ticks && !is_quorum(election->file);
+}
+
 void election_step(election_t *election, int64_t slot, double urgency, const neighbour_t *roster) {
   const board_file_t *file = election->file;
   if (file->period_ticks == 0)
     return;
-  int64_t tick = slot * file->ticks_per_period;
-  int64_t rounds = file->period_ticks / file->ticks_per_round;
-  int64_t in_epoch = tick % file->period_ticks / file->ticks_per_round;
+  if (DIRECT_FRAMES && is_idle(election, slot)) { /* This saves the divisions below. */
+    election->played_round = slot;
+    election->heard_count = 0;
+    return;
+  }
+  int64_t tick = slot * PERIOD_TICKS(file->ticks_per_period);
+  int64_t rounds = file->period_ticks / PERIOD_TICKS(file->ticks_per_round);
+  int64_t in_epoch = tick % file->period_ticks / PERIOD_TICKS(file->ticks_per_round);
   int64_t first = tick / file->period_ticks * rounds;
   int64_t now = first + (in_epoch < rounds ? in_epoch : rounds - 1), next = now;
   int64_t played = election->played_round;

@@ -87,7 +87,8 @@ bool is_out_of_range(const link_frame_t *frame) {
         memcpy(&field, (const char *)frame + i * sizeof field, sizeof field);
         double number = LINK_FRAME[i].type == INTEGER ? (double)field.whole : field.real;
         bool within = number >= LINK_FRAME[i].least && number <= LINK_FRAME[i].most;
-        wrong |= LINK_FRAME[i].bounded && !within;
+        if (LINK_FRAME[i].least == -LINK_FRAME[i].most) within = fabs(number) <= LINK_FRAME[i].most;
+        if (LINK_FRAME[i].bounded && !within) return true;
     }
     for (int i = 0; i < frame->payload.count; i++) wrong |= !isfinite(frame->payload.at[i]);
     return wrong;
@@ -138,6 +139,9 @@ int read_reply(const uint8_t *payload, size_t size, char *reason, int64_t *run_i
 static void write_numbers(writer_t *to, const field_t *fields, uint32_t count, const void *from) {
     const int64_t *wholes = from;
     const double *numbers = from;
+#if DIRECT_FRAMES
+#pragma GCC unroll 32
+#endif
     for (uint32_t i = 0; i < count; i++) {
         if (fields[i].type == INTEGER) write_int(to, wholes[i]);
         if (fields[i].type == REAL) write_float(to, numbers[i]);
@@ -159,7 +163,7 @@ void write_frame(frame_t *frame, int kind, const field_t *of, uint32_t count, co
     frame->size = write_crc32(&to);
 }
 
-void write_link_frame(frame_t *frame, const link_frame_t *said) {
+FLATTEN void write_link_frame(frame_t *frame, const link_frame_t *said) {
     uint32_t optional = said->silent ? 2 : said->payload.count > 0;
     writer_t to = begin(frame, LINK_FRAME_KIND, LINK_FRAME_FIELDS + optional);
     write_numbers(&to, LINK_FRAME, LINK_FRAME_NUMBERS, said);
@@ -169,7 +173,7 @@ void write_link_frame(frame_t *frame, const link_frame_t *said) {
     frame->size = write_crc32(&to);
 }
 
-void write_torque_frame(frame_t *frame, const torque_frame_t *said, const link_use_t *uses,
+FLATTEN void write_torque_frame(frame_t *frame, const torque_frame_t *said, const link_use_t *uses,
                         uint32_t links) {
     writer_t to = begin(frame, TORQUE_FRAME_KIND, TORQUE_FRAME_FIELDS);
     write_numbers(&to, TORQUE_FRAME, TORQUE_FRAME_NUMBERS, said);

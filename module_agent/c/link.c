@@ -2,9 +2,12 @@
 
 #include <string.h>
 
+#include "board_file.h"
 #include "chance.h"
 
 #define STALE_PERIODS 64 /* What was said longer ago is of no use in realtime. */
+#define OWN_PERIOD(link) PERIOD_TICKS((link)->file->ticks_per_period)
+#define SENDER_PERIOD(link) PERIOD_TICKS((link)->period)
 
 int64_t floor_div(int64_t value, int64_t by) {
     return value / by - (value % by < 0);
@@ -57,7 +60,7 @@ static void deliver_older(link_t *link, int64_t slot) {
 
 /* Take up a frame: draw when its copies are heard, in own periods from this one on. */
 static void meet_fate(link_t *link, heard_t frame, int64_t slot) {
-    int64_t tick = frame.said.tick, own = link->file->ticks_per_period;
+    int64_t tick = frame.said.tick, own = OWN_PERIOD(link);
     draw_t drawn = {.there = tick >= 0, .cut = link->parameters[CUT] != 0.0};
     frame.due[0] = frame.due[1] = NO_TICK;
     if (tick < 0) {
@@ -75,10 +78,12 @@ static void meet_fate(link_t *link, heard_t frame, int64_t slot) {
     }
     frame.on_bus = true;
     frame.corrupt = drawn.corrupt;
-    if (tick < 0 || link->file->realtime || link->delivered_mask & 1) deliver(link, &frame, slot);
+    if (tick < 0 || IS_REALTIME(link->file) || link->delivered_mask & 1) {
+        deliver(link, &frame, slot);
+    }
     link->drawn = drawn;
     link->used_tick = tick;
-    link->under_way[(uint64_t)(tick / link->period) % LATE_FRAMES] = frame;
+    link->under_way[(uint64_t)(tick / SENDER_PERIOD(link)) % LATE_FRAMES] = frame;
 }
 
 static void forget(link_t *link) {
@@ -116,8 +121,8 @@ static refusal_t check(const link_t *link, const link_frame_t *said, bool out_of
     int64_t next = link->heard_slot; /* In lockstep, of a frame said in it. */
     if (said->run_id != link->run_id) return REFUSED_RUN;
     if (incarnation <= 0 || incarnation < link->incarnation) return REFUSED_INCARNATION;
-    if (tick % link->period != 0) return REFUSED_TICK;
-    if (!link->file->realtime && next != NO_TICK) {
+    if (tick % SENDER_PERIOD(link) != 0) return REFUSED_TICK;
+    if (!IS_REALTIME(link->file) && next != NO_TICK) {
         if (tick < next - 1 || tick > next - 1 + EARLY_TICKS_MAX) return REFUSED_TICK;
     }
     return out_of_range || said->candidate >= link->file->boards ? REFUSED_RANGE : FINE;
@@ -146,7 +151,7 @@ static bool keep(link_t *link, const heard_t *heard) {
 }
 
 static int64_t put(link_t *link, const heard_t *heard, refusal_t refusal, bool out_of_range) {
-    bool realtime = link->file->realtime;
+    bool realtime = IS_REALTIME(link->file);
     if (refusal == FINE) refusal = check(link, &heard->said, out_of_range);
     if (refusal != FINE) {
         link->refused[refusal]++;
@@ -180,9 +185,15 @@ int64_t link_put(link_t *link, const uint8_t *payload, size_t size) {
 
 #if DIRECT_FRAMES
 int64_t link_put_direct(link_t *link, const link_frame_t *frame) {
-    heard_t heard;
-    heard.said = *frame;
-    return put(link, &heard, FINE, is_out_of_range(frame));
+    bool out_of_range = is_out_of_range(frame);
+    uint32_t count = link->waiting_count;
+    int64_t last = count == 0 ? link->heard_slot - 1 : link->waiting[count - 1].said.tick;
+    bool in_order = count < WAITING_MAX && frame->tick > last && frame->tick >= link->heard_slot;
+    if (!in_order || check(link, frame, out_of_range) != FINE) {
+        return put(link, &(heard_t){.said = *frame}, FINE, out_of_range);
+    }
+    link->waiting[link->waiting_count++].said = *frame;
+    return frame->tick;
 }
 #endif
 
@@ -196,8 +207,8 @@ bool link_has(const link_t *link, int64_t said_tick, int64_t incarnation) {
 
 /* In lockstep take up the frame said in the tick before, in realtime all that are new. */
 static void take_up(link_t *link, int64_t slot, const neighbour_t *neighbour) {
-    bool realtime = link->file->realtime;
-    int64_t now = slot * link->file->ticks_per_period, stale = now - STALE_PERIODS * link->period;
+    bool realtime = IS_REALTIME(link->file);
+    int64_t now = slot * OWN_PERIOD(link), stale = now - STALE_PERIODS * SENDER_PERIOD(link);
     for (uint32_t i = 0; i < link->waiting_count;) {
         heard_t frame = link->waiting[i];
         int64_t tick = frame.said.tick;
@@ -220,21 +231,48 @@ static void take_up(link_t *link, int64_t slot, const neighbour_t *neighbour) {
 
 /* Count a frame as heard; its sample is then one of the own periods. */
 static const link_frame_t *use(link_t *link, link_frame_t *said, int64_t slot) {
-    int64_t tick = said->tick, own = link->file->ticks_per_period;
+    int64_t tick = said->tick, own = OWN_PERIOD(link);
     int64_t sampled = said->sample_tick;
     if (sampled != NO_TICK) said->sample_tick = floor_div(sampled + own / 2, own);
-    link->heard_mask |= (uint64_t)1 << (link->file->realtime ? 0 : slot - 1 - tick);
+    link->heard_mask |= (uint64_t)1 << (IS_REALTIME(link->file) ? 0 : slot - 1 - tick);
     if (tick <= link->newest_tick) return said;
     link->newest_tick = tick;
-    int64_t now = link->file->realtime ? slot : tick;
+    int64_t now = IS_REALTIME(link->file) ? slot : tick;
     int64_t unheard = now - 1 - floor_div(said->heard_tick, own);
     if (unheard > UNHEARD_TICKS_MAX) unheard = UNHEARD_TICKS_MAX;
     link->unheard_ticks = unheard < 0 ? 0 : unheard;
     return said;
 }
 
+/* Whether exactly the last tick's frame is due, and can only arrive on time or be lost. */
+static bool is_punctual(const link_t *link, int64_t slot, const neighbour_t *other) {
+    const double *p = link->parameters;
+    const link_frame_t *first = &link->waiting[0].said;
+    if (link->waiting_count == 0 || first->tick != slot - 1 || first->tick < 0) return false;
+    if (link->waiting_count > 1 && link->waiting[1].said.tick < slot) return false;
+    return first->incarnation == other->incarnation && first->incarnation == link->incarnation &&
+           first->tick <= other->completed_tick && link->delivered_mask == 1 &&
+           slot > link->late_slot &&
+           p[CORRUPT] + p[DELAY_TICKS] + p[JITTER_TICKS] + p[REORDER] + p[DUPLICATE] == 0.0;
+}
+
+/* `link_take` for that case. It bypasses `under_way`, whose size exceeds the CPU's first cache. */
+static int take_punctual(link_t *link, int64_t slot, const link_frame_t **arrived) {
+    link_frame_t *frame = &link->waiting[2 * WAITING_MAX].said; /* Only `put` needs this place. */
+    int copies = !is_lost(link, slot - 1);
+    *frame = link->waiting[0].said;
+    if (link->waiting_count == 1) link->waiting_count = 0; else drop(link, 0);
+    link->drawn = (draw_t){.there = true, .cut = link->parameters[CUT] != 0.0, .copies = copies};
+    link->used_tick = slot - 1;
+    link->heard_slot = slot;
+    link->heard_mask = 0;
+    if (copies > 0) arrived[0] = use(link, frame, slot);
+    return copies;
+}
+
 int link_take(link_t *link, int64_t slot, const neighbour_t *other, const link_frame_t **arrived) {
-    bool realtime = link->file->realtime;
+    if (DIRECT_FRAMES && is_punctual(link, slot, other)) return take_punctual(link, slot, arrived);
+    bool realtime = IS_REALTIME(link->file);
     int64_t incarnation = other->incarnation, first = slot;
     int count = 0;
     if (incarnation != 0 && incarnation != link->incarnation) {
@@ -253,7 +291,7 @@ int link_take(link_t *link, int64_t slot, const neighbour_t *other, const link_f
     int places = realtime || slot <= link->late_slot ? LATE_FRAMES : 1;
     for (int64_t due = first; due <= slot; due++) {
         for (int i = 0; i < places; i++) { /* In lockstep the one on time is the first. */
-            int64_t newest = realtime ? link->used_tick / link->period : slot - 1;
+            int64_t newest = realtime ? link->used_tick / SENDER_PERIOD(link) : slot - 1;
             int64_t of = realtime || i > 0 ? newest - LATE_FRAMES + i + realtime : newest;
             heard_t *frame = &link->under_way[(uint64_t)of % LATE_FRAMES];
             for (int copy = 0; copy < 2; copy++) {

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "capacity.h"
 #include "crc_table.h"
 
 typedef enum { NOTHING, UNSIGNED, SIGNED, FLOAT, TEXT, BYTES, ARRAY } kind_t;
@@ -16,9 +17,30 @@ static const struct {
     {0xDC, 0xDD, 2, ARRAY}, {0xA0, 0xBF, 0, TEXT}, {0xD9, 0xDB, 1, TEXT}, {0xC4, 0xC6, 1, BYTES},
 };
 
+#if DIRECT_FRAMES
+/* Add 16 bytes to a CRC. The caller holds the GIL, so the table is filled only once. */
+static uint32_t crc32_wide(uint32_t crc, const uint8_t *at) {
+    static uint32_t table[16][256]; /* CRC_TABLE with more rows */
+    if (table[0][1] == 0) {
+        memcpy(table, CRC_TABLE, sizeof CRC_TABLE);
+        for (int i = 4 * 256; i < 16 * 256; i++) {
+            uint32_t shorter = table[i / 256 - 1][i % 256];
+            table[i / 256][i % 256] = table[0][shorter & 0xFF] ^ shorter >> 8;
+        }
+    }
+    uint32_t sum = 0;
+    for (int i = 4; i < 16; i++) sum ^= table[15 - i][at[i]];
+    for (int i = 0; i < 4; i++) sum ^= table[15 - i][(crc >> 8 * i & 0xFF) ^ at[i]];
+    return sum;
+}
+#endif
+
 /* Four bytes at a time: CRC_TABLE[k] is of a byte that k zeros follow. */
 uint32_t crc32_of(const uint8_t *at, size_t size) {
     uint32_t crc = 0xFFFFFFFFu;
+#if DIRECT_FRAMES
+    for (; size >= 16; size -= 16, at += 16) crc = crc32_wide(crc, at);
+#endif
     for (; size >= 4; size -= 4, at += 4) {
         crc = CRC_TABLE[3][(crc & 0xFF) ^ at[0]] ^ CRC_TABLE[2][(crc >> 8 & 0xFF) ^ at[1]] ^
               CRC_TABLE[1][(crc >> 16 & 0xFF) ^ at[2]] ^ CRC_TABLE[0][crc >> 24 ^ at[3]];
@@ -93,6 +115,18 @@ bool read_bytes(reader_t *from, bool text, const uint8_t **bytes, uint32_t *size
     return true;
 }
 
+#if DIRECT_FRAMES && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
+/* Store all eight bytes at once where there is room. The next value overwrites the surplus. */
+static void put(writer_t *to, uint8_t head, uint64_t value, int size) {
+    size_t start = to->size;
+    uint64_t swapped = size == 0 ? 0 : __builtin_bswap64(value << (64 - 8 * size));
+    to->size += 1 + (size_t)size;
+    if (start >= to->room || to->size > to->room) return;
+    to->bytes[start] = head;
+    if (to->room - start > 8) memcpy(to->bytes + start + 1, &swapped, 8);
+    else memcpy(to->bytes + start + 1, &swapped, (size_t)size);
+}
+#else
 static void put(writer_t *to, uint8_t head, uint64_t value, int size) {
     to->size += 1 + (size_t)size;
     if (to->size > to->room) return;
@@ -100,6 +134,7 @@ static void put(writer_t *to, uint8_t head, uint64_t value, int size) {
     for (; size > 0; size--, value >>= 8) *--at = (uint8_t)value;
     *--at = head;
 }
+#endif
 
 void write_array(writer_t *to, uint32_t elements) {
     bool is_short = elements < 16;

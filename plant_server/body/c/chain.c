@@ -1,4 +1,6 @@
 /* The mass-matrix solver for short chains (`chain.py`, `clusters.py`). */
+#include <stddef.h>
+
 #include "linkage.h"
 
 typedef double vector_t[CHAIN_SEGMENTS_MAX];
@@ -70,17 +72,17 @@ static void product(const linkage_t *chain, vector_t *lower, const double *joint
   }
 }
 
-static void equations(linkage_t *chain, const double *q, const double *v, const double *torques,
-                      vector_t *matrix, double *forces) {
+static void equations(linkage_t *chain, int n, const double *q, const double *v,
+                      const double *torques, vector_t *matrix, double *forces) {
   const segment_t *segments = linkage_pose(chain, q);
   vector_t sines, squares;
   double omega = 0.0, g = chain->gravity_m_s2;
-  for (int i = 0; i < chain->size; i++) {
+  for (int i = 0; i < n; i++) {
     const segment_t *s = &segments[i];
     omega += v[i];
     /* Python starts this sum of angles at 0.0, so no sine is -0.0. */
     double sine = s->sine + 0.0, cosine = s->cosine, square = omega * omega;
-    double above = i + 1 < chain->size ? torques[i + 1] : 0.0;
+    double above = i + 1 < n ? torques[i + 1] : 0.0;
     double force = torques[i] - above + g * s->moment_kg_m * sine;
     if (s->ahead_kg_m != 0.0)
       force += g * s->ahead_kg_m * cosine;
@@ -107,21 +109,31 @@ static void equations(linkage_t *chain, const double *q, const double *v, const 
   }
 }
 
-static void accelerations(linkage_t *chain, const double *q, const double *v, const double *torques,
-                          const bool *braked, double *a) {
+static void sized_accelerations(linkage_t *chain, int n, const double *q, const double *v,
+                                const double *torques, const bool *braked, double *a) {
   vector_t matrix[CHAIN_SEGMENTS_MAX];
-  equations(chain, q, v, torques, matrix, a);
+  equations(chain, n, q, v, torques, matrix, a);
   if (braked)
     solve_held(chain, matrix, a, braked);
   else
-    solve(chain, chain->size, matrix, a);
-  differences(chain->size, a);
+    solve(chain, n, matrix, a);
+  differences(n, a);
+}
+
+/* A constant size lets the compiler unroll the loops for the most common body. */
+__attribute__((flatten)) static void accelerations(linkage_t *chain, const double *q,
+                                                   const double *v, const double *torques,
+                                                   const bool *braked, double *a) {
+  if (chain->size == 3 && !braked)
+    sized_accelerations(chain, 3, q, v, torques, NULL, a);
+  else
+    sized_accelerations(chain, chain->size, q, v, torques, braked, a);
 }
 
 static void braked_rates(linkage_t *chain, const double *q, const double *v, const bool *braked,
                          double *after) {
   vector_t matrix[CHAIN_SEGMENTS_MAX], forces;
-  equations(chain, q, ZEROS, ZEROS, matrix, forces);
+  equations(chain, chain->size, q, ZEROS, ZEROS, matrix, forces);
   product(chain, matrix, v, after);
   solve_held(chain, matrix, after, braked);
   differences(chain->size, after);
@@ -130,7 +142,7 @@ static void braked_rates(linkage_t *chain, const double *q, const double *v, con
 static void inverse(linkage_t *chain, const double *q, const double *v, const double *a,
                     double *torques) {
   vector_t matrix[CHAIN_SEGMENTS_MAX], forces;
-  equations(chain, q, v, ZEROS, matrix, forces);
+  equations(chain, chain->size, q, v, ZEROS, matrix, forces);
   product(chain, matrix, a, torques);
   for (int i = 0; i < chain->size; i++)
     torques[i] -= forces[i];
@@ -139,7 +151,7 @@ static void inverse(linkage_t *chain, const double *q, const double *v, const do
 
 static void impulses(linkage_t *chain, const double *q, const double *changes, double *result) {
   vector_t matrix[CHAIN_SEGMENTS_MAX], forces;
-  equations(chain, q, ZEROS, ZEROS, matrix, forces);
+  equations(chain, chain->size, q, ZEROS, ZEROS, matrix, forces);
   product(chain, matrix, changes, result);
   linkage_subtree_sums(chain, result);
 }

@@ -306,7 +306,7 @@ def test_the_sanitizers_find_no_error(tmp_path: Path) -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
     extensions = {entry["name"]: entry for entry in project["tool"]["setuptools"]["ext-modules"]}
     extension, library = extensions["decmesh.launch.native.loop_core"], tmp_path / "loop_core.so"
-    options = [*extension["extra-compile-args"], *SANITIZED, "-shared", "-fPIC"]
+    options = [*extension["extra-compile-args"], *SANITIZED, "-fno-lto", "-shared", "-fPIC"]
     options.append(f"-I{sysconfig.get_path('include')}")
     build = ["cc", *options, *extension["sources"], "-o", library, "-lm"]
     subprocess.run(build, cwd=ROOT, check=True)

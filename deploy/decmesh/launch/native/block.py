@@ -90,9 +90,9 @@ class Block:
         self.frames += stretch.frames
         self.support += stretch.support
         self.foot += stretch.foot
-        self.answers += stretch.answers
-        self.observations += stretch.observations
-        self.links += stretch.links
+        self.answers = _joined(self.answers, stretch.answers)
+        self.observations = _joined(self.observations, stretch.observations)
+        self.links = _joined(self.links, stretch.links)
         self._draws += stretch.draws
         if self.bus is not None:
             self.bus.extend(stretch.bus_ticks, stretch.settled, stretch.transmissions)
@@ -121,3 +121,8 @@ class Block:
             strict=True,
         )
         return list(map(TickRecord._make, columns))
+
+
+def _joined(first: list[bytes], second: list[bytes]) -> list[bytes]:
+    """Concatenate two lists. Most blocks have only one stretch, which is not copied."""
+    return first + second if first else second

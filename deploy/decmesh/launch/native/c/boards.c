@@ -3,11 +3,6 @@
 static const frame_t ABSENT = {.size = 0};
 static const torque_frame_t NO_FRAME = {.tick = NO_TICK, .epoch = NO_EPOCH, .candidate = -1};
 
-static void log_frame(log_t *log, const frame_t *frame) {
-  log_append(log, &frame->size, sizeof frame->size);
-  log_append(log, frame->bytes, frame->size);
-}
-
 /* Give a board what it would read from its observation. */
 static void observe(loop_t *loop, int index) {
   board_t *board = loop->boards[index];

@@ -1,8 +1,6 @@
 /* The bus: `bus.c` mirrors plant_server/bus/robot_bus.py, and `scheduler.c` scheduler.py. */
 #pragma once
 
-#include <stdint.h>
-
 #include "log.h"
 
 #define QUEUE_PLACES 11 /* as in scheduler.py */

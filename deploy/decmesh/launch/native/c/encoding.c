@@ -41,7 +41,7 @@ static void write_command(writer_t *to, const board_t *board) {
   write_bytes(to, bytes, punctual ? 0 : order.size);
 }
 
-void encode_observation(const board_t *board, frame_t *frame) {
+FLATTEN void encode_observation(const board_t *board, frame_t *frame) {
   const seen_t *now = &board->now;
   writer_t to = {frame->bytes, 0, FRAME_BYTES_MAX};
   double readings[READINGS_NUMBERS];

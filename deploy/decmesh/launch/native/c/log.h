@@ -1,30 +1,33 @@
-/* A growing array of bytes, for the results of the ticks. */
+/* The results of the ticks: a growing `bytes` of rows, or a `list` with a `bytes` per frame. */
 #pragma once
 
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
+#include "plant_server/body/c/table.h"
+
+#include "module_agent/c/frames.h"
 
 typedef struct {
-  char *bytes; /* The owner frees them. */
-  size_t size, capacity;
-  bool failed; /* Memory ran out, so entries are missing. */
+  PyObject *object; /* NULL after memory has run out */
+  size_t size;      /* of the rows so far */
 } log_t;
 
-static inline bool log_reserve(log_t *log, size_t capacity) {
-  char *bytes = realloc(log->bytes, capacity);
-  if (bytes == NULL) {
-    log->failed = true;
-    return false;
-  }
-  log->bytes = bytes;
-  log->capacity = capacity;
-  return true;
+static inline void log_resize(log_t *log, size_t capacity) {
+  if (log->object != NULL && _PyBytes_Resize(&log->object, (Py_ssize_t)capacity) < 0)
+    PyErr_Clear();
 }
 
-static inline void log_append(log_t *log, const void *entry, size_t size) {
-  if (log->size + size >= log->capacity && !log_reserve(log, 2 * (log->size + size) + 4096))
-    return;
-  memcpy(log->bytes + log->size, entry, size);
+static inline void log_append(log_t *log, const void *row, size_t size) {
+  if (log->object != NULL && log->size + size > (size_t)PyBytes_GET_SIZE(log->object))
+    log_resize(log, 2 * (log->size + size) + 4096);
+  if (log->object != NULL)
+    memcpy(PyBytes_AS_STRING(log->object) + log->size, row, size);
   log->size += size;
+}
+
+static inline void log_frame(log_t *log, const frame_t *frame) {
+  PyObject *item = PyBytes_FromStringAndSize((const char *)frame->bytes, (Py_ssize_t)frame->size);
+  if (item == NULL || log->object == NULL || PyList_Append(log->object, item) < 0) {
+    PyErr_Clear();
+    Py_CLEAR(log->object);
+  }
+  Py_XDECREF(item);
 }

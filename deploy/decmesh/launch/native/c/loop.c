@@ -40,9 +40,8 @@ static void open_tick(loop_t *loop) {
   step_boards(loop);
 }
 
-static void apply_torques(loop_t *loop) {
+static void apply_torques(loop_t *loop, double *applied_nm) {
   progress_t *progress = loop->progress;
-  double *applied_nm = loop->applied_nm;
   for (int i = 0; i < loop->size; i++)
     applied_nm[i] = motor_torque_nm(&loop->motors[i], loop->joints[i].driven);
   applied_nm[0] = sole_limit_nm(loop->sole, loop->body, applied_nm[0], loop->joints[0].driven);
@@ -67,16 +66,19 @@ static void step_bus(loop_t *loop) {
 static bool close_tick(loop_t *loop) {
   simulated_body_t *body = loop->body;
   int64_t tick = loop->progress->tick;
+  double applied_nm[loop->size];
   if (tick >= 0)
-    apply_torques(loop); /* During warm-up they stay 0. */
-  log_joints(loop, loop->applied_nm);
+    apply_torques(loop, applied_nm);
+  else
+    memset(applied_nm, 0, sizeof applied_nm);
+  log_joints(loop, applied_nm);
   for (int i = 0; i < loop->size; i++) {
     if (loop->boards[i] != NULL)
       loop->joints[i].completed_tick = tick;
   }
   if (loop->bus.rules != NULL && tick >= 0)
     step_bus(loop);
-  if (!body->step(body, tick, loop->applied_nm))
+  if (!body->step(body, tick, applied_nm))
     return false;
   log_support(loop, body->support);
   for (int i = 0; i < body->status->impact_count; i++) {
@@ -91,8 +93,8 @@ static bool close_tick(loop_t *loop) {
 bool loop_run(loop_t *loop, int64_t stop_tick) {
   progress_t *progress = loop->progress;
   size_t rows = (size_t)(stop_tick - progress->tick + 1) * (size_t)loop->size;
-  log_reserve(&loop->logs[MOTION_LOG], rows * 3 * sizeof(double));
-  log_reserve(&loop->logs[TORQUE_FRAME_LOG], rows * sizeof(torque_frame_t));
+  log_resize(&loop->logs[MOTION_LOG], rows * 3 * sizeof(double));
+  log_resize(&loop->logs[TORQUE_FRAME_LOG], rows * sizeof(torque_frame_t));
   if (progress->is_open && !close_tick(loop))
     return false;
   progress->is_open = false;

@@ -2,8 +2,9 @@
  * The state is in tables (`table.h`). */
 #pragma once
 
+#include "bus.h" /* It includes Python.h, which must come first. */
+
 #include "actuators.h"
-#include "bus.h"
 #include "encoding.h"
 #include "sensors.h"
 
@@ -19,7 +20,7 @@ typedef enum { /* The results, in the order of `Stretch`. */
                BUS_TICK_LOG,
                SETTLED_LOG,
                TRANSMISSION_LOG,
-               /* In the following, each entry is a size_t and an encoded frame of that size. */
+               /* The following are lists of encoded frames. */
                ANSWER_LOG,
                OBSERVATION_LOG,
                LINK_LOG,
@@ -52,7 +53,6 @@ typedef struct {
   motor_t *motors;
   sole_t *sole;
   bus_t bus;
-  double *applied_nm; /* scratch, one per joint */
   log_t logs[LOGS];
 } loop_t;
 

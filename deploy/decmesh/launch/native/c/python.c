@@ -1,6 +1,4 @@
 /* The loop for Python. Its state comes in tables (`table.py`), which it updates in place. */
-#include "plant_server/body/c/table.h"
-
 #include "loop.h"
 
 static void take_plant(loop_t *loop, PyObject *tuple) {
@@ -36,35 +34,21 @@ static void take_bus(loop_t *loop, PyObject *tuple) {
 static void take_boards(loop_t *loop, PyObject *capsules) {
   for (int i = 0; i < loop->size && !PyErr_Occurred(); i++) {
     PyObject *capsule = PyList_GetItem(capsules, i);
-    if (capsule != NULL && capsule != Py_None)
-      loop->boards[i] = PyCapsule_GetPointer(capsule, BOARD_CAPSULE);
+    bool present = capsule != NULL && capsule != Py_None;
+    loop->boards[i] = present ? PyCapsule_GetPointer(capsule, BOARD_CAPSULE) : NULL;
   }
 }
 
-static PyObject *frame_list(const log_t *log) {
-  PyObject *frames = PyList_New(0);
-  for (size_t at = 0, size; frames != NULL && at < log->size; at += sizeof size + size) {
-    memcpy(&size, log->bytes + at, sizeof size);
-    PyObject *frame = PyBytes_FromStringAndSize(log->bytes + at + sizeof size, (Py_ssize_t)size);
-    if (frame == NULL || PyList_Append(frames, frame) < 0)
-      Py_CLEAR(frames);
-    Py_XDECREF(frame);
-  }
-  return frames;
-}
-
-static PyObject *results(const loop_t *loop) {
+static PyObject *results(loop_t *loop) {
   PyObject *logs = PyTuple_New(LOGS);
   for (int i = 0; logs != NULL && i < LOGS; i++) {
-    const log_t *log = &loop->logs[i];
-    PyObject *result = log->failed ? PyErr_NoMemory()
-                       : i >= ANSWER_LOG
-                           ? frame_list(log)
-                           : PyBytes_FromStringAndSize(log->bytes, (Py_ssize_t)log->size);
-    if (result == NULL)
-      Py_CLEAR(logs);
+    log_t *log = &loop->logs[i];
+    if (i < ANSWER_LOG)
+      log_resize(log, log->size);
+    if (log->object == NULL)
+      Py_SETREF(logs, PyErr_NoMemory());
     else
-      PyTuple_SET_ITEM(logs, i, result);
+      PyTuple_SET_ITEM(logs, i, Py_NewRef(log->object));
   }
   return logs;
 }
@@ -87,10 +71,10 @@ static PyObject *run(PyObject *module, PyObject *arguments) {
   loop.detail = (detail_t)detail;
   loop.sensors.seed = (int64_t)seed;
   loop.sensors.portable = portable;
-  loop.boards = calloc((size_t)loop.size, sizeof *loop.boards);
-  loop.applied_nm = calloc((size_t)loop.size, sizeof *loop.applied_nm);
-  if (loop.boards == NULL || loop.applied_nm == NULL)
-    PyErr_NoMemory();
+  board_t *board_pointers[loop.size];
+  loop.boards = board_pointers;
+  for (int i = 0; i < LOGS; i++)
+    loop.logs[i].object = i < ANSWER_LOG ? PyBytes_FromStringAndSize(NULL, 1) : PyList_New(0);
   take_boards(&loop, boards);
   take_plant(&loop, plant);
   if (PyTuple_GET_SIZE(bus) > 0)
@@ -98,9 +82,7 @@ static PyObject *run(PyObject *module, PyObject *arguments) {
   if (!PyErr_Occurred() && loop_run(&loop, stop_tick))
     result = results(&loop);
   for (int i = 0; i < LOGS; i++)
-    free(loop.logs[i].bytes);
-  free(loop.boards);
-  free(loop.applied_nm);
+    Py_XDECREF(loop.logs[i].object);
   return result;
 }
 
