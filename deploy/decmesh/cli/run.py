@@ -462,12 +462,8 @@ def _run(
     A stopped run gets these files too. Raises `StoppedError` if it recorded nothing to summarise.
     """
     from decmesh.launch.run import run as run_scenario
-    from decmesh.metrics.lost_events import unfinished_fault_notes
 
-    size = expected_size(scenario, twin=twin)
-    notes = (*stimulus_notes(scenario), *unfinished_fault_notes(scenario))
-    for line in (*size_notes(size), *space_warnings(size, folder), *notes):
-        log(line)
+    _print_notes(scenario, folder, twin=twin)
     stop_on_signals()
     stop_type: type[StoppedError] = _StopCommandError
     with tick_progress(label, scenario) as bar:
@@ -506,6 +502,15 @@ def _run(
         process, ticks = "in-process run" if twin else "plant", finished.trajectory.ticks
         log(f"the {process} died; {ticks:,} ticks were recorded")
     return _RunOutcome(code, finished, files)
+
+
+def _print_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
+    from decmesh.metrics.lost_events import unfinished_fault_notes
+
+    size = expected_size(scenario, twin=twin)
+    notes = (*stimulus_notes(scenario), *unfinished_fault_notes(scenario))
+    for line in (*size_notes(size), *space_warnings(size, folder), *notes):
+        log(line)
 
 
 def _preload_analysis() -> None:
