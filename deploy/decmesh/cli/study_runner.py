@@ -10,7 +10,7 @@ import typer
 from decmesh.cli.strict import strict_code
 from decmesh.cli.terminal import log
 from decmesh.launch.cluster import ClusterPool
-from decmesh.launch.workers import LocalPool, Result, Work
+from decmesh.launch.workers import Result, Work
 from decmesh.progress import progress
 from decmesh.studies.study.journal import Journal, study_folder
 from decmesh.studies.sweep import Experiment, Sweep
@@ -180,9 +180,10 @@ def open_sweep(
     experiment: Experiment[Work, Result], out_folder: Path | None, name: str, scheduler: str | None
 ) -> Iterator[Sweep[Work, Result]]:
     """Yield a sweep on local workers or a cluster, in a locked folder that is new or resumed."""
-    work = experiment.work
     with (
-        LocalPool(work) if scheduler is None else ClusterPool(work, scheduler) as pool,
+        experiment.local_pool()
+        if scheduler is None
+        else ClusterPool(experiment.work, scheduler) as pool,
         Journal(study_folder(out_folder, name, exclusive=True)) as journal,
     ):
         if len(journal):

@@ -11,24 +11,20 @@ import marshal
 import os
 import signal
 import struct
-import threading
-import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import islice
-from multiprocessing import get_all_start_methods, get_context
+from multiprocessing import get_context
 from multiprocessing.connection import Connection
 from typing import Any, TypeVar
 
-from decmesh.launch.workers import interrupts_blocked
+from decmesh.launch.workers import can_fork, interrupts_blocked
 
 Result = TypeVar("Result")
 _NUMBER = struct.Struct("<I")
-THREAD_EXIT_TIMEOUT_S = 0.05
-"""Time allowed for a stopping thread to exit."""
 BATCH_ITEMS, BATCHES_AHEAD_MAX = 1, 16
 MARSHAL_VERSION = 2
 """Later versions look for repeated objects, which is slow for many small ones."""
@@ -38,7 +34,7 @@ TASKS_MAX = 4096
 
 def map_in_forks(work: Callable[[int], Result], task_count: int, processes: int) -> list[Result]:
     """Run tasks 0 to `task_count` - 1 on up to `processes` processes; return results in order."""
-    forks = min(processes, task_count) - 1 if _can_fork() and task_count <= TASKS_MAX else 0
+    forks = min(processes, task_count) - 1 if can_fork() and task_count <= TASKS_MAX else 0
     if forks < 1:
         return [work(task) for task in range(task_count)]
     read_fd, write_fd = os.pipe()
@@ -69,7 +65,7 @@ def prefetch_in_fork(
     this process, where the exception propagates.
     """
     started = None
-    if processes > 1 and _can_fork():
+    if processes > 1 and can_fork():
         with suppress(OSError):
             started = _start(work, _stream)
     if started is None:
@@ -107,14 +103,6 @@ def _receive_items(
 
 def _send(work: Callable[[], Any], connection: "Connection[Any, Any]") -> None:
     connection.send(work())
-
-
-def _can_fork() -> bool:
-    """Return whether this process has one thread, after a short wait for stopping threads."""
-    until_s = time.monotonic() + THREAD_EXIT_TIMEOUT_S
-    while threading.active_count() > 1 and time.monotonic() < until_s:
-        time.sleep(THREAD_EXIT_TIMEOUT_S / 50)
-    return threading.active_count() == 1 and "fork" in get_all_start_methods()
 
 
 def _start(work: Callable[[], Any], send: Callable[..., None] = _send) -> tuple[Any, Any]:

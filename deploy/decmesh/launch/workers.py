@@ -10,13 +10,14 @@
 import os
 import signal
 import sys
+import threading
+import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
 from itertools import chain, islice
-from multiprocessing import get_context, parent_process, resource_tracker
+from multiprocessing import get_all_start_methods, get_context, parent_process, resource_tracker
 from multiprocessing.connection import Connection, wait
-from multiprocessing.context import SpawnProcess
-from threading import Thread
+from multiprocessing.process import BaseProcess
 from types import ModuleType
 from typing import Any, Generic, Protocol, Self, TypeVar
 
@@ -24,12 +25,14 @@ from decmesh.failure import FailedError
 from decmesh.launch import machine
 from decmesh.launch.allocator import retain_freed_memory
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stop_signals import StoppedError
+from protocol.process.stop_signals import STOP_SIGNALS, StoppedError
 
 Work = TypeVar("Work")
 Result = TypeVar("Result")
 DEATHS_MAX = 3
 """Number of workers killed while running a task after which the task is abandoned."""
+THREAD_EXIT_TIMEOUT_S = 0.05
+"""Time allowed for a stopping thread to exit."""
 
 
 class LostWorkError(FailedError):
@@ -72,27 +75,40 @@ class WorkerPool(Protocol[Work, Result]):
 class LocalPool(Generic[Work, Result]):
     """A pool with up to one worker process per core of this machine, started on demand."""
 
-    def __init__(self, work: Callable[[Work], Result], *, import_main: bool = True) -> None:
+    def __init__(
+        self,
+        work: Callable[[Work], Result],
+        *,
+        import_main: bool = True,
+        may_fork: Callable[[Work], bool] | None = None,
+    ) -> None:
         """Without `import_main`, workers do not execute the main script, which needs no guard.
 
         Function and tasks must then refer to nothing that the script defines.
+
+        With `may_fork`, the first workers are forks of this process, which need no imports. They
+        start on entry and run only the tasks that it accepts; other tasks get a new interpreter.
         """
+        self._may_fork = may_fork
+        self._forks: set[Any] = set()
         self._work = work
         self._import_main = import_main
-        self._workers: dict[Any, SpawnProcess] = {}
+        self._workers: dict[Any, BaseProcess] = {}
         self._idle: list[Any] = []
         self._busy: dict[Any, tuple[Work, int]] = {}
         """For each busy connection: its task, and the number of workers that died running it."""
         self._workers_max = machine.cores()
 
     def __enter__(self) -> Self:
+        if self._may_fork is not None and can_fork():
+            with suppress(OSError):  # The other workers start on demand.
+                while len(self._idle) < self._workers_max:
+                    self._idle.append(self._fork_worker())
         return self
 
     def __exit__(self, *_error: object) -> None:
-        for connection, worker in self._workers.items():
-            worker.terminate()
-            worker.join()
-            connection.close()
+        for connection in list(self._workers):
+            self._stop_worker(connection)
 
     def run_tasks(
         self,
@@ -126,6 +142,9 @@ class LocalPool(Generic[Work, Result]):
     def _submit(self, task: Work, deaths: int) -> None:
         """Send a task to an idle worker, or to a new one."""
         connection = self._idle.pop() if self._idle else self._start_worker()
+        if connection in self._forks and not (self._may_fork and self._may_fork(task)):
+            self._stop_worker(connection)
+            connection = self._start_worker()
         self._busy[connection] = task, deaths
         with suppress(BrokenPipeError):  # The worker has died; `_answers` will detect that.
             connection.send(task)
@@ -158,6 +177,22 @@ class LocalPool(Generic[Work, Result]):
         self._workers[parent_end] = worker
         return parent_end
 
+    def _fork_worker(self) -> Any:
+        context = get_context("fork")
+        parent_end, child_end = context.Pipe()
+        worker = context.Process(target=_serve_in_fork, args=(self._work, child_end), daemon=True)
+        with child_end, interrupts_blocked(STOP_SIGNALS):
+            worker.start()
+            self._workers[parent_end] = worker
+        self._forks.add(parent_end)
+        return parent_end
+
+    def _stop_worker(self, connection: Any) -> None:
+        worker = self._workers.pop(connection)
+        worker.terminate()
+        worker.join()
+        connection.close()
+
 
 @contextmanager
 def _main_hidden() -> Iterator[None]:
@@ -176,6 +211,15 @@ def _drain(tasks: list[Work]) -> Iterator[Work]:
         yield tasks.pop()
 
 
+def _serve_in_fork(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> None:
+    """Serve without the parent's signal handlers. All stop signals are blocked until then."""
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTERM, signal.SIGHUP})
+    _serve(work, connection)
+
+
 def _serve(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> None:
     """Run tasks until this worker is terminated or its parent exits."""
     parent = parent_process()
@@ -185,16 +229,24 @@ def _serve(work: Callable[[Any], Any], connection: "Connection[Any, Any]") -> No
         parent.join()
         os._exit(ExitCode.STOPPED)
 
-    Thread(target=watch, daemon=True).start()
+    threading.Thread(target=watch, daemon=True).start()
     retain_freed_memory()
     while True:
         connection.send(work(connection.recv()))
 
 
+def can_fork() -> bool:
+    """Return whether this process has one thread, after a short wait for stopping threads."""
+    until_s = time.monotonic() + THREAD_EXIT_TIMEOUT_S
+    while threading.active_count() > 1 and time.monotonic() < until_s:
+        time.sleep(THREAD_EXIT_TIMEOUT_S / 50)
+    return threading.active_count() == 1 and "fork" in get_all_start_methods()
+
+
 @contextmanager
-def interrupts_blocked() -> Iterator[None]:
+def interrupts_blocked(signals: Iterable[int] = (signal.SIGINT,)) -> Iterator[None]:
     """Block SIGINT, so that processes started in the context leave Ctrl-C to their parent."""
-    old_mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    old_mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals)
     try:
         yield
     finally:

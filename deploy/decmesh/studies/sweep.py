@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from decmesh.launch.emulation import built_in_firmware_hashes
-from decmesh.launch.workers import LostWorkError, WorkerPool, raise_lost_work
+from decmesh.launch.workers import LocalPool, LostWorkError, WorkerPool, raise_lost_work
 from decmesh.studies import user_inputs
 from decmesh.studies.study.journal import Entry, Journal
 from protocol.robot.canonical_json import canonical_json
@@ -72,6 +72,15 @@ class Experiment(Generic[Case, Result]):
     def work(self) -> Callable[[tuple[int, Case]], FinishedCase[Result]]:
         """The function for the worker pool of a `Sweep`."""
         return partial(_run_case, self.task, self.folder_of)
+
+    def local_pool(self) -> LocalPool[tuple[int, Case], FinishedCase[Result]]:
+        """Return a pool for a command. In-process runs without custom code use forks.
+
+        In a fork, the inputs of custom code would lack the libraries that are already imported.
+        """
+        if self.scenario is None:
+            return LocalPool(self.work)
+        return LocalPool(self.work, may_fork=lambda numbered: self.folder_of(numbered[1]) is None)
 
 
 def _scenario_folder(scenario: Callable[[Case], Scenario] | None, case: Case) -> Path | None:

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import sys
 from pathlib import Path
 
 
@@ -22,3 +23,7 @@ def die_once(task: tuple[Path, int]) -> int:
         (folder / "died").touch()
         os.kill(os.getpid(), signal.SIGKILL)
     return number
+
+
+def has_attribute(name: str, _task: object) -> bool:
+    return hasattr(sys, name)

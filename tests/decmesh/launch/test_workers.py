@@ -5,6 +5,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from functools import partial
 from multiprocessing import active_children
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from decmesh.failure import FailedError
 from decmesh.launch.machine import cores
 from decmesh.launch.workers import LocalPool
 from protocol.process.stop_signals import StoppedError
-from tests.decmesh.launch.tasks import die, die_once, square
+from tests.decmesh.launch.tasks import die, die_once, has_attribute, square
 from tests.system.rig import alive, children_of, eventually
 
 pytestmark = pytest.mark.processes
@@ -43,6 +44,15 @@ def test_every_task_runs_once() -> None:
     assert complete
     assert results == reported
     assert sorted(results) == [number * number for number in range(50)]
+
+
+def test_only_accepted_tasks_run_in_forks(monkeypatch) -> None:
+    monkeypatch.setattr(sys, "inherited", True, raising=False)
+    monkeypatch.setattr("decmesh.launch.workers.can_fork", lambda: True)
+    with LocalPool(partial(has_attribute, "inherited"), may_fork=bool) as pool:
+        assert pool.run_tasks([True] * 3, print) == ([True] * 3, True)
+        assert pool.run_tasks([False], print) == ([False], True)
+    assert active_children() == []
 
 
 def test_no_work_needs_no_workers() -> None:
