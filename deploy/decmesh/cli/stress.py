@@ -186,12 +186,16 @@ def _run(test: "StressTest", out_folder: Path | None, scheduler: str | None) -> 
 
     with (
         open_sweep(TRIALS, out_folder, folder_name(test), scheduler) as sweep,
-        preloading("decmesh.tolerance.page", "matplotlib.backends.backend_svg"),
+        preloading(_import_page),
     ):
         try:
             return run_with_progress(test, sweep)
         except StoppedError:
             stop_with_hint(counted(test.runs, "run"), sweep.folder)
+
+
+def _import_page() -> None:
+    import decmesh.tolerance.page  # noqa: F401 - Matplotlib takes a second
 
 
 def _print(result: "StressResult", files: list[Path], *, as_json: bool) -> None:

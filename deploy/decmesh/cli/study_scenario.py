@@ -34,13 +34,6 @@ CANDIDATES = 200
 BEST_CANDIDATES_SHOWN = 10
 """Number of best candidates that an optimisation prints. `runs.csv` has all of them."""
 BEST = "best.toml"
-OUTPUT_MODULES = (
-    "decmesh.studies.study.figure",
-    "matplotlib.backends.backend_agg",
-    "matplotlib.backends.backend_svg",
-    "pyarrow.parquet",
-)
-"""The slow imports of the figure and the tables."""
 VaryOption = Annotated[
     list[str],
     typer.Option(
@@ -131,7 +124,7 @@ def study(
             optimising=optimise is not None,
             scheduler=scheduler,
         ) as sweep,
-        preloading(*OUTPUT_MODULES),
+        preloading(_import_figure),
     ):
         if optimise is None:
             sweep.run(request.points)
@@ -144,6 +137,10 @@ def study(
             cases = _junit_cases(request, sweep, best, (allow or []) if strict else None)
             write_junit(cases, junit, name=f"decmesh study {scenario}")
     close_study(sweep, strict=strict, allow=allow, violated=_is_violated(request, sweep, best))
+
+
+def _import_figure() -> None:
+    import decmesh.studies.study.figure  # noqa: F401 - Matplotlib takes a second
 
 
 def _optimise(request: StudyRequest, study: "Study", candidates: int) -> "tuple[Point, float]":

@@ -84,7 +84,7 @@ class SwitchedLoop:
             states, urgencies = advanced[:, : self.size], np.abs(advanced[:, self.size :])
             norms = np.sqrt(np.einsum("ij,ij->i", states, states)) + 1e-300
             states /= norms[:, None]
-            self.deviations = states[:, : enabled.shape[1]]
+            self.deviations = states[:, : len(controlled)]
             yield np.log(norms), enabled
 
     def _advanced(self, states: Floats, enabled: Booleans) -> Floats:

@@ -1,7 +1,6 @@
 """Verify a robot with ideal and with typical parts: standing, the free foot and cut links."""
 
 from collections.abc import Iterator
-from importlib import import_module
 from importlib.util import find_spec
 from typing import NamedTuple
 
@@ -84,7 +83,7 @@ def _free_foot_problems(
         if parts not in problems and len(robot.boards) <= MUJOCO_BOARDS_MAX and find_spec("mujoco")
     }
     if freed:
-        import_module("mujoco")  # Once, instead of in each fork.
+        import plant_server.body.free_body  # noqa: F401, PLC0415 - MuJoCo, once for all forks
     return problems | dict(zip(freed, verification.run_problems([*freed.values()]), strict=True))
 
 
