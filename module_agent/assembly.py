@@ -8,10 +8,9 @@ depend on these choices.
 from functools import partial
 from typing import Protocol
 
-from module_agent.backend import choose_backend
+from module_agent.backend import build_in_c
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.board import Board, Parts
-from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.body_view import BodyView
 from module_agent.firmware.compensation import estimated_support, with_compensation
 from module_agent.firmware.config import BoardConfig, Source
@@ -120,9 +119,8 @@ def build_native_board(
     if config.step is not None:
         engine = custom.engine(config, run_id, incarnation)
         return StepBoard(config, engine, run_id=run_id, incarnation=incarnation)
-    if choose_backend(config).backend == "C":
-        return BoardInC(config, run_id, incarnation)
-    return assemble(config, run_id, incarnation, custom=custom)
+    in_c = build_in_c(config, run_id, incarnation)
+    return in_c or assemble(config, run_id, incarnation, custom=custom)
 
 
 def assemble_realtime(

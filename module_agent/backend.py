@@ -4,6 +4,7 @@ Both give bit-identical results. C is faster, but runs no custom Python code.
 """
 
 import os
+from contextlib import suppress
 from typing import Literal, NamedTuple
 
 from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
@@ -22,17 +23,21 @@ class BackendChoice(NamedTuple):
 
 def choose_backend(config: BoardConfig) -> BackendChoice:
     """Select C for a built-in board if it is available and supports the configuration."""
-    if os.environ.get(BACKEND_VARIABLE) == "python":
-        return BackendChoice("Python", f"{BACKEND_VARIABLE}=python is set")
-    if not C_AVAILABLE:
-        return BackendChoice("Python", "the C extension is not built")
-    if unsupported := _unsupported_features(config):
-        return BackendChoice("Python", f"no C support for {', '.join(unsupported)}")
+    if obstacle := _obstacle(config):
+        return BackendChoice("Python", obstacle)
     try:
         BoardInC(config, run_id=0, incarnation=1)  # Only the C code knows its buffer sizes.
     except ValueError as problem:
         return BackendChoice("Python", f"the C board rejects {problem}")
     return choice_of_c(BACKEND_VARIABLE)
+
+
+def build_in_c(config: BoardConfig, run_id: int, incarnation: int) -> BoardInC | None:
+    """Build the C board, or return None if `choose_backend` selects Python."""
+    if _obstacle(config) is None:
+        with suppress(ValueError):
+            return BoardInC(config, run_id, incarnation)
+    return None
 
 
 def choice_of_c(variable: str) -> BackendChoice:
@@ -41,6 +46,16 @@ def choice_of_c(variable: str) -> BackendChoice:
     if value.lower() in ("", "c"):
         return BackendChoice("C", "all features are supported")
     return BackendChoice("C", f"{variable}={value!a} is ignored; expected python or c")
+
+
+def _obstacle(config: BoardConfig) -> str | None:
+    if os.environ.get(BACKEND_VARIABLE) == "python":
+        return f"{BACKEND_VARIABLE}=python is set"
+    if not C_AVAILABLE:
+        return "the C extension is not built"
+    if unsupported := _unsupported_features(config):
+        return f"no C support for {', '.join(unsupported)}"
+    return None
 
 
 def _unsupported_features(config: BoardConfig) -> list[str]:
