@@ -329,8 +329,9 @@ def _decoder(kind: int, fields: Any) -> Any:
 
 
 @cache
-def _lenient_decoder(frame: Any) -> Any:
-    return _decoder(KINDS[frame], without_bounds(frame))
+def _lenient_decoder(kind: int) -> Any:
+    (frame,) = (frame for frame, number in KINDS.items() if number == kind)
+    return _decoder(kind, without_bounds(frame))
 
 
 _decoders = {frame: _decoder(kind, frame) for frame, kind in KINDS.items()}
@@ -484,7 +485,7 @@ def _diagnose(
 ) -> tuple[Frame | None, ProtocolError]:
     """Return the frame (None unless only its values are out of range) and the error."""
     try:
-        _, _, fields = _lenient_decoder(expected).decode(body)
+        _, _, fields = _lenient_decoder(KINDS[expected]).decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError):
         version = _elements(body)[0]
         if version != VERSION:
