@@ -100,7 +100,7 @@ def test_realtime_and_unknown_gains_are_rejected():
 
 
 def test_an_interrupted_search_leaves_no_file(monkeypatch, tmp_path):
-    def interrupted(_scenario):
+    def interrupted(_scenario, _to_beat):
         raise StoppedError
 
     monkeypatch.setattr(search, "evaluate", interrupted)
