@@ -120,7 +120,16 @@ class ClosedLoop:
         return len(self.modes) * (self.states / 120) ** 2
 
     def servo_rows(self, mode: LoopMode) -> ServoRows:
-        """Return the servo matrices of a mode, without the delays."""
+        """Return the servo matrices of a mode, without the delays. Do not modify them."""
+        if mode not in self._rows_by_mode:
+            self._rows_by_mode[mode] = self._computed_rows(mode)
+        return self._rows_by_mode[mode]
+
+    @cached_property
+    def _rows_by_mode(self) -> dict[LoopMode, ServoRows]:
+        return {}
+
+    def _computed_rows(self, mode: LoopMode) -> ServoRows:
         plant, boards = self.plant, self.scenario.boards
         target, rate = plant.controlled.copy(), plant.controlled_rates.copy()
         if self.scenario.election.disabled_holds == "link-orientation":

@@ -11,18 +11,20 @@ critical value is the margin. Finding it needs no eigenvalue search, however lon
 """
 
 from collections.abc import Callable
-from functools import partial
 from math import inf, isfinite, pi
 from typing import NamedTuple
 
 import numpy as np
 
 from decmesh.stability.closed_loop import ClosedLoop, LoopMode
-from decmesh.stability.frequency_response import Complexes, angle_grid, response, return_difference
+from decmesh.stability.frequency_response import (
+    Complexes,
+    Response,
+    angle_grid,
+    response,
+    return_difference,
+)
 from decmesh.tabular.columns import Floats
-
-Kappa = Callable[[Floats], Complexes]
-"""A function from angles on the unit circle, (a,), to the kappa of each joint, (a, n)."""
 
 ROOT_OFFSETS = np.concatenate([-np.geomspace(8.0, 0.05, 12), [0.0], np.geomspace(0.05, 8.0, 12)])
 """Offsets of extra angles around each root near the circle, in units of its distance from it."""
@@ -34,6 +36,16 @@ REAL_TOLERANCE = 1e-6
 FACTOR_MAX = 1e6
 """Larger factors are rounding artefacts."""
 NONE = 0.0
+
+
+class SampledKappa(NamedTuple):
+    """The kappa of each joint, on the search grid and as a function of other angles."""
+
+    angles: Floats
+    """The grid on the unit circle, (a,)."""
+    values: Complexes
+    """Kappa on the grid, (a, n)."""
+    at: Callable[[Floats], Complexes]
 
 
 class JointEdges(NamedTuple):
@@ -50,16 +62,20 @@ class JointEdges(NamedTuple):
 def joint_edges(loop: ClosedLoop, mode: LoopMode) -> list[JointEdges]:
     """Return the critical values of each joint in a mode, from the ground up."""
     angles = _angles(loop, mode)
-    gain_kappa, damping_kappa = (
-        partial(_kappa, loop, mode, False),
-        partial(_kappa, loop, mode, True),
-    )
-    gains, dampings = _real_edges(gain_kappa, angles), _real_edges(damping_kappa, angles)
-    return list(map(JointEdges, gains, dampings, _further_delays(gain_kappa, angles)))
+    on_grid = response(loop, mode, loop.tuning, angles)
+
+    def sampled(*, damping_alone: bool) -> SampledKappa:
+        return SampledKappa(
+            angles,
+            _kappa(on_grid, damping_alone),
+            lambda others: _kappa(response(loop, mode, loop.tuning, others), damping_alone),
+        )
+
+    gain, damping = sampled(damping_alone=False), sampled(damping_alone=True)
+    return list(map(JointEdges, _real_edges(gain), _real_edges(damping), _further_delays(gain)))
 
 
-def _kappa(loop: ClosedLoop, mode: LoopMode, damping_alone: bool, angles: Floats) -> Complexes:
-    loop_response = response(loop, mode, loop.tuning, angles)
+def _kappa(loop_response: Response, damping_alone: bool) -> Complexes:
     part = loop_response.damping if damping_alone else loop_response.loop_gain
     sensitivity = np.einsum(
         "aij,aji->ai",
@@ -82,11 +98,11 @@ def _angles(loop: ClosedLoop, mode: LoopMode) -> Floats:
     return np.unique(np.concatenate([grid, extra]))
 
 
-def _real_edges(kappa: Kappa, angles: Floats) -> list[tuple[float, ...]]:
-    values = kappa(angles[[0, -1]])
+def _real_edges(kappa: SampledKappa) -> list[tuple[float, ...]]:
+    values = kappa.values[[0, -1]]
     edges: list[set[float]] = [set() for _ in values.T]
-    for joint, angle in _crossings(kappa, angles, np.imag):
-        edges[joint].add(_real_factor(kappa(np.array([angle]))[0, joint]))
+    for joint, angle in _crossings(kappa, np.imag):
+        edges[joint].add(_real_factor(kappa.at(np.array([angle]))[0, joint]))
     for end in (0, -1):  # Kappa is always real at z = 1 and z = -1.
         for joint, value in enumerate(values[end]):
             edges[joint].add(_real_factor(value))
@@ -98,10 +114,10 @@ def _real_factor(value: complex) -> float:
     return float(value.real) if real and 0.0 < value.real <= FACTOR_MAX else NONE
 
 
-def _further_delays(kappa: Kappa, angles: Floats) -> list[float]:
-    delays = [inf] * kappa(angles[:1]).shape[1]
-    for joint, angle in _crossings(kappa, angles, _log_magnitude):
-        phase_lag = float(-np.angle(kappa(np.array([angle]))[0, joint]) % (2.0 * pi))
+def _further_delays(kappa: SampledKappa) -> list[float]:
+    delays = [inf] * kappa.values.shape[1]
+    for joint, angle in _crossings(kappa, _log_magnitude):
+        phase_lag = float(-np.angle(kappa.at(np.array([angle]))[0, joint]) % (2.0 * pi))
         delays[joint] = min(delays[joint], phase_lag / angle)
     return delays
 
@@ -113,16 +129,16 @@ def _log_magnitude(values: Complexes) -> Floats:
 
 
 def _crossings(
-    kappa: Kappa, angles: Floats, function: Callable[[Complexes], Floats]
+    kappa: SampledKappa, function: Callable[[Complexes], Floats]
 ) -> list[tuple[int, float]]:
     """Return the joints and angles at which a function of kappa changes sign."""
-    signs = np.sign(function(kappa(angles)))
+    signs = np.sign(function(kappa.values))
     before, joints = np.nonzero(np.diff(signs, axis=0))
     inner = before > 0  # Kappa is always real at z = 1; that is not a crossing.
     before, joints = before[inner], joints[inner]
-    low, high, sign = angles[before], angles[before + 1], signs[before, joints]
+    low, high, sign = kappa.angles[before], kappa.angles[before + 1], signs[before, joints]
     for _ in range(BISECTIONS if len(joints) else 0):
         middle = (low + high) / 2.0
-        same = np.sign(function(kappa(middle)[range(len(joints)), joints])) == sign
+        same = np.sign(function(kappa.at(middle)[range(len(joints)), joints])) == sign
         low, high = np.where(same, middle, low), np.where(same, high, middle)
     return list(zip(joints.tolist(), low.tolist(), strict=True))
