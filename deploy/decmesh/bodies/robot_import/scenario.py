@@ -42,6 +42,8 @@ STOP_MAX_DEG = 360.0
 NOTED_DEG = 0.5
 """Smaller differences from the file's posture get no note."""
 DIGITS, COLUMNS = 6, 100
+ROUNDING_NOISE = 1e-9
+"""An offset below this, in metres or degrees, is the rounding error of a rotation."""
 NAME_MAX = 16
 SIDES = frozenset({"left", "right", "l", "r"})
 """Words that are dropped from names, because a segment represents both legs."""
@@ -271,7 +273,7 @@ def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
             "mass_kg": _rounded(segment.mass_kg),
             "length_m": _rounded(segment.length_m),
             "com_m": _rounded(segment.com_m),
-            "com_forward_m": _rounded(segment.com_forward_m),
+            "com_forward_m": _offset(segment.com_forward_m),
             "inertia_kg_m2": _rounded(segment.inertia_kg_m2),
         },
     }
@@ -317,7 +319,7 @@ def _stops_deg(segment: ChainSegment) -> dict[str, float]:
     if segment.stops_rad is None:
         return {}
     stops = zip(("low_deg", "high_deg"), map(degrees, segment.stops_rad), strict=True)
-    return {key: _rounded(stop_deg) for key, stop_deg in stops if abs(stop_deg) <= STOP_MAX_DEG}
+    return {key: _offset(stop_deg) for key, stop_deg in stops if abs(stop_deg) <= STOP_MAX_DEG}
 
 
 def _angle_deg(angle_deg: float) -> float:
@@ -343,6 +345,11 @@ def _names(names: Iterable[str]) -> tuple[str, ...]:
             else next(candidate for candidate in numbered if candidate not in taken)
         )
     return tuple(unique)
+
+
+def _offset(value: float) -> float:
+    """Round a signed length or angle, and write rounding noise as zero."""
+    return 0.0 if abs(value) < ROUNDING_NOISE else _rounded(value)
 
 
 def _rounded(value: float) -> float:

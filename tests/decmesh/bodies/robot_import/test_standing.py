@@ -1,5 +1,6 @@
 """Third-party robots stand after import, with gains derived from their bodies."""
 
+import re
 from math import degrees
 from pathlib import Path
 
@@ -40,6 +41,17 @@ def test_imported_robot_stands_up(name: str, tmp_path: Path) -> None:
     assert run.ending == COMPLETE
     for board, controlled_rad in zip(resolved.boards, run.controlled_rad[-1], strict=True):
         assert abs(degrees(controlled_rad - board.reference_rad)) < 0.5
+
+
+@pytest.mark.usefixtures("unsimulated_gains")
+def test_rounding_noise_is_written_as_zero() -> None:
+    chain, _ = detect_chain(read(text_of(HOPPER)))
+    segments = [
+        segment._replace(com_forward_m=offset_m)
+        for segment, offset_m in zip(chain.segments, (-1e-20, 2e-6, -0.0), strict=True)
+    ]
+    text = scenario(standing_robot(chain._replace(segments=tuple(segments))), HOPPER, [])
+    assert re.findall("com_forward_m = (.*)", text) == ["0.0", "2e-06", "0.0"]
 
 
 def test_the_command_writes_a_scenario(tmp_path: Path) -> None:
