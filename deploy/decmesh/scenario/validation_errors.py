@@ -38,9 +38,23 @@ def error_lines(error: ValidationError, root: type[BaseModel]) -> Iterator[str]:
             message = f"{issue['input']!r:.20} is not a number; write a fraction, e.g. 0.2 for 20%"
         elif issue["type"] in ("float_type", "int_type"):
             message += f", not {issue['input']!r:.40}"
+        elif issue["type"] == "list_type" and _is_single_table(root, issue["loc"], issue["input"]):
+            message = f"expected a list of tables; write [[{_heading(path)}]] with double brackets"
+        elif issue["type"] == "model_type" and isinstance(issue["input"], list):
+            message = f"expected one table; write [{_heading(path)}] with single brackets"
         elif issue["type"] == "literal_error" and not str(issue["input"]).isascii():
             message += f", not {issue['input']!r:.40}"  # It may only look like a valid choice.
         yield f"{path}: {message[0].lower()}{message[1:]}"
+
+
+def _is_single_table(root: type[BaseModel], location: Sequence[str | int], value: Any) -> bool:
+    """Return whether a value in the place of a list is one table, where tables belong."""
+    return isinstance(value, dict) and bool(_follow(root, location)[1])
+
+
+def _heading(path: str) -> str:
+    """Return the TOML heading of the table at a path, which has no indices."""
+    return re.sub(r"\.\d+", "", path)
 
 
 def _keys_at(root: type[BaseModel], location: Sequence[str | int]) -> list[str]:
