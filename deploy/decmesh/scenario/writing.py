@@ -12,6 +12,8 @@ from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.reading import SCENARIOS, extended, tree_of
 
 EXTENDS = "extends"
+REGISTERS_PATH = "board.mcu.registers."
+"""The table whose values are bit fields, and are therefore written in hexadecimal."""
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
 
 
@@ -75,7 +77,8 @@ def _lines(tables: Mapping[str, Any], path: str) -> Iterator[str]:
     subtables = {key: value for key, value in tables.items() if _has_heading(value)}
     for key, value in tables.items():
         if key not in subtables:
-            yield f"{_key(key)} = {inline(value)}"
+            is_register = path == REGISTERS_PATH and type(value) is int and value >= 0
+            yield f"{_key(key)} = {f'{value:#010x}' if is_register else inline(value)}"
     for key, value in subtables.items():
         name = path + _key(key)
         for table in [value] if isinstance(value, dict) else value:

@@ -3,8 +3,10 @@
 import pytest
 from msgspec.structs import replace
 
+from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import load
 from decmesh.scenario.module_file import read_module
+from decmesh.scenario.writing import toml
 from module_agent.firmware.config import board_config
 from protocol.robot.host_paths import without_host_paths
 from protocol.robot.modules import ModuleError
@@ -43,6 +45,11 @@ def test_registers_are_resolved_in_one_order_and_omitted_if_empty():
     assert scenario.boards[1].mcu.registers == ((0x40021000, 2), (0x40021008, 15))
     assert decode(canonical(scenario)) == scenario
     assert "registers" not in str(canonical(load("cortex-m")))
+
+
+def test_register_values_are_saved_in_hexadecimal():
+    scenario = load("paper", ["board.knee.mcu.registers.0x40021000=0x03000500"])
+    assert "\n0x40021000 = 0x03000500\n" in toml(scenario_tables(scenario))
 
 
 def test_a_module_cannot_be_emulated():
