@@ -160,7 +160,7 @@ def export(
 ) -> None:
     """Export ticks, epochs and events as tables, or the CAN traffic.
 
-    Column names end in their unit; deploy/docs/formats.md describes them.
+    Column names end in their unit; "Formats" in the manual describes them.
     --to candump writes a log for CAN tools, and a DBC for compact frames.
 
     Example: decmesh export runs/storm-20260101-120000 --to csv

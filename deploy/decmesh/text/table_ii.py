@@ -27,7 +27,8 @@ MET = "✓"
 MISSING = "—"
 NOT_MET = "*"
 NOT_SETTLED = "did not settle"
-NOTES_PAGE = "deploy/docs/paper-reproduction.md"
+NOTES_PAGE = "Paper reproduction"
+"""The title of a page of the manual. A path would not exist after installation from a wheel."""
 
 
 class PublishedIndex(NamedTuple):
@@ -141,7 +142,8 @@ def notes_on(runs: Sequence[ColumnRun]) -> list[Footnote]:
     if any(run.summary["papers"] for run in runs):
         footnotes.append(Footnote(MET, "Within 10 % or 0.05 s of the paper."))
     if _any_not_met(runs):
-        footnotes.append(Footnote(NOT_MET, f"Differs from the paper; see {NOTES_PAGE}."))
+        hint = f'see "{NOTES_PAGE}" in the manual'
+        footnotes.append(Footnote(NOT_MET, f"Differs from the paper; {hint}."))
     changed = [
         run.summary["scenario"] in PAPERS_SHA256 and not run.summary["papers"] for run in runs
     ]
