@@ -30,7 +30,7 @@ class Failure(NamedTuple):
 
     def __str__(self) -> str:
         first_line = self.text.partition("\n")[0]
-        return f"fault {self.code} ({self.code.title}), {first_line}"
+        return f"fault {self.code} ({self.code.label}), {first_line}"
 
 
 class Telemetry:

@@ -128,7 +128,7 @@ class FaultCode(IntEnum):
     """Cause of the `FAULT` state."""
 
     CONTROLLER_RAISED = 1
-    """The controller raised an exception in its constructor or in `torque_nm`."""
+    """The controller raised an exception in its constructor or in `torque_nm`, or C code failed."""
     CONTROLLER_NO_TORQUE = 2
     """The controller did not return a finite number."""
     ELECTION_RAISED = 3
@@ -138,8 +138,13 @@ class FaultCode(IntEnum):
 
     @property
     def title(self) -> str:
-        """The name in lower case, with spaces."""
+        """The name in lower case, with spaces, as in the status reply."""
         return self.name.lower().replace("_", " ")
+
+    @property
+    def label(self) -> str:
+        """The name in messages. It also suits firmware in C, which raises no exceptions."""
+        return "controller error" if self is FaultCode.CONTROLLER_RAISED else self.title
 
 
 class Counters(NamedTuple):

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from rich.table import Table
 
+from protocol.robot.states import FaultCode
 from protocol.wire.floods import FrameFlood
 from protocol.wire.frames import Reason
 
@@ -91,7 +92,7 @@ def _board_notes(board: "BoardStatus") -> Iterator[str]:
         yield f"could not be unplugged: {board.unplug_failure}"
     if board.fault:
         first, *_ = board.fault.text.splitlines()
-        yield f"fault {board.fault.code} ({board.fault.name}), {first}"
+        yield f"fault {board.fault.code} ({FaultCode(board.fault.code).label}), {first}"
 
 
 def _deadlines(boards: "list[DeadlineStatus]", tick_s: float) -> Table:

@@ -32,6 +32,7 @@ from decmesh.recording.event_text import EventFormatter, ProblemEvent, describe_
 from plant_server.body.foot_state import FootState
 from protocol.robot.events import Admission, event_of
 from protocol.robot.hardware import FootSpec
+from protocol.robot.states import FaultCode
 from protocol.wire.status import (
     BoardStatus,
     BusStatus,
@@ -280,7 +281,7 @@ def _board(status: RobotStatus, board: BoardStatus) -> BoardView:
         f"{fault.sensor} {fault.fault}" for fault in status.sensor_faults if fault.joint == joint
     ]
     if board.fault:
-        notes.append(f"fault {board.fault.code}: {board.fault.name}")
+        notes.append(f"fault {board.fault.code}: {FaultCode(board.fault.code).label}")
     if board.socket:
         notes.append("empty socket" if board.module is None else f"module {board.module}")
     if board.plugging and not board.incarnation:

@@ -247,7 +247,7 @@ def _sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
 def _failures(trajectory: Trajectory, board: int) -> Iterator[tuple[int, str]]:
     for tick, event in trajectory.events:
         if isinstance(event, BoardFault) and event.board == board:
-            yield tick, f"fault {event.code}: {event.code.title}"
+            yield tick, f"fault {event.code}: {event.code.label}"
 
 
 def _side_spans(trajectory: Trajectory) -> Iterator[Span]:

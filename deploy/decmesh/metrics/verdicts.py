@@ -198,7 +198,7 @@ def _silent_links(metrics: RunMetrics) -> Iterator[RunVerdict]:
 def _faults(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     for joint, tick, code, text in run.lost.faults:
-        fault, error = f"fault {code} ({FaultCode(code).title})", "".join(text.splitlines()[:1])
+        fault, error = f"fault {code} ({FaultCode(code).label})", "".join(text.splitlines()[:1])
         message = f"{joint} failed {_at(run, tick)}: {fault}, {error}"
         yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, joint)
     for board in metrics.degraded:

@@ -224,7 +224,7 @@ def _board_text(event: BoardEvent) -> str:
         case EnergyLoss(_, energy_j):
             description = f"joint stopped, dissipating {round(energy_j, 3):.3g} J"
         case BoardFault(_, code, text):
-            description = f"fault {code} ({code.title}): {'; '.join(text.splitlines())}"
+            description = f"fault {code} ({code.label}): {'; '.join(text.splitlines())}"
         case ModuleRejection(_, text):
             description = f"module rejected: {text}"
         case _:

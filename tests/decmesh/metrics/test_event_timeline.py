@@ -190,7 +190,7 @@ def test_sensor_fault_lasts_until_it_expires_or_is_replaced() -> None:
         (FrameWaived(0, 1), "knee: continues without a frame from ankle"),
         (
             BoardFault(1, FaultCode.CONTROLLER_RAISED, "ValueError: no\nmine.py:5 in torque_nm"),
-            "knee: fault 1 (controller raised): ValueError: no; mine.py:5 in torque_nm",
+            "knee: fault 1 (controller error): ValueError: no; mine.py:5 in torque_nm",
         ),
     ],
 )
