@@ -1,19 +1,18 @@
 """A driver that steps one board's election manually, round by round."""
 
-from dataclasses import replace
+from types import SimpleNamespace
 
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate
 from module_agent.firmware.election import Election, Gossip, ReceivedGossip
-from tests.module_agent.robot import config
 
 
 class ElectionDriver:
     """An `Election` with the built-in rule and an empty roster."""
 
     def __init__(self, *, board: int, period_ticks: int, rounds: int) -> None:
-        self.rule = MaxConsensus(replace(config(0), index=board))
+        self.rule = MaxConsensus(SimpleNamespace(index=board))
         timing = ElectionConfig(period_ticks, rounds, keeps_last=False)
         self.election = Election(timing, self.rule, board=board)
         self._tick = 0

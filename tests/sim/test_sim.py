@@ -30,8 +30,9 @@ def test_garbage_from_one_sensor_does_not_make_another_appear_stuck(seed: int) -
 
 def test_a_seed_replays_to_the_same_bytes() -> None:
     """S19: the whole recording is identical, including faults and crashes."""
-    assert run_seed(3) == run_seed(3)
-    assert run_seed(3).digest != run_seed(4).digest
+    result = run_seed(3)
+    assert result == run_seed(3)
+    assert result.digest != run_seed(4).digest
 
 
 def test_plans_differ_in_kind() -> None:

@@ -5,8 +5,8 @@ from itertools import pairwise
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import Twin, run_twin
-from decmesh.recording.trajectory import trajectory
+from decmesh.launch.twin import Twin
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from module_agent.firmware.servo import load_stiffness_nm_rad
 from protocol.robot.body_changes import Refit, Swap
@@ -79,8 +79,7 @@ def test_adapted_gains_hold_a_load_that_fixed_gains_cannot() -> None:
     ]
     leans_deg = []
     for settings in ([], fixed):
-        scenario = backpack(*settings)
-        run = trajectory(scenario, *run_twin(scenario))
+        run = simulated(backpack(*settings))
         assert np.degrees(np.abs(run.orientations_rad[:LOAD_TICK]).max()) < 5.0
         leans_deg.append(np.degrees(np.abs(run.orientations_rad[LOAD_TICK:]).max()))
     assert leans_deg[0] < 5.0

@@ -14,6 +14,7 @@ from protocol.robot.events import Admission, Departure, Plug, Sides, Unplug, tag
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK, TorqueFrame, decode
+from tests.decmesh.native_runs import run_natively
 from tests.decmesh.spools import SHORT
 
 pytestmark = pytest.mark.slow
@@ -263,7 +264,7 @@ def test_the_same_seed_gives_the_same_bytes(name: str) -> None:
 @pytest.mark.parametrize("name", ["lossy", "bursty", "storm"])
 def test_seed_changes_a_run_with_random_faults(name: str) -> None:
     first, second = (
-        run_twin(load(name, ["run.duration_s=0.7", "event=[]", f"run.seed={seed}"]))[0]
+        run_natively(load(name, ["run.duration_s=0.7", "event=[]", f"run.seed={seed}"]))[0]
         for seed in (1, 2)
     )
     masks = [
@@ -281,8 +282,8 @@ def test_seed_changes_a_run_with_random_faults(name: str) -> None:
 def test_s21_same_motion_is_not_a_fall_with_a_lower_threshold() -> None:
     """`run.fallen_below` only defines the height that counts as a fall."""
     settings = ["run.duration_s=4.0", "event=[{at_s=3.0, do='unplug', joint='hip'}]"]
-    _, fell = run_twin(load("hotplug-limp", settings))
-    _, stood = run_twin(load("hotplug-limp", [*settings, "run.fallen_below=0.5"]))
+    _, fell = run_natively(load("hotplug-limp", settings))
+    _, stood = run_natively(load("hotplug-limp", [*settings, "run.fallen_below=0.5"]))
     assert (fell.ending, stood.ending) == (FELL, COMPLETE)
 
 

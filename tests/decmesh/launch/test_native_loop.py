@@ -32,6 +32,7 @@ from plant_server.session.record import CUT_OFF, TickRecord
 from protocol.robot.events import SensorFault
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import ProtocolError
+from tests import commands
 from tests.decmesh.launch.random_robots import random_scenario
 from tests.module_agent.c_board import SANITIZED, needs_compiler
 
@@ -113,8 +114,8 @@ def compare(seed: int) -> Counter[str]:
         assert plant_state(twin) == plant_state(reference)
     seen[plant.outcome(0.0).ending] += 1
     seen[scenario.run.engine] += 1
-    commands = [event.command for event in scenario.events]
-    seen.update(command.fault for command in commands if isinstance(command, SensorFault))
+    scheduled = [event.command for event in scenario.events]
+    seen.update(command.fault for command in scheduled if isinstance(command, SensorFault))
     return seen
 
 
@@ -273,14 +274,11 @@ def test_without_the_extension_python_runs_every_tick(monkeypatch: pytest.Monkey
 
 @pytest.mark.slow
 def test_check_names_the_loop() -> None:
-    command = [sys.executable, "-m", "decmesh", "check", "computed-torque"]
-    text, json = (
-        subprocess.run([*command, *flags], capture_output=True, check=True).stdout
-        for flags in ([], ["--json"])
-    )
-    assert b"tick loop of in-process runs: Python (Python boards at hip)" in text
+    text, json = (commands.decmesh("check", "computed-torque", *flag) for flag in ([], ["--json"]))
+    assert (text.returncode, json.returncode) == (0, 0)
+    assert "tick loop of in-process runs: Python (Python boards at hip)" in text.stdout
     expected = {"backend": "Python", "reason": "Python boards at hip"}
-    assert msgspec.json.decode(json)["tick_loop"] == expected
+    assert msgspec.json.decode(json.stdout)["tick_loop"] == expected
 
 
 SANITIZED_RUN = """

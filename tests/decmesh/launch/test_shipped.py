@@ -5,17 +5,15 @@ moved forward.
 """
 
 from collections.abc import Callable, Iterator
-from functools import cache
 from typing import Any, NamedTuple
 
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.chatter import chatter
 from decmesh.recording.epochs import epochs
-from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.recording.trajectory import Trajectory, simulated, trajectory
 from decmesh.scenario.load import load
 from plant_server.session.record import COMPLETE, FELL, Outcome, TickRecord, last_line
 from plant_server.session.status import ONE_WAY_AFTER_TICKS
@@ -24,6 +22,7 @@ from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame, decode
 from tests.decmesh.emulation import shipped
+from tests.decmesh.native_runs import run_natively
 
 pytestmark = pytest.mark.slow
 
@@ -74,10 +73,9 @@ class ScenarioRun(NamedTuple):
         return float(np.degrees(np.abs(self.run.orientations_rad[since:])).max())
 
 
-@cache
 def simulate(name: str) -> ScenarioRun:
     scenario = load(name, SHORTENED.get(name, ["run.duration_s=2"]))
-    records, outcome = run_twin(scenario)
+    records, outcome = run_natively(scenario)
     return ScenarioRun(scenario, records, outcome, trajectory(scenario, records, outcome))
 
 
@@ -97,7 +95,7 @@ def stands_without_its_only_imu(result: ScenarioRun) -> None:
     ]
     knee = dict(result.torque_frames(KNEE))
     assert (knee[4999].state, knee[9999].state) == (State.RECKONING, State.RUNNING)
-    baseline = simulate("paper").run
+    baseline = simulated(load("paper", SHORTENED["paper"]))
     limit = np.abs(baseline.orientations_rad[-1]).max() + np.radians(1.0)
     assert np.abs(result.run.orientations_rad[-1]).max() < limit
 
@@ -196,5 +194,4 @@ def test_lossless_wireless_election_matches_the_wired_one() -> None:
     """With the same number of rounds, the motion is bit-identical."""
     short = ["run.duration_s=1"]
     wireless, wired = load("wireless", short), load("paper", [*short, "election.rounds=3"])
-    runs = [trajectory(scenario, *run_twin(scenario)) for scenario in (wireless, wired)]
-    assert runs[0].state_sha256 == runs[1].state_sha256
+    assert simulated(wireless).state_sha256 == simulated(wired).state_sha256

@@ -140,7 +140,7 @@ def test_value_and_rate_are_continuous(stimulus: Stimulus) -> None:
     for before, after in pairwise(moments):
         assert abs(after.rate_per_s - before.rate_per_s) <= 1.2 * peak * step_s + 1e-12
         moved = 0.5 * (before.rate_per_s + after.rate_per_s) * step_s
-        assert after.value - before.value == pytest.approx(moved, abs=peak * step_s**2 + 1e-12)
+        assert abs(after.value - before.value - moved) <= peak * step_s**2 + 1e-12
 
 
 @for_every_stimulus

@@ -152,7 +152,8 @@ def test_traced_times_match_the_clock(seed: int, catches_up: bool) -> None:
         slot_began_ns = BEGAN_NS + sent.slot * PERIOD_NS
         assert abs(trace.phase_us * 1000 - (sent.woke_ns - slot_began_ns)) <= 2000
         before = [other.woke_ns for other in simulation.sent if other.woke_ns < sent.woke_ns]
-        due_ns = next(end for end in ends_ns if end > max(before, default=0))
+        previous_ns = max(before, default=0)
+        due_ns = next(end for end in ends_ns if end > previous_ns)
         assert trace.late_us == (sent.woke_ns - due_ns) // 1000
         assert trace.seen_tick == (first[sent.woke_ns].woke_ns - BEGAN_NS) // TICK_NS
 
