@@ -74,12 +74,10 @@ class Experiment(Generic[Case, Result]):
         return partial(_run_case, self.task, self.folder_of)
 
     def local_pool(self) -> LocalPool[tuple[int, Case], FinishedCase[Result]]:
-        """Return a pool for a command. In-process runs without custom code use forks.
+        """Return a pool for a command. Cases without custom code use forks.
 
         In a fork, the inputs of custom code would lack the libraries that are already imported.
         """
-        if self.scenario is None:
-            return LocalPool(self.work)
         return LocalPool(self.work, may_fork=lambda numbered: self.folder_of(numbered[1]) is None)
 
 
