@@ -24,6 +24,7 @@ from protocol.robot.hardware import FootSpec
 TALL = [(6, 0.4), (12, 0.4), (45, 0.7)]
 """Mass and length of each segment, from the ground up."""
 LIGHT_LEGS = [(0.4, 0.1), (0.5, 0.1), (3.5, 0.3)]
+SIX_SEGMENTS = [(6, 0.4), (12, 0.4), (10, 0.3), (10, 0.3), (8, 0.3), (5, 0.3)]
 
 
 def mjcf(segments, stops_deg=None, limits_nm=None, top_forward_m=0.0):
@@ -75,6 +76,17 @@ def test_the_delay_suits_the_body(segments, delay_ms, tmp_path):
         assert growth_at_margin_per_s(loop, loop.tuning) < 0.0
         assert {cut.stable for cut in fallback_stability(fitted)} == {True}
         assert_stands_within_limits(fitted)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("unsimulated_gains")
+def test_the_search_finds_gains_for_a_long_chain(tmp_path):
+    resolved = loaded(standing_robot(chain(SIX_SEGMENTS), 1), tmp_path)
+    for fitted in (with_parts(resolved, parts) for parts in PARTS):
+        loop = ClosedLoop(fitted)
+        assert growth_at_margin_per_s(loop, loop.tuning) < 0.0
+        assert {cut.stable for cut in fallback_stability(fitted)} == {True}
+    assert_stands_within_limits(resolved)
 
 
 @pytest.mark.slow
