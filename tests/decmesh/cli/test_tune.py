@@ -32,6 +32,7 @@ class Servo:
 def _short_search(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(tuning, "tune_gains", partial(search.tune_gains, budget=40_000))
+    monkeypatch.setattr(tuning, "cores", lambda: 1)  # No speculative work.
     monkeypatch.setattr(parts_verdicts, "find_spec", lambda _name: None)  # No free foot.
     monkeypatch.setattr(search, "VERIFY_MIN_S", 2.0)
     monkeypatch.setattr(search, "VERIFY_MAX_S", 2.0)
@@ -42,11 +43,12 @@ def decmesh(*argv):
 
 
 @pytest.mark.slow
-def test_an_unstable_file_is_tuned_into_a_new_one_deterministically():
+def test_an_unstable_file_is_tuned_into_a_new_one_deterministically(monkeypatch):
     original = '# My notes.\nextends = "paper"\n'
     Path("robot.toml").write_text(original)
     Path("other").mkdir()
     result = decmesh("tune", "robot.toml", "--set", UNSTABLE, "--json")
+    monkeypatch.setattr(tuning, "cores", lambda: 2)
     repeated = decmesh("tune", "robot.toml", "--set", UNSTABLE, "--out", "other/again.toml")
     assert (result.exit_code, repeated.exit_code) == (ExitCode.OK, ExitCode.OK)
     facts = json.loads(result.stdout)

@@ -2,10 +2,9 @@
 
 import pytest
 
-from decmesh.launch.twin import run_twin
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
-from protocol.wire.frames import TorqueFrame, decode
 
 FAST = ["election.period_s=0.02", "run.duration_s=2"]
 
@@ -13,15 +12,8 @@ FAST = ["election.period_s=0.02", "run.duration_s=2"]
 def share_in_run(scenario):
     """Return the share of epochs that end with several boards enabled."""
     period, rounds = scenario.election.period_ticks, scenario.election.rounds
-    latches = [
-        record
-        for record in run_twin(scenario)[0]
-        if record.tick > 0 and record.tick % period == rounds
-    ]
-    winners = [
-        sum(decode(TorqueFrame, frame).enabled for frame in record.answers) for record in latches
-    ]
-    return sum(count > 1 for count in winners) / len(winners)
+    winners = (simulated(scenario).enabled[rounds::period] > 0).sum(axis=1)
+    return (winners > 1).mean()
 
 
 @pytest.mark.slow

@@ -6,8 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import run_twin
-from decmesh.recording.trajectory import trajectory
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop, Dominant
 from decmesh.stability.stability import stability
@@ -35,7 +34,7 @@ def least_stable_oscillation(scenario: Scenario) -> Dominant:
 
 def growth_per_s(scenario: Scenario, board: int, frequency_hz: float) -> float:
     """Measure the growth rate of a torque oscillation in the second half of a run."""
-    run = trajectory(scenario, *run_twin(scenario))
+    run = simulated(scenario)
     period = round(1.0 / (frequency_hz * scenario.run.tick_s))
     torques_nm = run.torques_nm[:, board]
     swing_nm = torques_nm[period // 2 :] - torques_nm[: -(period // 2)]
@@ -48,7 +47,6 @@ def growth_per_s(scenario: Scenario, board: int, frequency_hz: float) -> float:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("share", [0.95, 1.05])
 @pytest.mark.parametrize(
     ("name", "board", "settings"),
     [
@@ -61,7 +59,7 @@ def growth_per_s(scenario: Scenario, board: int, frequency_hz: float) -> float:
     ],
 )
 def test_run_chatters_beyond_the_predicted_kd_bound(
-    name: str, board: int, settings: list[str], share: float, tmp_path: Path
+    name: str, board: int, settings: list[str], tmp_path: Path
 ) -> None:
     """An oscillation decays at 5 % below the upper bound on K_d and grows at 5 % above it.
 
@@ -72,13 +70,14 @@ def test_run_chatters_beyond_the_predicted_kd_bound(
     settings = ["run.duration_s=1.5", "election.enabled=false", *start, *settings]
     bounds = stability(load(source, settings)).joints[board].kd_nm_s_rad
     assert bounds is not None
-    kd = share * bounds.high
-    scenario = load(source, [*settings, f"board.{board}.servo.kd_nm_s_rad={kd!r}"])
-    assert stability(scenario).stable is (share < 1.0)
-    root = least_stable_oscillation(scenario)
-    measured_per_s = growth_per_s(scenario, board, root.frequency_hz)
-    assert (measured_per_s < 0.0) is (share < 1.0)
-    assert measured_per_s == pytest.approx(root.growth_per_s, abs=0.08)
+    for share in (0.95, 1.05):
+        kd = share * bounds.high
+        scenario = load(source, [*settings, f"board.{board}.servo.kd_nm_s_rad={kd!r}"])
+        assert stability(scenario).stable is (share < 1.0)
+        root = least_stable_oscillation(scenario)
+        measured_per_s = growth_per_s(scenario, board, root.frequency_hz)
+        assert (measured_per_s < 0.0) is (share < 1.0)
+        assert measured_per_s == pytest.approx(root.growth_per_s, abs=0.08)
 
 
 @pytest.mark.slow
@@ -88,7 +87,7 @@ def test_fall_grows_at_the_predicted_rate() -> None:
     settings = [*weak, "run.duration_s=3", "election.enabled=false"]
     upright = [f"board.{i}.initial_deg={deg}" for i, deg in enumerate((1e-3, 1e-3, 1e-3))]
     scenario = load("paper", [*upright, *settings])
-    run = trajectory(scenario, *run_twin(scenario))
+    run = simulated(scenario)
     sway = np.abs(run.angles_rad.sum(axis=1))
     loop = ClosedLoop(scenario)
     predicted = loop.worst(loop.tuning)

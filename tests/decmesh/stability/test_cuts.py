@@ -1,7 +1,6 @@
 """The verdicts on single cuts, against runs of the nonlinear plant and the firmware."""
 
 import json
-from itertools import takewhile
 from math import log
 
 import numpy as np
@@ -10,14 +9,13 @@ from typer.testing import CliRunner
 
 from decmesh.api.scenario import EditableScenario
 from decmesh.cli.application import app
-from decmesh.launch.twin import Twin
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.stability import cuts
 from decmesh.stability.cut_advice import with_cut_fixes
 from decmesh.stability.cuts import cut_loops, cut_stability
 from decmesh.stability.stability import Stability, stability
 from decmesh.stability.stability_text import cut_lines, module_lines
-from module_agent.assembly import build_board
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from tests.decmesh.stability.bodies import chain
 
@@ -56,13 +54,13 @@ def upright(name, overrides):
 def run_growth_per_s(name, overrides, link, duration_s):
     """Return the growth rate of the accelerations between the last two quarters of a run.
 
-    The run ends early if it leaves the linear range.
+    Only the part before the run leaves the linear range counts.
     """
     event = f'event=[{{at_s=0.05, do="cut", link="{link}"}}]'
     scenario = upright(name, [*overrides, event, f"run.duration_s={duration_s}"])
-    rates = (record.rates_rad_s for record in Twin(scenario, build_board).run())
-    linear = takewhile(lambda rates_rad_s: max(map(abs, rates_rad_s)) < LINEAR_RAD_S, rates)
-    changes = np.abs(np.diff([*linear], axis=0))
+    rates_rad_s = simulated(scenario).rates_rad_s
+    linear = np.maximum.accumulate(np.abs(rates_rad_s).max(axis=1)) < LINEAR_RAD_S
+    changes = np.abs(np.diff(rates_rad_s[linear], axis=0))
     ticks = len(changes) // 4
     ratio = changes[-ticks:].max() / changes[-2 * ticks : -ticks].max()
     return log(ratio) / (ticks * scenario.run.tick_s)
@@ -217,7 +215,7 @@ def test_a_run_with_a_module_chatters_as_predicted(mode, chatters):
     scenario = load("add-module", overrides)
     loops = cut_loops(scenario, fixed_robot(scenario, *scheduled_modules(scenario)))
     assert cut_stability(loops)[0].stable is not chatters
-    torques_nm = [record.torques_nm[:3] for record in Twin(scenario, build_board).run()]
+    torques_nm = simulated(scenario).torques_nm[:, :3]
     assert (np.ptp(torques_nm[-100:], axis=0).max() > 20.0) == chatters
 
 

@@ -7,13 +7,12 @@ import numpy as np
 import pytest
 from msgspec import structs
 
-from decmesh.launch.twin import run_twin
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.election_network import deliveries
 from decmesh.stability.switched import switched_stability
 from decmesh.stability.switched_loop import SwitchedLoop
-from protocol.wire.frames import TorqueFrame, decode
 from tests.decmesh.stability.random_bodies import long_run, random_body
 
 BENT = [f"board.{i}.initial_deg={deg}" for i, deg in enumerate((0.1, -0.1, 0.4))]
@@ -43,13 +42,10 @@ def test_elections_destabilise_a_loop_that_is_stable_without_them():
 def test_the_model_elects_the_same_boards_as_the_firmware(settings):
     scenario = load("paper", [*BENT, "run.duration_s=2", *settings])
     period, rounds = scenario.election.period_ticks, scenario.election.rounds
-    records, _ = run_twin(scenario)
-    latches = [record for record in records if record.tick > 0 and record.tick % period == rounds]
-    actual = [
-        [decode(TorqueFrame, frame).enabled for frame in record.answers] for record in latches
-    ]
+    run = simulated(scenario)
+    actual = (run.enabled[rounds::period] > 0).tolist()
     system = SwitchedLoop(ClosedLoop(scenario))
-    start = system.at_rest(np.array([records[0].angles_rad]))
+    start = system.at_rest(run.angles_rad[:1])
     epochs = system.epochs(start, deliveries(scenario, scenario.initial_link_faults))
     modelled = [enabled[0].tolist() for _, enabled in islice(epochs, len(actual))]
     assert modelled == actual
@@ -58,7 +54,7 @@ def test_the_model_elects_the_same_boards_as_the_firmware(settings):
 @pytest.mark.slow
 def test_growth_rate_matches_a_run():
     scenario = load("paper", [*RATCHET, "board.*.initial_deg=1e-6", "run.duration_s=10"])
-    sizes = [max(map(abs, record.angles_rad)) for record in run_twin(scenario)[0]]
+    sizes = np.abs(simulated(scenario).angles_rad).max(axis=1)
     rate = log(max(sizes[-2000:]) / max(sizes[-7000:-5000])) / 5.0
     assert switched_stability(scenario).growth_per_s == pytest.approx(rate, rel=0.15)
 

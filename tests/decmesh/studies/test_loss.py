@@ -8,7 +8,6 @@ import numpy as np
 import pytest
 from rich.console import Console
 
-from decmesh.launch.workers import LocalPool
 from decmesh.studies.consensus.theory import several_enabled
 from decmesh.studies.loss import LOSS, loss_groups, points
 from decmesh.studies.loss_figure import loss_figure
@@ -18,6 +17,7 @@ from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.task import Row
 from decmesh.studies.sweep import Sweep
 from tests.commands import decmesh
+from tests.decmesh.studies.study.pole import SerialPool
 
 pytestmark = pytest.mark.slow
 
@@ -25,15 +25,20 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
     folder = study_folder(tmp_path_factory.mktemp("loss"), "loss")
-    with LocalPool(SCENARIO_RUNS.work) as pool, Journal(folder) as journal:
+    with Journal(folder) as journal:
         study = Study(
             "paper",
             ["run.duration_s=0.3"],
-            Sweep(SCENARIO_RUNS, journal, pool),
+            Sweep(SCENARIO_RUNS, journal, SerialPool()),
             seeds=2,
             further=True,
         )
         return study.run(points(("0", "0.5"), ("2", "8")))
+
+
+@pytest.fixture(scope="module")
+def figure(rows: list[Row], tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    return loss_figure(loss_groups(rows), tmp_path_factory.mktemp("figure") / "a")
 
 
 def rendered(rows: list[Row]) -> list[list[str]]:
@@ -71,19 +76,18 @@ def test_without_loss_all_elections_agree_and_the_motion_is_unchanged(rows: list
             assert row["holding"] == row["extrapolating"] == row["reckoning"] == 0.0
 
 
-def test_figure_is_deterministic(rows: list[Row], tmp_path: Path) -> None:
-    first, second = (loss_figure(loss_groups(rows), tmp_path / name) for name in ("a", "b"))
-    assert [path.name for path in first] == ["a.svg", "a.png"]
-    assert [path.read_bytes() for path in first] == [path.read_bytes() for path in second]
+def test_figure_is_deterministic(rows: list[Row], figure: list[Path], tmp_path: Path) -> None:
+    second = loss_figure(loss_groups(rows), tmp_path / "b")
+    assert [path.name for path in figure] == ["a.svg", "a.png"]
+    assert [path.read_bytes() for path in figure] == [path.read_bytes() for path in second]
 
 
-def test_a_fall_is_counted_and_drawn(rows: list[Row], tmp_path: Path) -> None:
+def test_a_fall_is_counted_and_drawn(rows: list[Row], figure: list[Path], tmp_path: Path) -> None:
     fallen = [{**row, "ending": "fell"} for row in rows]
     assert {line[-1] for line in rendered(fallen)} == {"2/2"}
-    drawn = [
-        loss_figure(loss_groups(runs), tmp_path / "x")[0].read_bytes() for runs in (fallen, rows)
-    ]
-    assert drawn[0] != drawn[1]
+    assert (
+        loss_figure(loss_groups(fallen), tmp_path / "x")[0].read_bytes() != figure[0].read_bytes()
+    )
 
 
 def test_command_prints_table_and_writes_csv_and_figure(tmp_path: Path) -> None:

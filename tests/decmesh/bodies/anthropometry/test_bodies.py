@@ -13,7 +13,7 @@ from decmesh.bodies.anthropometry.bodies import (
     source_for,
 )
 from decmesh.bodies.anthropometry.segments import TABLES
-from decmesh.launch.twin import run_twin
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.stability.stability import stability
 from plant_server.session.record import COMPLETE
@@ -64,9 +64,9 @@ def test_body_is_stable_and_stands_up_with_automatic_gains(
     resolved = load_body(tmp_path, joints)
     assert {board.servo.heard for board in resolved.boards} == {"gains"}
     assert stability(resolved).stable
-    records, outcome = run_twin(resolved)
-    assert outcome.ending == COMPLETE
-    assert max(map(abs, records[-1].angles_rad)) < 0.12
+    run = simulated(resolved)
+    assert run.ending == COMPLETE
+    assert max(map(abs, run.angles_rad[-1])) < 0.12
 
 
 @pytest.mark.parametrize(

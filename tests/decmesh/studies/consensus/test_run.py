@@ -29,6 +29,11 @@ def summaries() -> list[ConsensusRow]:
     return list(rows(CASES, map(run_batch, split_into_batches(CASES))))
 
 
+@pytest.fixture(scope="module")
+def figure(summaries: list[ConsensusRow], tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    return consensus_figure(summaries, tmp_path_factory.mktemp("figure") / "a")
+
+
 def measure(*arguments: str) -> subprocess.CompletedProcess[str]:
     return decmesh("measure", "consensus", *arguments)
 
@@ -128,7 +133,7 @@ def _enabled(row: ConsensusRow) -> Sequence[float]:
 
 
 def test_wall_time_gets_its_own_table_and_panels(
-    summaries: list[ConsensusRow], tmp_path: Path
+    summaries: list[ConsensusRow], figure: list[Path], tmp_path: Path
 ) -> None:
     timed = [row._replace(wall_ms=quantiles_of([1.25, 2.5, 20.0])) for row in summaries]
     assert (
@@ -137,29 +142,25 @@ def test_wall_time_gets_its_own_table_and_panels(
         )
         == 8
     )
-    drawn = [
-        consensus_figure(subset, tmp_path / name)[0]
-        for name, subset in (("a", summaries), ("b", timed))
-    ]
-    assert drawn[0].read_bytes() != drawn[1].read_bytes()
+    assert consensus_figure(timed, tmp_path / "b")[0].read_bytes() != figure[0].read_bytes()
 
 
-def test_figure_is_deterministic(summaries: list[ConsensusRow], tmp_path: Path) -> None:
-    paths = [consensus_figure(summaries, tmp_path / name) for name in ("a", "b")]
+def test_figure_is_deterministic(
+    summaries: list[ConsensusRow], figure: list[Path], tmp_path: Path
+) -> None:
+    paths = figure, consensus_figure(summaries, tmp_path / "b")
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
     for first, second in zip(*paths, strict=True):
         assert first.read_bytes() == second.read_bytes()
 
 
 def test_loss_is_the_x_axis_if_it_has_more_values_than_the_size(
-    summaries: list[ConsensusRow], tmp_path: Path
+    summaries: list[ConsensusRow], figure: list[Path], tmp_path: Path
 ) -> None:
     size = summaries[0].boards
     one_size = [row for row in summaries if row.boards == size]
-    over_loss, over_boards = (
-        consensus_figure(subset, tmp_path / name)[0].read_text(encoding="utf-8")
-        for name, subset in (("a", one_size), ("b", summaries))
-    )
+    over_loss = consensus_figure(one_size, tmp_path / "b")[0].read_text(encoding="utf-8")
+    over_boards = figure[0].read_text(encoding="utf-8")
     assert "<!-- Packet loss -->" in over_loss
     assert f"<!-- {size} boards -->" in over_loss
     assert "<!-- Packet loss -->" not in over_boards

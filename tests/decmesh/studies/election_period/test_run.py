@@ -10,7 +10,6 @@ from matplotlib import style
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from rich.console import Console
 
-from decmesh.launch.workers import LocalPool
 from decmesh.plots.figures import STYLE
 from decmesh.scenario.ticks import whole_ticks
 from decmesh.studies.election_period.figure import te_drawing, te_figure
@@ -23,6 +22,7 @@ from decmesh.studies.sweep import Sweep
 from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh
 from tests.decmesh import recordings
+from tests.decmesh.studies.study.pole import SerialPool
 
 pytestmark = pytest.mark.slow
 
@@ -33,8 +33,15 @@ VALUES = (0.02, 0.05, 0.1)
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
     folder = study_folder(tmp_path_factory.mktemp("te"), "te")
-    with LocalPool(SCENARIO_RUNS.work) as pool, Journal(folder) as journal:
-        return Study("paper", SHORT, Sweep(SCENARIO_RUNS, journal, pool)).run(points(VALUES, SHORT))
+    with Journal(folder) as journal:
+        return Study("paper", SHORT, Sweep(SCENARIO_RUNS, journal, SerialPool())).run(
+            points(VALUES, SHORT)
+        )
+
+
+@pytest.fixture(scope="module")
+def files(rows: list[Row], tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    return te_figure(rows, 0.1, tmp_path_factory.mktemp("figure") / "a")
 
 
 def rendered(rows: list[Row]) -> list[list[str]]:
@@ -92,11 +99,13 @@ def test_the_table_fits_a_terminal(rows: list[Row]) -> None:
         assert line[-1] == f"{row['energy_j']:.2f}"
 
 
-def test_a_fall_is_marked_and_its_numbers_are_not_shown(rows: list[Row], tmp_path: Path) -> None:
+def test_a_fall_is_marked_and_its_numbers_are_not_shown(
+    rows: list[Row], files: list[Path], tmp_path: Path
+) -> None:
     fell = [*rows[:-1], {**rows[-1], "ending": "fell"}]
     last = next(line for line in rendered(fell) if line and line[0] == "0.1")
     assert last == ["0.1", *["-"] * 10, "fell"]
-    standing, _ = te_figure(rows, 0.1, tmp_path / "a")
+    standing, _ = files
     fallen, _ = te_figure(fell, 0.1, tmp_path / "b")
     assert standing.read_bytes() != fallen.read_bytes()
 
@@ -127,8 +136,8 @@ def test_legend_fits_names_of_16_letters(rows: list[Row], letter: str) -> None:
     assert (len(figure.axes), figure.get_size_inches()[1] > 4.0) == (4, bool(letter))
 
 
-def test_figure_is_deterministic(rows: list[Row], tmp_path: Path) -> None:
-    paths = [te_figure(rows, 0.1, tmp_path / name) for name in ("a", "b")]
+def test_figure_is_deterministic(rows: list[Row], files: list[Path], tmp_path: Path) -> None:
+    paths = files, te_figure(rows, 0.1, tmp_path / "b")
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
     for first, second in zip(*paths, strict=True):
         assert first.read_bytes() == second.read_bytes()

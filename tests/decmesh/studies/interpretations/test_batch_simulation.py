@@ -3,10 +3,9 @@
 import numpy as np
 import pytest
 
-from decmesh.launch.twin import run_twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.indices import samples
-from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.batch_simulation import FALLEN_RAD, Bodies, simulate
 from decmesh.studies.interpretations.catalogue import (
@@ -25,11 +24,13 @@ pytestmark = pytest.mark.slow
 UNUSUAL = Values(2.3, -7.1, 21.4, 0.037, 0.43, 0.71)
 """An election every 37 ticks, with a large integral gain and little gravity compensation."""
 DURATION_S = 0.3
+COARSE = "run.tick_ms=5"
+"""A fifth of the ticks, for the tests of long motions."""
 
 
 def twin(settings: list[str]) -> Trajectory:
     scenario = load(SCENARIO, [*settings, f"run.duration_s={DURATION_S}"])
-    return trajectory(scenario, *run_twin(scenario))
+    return simulated(scenario)
 
 
 @pytest.mark.parametrize(
@@ -63,17 +64,17 @@ def test_batch_motion_matches_the_in_process_run(interpretation: Interpretation)
 def test_a_falling_body_does_not_affect_the_others() -> None:
     """A fallen body is frozen, and its pair gets the worst score."""
     falling = Values(40.0, 0.0, 40.0, 0.1, 0.0, 0.0)
-    scenario = load(SCENARIO, ["board.0.servo.kp_nm_rad=0", "board.0.servo.kd_nm_s_rad=0"])
+    scenario = load(SCENARIO, [COARSE, "board.0.servo.kp_nm_rad=0", "board.0.servo.kd_nm_s_rad=0"])
     bodies = Bodies(
         np.radians([falling.posture_deg, INITIAL_GUESSES[0].posture_deg]).T,
         np.zeros(2),
         np.zeros(2),
-        np.array([100, 100]),
+        np.array([20, 20]),
         np.array([False, False]),
     )
     both = simulate(scenario, bodies, samples=300)
     second = Bodies(
-        bodies.initial_rad[:, 1:], *(np.zeros(1),) * 2, np.array([100]), np.array([False])
+        bodies.initial_rad[:, 1:], *(np.zeros(1),) * 2, np.array([20]), np.array([False])
     )
     alone = simulate(scenario, second, samples=300)
     assert np.abs(both.orientations_rad[-1, :, 0]).max() >= FALLEN_RAD
@@ -84,8 +85,11 @@ def test_a_falling_body_does_not_affect_the_others() -> None:
 @pytest.mark.slow
 def test_batch_score_matches_that_of_in_process_summaries() -> None:
     settings = "election.enabled=false", "election.enabled=true"
-    runs = [RunAnalysis(recordings.run(SCENARIO, setting)).summary for setting in settings]
-    expected, actual = score(*runs), next(scores(load(SCENARIO), INITIAL_GUESSES[:1], 10.0))
-    assert (expected.figures, expected.shape, expected.energies) == (8, 2, 0)
+    runs = [RunAnalysis(recordings.run(SCENARIO, COARSE, setting)).summary for setting in settings]
+    expected, actual = (
+        score(*runs),
+        next(scores(load(SCENARIO, [COARSE]), INITIAL_GUESSES[:1], 10.0)),
+    )
+    assert (expected.figures, expected.shape, expected.energies) == (7, 2, 0)
     assert actual[:3] == expected[:3]
     assert actual.cost == pytest.approx(expected.cost, abs=1e-3)

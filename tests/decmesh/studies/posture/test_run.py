@@ -11,7 +11,7 @@ import pytest
 from rich.console import Console
 
 from decmesh.launch.twin import run_twin
-from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.recording.trajectory import Trajectory, simulated, trajectory
 from decmesh.scenario.load import load
 from decmesh.studies.posture.excitation import MotionRequest, excitation
 from decmesh.studies.posture.figure import posture_figures
@@ -116,7 +116,7 @@ def rigid_body_run(run: Trajectory, fraction: float) -> Trajectory:
 def test_a_body_that_leans_by_half_of_the_tilt_has_a_gain_of_one_half() -> None:
     case = fast_grid()[0]
     scenario = load(case.scenario, list(case.settings))
-    run = trajectory(scenario, *run_twin(scenario))
+    run = simulated(scenario)
     result = analyse_run(case, rigid_body_run(run, 0.5))
     assert result.cycles == 1
     for angle in result.angles.values():
