@@ -5,7 +5,6 @@ streams do this already (`protocol.process.streams`). `PlainConsole` does it its
 control codes must pass unchanged.
 """
 
-import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout
@@ -27,7 +26,14 @@ from rich.progress import (
 from rich.segment import Segment
 from rich.text import Text
 
-from protocol.process.streams import EscapedText, Unescaped, one_line, printable
+from protocol.process.streams import (
+    EscapedText,
+    Unescaped,
+    one_line,
+    padded_to_wrap,
+    printable,
+    unbuffered,
+)
 from protocol.robot.scenario import Scenario
 
 NOTEBOOK_STEPS = 100
@@ -61,7 +67,8 @@ class PlainConsole(Console):
         match objects:
             case [str(text)] if options.get("soft_wrap") and self.file.isatty():
                 lines = printable(text).expandtabs().split("\n")
-                objects = ("\n".join(padded_to_wrap(line, self.width) for line in lines),)
+                padded = (padded_to_wrap(line, self.width, cell_len) for line in lines)
+                objects = ("\n".join(padded),)
         super().print(*objects, **options)
 
     def print_line(self, text: str, style: str | None = None) -> None:
@@ -82,20 +89,6 @@ class PlainConsole(Console):
 
 
 err = PlainConsole(stderr=True)
-
-
-def padded_to_wrap(line: str, width: int) -> str:
-    """Insert spaces so that a terminal of this width wraps the line between words.
-
-    Unlike line breaks, spaces leave a command in the line intact when it is copied.
-    """
-    padded, column = "", 0
-    for word in re.findall(r"[^ ]+ ?| ", line):  # With its space, so that no row starts with one.
-        size = cell_len(word)
-        if width - column < size <= width:
-            padded, column = padded + " " * (width - column), 0
-        padded, column = padded + word, (column + size) % width
-    return padded
 
 
 @contextmanager
@@ -167,12 +160,13 @@ def _displayed(*columns: ProgressColumn, threaded: bool = True) -> Iterator[Prog
 def abandon_display() -> None:
     """Erase any bar and restore the cursor, in a signal handler that then ends the process.
 
-    Takes none of the display's locks, which the interrupted code may hold.
+    Takes none of the display's locks, which the interrupted code may hold. It may also be in the
+    middle of a write, so standard error is replaced by a stream without a buffer.
     """
     if isinstance(sys.stderr, _AboveDisplay):
         err.quiet = True
-        sys.stderr = sys.stderr.stream
-        err.file.write(ERASE_AND_SHOW_CURSOR)
+        sys.stderr = stream = unbuffered(sys.stderr.stream)
+        Unescaped(stream).write(ERASE_AND_SHOW_CURSOR)
 
 
 class _Display(Progress):

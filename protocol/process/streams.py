@@ -9,6 +9,7 @@
   process's result. Standard error carries only diagnostics and never raises.
 - Control characters are escaped, whether they come from a file or from the network. Only decmesh's
   own colours and progress bars bypass this (`Unescaped`).
+- A terminal wraps the messages on standard error between words.
 """
 
 import io
@@ -16,7 +17,7 @@ import os
 import re
 import select
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, TextIO
 
 STANDARD_DESCRIPTORS = range(3)
@@ -47,6 +48,21 @@ def printable_json(text: str) -> str:
     return _CONTROL_CHARACTERS.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
+def padded_to_wrap(line: str, width: int, cells: Callable[[str], int] = len) -> str:
+    """Insert spaces so that a terminal of this width wraps the line between words.
+
+    Unlike line breaks, spaces leave a command in the line intact when it is copied. `cells`
+    measures the width of a word.
+    """
+    padded, column = "", 0
+    for word in re.findall(r"[^ ]+ ?| ", line):  # With its space, so that no row starts with one.
+        size = cells(word)
+        if width - column < size <= width:
+            padded, column = padded + " " * (width - column), 0
+        padded, column = padded + word, (column + size) % width
+    return padded
+
+
 def _escape(match: re.Match[str]) -> str:
     return ascii(match[0])[1:-1]
 
@@ -67,6 +83,22 @@ class EscapedText(io.TextIOWrapper):
     def rich_proxied_file(self) -> "Unescaped":
         """The stream for `rich`, which looks up this name and writes control sequences."""
         return Unescaped(self)
+
+
+class WrappedText(EscapedText):
+    """An `EscapedText` for whole messages, which a terminal wraps between words."""
+
+    def write(self, text: str) -> int:
+        """Write untrusted text, padded to the terminal's current width."""
+        try:
+            width = os.get_terminal_size(self.fileno()).columns
+        except OSError:  # Not a terminal.
+            width = 0
+        if not width:
+            return super().write(text)
+        lines = printable(text).split("\n")
+        super().write("\n".join(padded_to_wrap(line, width) for line in lines))
+        return len(text)
 
 
 class Unescaped:
@@ -124,8 +156,15 @@ def guard_streams(*, output_is_result: bool) -> None:
     while (descriptor := os.open(os.devnull, os.O_RDWR)) in STANDARD_DESCRIPTORS:
         pass  # It was closed, so the next file or socket would have taken its number.
     os.close(descriptor)
-    sys.stdout = _guarded(sys.stdout, Outlet(os.dup(1), raises=output_is_result), "replace")
-    sys.stderr = _guarded(sys.stderr, Outlet(os.dup(2), raises=False), "backslashreplace")
+    output, errors = Outlet(os.dup(1), raises=output_is_result), Outlet(os.dup(2), raises=False)
+    sys.stdout = _guarded(sys.stdout, output, "replace")
+    sys.stderr = _guarded(sys.stderr, errors, "backslashreplace", WrappedText)
+
+
+def unbuffered(stream: TextIO) -> EscapedText:
+    """Return a stream of messages on the same descriptor, which a signal handler can use."""
+    outlet: Any = Outlet(stream.fileno(), raises=False)
+    return WrappedText(outlet, stream.encoding, "backslashreplace", write_through=True)
 
 
 def reserve_stdout() -> TextIO:
@@ -146,11 +185,13 @@ def child_environment(**defaults: str) -> Mapping[str, str]:
     return {**defaults, **os.environ, "PYTHONIOENCODING": "utf-8:backslashreplace"}
 
 
-def _guarded(stream: TextIO | None, outlet: Outlet, errors: str) -> TextIO:
+def _guarded(
+    stream: TextIO | None, outlet: Outlet, errors: str, kind: type[EscapedText] = EscapedText
+) -> TextIO:
     """Wrap an outlet with the settings of a standard stream, which is None if it was closed."""
     original = stream if isinstance(stream, io.TextIOWrapper) else None
     keeps_handler = original is not None and original.errors not in _STRICT
-    return EscapedText(
+    return kind(
         io.BufferedWriter(outlet),
         encoding="utf-8" if original is None else original.encoding,
         errors=original.errors if original is not None and keeps_handler else errors,

@@ -1,11 +1,15 @@
 """Bars and spinners in a terminal, with the escaping streams of the command line."""
 
+import os
+import pty
+import termios
 from pathlib import Path
 
 import pytest
+from rich.cells import cell_len
 
-from decmesh.progress import padded_to_wrap
 from protocol.process.exit_codes import ExitCode
+from protocol.process.streams import WrappedText, padded_to_wrap
 from tests.screen import Screen
 
 pytestmark = pytest.mark.slow
@@ -93,4 +97,16 @@ except StoppedError:
     ],
 )
 def test_padding_moves_a_word_to_the_next_row(line: str, padded: str) -> None:
-    assert padded_to_wrap(line, 10) == padded
+    assert padded_to_wrap(line, 10, cell_len) == padded
+
+
+@pytest.mark.parametrize(("columns", "shown"), [(10, b"one two   three"), (0, b"one two three")])
+def test_a_plain_message_is_padded_to_the_terminal(columns: int, shown: bytes) -> None:
+    master, slave = pty.openpty()
+    termios.tcsetwinsize(slave, (24, columns))
+    with os.fdopen(master, "rb", buffering=0) as screen, os.fdopen(slave, "wb") as terminal:
+        stream = WrappedText(terminal, encoding="utf-8", write_through=True)
+        stream.write("one two three")
+        stream.flush()
+        assert screen.read(100) == shown
+        stream.detach()
