@@ -30,6 +30,7 @@ PRELOADED = (
 )  # fmt: skip
 """Modules that the server preloads. None of them reads the terminal width on import."""
 REQUEST_BYTES_MAX = 1 << 17
+TIMEOUT_S = 120.0
 _exit_codes: list[object] = []
 """In a fork, the code with which its command has exited."""
 
@@ -38,7 +39,7 @@ def decmesh(
     *arguments: str | Path,
     cwd: Path | None = None,
     env: dict[str, str] | None = None,
-    timeout_s: float = 120.0,
+    timeout_s: float = TIMEOUT_S,
 ) -> subprocess.CompletedProcess[str]:
     """Run a `decmesh` command to completion."""
     argv = [str(argument) for argument in arguments]
@@ -57,6 +58,12 @@ def decmesh(
         for file in (out, err):
             file.seek(0)
         return subprocess.CompletedProcess(argv, code, out.read(), err.read())
+
+
+def decmesh_without_server(*arguments: str | Path) -> subprocess.CompletedProcess[str]:
+    """Run a command in a new interpreter, for callers with too few commands to repay a server."""
+    command = [sys.executable, "-m", "decmesh", *arguments]
+    return subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
 
 
 @cache

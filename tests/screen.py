@@ -37,10 +37,14 @@ class _Emulator(pyte.Screen):
         super().__init__(columns, ROWS)
         self.split_words: list[str] = []
 
+    def row(self, y: int) -> str:
+        cells = self.buffer[y]
+        return "".join(cells[x].data for x in range(self.columns))
+
     def draw(self, data: str) -> None:
         for character in data:
             if self.cursor.x == self.columns and character != " ":
-                row = "".join(self.buffer[self.cursor.y][x].data for x in range(self.columns))
+                row = self.row(self.cursor.y)
                 if " " in row and not row.endswith(" "):
                     self.split_words.append(row.split()[-1])
             super().draw(character)
@@ -75,7 +79,8 @@ class Screen:
     @property
     def lines(self) -> list[str]:
         """The rows up to the last one with text."""
-        return "\n".join(row.rstrip() for row in self._emulator.display).rstrip().splitlines()
+        used = range(max(self._emulator.buffer, default=0) + 1)
+        return "\n".join(self._emulator.row(y).rstrip() for y in used).rstrip().splitlines()
 
     @property
     def text(self) -> str:

@@ -53,6 +53,10 @@ def python(*arguments, cwd=None):
     return process.stdout
 
 
+def command_output(*arguments, cwd):
+    return python("-m", "decmesh", *arguments, cwd=cwd)
+
+
 def command_flags(command, name="decmesh"):
     for parameter in command.params:
         if parameter.param_type_name == "option":
@@ -116,23 +120,23 @@ def columns(folder):
             yield from (f"{table.name} {column}" for column in next(csv.reader(file)))
 
 
-def experiments(folder):
+def experiments(folder, run=command_output):
     """Yield the JSON keys and columns of short runs of the built-in experiments."""
     for command in map(str.split, EXPERIMENTS):
         name = command[1]
-        printed = python("-m", "decmesh", *command, "--out", name, "--json", cwd=folder)
+        printed = run(*command, "--out", name, "--json", cwd=folder)
         yield from json_keys(json.loads(printed), name)
         yield from (f"{name}/{column}" for column in columns(folder / name))
 
 
-def outputs(folder):
+def outputs(folder, run=command_output):
     """Run a short scenario; yield the JSON keys, columns and channels of its outputs."""
     (folder / "surface.toml").write_text(SCENARIO, encoding="utf-8")
     for command in map(str.split, JSON_COMMANDS):
-        printed = python("-m", "decmesh", *command, "--json", cwd=folder)
+        printed = run(*command, "--json", cwd=folder)
         yield from json_keys(json.loads(printed), command[0])
     yield from json_keys(json.loads((folder / "run/summary.json").read_bytes()), "summary.json")
-    resolved = python("-m", "decmesh", "check", "surface.toml", "--resolved", cwd=folder)
+    resolved = run("check", "surface.toml", "--resolved", cwd=folder)
     yield from json_keys(json.loads(resolved), "scenario.json")
     yield from columns(folder / "tables")
     with (folder / "run" / "run.mcap").open("rb") as file:

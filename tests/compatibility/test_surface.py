@@ -14,6 +14,7 @@ import decmesh
 from decmesh.cli.application import app
 from decmesh.scenario.tables import ScenarioTable
 from protocol.process.exit_codes import ExitCode
+from tests import commands
 from tests.compatibility import surface
 
 SNAPSHOTS = Path(__file__).parent / "snapshots"
@@ -35,14 +36,20 @@ def scenario_keys():
     return surface.schema_keys(ScenarioTable.model_json_schema(), "scenario")
 
 
+def forked_output(*arguments, cwd):
+    process = commands.decmesh(*arguments, cwd=cwd)
+    assert process.returncode == 0, process.stderr
+    return process.stdout
+
+
 def outputs():
     with TemporaryDirectory() as folder:
-        yield from surface.outputs(Path(folder))
+        yield from surface.outputs(Path(folder), forked_output)
 
 
 def experiments():
     with TemporaryDirectory() as folder:
-        yield from surface.experiments(Path(folder))
+        yield from surface.experiments(Path(folder), forked_output)
 
 
 AREAS = (python_names, flags, scenario_keys, outputs, experiments)

@@ -27,7 +27,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
 from protocol.wire.status import RobotStatus
 from protocol.wire.wiring import LEASE_LOCKSTEP_MS, rig_of
-from tests.commands import decmesh
+from tests.commands import decmesh_without_server
 from tests.system.rig import Process, Rig, eventually, output_of
 
 JOINTS = "ankle", "knee", "hip"
@@ -186,7 +186,7 @@ class Lan(Rig):
     def stop_and_replay(self) -> None:
         self.plant_process.send_signal(signal.SIGTERM)
         self.plant_process.wait(60.0)
-        result = decmesh("replay", self.spool)
+        result = decmesh_without_server("replay", self.spool)
         # In realtime, a board's last inputs are lost with its connection.
         partly = self.scenario.realtime is not None and result.returncode == ExitCode.PARTLY_PROVED
         assert result.returncode == 0 or partly, result.stdout + result.stderr

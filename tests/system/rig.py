@@ -1,7 +1,6 @@
 """Helpers that start and inspect the real processes of a robot."""
 
 import contextlib
-import json
 import os
 import signal
 import socket
@@ -15,6 +14,7 @@ from typing import Any
 
 import psutil
 
+from decmesh.failure import FailedError
 from decmesh.launch.control_client import ControlClient, LiveError, find_rig
 from plant_server.spool.spool import read_parts, read_spool
 from protocol.robot.scenario import Scenario, canonical
@@ -26,6 +26,9 @@ TIMEOUT_S = 120.0
 """Timeout for events that must happen, generous enough for a slow machine."""
 CRAWL = "--pace", "0.005"
 """Five ticks a second, so that a short run does not end before its test calls `full_speed`."""
+SLOWLY = "--pace", "0.1"
+"""For tests that need few ticks: at full speed, a robot keeps every core busy while they wait."""
+POLL_S_MIN, POLL_S_MAX = 0.01, 0.1
 
 Process = subprocess.Popen[str]
 
@@ -86,20 +89,28 @@ def has_started(plant: Process) -> bool:
 
 
 def eventually(condition: Callable[[], object], timeout_s: float = TIMEOUT_S) -> None:
-    """Wait until `condition` is true; fail after the timeout."""
-    deadline = time.monotonic() + timeout_s
-    while not condition():
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.01)
+    """Wait until `condition` is true; fail after the timeout. A slow one is polled less often."""
+    deadline_s = time.monotonic() + timeout_s
+    while True:
+        started_s = time.monotonic()
+        if condition():
+            return
+        now_s = time.monotonic()
+        assert now_s < deadline_s, "timed out"
+        time.sleep(min(POLL_S_MIN + 10 * (now_s - started_s), POLL_S_MAX))
 
 
 def status_of(rig: str | Path) -> dict[str, Any]:
     """Return a running robot's status, retrying requests that time out under load."""
-    deadline = time.monotonic() + TIMEOUT_S
-    while (result := decmesh("status", "--json", "--rig", str(rig))).returncode != 0:
-        assert time.monotonic() < deadline, result.stderr
-        time.sleep(0.05)
-    return json.loads(result.stdout)
+    deadline_s = time.monotonic() + TIMEOUT_S
+    while True:
+        try:
+            with ControlClient(find_rig(str(rig))) as client:
+                return client.raw_status()
+        except FailedError:
+            if time.monotonic() > deadline_s:
+                raise
+        time.sleep(POLL_S_MAX)
 
 
 def full_speed(rig: str | Path, process: Process) -> None:

@@ -26,6 +26,7 @@ from protocol.wire.wiring import client_session, rig_of
 from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
+    SLOWLY,
     TIMEOUT_S,
     Process,
     Rig,
@@ -175,7 +176,7 @@ def test_idle_and_noisy_connections_do_not_block_enrolment(
 @pytest.mark.parametrize("joint", ["knee"])
 def test_boards_count_rejected_frames_by_reason(make_rig: Callable[..., Rig], joint: str) -> None:
     """Each reason has its own counter in the recorded torque frames."""
-    rig = make_rig("run.duration_s=3")
+    rig = make_rig("run.duration_s=0.4")
     spool = rig.folder / "run.spool"
     plant = rig.plant("--progress", *CRAWL, "--spool", str(spool))
     boards = [rig.board(name) for name in rig.scenario.joints]
@@ -202,7 +203,7 @@ def test_flood_is_reported_by_each_process_that_receives_it(make_rig: Callable[.
     The hip is stopped meanwhile, so the flood need not outpace any ticks.
     """
     rig = make_rig("run.duration_s=600")
-    plant = rig.plant("--progress", "--pace", "0.2")
+    plant = rig.plant("--progress", *SLOWLY)
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: has_started(plant))
     name = rig.scenario.rig.name

@@ -83,7 +83,7 @@ def test_c_board_conforms_at_the_knee(name, program, tmp_path):
 
 def test_a_live_board_keeps_its_joint_and_a_killed_one_is_replaced(program, make_rig):
     command = f"board.1.command={json.dumps([str(program), '{board}'])}"
-    rig = make_rig("run.duration_s=1", security(program), command)
+    rig = make_rig("run.duration_s=0.4", security(program), command)
 
     def start_knee():
         argv = board_command(rig.scenario, "knee", file=rig.file)

@@ -18,7 +18,7 @@ from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
 from tests.module_agent.custom_parts import SERVO
 from tests.recorded import read_run
-from tests.system.rig import TIMEOUT_S, Rig, eventually, output_of, status_of
+from tests.system.rig import SLOWLY, TIMEOUT_S, Rig, eventually, output_of, status_of
 
 SHORT = "run.duration_s=0.4"
 
@@ -59,7 +59,7 @@ def test_processes_and_twin_have_identical_motion_and_faults(tmp_path: Path) -> 
     summary = json.loads(result.stdout)
     (fault,) = summary["faults"]
     assert (fault["joint"], fault["tick"], fault["code"]) == ("knee", 222, 1)
-    assert "knee has failed in tick 222: fault 1 (controller raised)" in result.stderr
+    assert "knee has failed in tick 222: fault 1 (controller error)" in result.stderr
     assert result.stderr.count("Traceback") == 1
     run = read_run(tmp_path / "run")
     assert run is not None
@@ -165,7 +165,7 @@ def test_failed_board_is_shown_and_can_be_replaced(
     # It then stands even with a limp knee.
     upright = [f"board.{i}.initial_deg=0" for i in range(3)]
     rig = make_rig("run.duration_s=600", *upright, source=scenario_with_servo(tmp_path, body))
-    plant = rig.plant("--pace", "0.2")
+    plant = rig.plant(*SLOWLY)
     eventually(lambda: "waiting for" in output_of(plant))
     assert [board["state"] for board in status_of(rig.address)["boards"]] == ["absent"] * 3
     knee = rig.board("knee")
@@ -173,13 +173,13 @@ def test_failed_board_is_shown_and_can_be_replaced(
     for joint in ("ankle", "hip"):
         rig.board(joint)
     eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "fault")
-    knee_status = status_of(rig.address)["boards"][1]
+    knee_status = json.loads(decmesh("status", "--json", "--rig", rig.address).stdout)["boards"][1]
     assert (knee_status["enabled"], knee_status["torque_nm"]) == (False, 0.0)
     assert (knee_status["fault"]["code"], knee_status["fault"]["name"]) == (1, "controller raised")
     assert knee_status["fault"]["text"].startswith("ValueError: just once\nmy_servo.py:")
     port = rig.scenario.rig.base_port
     shown = decmesh("status", "--rig", f"127.0.0.1:{port}").stdout
-    assert "knee: fault 1 (controller raised), ValueError: just once" in shown
+    assert "knee: fault 1 (controller error), ValueError: just once" in shown
     knee.kill()
     eventually(lambda: status_of(rig.address)["boards"][1]["state"] == "absent")
     rig.board("knee")

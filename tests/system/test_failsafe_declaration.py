@@ -1,13 +1,14 @@
 """External boards and custom ELFs that do, or do not, declare fail-operational mode."""
 
 import json
+import shutil
 
 import pytest
 
 import decmesh
 from decmesh.conformance.script_builders import ScriptedRobot
 from decmesh.conformance.suite import run_clauses
-from module_agent.mcu.build import build_firmware, export_sources
+from module_agent.mcu.build import build_firmware, cached_firmware, export_sources
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.image import load_image
 from protocol.process.exit_codes import ExitCode
@@ -35,10 +36,10 @@ def run(folder, *settings, options=()):
 
 @pytest.fixture(scope="module")
 def elves(tmp_path_factory):
-    """Build today's sources, and a firmware that neither declares nor has the mode."""
+    """Copy today's firmware, and build one that neither declares nor has the mode."""
     root = tmp_path_factory.mktemp("firmware")
+    shutil.copy(cached_firmware("cortex-m7"), root / "current.elf")
     export_sources(root)
-    build_firmware(root / "current.elf", "cortex-m7", root=root)
     main = root / "mcu" / "firmware.c"
     source = main.read_text().replace("decmesh_features", "other_name")
     main.write_text(source.replace("board_begin(", IGNORE_THE_MODE))

@@ -32,6 +32,7 @@ from tests.commands import decmesh
 from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
+    SLOWLY,
     TIMEOUT_S,
     Launched,
     Process,
@@ -44,8 +45,6 @@ from tests.system.rig import (
     twin_digest,
 )
 
-SLOWLY = "--pace", "0.2"
-"""These tests need few ticks, so a slow pace reduces the load on the machine."""
 SHORT = {
     "hotplug": ("event.0.at_s=0.2", "event.1.at_s=0.35", "run.duration_s=0.6"),
     "knee-out": ("event.0.at_s=0.2", "event.1.at_s=0.35", "run.duration_s=0.6"),
@@ -210,7 +209,7 @@ def test_with_a_timeout_a_frozen_board_is_evicted_and_enrols_again(
     make_rig: Callable[..., Rig],
 ) -> None:
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
-    plant = rig.plant("--progress", "--patience", "200ms")
+    plant = rig.plant("--progress", *SLOWLY, "--patience", "200ms")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: has_started(plant))
     boards["knee"].send_signal(signal.SIGSTOP)
@@ -247,7 +246,7 @@ def test_processes_equal_the_twin_on_hardware_that_fails(tmp_path: Path) -> None
 def test_constant_status_queries_do_not_postpone_an_eviction(make_rig: Callable[..., Rig]) -> None:
     """The status also keeps naming the board that the plant waits for."""
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
-    plant = rig.plant("--progress", "--patience", "1500ms")
+    plant = rig.plant("--progress", *SLOWLY, "--patience", "1500ms")
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: has_started(plant))
     with ControlClient(rig_of(rig.scenario)) as client:
@@ -325,7 +324,7 @@ def test_manual_plug_and_unplug_give_instructions_and_time_out(
     make_rig: Callable[..., Rig],
 ) -> None:
     rig = make_rig("run.duration_s=600", "unattended.how=braked")
-    plant = rig.plant("--plug-within", "1s", "--spool", str(rig.folder / "run.spool"))
+    plant = rig.plant(*SLOWLY, "--plug-within", "1s", "--spool", str(rig.folder / "run.spool"))
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: "the run begins" in output_of(plant))
     start = f"start knee within 1 s: python -m module_agent knee --scenario {rig.file}"

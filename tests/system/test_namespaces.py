@@ -16,7 +16,15 @@ import pytest
 
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
-from tests.system.rig import CRAWL, TIMEOUT_S, eventually, full_speed, status_of, twin_digest
+from tests.system.rig import (
+    CRAWL,
+    SLOWLY,
+    TIMEOUT_S,
+    eventually,
+    full_speed,
+    status_of,
+    twin_digest,
+)
 
 
 def ip(*argv: str) -> str:
@@ -166,7 +174,7 @@ def test_with_a_timeout_the_plant_continues_without_a_disconnected_board(
         "300ms",
         *(word for setting in settings for word in ("--set", setting)),
     ]
-    with running(tmp_path / "run", rig, "--pace", "0.1", *options) as launcher:
+    with running(tmp_path / "run", rig, *SLOWLY, *options) as launcher:
         ip("-n", f"{rig}-knee", "link", "set", "plant", "down")
         eventually(lambda: knee(tmp_path / "run")["state"] == "absent")
         before = tick(tmp_path / "run")
@@ -195,7 +203,7 @@ def address(rig: str, process: str) -> str:
 def test_nothing_is_left_of_the_network_when_its_launcher_is_killed(
     tmp_path: Path, rig: str
 ) -> None:
-    with running(tmp_path / "run", rig, "--pace", "0.1", "--set", "run.duration_s=600") as launcher:
+    with running(tmp_path / "run", rig, *SLOWLY, "--set", "run.duration_s=600") as launcher:
         assert len(hosts(rig)) == 4
         rejected = decmesh("run", "paper", "--namespaces", "--set", f"rig.name={rig}")
         assert rejected.returncode == ExitCode.NO_NETWORK

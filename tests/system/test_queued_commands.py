@@ -8,13 +8,13 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import LinkRepair
 from tests.commands import decmesh
 from tests.recorded import read_run
-from tests.system.rig import TIMEOUT_S, Launched, eventually, output_of, twin_digest
+from tests.system.rig import SLOWLY, TIMEOUT_S, Launched, eventually, output_of, twin_digest
 
 UNPLUG = "event=[{at_s=0.1, do='unplug', joint='hip', duration_s=0.1}]"
 
 
 def test_unplug_and_plug_in_a_paused_run_replace_the_board(tmp_path):
-    run = Launched(tmp_path / "run", "--pace", "0.2")
+    run = Launched(tmp_path / "run", *SLOWLY)
     try:
         assert run.command("pause").returncode == ExitCode.OK
         eventually(lambda: run.status().paused)
@@ -50,7 +50,7 @@ def test_in_realtime_a_plug_waits_for_the_previous_process_to_end(tmp_path):
 
 
 def test_a_client_reports_a_robot_that_ends_before_or_after_it_connects(tmp_path, monkeypatch):
-    run, connect = Launched(tmp_path / "run", "--pace", "0.2"), zenoh.open
+    run, connect = Launched(tmp_path / "run", *SLOWLY), zenoh.open
 
     def connect_after_the_end(config):
         run.launcher.terminate()

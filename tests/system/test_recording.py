@@ -19,11 +19,13 @@ from protocol.robot.structure import in_line
 from protocol.wire.timing import Timing
 from tests.recorded import read_run
 from tests.system.rig import (
+    SLOWLY,
     TIMEOUT_S,
     Process,
     Rig,
     eventually,
     has_started,
+    has_ticks,
     output_of,
     recorded_ticks,
     twin_digest,
@@ -133,7 +135,7 @@ def test_a_run_that_is_stopped_ends_between_two_ticks(
     spool = rig.folder / "run.spool"
     plant = rig.plant("--spool", str(spool))
     boards = [rig.board(joint) for joint in rig.scenario.joints]
-    eventually(lambda: recorded_ticks(spool) > 100)
+    eventually(lambda: has_ticks(spool, 101))
     plant.send_signal(number)
     assert plant.wait(TIMEOUT_S) == ExitCode.STOPPED
     assert [board.wait(TIMEOUT_S) for board in boards] == [0, 0, 0]
@@ -174,7 +176,7 @@ def test_killed_plant_leaves_a_readable_spool(make_rig: Callable[..., Rig]) -> N
     plant = rig.plant("--spool", str(spool))
     for joint in rig.scenario.joints:
         rig.board(joint)
-    eventually(lambda: recorded_ticks(spool) > 100)
+    eventually(lambda: has_ticks(spool, 101))
     before = recorded_ticks(spool)
     os.kill(plant.pid, signal.SIGKILL)
     plant.wait()
@@ -191,7 +193,7 @@ def test_plant_waiting_for_a_frozen_board_has_recorded_all_earlier_ticks(
     """A partial chunk is written during a wait, because the wait may never end."""
     rig = make_rig("run.duration_s=600")
     spool = rig.folder / "run.spool"
-    plant = rig.plant("--progress", "--spool", str(spool))
+    plant = rig.plant("--progress", *SLOWLY, "--spool", str(spool))
     boards: dict[str, Process] = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: has_started(plant))
     boards["hip"].send_signal(signal.SIGSTOP)

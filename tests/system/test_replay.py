@@ -40,7 +40,7 @@ from tests.commands import decmesh
 from tests.decmesh.checker import check
 from tests.decmesh.spools import SHORT
 from tests.recorded import first_difference, read_spool_of
-from tests.system.rig import TIMEOUT_S, Process, Rig, eventually, has_started, recorded_ticks
+from tests.system.rig import TIMEOUT_S, Process, Rig, eventually, has_started, has_ticks
 
 JOINTS = ("ankle", "knee", "hip")
 
@@ -194,7 +194,7 @@ def test_recording_of_a_killed_plant_is_recovered(
     plant = rig.plant("--spool", str(spool))
     for joint in JOINTS:
         rig.board(joint)
-    eventually(lambda: recorded_ticks(spool) > 300)
+    eventually(lambda: has_ticks(spool, 301))
     os.kill(plant.pid, signal.SIGKILL)
     plant.wait()
     result = decmesh("recover", str(rig.folder), "--json")

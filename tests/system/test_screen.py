@@ -20,6 +20,8 @@ from tests.system.rig import eventually, has_ticks
 Start = Callable[[str], Screen]
 SHORT = "--set run.duration_s=0.3"
 ENDLESS = "--set run.duration_s=600"
+SLOW_TWIN = "--twin --set run.substeps=300"
+"""At its usual speed, an in-process run records more before Ctrl-C than is quick to save."""
 WARM_UP_TICKS_MAX = 200
 """A run that is stopped during warm-up has no result."""
 README_COMMANDS = {
@@ -72,9 +74,9 @@ def test_readme_commands(start: Start, command: str) -> None:
         assert text in screen.text
 
 
-def test_paper(start: Start) -> None:
+def test_paper(narrow: Start) -> None:
     """The full experiment has the widest table; `--twin` makes it quick."""
-    with start("paper --twin") as screen:
+    with narrow("paper --twin") as screen:
         assert screen.finish() == ExitCode.OK
     for title in ("Original", "Distributed"):
         assert f"{title} complete after 10,000 ticks" in screen.text
@@ -96,9 +98,9 @@ def test_study(start: Start) -> None:
     assert "runs.csv" in screen.text
 
 
-def test_replay(start: Start, tmp_path: Path) -> None:
+def test_replay(narrow: Start, tmp_path: Path) -> None:
     decmesh("run", "paper", "--twin", *SHORT.split(), "--out", tmp_path / "run")
-    with start("replay run") as screen:
+    with narrow("replay run") as screen:
         assert screen.finish() == ExitCode.OK
     assert screen.lines == ["identical: 300 ticks"]
 
@@ -109,8 +111,8 @@ def test_a_long_error_wraps_between_words(start: Start) -> None:
     assert "cannot be combined with --by-hand, --namespaces, --zenoh-config or" in screen.text
 
 
-def test_by_hand_until_ctrl_c(start: Start, tmp_path: Path) -> None:
-    with start(f"run paper --by-hand {ENDLESS} --out run") as screen, ExitStack() as boards:
+def test_by_hand_until_ctrl_c(narrow: Start, tmp_path: Path) -> None:
+    with narrow(f"run paper --by-hand {ENDLESS} --out run") as screen, ExitStack() as boards:
         screen.wait_for("start the boards: python -m module_agent ankle --scenario")
         for joint in ("ankle", "knee", "hip"):
             command = [sys.executable, "-m", "module_agent", joint, "--scenario"]
@@ -122,10 +124,12 @@ def test_by_hand_until_ctrl_c(start: Start, tmp_path: Path) -> None:
         check_stopped(screen, tmp_path / "run")
 
 
-@pytest.mark.parametrize("mode", ["", "--twin"])
-def test_ctrl_c_prints_the_result(start: Start, tmp_path: Path, mode: str) -> None:
-    an_hour = "--set run.duration_s=3600"  # In-process, `ENDLESS` is over within seconds.
-    with start(f"run paper {mode} {an_hour} --out run") as screen:
+@pytest.mark.parametrize(
+    ("mode", "columns"), [("", 120), (SLOW_TWIN, 80)], ids=["processes", "twin"]
+)
+def test_ctrl_c_prints_the_result(tmp_path: Path, mode: str, columns: int) -> None:
+    command = f"run paper {mode} --set run.duration_s=3600 --out run"
+    with decmesh_screen(command, columns=columns, cwd=tmp_path) as screen:
         wait_for_ticks(screen, tmp_path / "run")
         screen.press_ctrl_c()
         check_stopped(screen, tmp_path / "run")

@@ -21,6 +21,7 @@ from tests.commands import decmesh
 from tests.recorded import read_run
 from tests.system.rig import (
     CRAWL,
+    SLOWLY,
     TIMEOUT_S,
     Process,
     Rig,
@@ -29,8 +30,8 @@ from tests.system.rig import (
     command_line,
     eventually,
     has_started,
+    has_ticks,
     output_of,
-    recorded_ticks,
     twin_digest,
 )
 
@@ -50,7 +51,7 @@ class Launched:
         )
         eventually(lambda: len(children_of(self.launcher.pid)) == 4)
         spool = folder / "run.spool"
-        eventually(lambda: recorded_ticks(spool))
+        eventually(lambda: has_ticks(spool, 1))
         self.children = children_of(self.launcher.pid)
 
     def child(self, argument: str) -> int:
@@ -76,19 +77,15 @@ def check_all_gone(launched: Launched) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_signal_stops_the_run(launched: Launched, number: signal.Signals) -> None:
+def test_signal_stops_the_run_and_saves_its_partial_results(
+    launched: Launched, number: signal.Signals
+) -> None:
     launched.launcher.send_signal(number)
     _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
     assert launched.launcher.returncode == ExitCode.STOPPED
-    assert errors.splitlines()[-1] == "stopped"
     assert "Traceback" not in errors
     check_all_gone(launched)
     assert not any(str(launched.folder) in file.read_text() for file in rigs.folder().iterdir())
-
-
-def test_stopped_run_saves_its_partial_results(launched: Launched) -> None:
-    launched.launcher.send_signal(signal.SIGINT)
-    _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
     summary_file, mcap = (launched.folder / name for name in ("summary.json", "run.mcap"))
     expected = [f"{file}: partial run saved" for file in (summary_file, mcap)]
     assert errors.splitlines()[-3:] == [*expected, "stopped"]
@@ -99,9 +96,11 @@ def test_stopped_run_saves_its_partial_results(launched: Launched) -> None:
     assert replayed.stdout == f"identical: {summary['ticks']} ticks\n"
 
 
-def test_killed_plant_leaves_a_partial_recording(launched: Launched) -> None:
+def test_killed_plant_ends_the_run_and_leaves_a_partial_recording(launched: Launched) -> None:
     os.kill(launched.child("plant_server"), signal.SIGKILL)
     _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
+    assert launched.launcher.returncode == ExitCode.PEER_LOST
+    check_all_gone(launched)
     summary = json.loads((launched.folder / "summary.json").read_text())
     assert summary["ending"] == CUT_OFF
     expected = f"the plant died; {summary['ticks']:,} ticks were recorded"
@@ -172,14 +171,6 @@ def test_killed_launcher_leaves_no_process(launched: Launched) -> None:
     check_all_gone(launched)
 
 
-def test_a_killed_plant_ends_the_run(launched: Launched) -> None:
-    os.kill(launched.child("plant_server"), signal.SIGKILL)
-    _, errors = launched.launcher.communicate(timeout=TIMEOUT_S)
-    assert launched.launcher.returncode == ExitCode.PEER_LOST
-    assert "the plant" in errors
-    check_all_gone(launched)
-
-
 def test_boards_started_by_hand_wait_for_another_plant(make_rig: Callable[..., Rig]) -> None:
     """They start again with the new plant, under a new run ID."""
     rig = make_rig("run.duration_s=0.3")
@@ -226,7 +217,7 @@ def test_boards_started_by_hand_exit_if_no_plant_returns(
     make_rig: Callable[..., Rig],
 ) -> None:
     rig = make_rig("run.duration_s=600")
-    plant = rig.plant("--progress")
+    plant = rig.plant("--progress", *SLOWLY)
     boards = [rig.board(joint) for joint in rig.scenario.joints]
     eventually(lambda: has_started(plant))
     plant.kill()

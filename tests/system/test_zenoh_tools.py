@@ -17,7 +17,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.wire.wiring import RUNTIME_THREADS
 from tests.commands import decmesh
 from tests.docs.documents import CHAPTERS, blocks
-from tests.system.rig import Launched, eventually
+from tests.system.rig import SLOWLY, Launched, eventually
 
 NO_SCOUTING = {"multicast": {"enabled": False}}
 
@@ -34,7 +34,7 @@ def statuses(session: zenoh.Session, selector: str = "dec/**") -> Iterator[dict[
 
 
 def test_any_zenoh_program_can_query_the_status(tmp_path: Path) -> None:
-    run = Launched(tmp_path / "run", "--pace", "1")
+    run = Launched(tmp_path / "run", *SLOWLY)
     try:
         with opened(tools_config(find_rig(str(tmp_path / "run")))) as session:
             (status,) = statuses(session)
@@ -56,7 +56,7 @@ def test_a_router_shows_the_robot_to_its_clients(tmp_path: Path) -> None:
     client = {"mode": "client", "connect": {"endpoints": [endpoint]}, "scouting": NO_SCOUTING}
     received: list[zenoh.Sample] = []
     with opened(router):
-        options = "--pace", "1", "--zenoh-config", str(file), "--set", "rig.security=open"
+        options = *SLOWLY, "--zenoh-config", str(file), "--set", "rig.security=open"
         run = Launched(tmp_path / "run", *options)
         try:
             with opened(client) as session:
@@ -99,7 +99,7 @@ def test_example_programs_of_the_manual_work(
     }.items():
         monkeypatch.setitem(sys.modules, name, module)
     monkeypatch.chdir(tmp_path)
-    run = Launched(tmp_path / "run", "--pace", "1")
+    run = Launched(tmp_path / "run", *SLOWLY)
     try:
         printed = decmesh("status", "--zenoh-config", "--rig", str(tmp_path / "run"))
         Path("look.json5").write_text(printed.stdout)
