@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+from pathlib import Path
 
 import pytest
 
@@ -15,11 +16,11 @@ from decmesh.recording.source import RecordSource
 from decmesh.scenario.load import load
 from decmesh.studies.study.task import StudyTask, run_task
 from decmesh.studies.sweep import journal_key
-from module_agent.mcu.build import ROOT, build_firmware, source_files
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh
 from tests.decmesh.emulation import needs_emulator
+from tests.module_agent.mcu.firmware import crashing_firmware
 
 pytestmark = [needs_emulator, pytest.mark.slow]
 
@@ -36,16 +37,7 @@ WITH_FAULTS = {
 
 @pytest.fixture(scope="module")
 def custom_elf(tmp_path_factory):
-    """Firmware with its own reference that writes to a peripheral in tick 100."""
-    root = tmp_path_factory.mktemp("firmware")
-    added = r"\g<0> board->reference_rad = 0.05; if (\1 == 100) *(volatile int *)0x40000000 = 1;"
-    for file in source_files():
-        (root / file).parent.mkdir(parents=True, exist_ok=True)
-        text = (ROOT / file).read_text(encoding="utf-8")
-        text = re.sub(r"void board_play\(board_t \*board, \w+ (\w+)\) \{", added, text)
-        (root / file).write_text(text, encoding="utf-8")
-    build_firmware(root / "custom.elf", "cortex-m4f", root=root)
-    return root / "custom.elf"
+    return Path(shutil.copy(crashing_firmware(), tmp_path_factory.mktemp("elf") / "custom.elf"))
 
 
 @pytest.fixture(scope="module")

@@ -1,8 +1,11 @@
 """Build firmware for tests, and run it on the inputs of a board."""
 
 import os
+import re
 import shutil
 from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -16,8 +19,10 @@ from module_agent.mcu.build import (
     ROOT,
     buffer_sizes,
     build_firmware,
+    cached_build,
     cached_firmware,
     export_sources,
+    find_compiler,
     source_files,
 )
 from module_agent.mcu.image import load_image
@@ -70,12 +75,32 @@ def copy_sources(folder):
     return folder
 
 
-def image_with_main(folder, source):
-    """Build an M4F firmware with the built-in start-up code and mailbox, but no board."""
-    require_toolchain()
+def crashing_firmware():
+    """Return an M4F firmware with its own reference that writes to a peripheral in tick 100."""
+    added = r"\g<0> board->reference_rad = 0.05; if (\1 == 100) *(volatile int *)0x40000000 = 1;"
+
+    def build(elf):
+        with TemporaryDirectory() as folder:
+            board = copy_sources(Path(folder)) / "module_agent/c/board.c"
+            function = r"void board_play\(board_t \*board, \w+ (\w+)\) \{"
+            board.write_text(re.sub(function, added, board.read_text(encoding="utf-8")))
+            build_firmware(elf, "cortex-m4f", root=Path(folder))
+
+    sources = [(ROOT / file).read_bytes() for file in source_files()]
+    return cached_build("crashing.elf", find_compiler(), [added, *sources], build)
+
+
+def export_with_main(folder, source):
+    """Write sources with the built-in start-up code and mailbox, but no board."""
     export_sources(folder)
     for file in [*folder.glob("*.c"), folder / "mcu" / "received_frames.c"]:
         file.unlink()
     (folder / "mcu" / "firmware.c").write_text(source)
+
+
+def image_with_main(folder, source):
+    """Build the sources of `export_with_main` for the M4F."""
+    require_toolchain()
+    export_with_main(folder, source)
     build_firmware(folder / "test.elf", "cortex-m4f", root=folder)
     return load_image(folder / "test.elf")

@@ -7,9 +7,16 @@ from fnmatch import fnmatch
 
 import pytest
 
-from module_agent.mcu.build import CACHE, COMPILER, ROOT, cached_firmware, source_files
+from module_agent.mcu.build import (
+    CACHE,
+    COMPILER,
+    ROOT,
+    build_firmware,
+    cached_firmware,
+    source_files,
+)
 from module_agent.mcu.cores import MCU_REQUIREMENTS, McuError
-from tests.module_agent.mcu.firmware import copy_sources
+from tests.module_agent.mcu.firmware import copy_sources, export_with_main
 
 pytestmark = pytest.mark.slow
 
@@ -19,12 +26,20 @@ from module_agent.mcu.build import build_firmware
 build_firmware(pathlib.Path(sys.argv[1]), "cortex-m7", root=pathlib.Path(sys.argv[2]))"""
 
 
-def test_parallel_builds_in_another_folder_give_the_same_bytes(tmp_path):
-    elf, root = tmp_path / "out" / "same.elf", copy_sources(tmp_path / "another folder")
+def test_a_build_in_another_folder_gives_the_same_bytes(tmp_path):
+    elf = tmp_path / "same.elf"
+    build_firmware(elf, "cortex-m7", root=copy_sources(tmp_path / "another folder"))
+    assert elf.read_bytes() == cached_firmware("cortex-m7").read_bytes()
+
+
+def test_parallel_builds_leave_one_complete_file(tmp_path):
+    elf, root = tmp_path / "out" / "same.elf", tmp_path / "sources"
+    export_with_main(root, "int main(void) { return 0; }")
     builds = [subprocess.Popen([sys.executable, "-c", BUILD, elf, root]) for _ in range(2)]
     assert [build.wait() for build in builds] == [0, 0]
     assert list(elf.parent.iterdir()) == [elf]
-    assert elf.read_bytes() == cached_firmware("cortex-m7").read_bytes()
+    build_firmware(tmp_path / "alone.elf", "cortex-m7", root=root)
+    assert elf.read_bytes() == (tmp_path / "alone.elf").read_bytes()
 
 
 def test_a_cached_firmware_is_not_built_again(monkeypatch):

@@ -2,7 +2,6 @@
 
 import pytest
 
-from module_agent.mcu.build import build_firmware
 from module_agent.mcu.chip import ChipFaultError
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.mailbox import MailboxRecord
@@ -10,7 +9,7 @@ from module_agent.mcu.mailbox_chip import MailboxChip
 from protocol.robot.states import State
 from protocol.wire.frames import Fault, LinkFrame, TorqueFrame, decode
 from tests.module_agent.mcu.firmware import (
-    copy_sources,
+    crashing_firmware,
     emulated,
     image_with_main,
     script_of,
@@ -102,19 +101,15 @@ def test_a_configuration_that_the_firmware_rejects_is_an_error():
         emulated(script_of("paper", 'run.arithmetic="libm"'))
 
 
-def test_a_crashed_board_reports_once_and_continues_with_zero_torque(tmp_path):
-    main = copy_sources(tmp_path) / "module_agent/c/mcu/firmware.c"
-    crash = "if (board.now.about.tick == 50) __builtin_trap(); board_play("
-    main.write_text(main.read_text().replace("board_play(", crash))
-    build_firmware(tmp_path / "crash.elf", "cortex-m7", root=tmp_path)
+def test_a_crashed_board_reports_once_and_continues_with_zero_torque():
     script = script_of(ticks=300)
-    board = emulated(script, elf=tmp_path / "crash.elf")
+    board = emulated(script, elf=crashing_firmware())
     ticks = [actual for actual, _ in ticks_of(board, script)]
     faults = [decode(Fault, frame) for actual in ticks for frame in actual.faults]
-    assert [fault.tick for fault in faults] == [50]
-    assert "firmware.c:" in faults[0].text
+    assert [fault.tick for fault in faults] == [100]
+    assert "board.c:" in faults[0].text
     for actual in ticks:
         torque = decode(TorqueFrame, actual.torque)
         assert [decode(LinkFrame, frame).tick for frame in actual.links] == [torque.tick] * 2
-        assert (torque.state == State.FAULT) == (torque.tick >= 50)
-        assert torque.tick < 50 or torque.torque_nm == 0.0
+        assert (torque.state == State.FAULT) == (torque.tick >= 100)
+        assert torque.tick < 100 or torque.torque_nm == 0.0

@@ -1,7 +1,6 @@
 """`decmesh firmware` and `decmesh conform` with an ELF, as a user runs them."""
 
 import json
-import subprocess
 import sys
 
 import pytest
@@ -9,13 +8,9 @@ import pytest
 from decmesh.conformance.firmware import is_firmware
 from module_agent.mcu.build import cached_firmware
 from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
 
 pytestmark = pytest.mark.slow
-
-
-def decmesh(*arguments):
-    command = [sys.executable, "-m", "decmesh", *map(str, arguments)]
-    return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
 def conform(elf, *arguments):
