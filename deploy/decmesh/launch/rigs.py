@@ -75,8 +75,8 @@ def claim(
     here = [] if apart else _local_processes(scenario)
     # Boards on other machines know only the scenario's ports, so those cannot change.
     fixed = not apart and len(here) <= rig.boards
-    if by_hand and scenario.rig.addresses:
-        here, fixed = [0], True  # The boards may already be running with these addresses.
+    if by_hand:  # The boards may already be running, and listen on their ports.
+        here, fixed = [0], bool(scenario.rig.addresses)
     with claim_ports(rig, run_folder, name=scenario.name, here=here, fixed=fixed) as base_port:
         yield replace(scenario, rig=replace(scenario.rig, base_port=base_port))
 

@@ -60,6 +60,22 @@ def test_s3_two_claims_never_share_ports(scenario: Scenario, tmp_path: Path) -> 
     assert len(set.union(*claimed)) == 5 * 4
 
 
+def test_a_board_started_before_the_plant_does_not_move_its_ports(
+    scenario: Scenario, tmp_path: Path
+) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as board:
+        base_port = board.getsockname()[1] - 1
+        scenario = replace(scenario, rig=replace(scenario.rig, base_port=base_port))
+        try:
+            socket.create_server(("127.0.0.1", base_port)).close()
+        except OSError:
+            pytest.skip("another program uses the plant's port")
+        with rigs.claim(scenario, tmp_path, by_hand=True) as placed:
+            assert placed.rig.base_port == base_port
+        with rigs.claim(scenario, tmp_path) as placed:
+            assert placed.rig.base_port != base_port
+
+
 def test_claim_changes_only_the_rig_and_not_the_digest(scenario: Scenario, tmp_path: Path) -> None:
     with rigs.claim(scenario, tmp_path), rigs.claim(scenario, tmp_path) as second:
         assert second.rig != scenario.rig
