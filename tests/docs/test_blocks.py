@@ -10,6 +10,8 @@ Differences from a reader's session:
 - `make run` simulates half a second.
 - `pip install` does nothing.
 - The consensus measurement in processes, whose output is not compared, runs 5 epochs.
+- The README's ten seconds of `hotplug` run in-process, which gives the same results.
+  `tests/system/test_screen.py` runs the start of that command in processes.
 - Robots use a private port range.
 """
 
@@ -44,6 +46,7 @@ PORTS = 4 * rigs.PORT_STRIDE
 PRELUDE = """\
 set -euo pipefail
 unset XDG_RUNTIME_DIR
+export PYTEST_DISABLE_PLUGIN_AUTOLOAD=1  # The reader has installed none.
 export TMPDIR="$PWD"  # Robots that run on this machine meanwhile are not found.
 pip() { test "$1" = install; }
 git() {
@@ -83,6 +86,7 @@ def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
             lines.append(f"cat > {block.file} <<'END OF FILE'\n{block.text}END OF FILE")
         elif block.kind == "bash":
             text = re.sub(r"(--processes .*--epochs) 100", r"\1 5", block.text)
+            text = text.replace("decmesh run hotplug", "decmesh run hotplug --twin")
             text = text.replace("make run", f"SHORTER='{shorter}' make run")
             lines.append(f"{text}echo '{MARK}'")
     return "\n".join(lines)
