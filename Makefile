@@ -43,7 +43,7 @@ lint: .venv/dev
 	  else echo "clang-format is not installed: skipping the C format check"; fi
 	@if command -v biome >/dev/null; then biome lint --error-on-warnings; \
 	  else echo "biome is not installed: skipping the check of the live page"; fi
-	$(BIN)/mypy --num-workers auto
+	$(BIN)/mypy
 
 # Everything but hal_*.c is portable C11: implement hal.h to run it elsewhere.
 BOARD := $(filter-out %/python.c $(wildcard module_agent/c/hal_*.c),$(wildcard module_agent/c/*.c)) \
