@@ -20,7 +20,7 @@ from msgspec.structs import FieldInfo, fields
 
 ADDED = object()
 """Marks a field that is omitted at its default. It goes in the outermost `Annotated`."""
-_SCALARS = (float, int, str, type(None))
+_SCALARS = frozenset({float, int, bool, str, type(None)})
 
 
 def to_tables(value: Struct) -> Any:
@@ -35,10 +35,10 @@ def _prune(value: Any, written: Any) -> None:
         (_prune_table if isinstance(written, dict) else _prune_array)(value, written)
     elif isinstance(value, dict):
         _prune(list(value.values()), written.values())
-    elif isinstance(value, tuple | list):
+    # A stimulus can have 200,000 scalars.
+    elif isinstance(value, tuple | list) and not _SCALARS.issuperset(map(type, value)):
         for item, written_item in zip(value, written, strict=True):
-            if not isinstance(item, _SCALARS):  # A stimulus can have 200,000 of them.
-                _prune(item, written_item)
+            _prune(item, written_item)
 
 
 def _prune_table(struct: Struct, written: dict[str, Any]) -> None:
@@ -46,7 +46,7 @@ def _prune_table(struct: Struct, written: dict[str, Any]) -> None:
         value = getattr(struct, name)
         if value == omitted:
             written.pop(key, None)
-        elif key in written and not isinstance(value, _SCALARS):
+        elif key in written and type(value) not in _SCALARS:
             _prune(value, written[key])
 
 

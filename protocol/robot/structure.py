@@ -125,10 +125,10 @@ class Structure:
 
     def carried(self, joint: int) -> list[int]:
         """Return the segments that a joint carries, starting with its own."""
-        segments = {joint}
-        for other in range(joint + 1, len(self.parents)):
-            if self.parents[other] in segments:
-                segments.add(other)
+        segments, unvisited = [], [joint]
+        while unvisited:
+            segments.append(unvisited.pop())
+            unvisited += self.children[segments[-1]]
         return sorted(segments)
 
     def within(self, hops: int) -> Adjacency:

@@ -5,13 +5,12 @@ read, uses SI units and whole ticks. All errors are reported together, each with
 path of the key. `decmesh.scenario.tables` defines the valid keys.
 """
 
-import json
 import math
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, cast
 
-from msgspec import to_builtins
+import msgspec
 from msgspec.structs import replace
 from pydantic import ValidationError
 
@@ -174,7 +173,7 @@ def _validate_and_resolve(
     except ConflictError as error:
         raise ScenarioError(f"{path}: {error}") from error
     try:
-        json.dumps(to_builtins(scenario), ensure_ascii=False).encode()
+        msgspec.json.encode(scenario)
     except UnicodeEncodeError as error:
         name = ascii(str(path.resolve()))
         line = (

@@ -146,6 +146,8 @@ def _non_finite_as_text(value: Any) -> Any:
     if isinstance(value, dict):
         return {name: _non_finite_as_text(inner) for name, inner in value.items()}
     if isinstance(value, list | tuple):
+        if {*map(type, value)} == {float} and all(map(math.isfinite, value)):
+            return value  # A stimulus can have 200,000 values.
         return [_non_finite_as_text(inner) for inner in value]
     if isinstance(value, float) and not math.isfinite(value):
         return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"

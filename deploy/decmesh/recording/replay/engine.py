@@ -102,8 +102,8 @@ class Replay:
         self._overruns: dict[int, OverrunRule] = {}
         """The rule of each emulated board, which runs natively with its recorded late ticks."""
         self._discard_stdout = redirect_stdout(DISCARDED_OUTPUT)
-        self.all_boards: list[Firmware] = []
-        """All boards admitted so far, including those that have left."""
+        self.all_boards: dict[int, list[Firmware]] = {}
+        """All boards admitted so far, by index, including those that have left."""
         as_computed = not (scenario.external or scenario.emulated or self.origin.upgraded)
         self._loop = NativeLoop(self.twin) if use_c and as_computed else None
         """None if the output of some board has to be adapted to the recording in every tick."""
@@ -227,7 +227,7 @@ class Replay:
             self._watch_links(board, firmware)
         if firmware.config.mcu is not None and firmware.config.step is None:
             self._overruns[board] = OverrunRule(firmware.config.election)
-        self.all_boards.append(firmware)
+        self.all_boards.setdefault(firmware.config.index, []).append(firmware)
         self.twin.admit(firmware)
 
     def _watch_links(self, board: int, firmware: Board) -> None:

@@ -193,12 +193,11 @@ class Reconstruction:
         """Count the frames that the receiver of a link rejected in the replay, by reason."""
         sender, receiver = link
         counts: Counter[str] = Counter()
-        for firmware in self.replay.all_boards:
-            if firmware.config.index == receiver:
-                rejected = firmware.rejection_counts(firmware.config.neighbours.index(sender))
-                counts.update(
-                    {str(reason): rejected[reason] for reason in Reason if rejected.get(reason)}
-                )
+        for firmware in self.replay.all_boards.get(receiver, ()):
+            rejected = firmware.rejection_counts(firmware.config.neighbours.index(sender))
+            counts.update(
+                {str(reason): rejected[reason] for reason in Reason if rejected.get(reason)}
+            )
         return dict(counts)
 
     def network_rejections(self, board: int) -> dict[str, int]:
