@@ -22,6 +22,10 @@ OPTIONS = (
     "--disable-dev-shm-usage",
     "--disable-background-networking",
     "--no-first-run",
+    # The default tab and the address bar's pop-ups are web pages that take seconds to load.
+    "--no-startup-window",
+    "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup",
+    "--disable-component-update",
     "--remote-debugging-pipe",
 )
 START = """

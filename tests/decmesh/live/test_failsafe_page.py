@@ -4,7 +4,6 @@ import pytest
 
 from decmesh.live.lifecycle import recorded_source
 from tests.commands import decmesh
-from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, served_page
 from tests.failsafe_faults import SETTINGS
 
@@ -12,11 +11,11 @@ pytestmark = [pytest.mark.slow, NEEDS_BROWSER]
 STATE = ".boards td:nth-child(2)"
 
 
-def test_the_table_names_each_degraded_state_in_full(tmp_path):
+def test_the_table_names_each_degraded_state_in_full(browser, tmp_path):
     out = tmp_path / "run"
     decmesh("run", "paper", "--twin", "--out", out, *(f"--set={s}" for s in SETTINGS))
     source = recorded_source([out])
-    with Browser(tmp_path / "profile") as browser, served_page(browser, source) as page:
+    with served_page(browser, source) as page:
         for position, state in ((200, "isolated"), (500, "reconstructing")):
             page.wait_for(".outcome .headline", "Run completed")
             browser.evaluate(

@@ -7,7 +7,6 @@ import pytest
 
 from decmesh.live.lifecycle import recorded_source
 from tests.commands import decmesh
-from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, served_page
 
 pytestmark = [pytest.mark.slow, NEEDS_BROWSER]
@@ -28,12 +27,6 @@ RUNS = {
     "foot": ["paper", "--set", "run.engine=mujoco"],
     "fall": ["fall.toml", "--set", "run.duration_s=2"],
 }
-
-
-@pytest.fixture(scope="module")
-def browser(tmp_path_factory):
-    with Browser(tmp_path_factory.mktemp("profile")) as instance:
-        yield instance
 
 
 @pytest.fixture(scope="module")

@@ -16,7 +16,6 @@ from websockets.sync.client import ClientConnection, connect
 from websockets.typing import Subprotocol
 
 from tests.commands import decmesh
-from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, live_run
 from tests.decmesh.live.test_layout import check_fits
 from tests.decmesh.recording.mcap.test_file import problems
@@ -29,12 +28,6 @@ MESSAGE_DATA = 1
 COUNT_ROBOTS = """window.robotsMax = 0;
 new MutationObserver(() => { robotsMax = Math.max(robotsMax, robots.children.length); })
   .observe(robots, {childList: true}); 0"""
-
-
-@pytest.fixture(scope="module")
-def browser(tmp_path_factory):
-    with Browser(tmp_path_factory.mktemp("profile")) as instance:
-        yield instance
 
 
 def button(command):

@@ -4,7 +4,6 @@ import pytest
 
 from decmesh.live.lifecycle import recorded_source
 from tests.commands import decmesh
-from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, served_page
 from tests.decmesh.live.test_layout import check_inside
 from tests.system.rig import eventually
@@ -20,12 +19,6 @@ EVENTS = [
     *REFERENCES,
     '{at_s=2.0, do="unplug", joint="knee"}',
 ]
-
-
-@pytest.fixture(scope="module")
-def browser(tmp_path_factory):
-    with Browser(tmp_path_factory.mktemp("profile")) as instance:
-        yield instance
 
 
 @pytest.fixture(scope="module")

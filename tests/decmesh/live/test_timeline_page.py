@@ -8,7 +8,6 @@ import pytest
 from decmesh.live.lifecycle import recorded_source
 from decmesh.live.page_sources import RecordedSource
 from tests.commands import decmesh
-from tests.decmesh.browser import Browser
 from tests.decmesh.live.pages import NEEDS_BROWSER, live_run, served_page
 from tests.system.rig import eventually
 
@@ -17,12 +16,6 @@ CUT = 'event=[{at_s=0.95, do="cut", link="ankle-knee", duration_s=0.3}]'
 STRIP, PLOT = ".tl-strip canvas", ".tl-charts canvas"
 MARGINS_PX = 52, 8
 FAILED_RGB = (0xC0, 0x34, 0x1D)
-
-
-@pytest.fixture(scope="module")
-def browser(tmp_path_factory):
-    with Browser(tmp_path_factory.mktemp("profile")) as instance:
-        yield instance
 
 
 @pytest.fixture(scope="module")

@@ -29,13 +29,18 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return write(page, pictures, folder)[0]
 
 
+@pytest.fixture(scope="module")
+def chromium(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
+    with Browser(tmp_path_factory.mktemp("profile")) as instance:
+        yield instance
+
+
 @pytest.fixture(scope="module", params=[PHONE, DESKTOP])
-def browser(
-    request: pytest.FixtureRequest, page: Path, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[Browser]:
-    with Browser(tmp_path_factory.mktemp("profile")) as browser:
-        browser.open(page, request.param)
-        yield browser
+def browser(request: pytest.FixtureRequest, page: Path, chromium: Browser) -> Browser:
+    chromium.open("about:blank", request.param)
+    chromium.events.clear()
+    chromium.open(page, request.param)
+    return chromium
 
 
 def test_console_is_empty(browser: Browser) -> None:
