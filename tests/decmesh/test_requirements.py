@@ -23,6 +23,7 @@ from decmesh.studies.study.task import StudyTask, run_task
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError, canonical, decode
 from tests.commands import decmesh
+from tests.decmesh.report.pages import report_html
 
 SHORT = ("--set", "run.duration_s=0.3")
 LATE_CUT = 'event=[{at_s=0.7, do="cut", link="knee-hip"}]'
@@ -168,9 +169,7 @@ def test_a_violation_reaches_every_output_and_changes_no_hash(tmp_path):
     view = outcome_view(RunAnalysis(read_recording(folder)))
     assert (view.severity, [line.met for line in view.requirements]) == ("bad", [True, False])
     assert saved_scenario(folder).simulable.requirements == ("fell == 0", "latency_p99_ms <= 5")
-    assert decmesh("report", folder, cwd=tmp_path).returncode == ExitCode.OK
-    (report,) = tmp_path.rglob("report.html")
-    assert "latency_p99_ms &lt;= 5" in report.read_text().partition("<nav")[0]
+    assert "latency_p99_ms &lt;= 5" in report_html(folder).partition("<nav")[0]
 
 
 @pytest.mark.slow

@@ -15,7 +15,7 @@ from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.recording.trajectory import Trajectory
-from decmesh.report.compose import PICTURES, REPORT, compose, write
+from decmesh.report.compose import PICTURES, REPORT, write
 from decmesh.report.page import Figure, Page, PageTable
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import analyse_recording
@@ -25,8 +25,9 @@ from decmesh.report.sections.run_table import NO_WALL_TIME
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
+from tests.decmesh.cli.test_recordings import invoke
 from tests.decmesh.recordings import chain, recording, run
-from tests.decmesh.report.pages import page_of
+from tests.decmesh.report.pages import page_of, report_of
 
 pytestmark = pytest.mark.slow
 
@@ -64,6 +65,11 @@ def figures(page: Page) -> dict[str, list[str]]:
 @pytest.fixture(scope="module")
 def faulty_page() -> Page:
     return page_of(recording(run("storm")))
+
+
+@pytest.fixture(scope="module")
+def lossy_report() -> tuple[Page, Pictures]:
+    return report_of(recording(run("lossy", "run.duration_s=0.5")))
 
 
 @pytest.fixture(scope="module")
@@ -149,11 +155,9 @@ def test_incomplete_recording_has_a_warning(comparison: Page) -> None:
     assert "tick 500 (0.5 s)" in warning
 
 
-def test_the_same_recording_gives_the_same_page() -> None:
-    pages = [
-        page_of(recording(run("lossy", "run.duration_s=0.5")), drawn=True).html() for _ in range(2)
-    ]
-    assert pages[0] == pages[1]
+def test_the_same_recording_gives_the_same_page(lossy_report: tuple[Page, Pictures]) -> None:
+    again, _pictures = report_of(recording(run("lossy", "run.duration_s=0.5")))
+    assert again.html() == lossy_report[0].html()
 
 
 @pytest.mark.parametrize(
@@ -204,7 +208,7 @@ def test_one_board_has_no_links(tmp_path: Path) -> None:
 
 
 def test_report_of_ten_boards_and_100_s_is_within_the_size_limit(tmp_path: Path) -> None:
-    page = page_of(recording(chain(tmp_path, 10, 100.0)), drawn=True)
+    page, _pictures = report_of(recording(chain(tmp_path, 10, 100.0)))
     assert len(page.html()) < BYTES_MAX
 
 
@@ -220,12 +224,12 @@ def test_epoch_is_selectable_and_a_missing_one_is_rejected() -> None:
     assert failed.value.code == ExitCode.BAD_INPUT
 
 
-def test_each_picture_is_written_as_svg_and_png(tmp_path: Path) -> None:
-    composed = compose([analyse_recording(recording(run("lossy", "run.duration_s=0.5")), "run")])
-    composed[1].draw()
-    page, *pictures = write(*composed, tmp_path)
+def test_each_picture_is_written_as_svg_and_png(
+    lossy_report: tuple[Page, Pictures], tmp_path: Path
+) -> None:
+    page, *pictures = write(*lossy_report, tmp_path)
     assert page == tmp_path / REPORT
-    names = [image.name for image in composed[1].images]
+    names = [image.name for image in lossy_report[1].images]
     assert len(names) == len(set(names)) > 7
     assert sorted(pictures) == sorted(
         tmp_path / PICTURES / f"{name}.{extension}"
@@ -262,9 +266,14 @@ def test_command_writes_into_the_run_folder_and_prints_the_path(folder: Path) ->
     assert "<h1>lossy</h1>" in (folder / REPORT).read_text(encoding="utf-8")
 
 
-def test_command_writes_a_comparison_into_a_new_folder(folder: Path) -> None:
-    result = report(str(folder), str(folder), cwd=folder.parent)
-    assert result.returncode == ExitCode.OK, result.stderr
+def test_command_writes_a_comparison_into_a_new_folder(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The pictures of a comparison are drawn in `test_browser.py` and `test_user_text.py`."""
+    monkeypatch.chdir(folder.parent)
+    monkeypatch.setattr(Pictures, "draw", lambda _pictures: None)
+    result = invoke("report", folder, folder)
+    assert result.exit_code == ExitCode.OK, result.stderr
     page = folder.parent / result.stdout.splitlines()[0]
     assert page.parent.parent == folder.parent / "runs"
     assert "short and short (2)" in page.read_text(encoding="utf-8")

@@ -11,7 +11,7 @@ from decmesh.api.run import load
 from decmesh.metrics.latency import spread
 from decmesh.studies.consensus import run as consensus
 from decmesh.tabular.percentiles import histogram_percentiles, nearest_rank_index, percentiles
-from tests.commands import decmesh
+from tests.decmesh.report.pages import report_html
 
 ROOT = Path(__file__).parents[3]
 REALTIME = ROOT / "tests/compatibility/recordings/f50a14a/realtime"
@@ -47,10 +47,9 @@ def test_no_module_uses_an_interpolating_percentile():
 
 
 @pytest.mark.slow
-def test_summary_and_report_give_the_same_loop_periods(tmp_path):
+def test_summary_and_report_give_the_same_loop_periods():
     boards = load(REALTIME).summary["realtime"]["boards"]
-    assert decmesh("report", REALTIME, "--out", tmp_path).returncode == 0
-    page = re.sub(r"(<[^>]+>|\s)+", " ", (tmp_path / "report.html").read_text("utf-8"))
+    page = re.sub(r"(<[^>]+>|\s)+", " ", report_html(REALTIME))
     for joint, board in boards.items():
         p50, _, p99, maximum = map(float, page.split(f"{joint}: period ")[1].split()[1:5])
         assert board["period_ms"] == {"p50": p50, "p99": p99, "max": maximum}

@@ -70,7 +70,8 @@ def drawn_figures(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Figure]
     with style.context(["default", STYLE]):
         figures = {key: make() for key, make in factories.items()}
         for figure in figures.values():
-            FigureCanvasAgg(figure).draw()  # type: ignore[no-untyped-call]
+            FigureCanvasAgg(figure)  # Texts are measured as in a PNG file.
+            figure.draw_without_rendering()
     return figures
 
 

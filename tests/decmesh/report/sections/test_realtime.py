@@ -13,7 +13,7 @@ from decmesh.report.sections.run_table import NO_BARRIER
 from decmesh.scenario.load import load
 from plant_server.spool.spool import Spool
 from tests.decmesh.recordings import read_back, recording, run
-from tests.decmesh.report.pages import page_of
+from tests.decmesh.report.pages import composed, page_of
 from tests.realtime.robot import MS, Host, RealtimeRobot
 from tests.recorded import realtime_times
 
@@ -60,7 +60,7 @@ def test_realtime_section_replaces_the_lockstep_sections() -> None:
 
 
 def test_every_block_has_a_caption() -> None:
-    for block in blocks(page_of(realtime_recording())).values():
+    for block in blocks(composed(realtime_recording())[0]).values():
         assert block.reading.endswith(".")
 
 
