@@ -156,15 +156,17 @@ def incomplete(tree: ast.AST) -> Iterator[str]:
 
 
 MEMBERS = {kind.__name__ for kind in EVENTS.values()}
+CASE = re.compile(r"^\s+case\b", re.MULTILINE)
 
 
 @pytest.mark.slow
 def test_every_match_on_events_ends_in_assert_never() -> None:
     packages = ("protocol", "module_agent", "plant_server", "deploy")
     files = [path for package in packages for path in (ROOT / package).rglob("*.py")]
-    trees = {path.name: ast.parse(path.read_text(encoding="utf-8")) for path in files}
-    violations = {name: list(incomplete(tree)) for name, tree in trees.items()}
-    assert {name: subjects for name, subjects in violations.items() if subjects} == {}
+    sources = {path: path.read_text(encoding="utf-8") for path in files}
+    trees = {path: ast.parse(text) for path, text in sources.items() if CASE.search(text)}
+    violations = {path: list(incomplete(tree)) for path, tree in trees.items()}
+    assert {path: subjects for path, subjects in violations.items() if subjects} == {}
     assert sum(bool(names(tree) & MEMBERS) for tree in trees.values()) >= 5, (
         "the search finds consumers"
     )

@@ -62,7 +62,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (wheel,) = folder.glob("decmesh-*.whl")
     programs = _empty_environment(folder / "env")
     pip = (sys.executable, "-m", "pip", "--python", programs / "python", "install", "--quiet")
-    output(*pip, "--no-index", "--no-deps", wheel, folder=folder)
+    output(*pip, "--no-index", "--no-deps", "--no-compile", wheel, folder=folder)
     return programs
 
 

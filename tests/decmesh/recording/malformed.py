@@ -3,7 +3,6 @@
 import json
 import struct
 from collections.abc import Callable, Iterator
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +10,7 @@ from mcap.opcode import Opcode
 from mcap.reader import make_reader
 from mcap.writer import CompressionType, Writer
 from msgpack import Packer, packb
-from zstandard import ZstdCompressor
+from zstandard import BLOCKSIZE_MAX, FRAME_HEADER, ZstdCompressor
 
 from decmesh.recording.files import MCAP_MAGIC
 from plant_server.spool.chunks import ChunkWriter
@@ -34,13 +33,16 @@ def chunk(packed: bytes, size: int) -> bytes:
     return record(Opcode.CHUNK, head + struct.pack("<Q", len(packed)) + packed)
 
 
-@cache
-@cache
 def bomb(size: int) -> bytes:
-    """Compress `size` zero bytes without holding them all in memory."""
-    compressor = ZstdCompressor().compressobj(size=size)
-    block = bytes(1 << 20)
-    return b"".join(compressor.compress(block) for _ in range(size >> 20)) + compressor.flush()
+    """Return a Zstandard frame of `size` zero bytes, in run-length blocks (RFC 8878)."""
+    has_eight_byte_size, window_of_2_mib, run_length, last = 0xC0, 0x58, 2, 1
+    head = FRAME_HEADER + struct.pack("<BBQ", has_eight_byte_size, window_of_2_mib, size)
+    block = BLOCKSIZE_MAX << 3 | run_length  # The fourth byte is the repeated one.
+    return (
+        head
+        + struct.pack("<I", block) * (size // BLOCKSIZE_MAX - 1)
+        + struct.pack("<I", block | last)
+    )
 
 
 def containers(genuine: bytes) -> Iterator[tuple[str, bytes]]:

@@ -7,9 +7,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from zstandard import decompress
 
 from protocol.robot.scenario import canonical
 from tests.decmesh.recording.malformed import (
+    bomb,
     containers,
     in_scenario,
     nested,
@@ -60,7 +62,7 @@ def run_commands(folder: Path) -> dict[tuple[str, str], tuple[int, str, float]]:
 @pytest.fixture(scope="module")
 def genuine(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("genuine") / "run.mcap"
-    records = spool("paper", "run.duration_s=0.05")
+    records = spool("paper", "run.duration_s=0.01")
     write_mcap(records, path)
     return path
 
@@ -75,6 +77,10 @@ def check(folder: Path, names: list[str], *, files: int) -> None:
         assert "\n" not in line, context
         assert "\x1b" not in line, context
         assert cpu_s < 5.0, context
+
+
+def test_a_bomb_is_valid_compressed_data() -> None:
+    assert decompress(bomb(1 << 20)) == bytes(1 << 20)
 
 
 def test_file_with_false_lengths_is_rejected(tmp_path: Path, genuine: Path) -> None:
@@ -101,7 +107,7 @@ def test_deeply_nested_lists_are_rejected(tmp_path: Path, genuine: Path) -> None
 
 
 def test_malformed_spool_is_rejected(tmp_path: Path) -> None:
-    resolved = canonical(spool("paper", "run.duration_s=0.05").scenario)
+    resolved = canonical(spool("paper", "run.duration_s=0.01").scenario)
     names = []
     for i, (name, records) in enumerate(spools(resolved, json.loads(resolved))):
         write_spool(tmp_path / f"{i}.spool", records)

@@ -254,7 +254,8 @@ def test_replay_adopts_the_recorded_run_id() -> None:
 @pytest.mark.slow
 def test_rejection_counters_are_not_compared() -> None:
     """Counts of rejected frames differ from run to run; all other counts are deterministic."""
+    short = spool("paper", "run.duration_s=0.05")
     for tick in range(14):
-        frame = decode(TorqueFrame, spool().ticks[tick + 10].answers[1])
-        difference = first_difference(changed(spool(), tick, in_frame(counted=frame.counted + 3)))
+        frame = decode(TorqueFrame, short.ticks[tick + 10].answers[1])
+        difference = first_difference(changed(short, tick, in_frame(counted=frame.counted + 3)))
         assert (difference is None) == (frame.counter in REJECTION_COUNTERS)
