@@ -4,6 +4,7 @@ import fcntl
 import gc
 import os
 import re
+import signal
 from collections.abc import Generator, Iterator
 from importlib import import_module
 from pathlib import Path
@@ -12,6 +13,7 @@ from typing import Any
 import pytest
 
 from decmesh.__main__ import YOUNG_OBJECTS_MAX
+from protocol.process.stop_signals import STOP_SIGNALS
 
 # One BLAS thread, as in the command line; tests already run on every core.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
@@ -63,6 +65,15 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker("processes")
         if getattr(getattr(item, "obj", None), "is_hypothesis_test", False):
             item.add_marker("sampling")
+
+
+@pytest.fixture(autouse=True)
+def _stop_signals_restored() -> Iterator[None]:
+    """Undo a command's signal handlers. The processes of later tests would inherit `SIG_IGN`."""
+    before = {number: signal.getsignal(number) for number in STOP_SIGNALS}
+    yield
+    for number, handler in before.items():
+        signal.signal(number, handler)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -1,7 +1,6 @@
 """Tests that a run gets its own folder and leaves its recording there."""
 
 import resource
-import signal
 import time
 from pathlib import Path
 
@@ -78,13 +77,8 @@ def test_ctrl_c_stops_a_twin_whose_controller_hangs(
     monkeypatch.chdir(tmp_path)
     servo(tmp_path, HANGING_CONTROLLER)
     scenario = load("paper", ["board.1.controller=my_servo:Mine"])
-    handlers = [(number, signal.getsignal(number)) for number in (signal.SIGINT, signal.SIGTERM)]
     stop_on_signals()
-    try:
-        code = run_to_spool(scenario, tmp_path / SPOOL, Console(None), lambda _line: None)
-    finally:
-        for number, handler in handlers:
-            signal.signal(number, handler)
+    code = run_to_spool(scenario, tmp_path / SPOOL, Console(None), lambda _line: None)
     spool = read_spool(tmp_path / SPOOL)
     assert code == ExitCode.STOPPED
     assert spool.ticks[-1].tick == 19

@@ -48,12 +48,10 @@ except StoppedError:
 
 @pytest.fixture(autouse=True)
 def handlers() -> Iterator[None]:
-    before, hook = [signal.getsignal(number) for number in STOP_SIGNALS], sys.unraisablehook
+    hook = sys.unraisablehook
     signal.signal(signal.SIGHUP, signal.SIG_DFL)  # The test run may have inherited SIG_IGN.
     stop_on_signals()
     yield
-    for number, handler in zip(STOP_SIGNALS, before, strict=True):
-        signal.signal(number, handler)
     sys.unraisablehook = hook
 
 
