@@ -46,6 +46,8 @@ class Plan(NamedTuple):
     """Added to the scenario's seed."""
     extended: bool = False
     """Use the extended duration even without a late fault."""
+    follow_up: bool = False
+    """Use the still longer duration of a follow-up."""
 
     @property
     def first_tick(self) -> int | None:

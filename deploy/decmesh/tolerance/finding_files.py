@@ -38,11 +38,12 @@ class Findings:
         kinds = list(dict.fromkeys(problem.kind for problem in outcome.problems))
         added = "; ".join(faults) or "nothing"
         comment = f"{HEADER}\n# Added: {added}\n# Fails with: {', '.join(kinds)}\n"
+        text = self._subject.file_text(plan._replace(follow_up=outcome.followed_up), self._folder)
         file = self._folder / f"{name}.toml"
         with writing(file):
             self._folder.mkdir(exist_ok=True)
             with atomic_text(file) as output:
-                output.write(comment + self._subject.file_text(plan, self._folder))
+                output.write(comment + text)
         return Finding(file, faults, kinds, [problem.message for problem in outcome.problems])
 
     def table(self, searches: list[OutageSearch]) -> list[ToleranceRow]:

@@ -1,10 +1,11 @@
-"""The early end of a run that has returned to the fault-free motion.
+"""Whether a run has returned to the fault-free motion, and its early end if it has.
 
 Most outages leave no trace, and the rest of such a run would repeat the fault-free one. A run ends
 early only after its last event, and only if its future follows from its motion: requirements cover
 the whole run, and custom code or firmware can hide state.
 """
 
+from itertools import starmap
 from math import ceil, radians
 
 import numpy as np
@@ -12,7 +13,7 @@ import numpy as np
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import VerdictKind
 from decmesh.recording.trajectory import Simulation, Trajectory
-from plant_server.session.plant import Plant
+from decmesh.tabular.columns import Floats
 from plant_server.session.record import CUT_OFF
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
@@ -35,8 +36,13 @@ def can_end_early(scenario: Scenario) -> bool:
 
 def checkpoints(run: Trajectory) -> Checkpoints:
     """Sample the fault-free run."""
-    states = np.hstack([run.angles_rad, run.rates_rad_s])[:: _interval_ticks(run.scenario)]
-    return tuple(map(tuple, np.round(states, 6).tolist()))
+    return tuple(map(tuple, np.round(_states(run), 6).tolist()))
+
+
+def deviates(run: Trajectory, expected: Checkpoints) -> bool:
+    """Return whether a run differs from the fault-free one in its last second."""
+    pairs = list(zip(_states(run), expected, strict=False))
+    return not all(starmap(_matches, pairs[-MATCHES:]))
 
 
 def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints) -> RunAnalysis:
@@ -49,7 +55,8 @@ def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints
         simulation.run_until(number * interval)
         if plant.over:
             break
-        matches = matches + 1 if _matches(plant, expected[number]) else 0
+        state = np.hstack([plant.body.angles_rad, plant.body.rates_rad_s])
+        matches = matches + 1 if _matches(state, expected[number]) else 0
         if matches == MATCHES:
             simulation.run_until(plant.tick + 1)
             if plant.over:
@@ -65,12 +72,14 @@ def _interval_ticks(scenario: Scenario) -> int:
     return ceil(INTERVAL_S / scenario.run.tick_s)
 
 
-def _matches(plant: Plant, expected: tuple[float, ...]) -> bool:
-    angles_rad, rates_rad_s = np.split(np.array(expected), 2)
-    return bool(
-        np.all(np.abs(angles_rad - plant.body.angles_rad) < ANGLE_RAD)
-        and np.all(np.abs(rates_rad_s - plant.body.rates_rad_s) < RATE_RAD_S)
-    )
+def _states(run: Trajectory) -> Floats:
+    every = slice(None, None, _interval_ticks(run.scenario))
+    return np.hstack([run.angles_rad[every], run.rates_rad_s[every]])
+
+
+def _matches(state: Floats, expected: tuple[float, ...]) -> bool:
+    angles_rad, rates_rad_s = np.abs(state - expected).reshape(2, -1)
+    return bool(np.all(angles_rad < ANGLE_RAD) and np.all(rates_rad_s < RATE_RAD_S))
 
 
 def _is_settled(analysis: RunAnalysis) -> bool:

@@ -14,12 +14,11 @@ from decmesh.tolerance.loss import RATES, LossSearch
 from decmesh.tolerance.options import StressOptions, divide_runs
 from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.plan_space import PlanSpace, Push
-from decmesh.tolerance.recovery import Checkpoints, can_end_early
 from decmesh.tolerance.results import StressResult
+from decmesh.tolerance.runner import PlanRunner
 from decmesh.tolerance.start_times import StartTimes
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
-from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import ScenarioError, lockstep_overrides
 
 PUSH_S = 0.1
@@ -61,20 +60,13 @@ class StressTest:
         Raises `StoppedError` if it is interrupted, or `FailedError` if a file cannot be written.
         """
         subject = self.subject
-        expected: Checkpoints = ()
 
-        def run_plans(plans: list[Plan]) -> list[Outcome]:
-            trials = (Trial(subject.scenario_of(plan), plan, expected) for plan in plans)
-            outcomes = sweep.run(trials, count_run)
-            if not sweep.complete:
-                raise StoppedError
-            return [outcome.without(self.options.allow) for outcome in outcomes]
-
-        def count_run(_trial: Trial, _outcome: Outcome) -> None:
+        def count_run() -> None:
             self.runs += 1
             on_run()
 
-        baseline, extended = run_plans([Plan(), Plan(extended=True)])
+        runner = PlanRunner(subject, sweep, self.options.allow, count_run)
+        baseline = runner.run_fault_free()
         findings = Findings(subject, sweep.folder)
         result = StressResult(
             scenario=self.scenario.name,
@@ -90,32 +82,17 @@ class StressTest:
         )
         if baseline.failed:
             return result._replace(baseline=findings.save("no-fault", Plan(), baseline))
-        if extended.failed:
-            result.notes.append(self._stop_extending(extended))
-        if can_end_early(self.scenario):
-            expected = (baseline if extended.failed else extended).checkpoints
         event_ticks = [event.tick for event in self.scenario.events]
         times = StartTimes(subject.ticks, baseline.motion, event_ticks)
         if self.options.combines:
-            search = self._search_combinations(times, run_plans)
+            search = self._search_combinations(times, runner.run)
             result = result._replace(search=findings.combinations(search, self.options))
         else:
-            outages, loss = self._search_limits(times, run_plans)
+            outages, loss = self._search_limits(times, runner.run)
             result = result._replace(
                 tolerance=findings.table(outages), loss=findings.loss(loss) if loss else None
             )
-        return result._replace(runs=self.runs, notes=[*result.notes, *_budget_notes(result)])
-
-    def _stop_extending(self, outcome: Outcome) -> str:
-        """Keep all runs at the scenario's duration, and return the note that explains it."""
-        subject = self.subject
-        extended_s = seconds(subject.extended_ticks, subject.tick_s)
-        subject.extended_ticks = subject.ticks
-        return (
-            f"Without faults, the scenario fails when it runs on to {extended_s:g} s"
-            f" ({outcome.problems[0].message}). Runs therefore end with the scenario, and a fall"
-            " after a late fault can be missed."
-        )
+        return result._replace(runs=self.runs, notes=[*runner.notes, *_budget_notes(result)])
 
     def _search_limits(
         self, times: StartTimes, run_plans: Runner

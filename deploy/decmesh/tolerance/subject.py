@@ -21,6 +21,8 @@ from protocol.robot.scenario import Scenario
 
 TAIL_S = 4.0
 """A run continues for at least this long after its last fault, so that a late fall is seen."""
+FOLLOW_UP_S = 20.0
+"""The further time for a run that has neither failed nor recovered by its end."""
 QUEUE_TICKS = 4
 """Allowance for commands that share a tick, of which the plant executes one per tick."""
 
@@ -60,9 +62,8 @@ class Subject:
 
     def _tables(self, plan: Plan) -> dict[str, Any]:
         tables = deepcopy(self._source.tree)
-        late = any(fault.end_tick + self._tail_ticks > self.ticks for fault in plan.faults)
-        if (late or plan.extended) and self.extended_ticks > self.ticks:
-            tables.setdefault("run", {})["duration_s"] = seconds(self.extended_ticks, self.tick_s)
+        if (ticks := self._ticks(plan)) > self.ticks:
+            tables.setdefault("run", {})["duration_s"] = seconds(ticks, self.tick_s)
         if plan.seed_offset:
             seed = (self.scenario.run.seed + plan.seed_offset) % SEED_LIMIT
             tables.setdefault("run", {})["seed"] = seed
@@ -71,6 +72,12 @@ class Subject:
         for fault in sorted(plan.faults, key=lambda fault: fault.start_tick):
             tables.setdefault("event", []).append(event_table(fault, self.tick_s))
         return tables
+
+    def _ticks(self, plan: Plan) -> int:
+        if plan.follow_up:
+            return self.extended_ticks + ceil(FOLLOW_UP_S / self.tick_s)
+        late = any(fault.end_tick + self._tail_ticks > self.ticks for fault in plan.faults)
+        return self.extended_ticks if late or plan.extended else self.ticks
 
     def _meets_absence(self, fault: Fault, plan: Plan) -> bool:
         """Return whether a fault would hit an absent board, or unplug one twice."""

@@ -13,7 +13,13 @@ from decmesh.studies.study.journal import Entry
 from decmesh.studies.sweep import Experiment, journal_key
 from decmesh.tabular.columns import Floats
 from decmesh.tolerance.faults import Plan
-from decmesh.tolerance.recovery import Checkpoints, checkpoints, run_until_recovered
+from decmesh.tolerance.recovery import (
+    Checkpoints,
+    can_end_early,
+    checkpoints,
+    deviates,
+    run_until_recovered,
+)
 from plant_server.session.record import COMPLETE, CUT_OFF
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
@@ -33,7 +39,7 @@ class Trial(NamedTuple):
     plan: Plan
     """The changes that the scenario already contains."""
     expected: Checkpoints = ()
-    """The fault-free motion. If it is given, the run ends when it has returned to that."""
+    """The fault-free motion. If it is given, the run can end when it has returned to that."""
 
 
 class Problem(NamedTuple):
@@ -59,11 +65,20 @@ class Outcome(NamedTuple):
     """In a fault-free run, the mean joint speed in equal parts of the run, in rad/s."""
     checkpoints: Checkpoints = ()
     """In a fault-free run, samples of its state."""
+    deviates: bool = False
+    """Whether a run with faults ended away from the fault-free motion."""
+    followed_up: bool = False
+    """Whether this is the outcome of a longer run than the plan specifies."""
 
     @property
     def failed(self) -> bool:
         """Whether the run ended early or has a problem."""
         return not self.complete or bool(self.problems)
+
+    @property
+    def undecided(self) -> bool:
+        """Whether the run has neither failed nor recovered."""
+        return self.deviates and not self.failed
 
     def without(self, allowed: Iterable[str]) -> Self:
         """Drop failed elections and, unless the run ended early, the allowed warnings."""
@@ -98,11 +113,12 @@ def run_trial(trial: Trial) -> Outcome:
         onset_tick=next(iter(overloads), None if complete else run.end_tick),
         motion=_motion(run) if is_fault_free else (),
         checkpoints=checkpoints(run) if is_fault_free and complete else (),
+        deviates=bool(trial.plan.faults) and deviates(run, trial.expected),
     )
 
 
 def _simulate(trial: Trial) -> RunAnalysis:
-    if not (trial.expected and trial.plan.faults):
+    if not (trial.expected and trial.plan.faults and can_end_early(trial.scenario)):
         return RunAnalysis(simulated(trial.scenario))
     end_tick = max(fault.end_tick for fault in trial.plan.faults)
     return run_until_recovered(trial.scenario, end_tick, trial.expected)
@@ -128,8 +144,8 @@ def _crash(text: str) -> Outcome:
 
 
 def _key(trial: Trial) -> str:
-    requirements = list(trial.scenario.requirements)
-    return journal_key(trial.scenario, stress=[trial.plan.first_tick, requirements])
+    inputs = [trial.plan.first_tick, list(trial.scenario.requirements), bool(trial.expected)]
+    return journal_key(trial.scenario, stress=inputs)
 
 
 def _encode(outcome: Outcome) -> Entry | None:

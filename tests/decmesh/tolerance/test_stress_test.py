@@ -1,5 +1,7 @@
 """Whole stress tests on real runs, with a weakness hidden in a custom controller."""
 
+import re
+
 import pytest
 
 from decmesh.failure import FailedError
@@ -40,7 +42,28 @@ class Servo:
         self.invalid += 41 <= seen.tick <= 47 and imu_rad != imu_rad
         assert self.invalid < 3
         return -900.0 * seen.error_rad - 200.0 * seen.rate_rad_s
+
+
+class Biased:
+    '''Leans for good after an invalid IMU reading, and then crashes in a given tick.'''
+
+    CRASH_TICK = 120
+
+    def __init__(self, config):
+        self.bias_nm = 0.0
+
+    def torque_nm(self, seen):
+        imu_rad = seen.observation.readings.imu_rad
+        if imu_rad != imu_rad:
+            self.bias_nm = 100.0
+        assert not self.bias_nm or seen.tick != self.CRASH_TICK
+        return self.bias_nm - 1500.0 * seen.error_rad - 300.0 * seen.rate_rad_s
+
+
+class BiasedOnly(Biased):
+    CRASH_TICK = None
 """
+BIASED = {"longest_s": 0.05, "runs": 14, "allow": frozenset({"sole-exceeded"})}
 
 
 class Pool:
@@ -61,6 +84,7 @@ class Pool:
 @pytest.fixture
 def stress(tmp_path, monkeypatch):
     monkeypatch.setattr(subject, "TAIL_S", 0.1)
+    monkeypatch.setattr(subject, "FOLLOW_UP_S", 0.3)
     (tmp_path / "servo.py").write_text(SERVO, encoding="utf-8")
     (file := tmp_path / "pole.toml").write_text(POLE, encoding="utf-8")
 
@@ -87,6 +111,24 @@ def test_a_hidden_weakness_is_found_and_its_file_shows_it(stress):
     assert result.runs <= 82
     verdicts = RunAnalysis(simulated(load(str(worst.scenario)))).verdicts
     assert [verdict.message for verdict in verdicts] == worst.messages
+
+
+@pytest.mark.slow
+def test_a_failure_after_the_end_of_an_unrecovered_run_is_found(stress):
+    result = stress("controller=servo:Biased", **BIASED)
+    worst = result.tolerance[0]
+    assert (worst.target, "controller-fault" in worst.kinds) == ("ankle.imu", True)
+    scenario = load(str(worst.scenario))
+    assert scenario.run.ticks == 150
+    assert "controller-fault" in {v.kind for v in RunAnalysis(simulated(scenario)).verdicts}
+    assert result.runs <= BIASED["runs"]
+
+
+@pytest.mark.slow
+def test_runs_that_never_recover_are_counted(stress):
+    result = stress("controller=servo:BiasedOnly", **BIASED)
+    assert not result.has_findings
+    assert re.match(r"\d runs? passed without returning to the fault-free", *result.notes)
 
 
 @pytest.mark.slow
