@@ -1,9 +1,9 @@
-"""The fields of a torque frame in canonical wire form: plain tuples without unused optional fields.
+"""The fields of a frame as plain values. The canonical form of a torque frame omits unused ones.
 
 Digests and messages are made from this form, so it is decoded directly where possible.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from itertools import repeat
 from types import GenericAlias
@@ -33,6 +33,7 @@ STATE, COUNTER, COUNTED, RECEIPTS = map(
 )
 _HEAD = VERSION, KINDS[TorqueFrame]
 _pack = msgspec.msgpack.Encoder().encode
+_unpack = msgspec.msgpack.Decoder().decode
 
 
 def _plain_decoder() -> Any:
@@ -46,6 +47,11 @@ def _plain_decoder() -> Any:
 
 
 _decode_plain = _plain_decoder().decode
+
+
+def unchecked_fields(payloads: Iterable[bytes]) -> list[list[Any]]:
+    """Return the fields of frames of any kind that are known to be valid and not compact."""
+    return [fields for _version, _kind, fields in map(_unpack, bodies(payloads))]
 
 
 def sent_fields(payload: bytes) -> SentFields | None:

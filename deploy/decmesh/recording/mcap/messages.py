@@ -5,15 +5,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import compress, repeat, starmap
 from typing import TYPE_CHECKING, Any
 
-import msgspec
-
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.link_columns import LinkColumns
 from decmesh.recording.mcap import channels, topics
 from decmesh.recording.mcap.channel import encode_all, mirror
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
-from decmesh.recording.sent_fields import SentFields, non_canonical_rows
+from decmesh.recording.sent_fields import SentFields, non_canonical_rows, unchecked_fields
 from plant_server.body.foot_state import FootState
 from plant_server.session.record import Outcome
 from plant_server.spool.spool import PLANT
@@ -24,14 +22,7 @@ from protocol.robot.scenario import Scenario, canonical
 from protocol.robot.states import COUNTERS
 from protocol.wire.compact import is_compact
 from protocol.wire.fields import fields
-from protocol.wire.frames import (
-    CRC_BYTES,
-    LinkFrame,
-    LinkUse,
-    Neighbour,
-    bodies,
-    receive,
-)
+from protocol.wire.frames import LinkFrame, LinkUse, Neighbour, receive
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import encode_trace
 from protocol.wire.user_frames import UserFrame
@@ -44,7 +35,6 @@ Series = tuple[str, list[int], list[bytes]]
 _STATUS_NAMES = [status.name.lower() for status in DeliveryStatus]
 _SKIPPED = DeliveryStatus.SKIPPED
 _Neighbour, _Receipt, _UserFrame = mirror(Neighbour), mirror(LinkUse), mirror(UserFrame)
-_unpack = msgspec.msgpack.Decoder().decode
 
 
 def series(topic: str, messages: Sequence[Any]) -> Series:
@@ -133,9 +123,8 @@ def event_message(tick: int, event: Event, scenario: Scenario) -> Any:
 
 def observation_messages(payloads: Iterable[bytes]) -> list[Any]:
     """Return the messages of one or more valid observation frames."""
-    frames = [fields for _, _, fields in map(_unpack, bodies(payloads))]
-    *head, readings, commands, rosters = zip(*frames, strict=True)
-    neighbours = map(list, map(starmap, repeat(_Neighbour), rosters))
+    *head, readings, commands, rosters = zip(*unchecked_fields(payloads), strict=True)
+    neighbours = [[*starmap(_Neighbour, roster)] for roster in rosters]
     columns = *head, *zip(*readings, strict=True), map(bytes.hex, commands), neighbours
     return [*map(channels.OBSERVATION.message, *columns)]
 
@@ -159,7 +148,7 @@ def link_messages(frames: LinkColumns) -> list[Any]:
 def _link_contents(payloads: list[bytes]) -> list[list[Any]]:
     """Return the fields of link frames; none for an empty frame."""
     if all(payloads) and not any(map(is_compact, {payload[:1] for payload in payloads})):
-        return [fields for _, _, fields in map(_unpack, bodies(payloads))]
+        return unchecked_fields(payloads)
     return [*map(_link_content, payloads)]
 
 
@@ -169,7 +158,7 @@ def _link_content(payload: bytes) -> list[Any]:
         *content, numbers, silent = receive(LinkFrame, payload)[0]
         content += [numbers or None, silent or None]
     elif payload:
-        _, _, content = _unpack(payload[:-CRC_BYTES])
+        (content,) = unchecked_fields([payload])
     return content
 
 

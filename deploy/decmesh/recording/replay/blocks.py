@@ -2,21 +2,15 @@
 
 from collections.abc import Sequence
 from functools import partial
-from itertools import repeat
-from operator import itemgetter
-
-import msgspec
 
 from decmesh.launch.native.block import Block
 from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
-from decmesh.recording.sent_fields import RECEIPTS
+from decmesh.recording.sent_fields import RECEIPTS, unchecked_fields
 from plant_server.bus.robot_bus import BusTick
 from plant_server.session.roster import Roster
-from protocol.wire.frames import bodies
 
 Masks = list[list[int] | None]
 """Each board's `heard_mask` for each of its links in one tick; None for an absent board."""
-_unpack = msgspec.msgpack.Decoder().decode
 
 
 class ReplayedBlock:
@@ -70,6 +64,7 @@ class ReplayedBlock:
 
 def _masks(answers: Sequence[bytes]) -> list[list[int] | None]:
     """Read the masks from the torque frames of a built-in board, which are valid."""
-    receipts = [fields[RECEIPTS] for _, _, fields in map(_unpack, bodies(filter(None, answers)))]
-    masks = map(list, map(map, repeat(itemgetter(0)), receipts))
-    return [next(masks) if answer else None for answer in answers]
+    frames = iter(unchecked_fields(filter(None, answers)))
+    return [
+        [receipt[0] for receipt in next(frames)[RECEIPTS]] if answer else None for answer in answers
+    ]
