@@ -16,7 +16,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.indices import SAMPLES_PER_S
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, simulated
@@ -30,9 +29,9 @@ from decmesh.studies.posture.excitation import (
     event_key,
     support_motion,
 )
-from decmesh.studies.posture.run import PostureCase, body_cases, collect_cases
+from decmesh.studies.posture.run import PostureCase, body_cases, case_status, collect_cases
 from decmesh.studies.posture.step_response import StepResponse, step_response
-from decmesh.studies.run_status import RunStatus, status_of
+from decmesh.studies.run_status import RunStatus
 from decmesh.tabular.columns import Floats
 from decmesh.tabular.csv_file import write_csv_records
 from plant_server.session.record import COMPLETE
@@ -112,7 +111,7 @@ def analyse_run(case: PostureCase, run: Trajectory) -> StepResult:
     if motion.size < 0.0:
         support, output = -support, -output
     times_s = np.arange(len(output), dtype=np.float64) * (stride * run.tick_s)
-    status = status_of(RunAnalysis(run))
+    status = case_status(case, run)
     responds = status.ending == COMPLETE and output[-1] > RESPONSE_MIN * abs(motion.size)
     response = step_response(times_s, output) if responds else None
     return StepResult(

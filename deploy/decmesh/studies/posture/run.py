@@ -17,6 +17,7 @@ import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.indices import SAMPLES_PER_S
+from decmesh.metrics.verdicts import VerdictKind
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, simulated
@@ -153,13 +154,19 @@ def measure(case: PostureCase) -> PostureResult:
     return analyse_run(case, simulated(case.resolved))
 
 
+def case_status(case: PostureCase, run: Trajectory) -> RunStatus:
+    """Return a run's status. The passive body is saturated by design, having no usable torque."""
+    status = status_of(RunAnalysis(run))
+    return status.without({VerdictKind.SATURATION}) if case.body == PASSIVE else status
+
+
 def analyse_run(case: PostureCase, run: Trajectory) -> PostureResult:
     """Analyse the whole cycles of a run, except the first."""
     periodic = excitation(run.scenario)
     cycles = min(
         periodic.cycle.repeats, (run.ticks - periodic.first_tick) // periodic.ticks_per_cycle
     )
-    status = status_of(RunAnalysis(run))
+    status = case_status(case, run)
     is_measurable = status.ending == COMPLETE and cycles >= CYCLES_MIN
     angles, path = _analyse_angles(run, periodic, cycles) if is_measurable else ({}, None)
     return PostureResult(

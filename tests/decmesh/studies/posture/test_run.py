@@ -172,6 +172,10 @@ def static_gains(boards: tuple[BoardSettings, ...]) -> tuple[float, float]:
     return float(weights @ segments / weights.sum()), float(segments[-1])
 
 
+def test_the_passive_body_has_no_warning(results: list[PostureResult]) -> None:
+    assert [result.verdicts for result in results if result.case.body == PASSIVE] == [""]
+
+
 def test_passive_body_matches_the_static_equilibrium() -> None:
     """At 0.05 Hz, in a cycle of 20 s, the gains are within 1 % of the static ones."""
     settings = (*UPRIGHT, "event.0.at_s=0.0", "run.tick_ms=5", "run.substeps=5")
