@@ -14,7 +14,7 @@ BIN := .venv/bin
 CORES := $(shell getconf _NPROCESSORS_ONLN)
 # Work stealing keeps adjacent tests, which share cached runs, on one worker. Bytecode caching stays
 # on because the tests start thousands of processes.
-PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/pytest --dist worksteal -n
+PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/pytest --dist worksteal -n $(CORES)
 
 .PHONY: board firmware run check test bench docs lint lock clean
 
@@ -23,11 +23,10 @@ run: .venv/run
 
 # Lists the slowest tests. Mark a test `slow` if it takes over 0.2 s on an idle machine.
 check: lint
-	$(PYTEST) $(CORES) -m "not sampling and not processes and not slow" --durations 10
+	$(PYTEST) -m "not sampling and not processes and not slow" --durations 10
 
-# One process more than there are cores, as robots often wait.
 test: lint
-	$(PYTEST) $(shell expr $(CORES) + 1)
+	$(PYTEST)
 
 # These C files are formatted by hand or generated. Every other one follows .clang-format.
 C_EXEMPT := $(addprefix module_agent/c/, \

@@ -13,11 +13,13 @@ from typing import Any
 import pytest
 
 from decmesh.__main__ import YOUNG_OBJECTS_MAX
+from decmesh.launch.allocator import retain_freed_memory
 from protocol.process.stop_signals import STOP_SIGNALS
 
-# One BLAS thread, as in the command line; tests already run on every core.
+# As in the command line. One BLAS thread suffices, because tests already run on every core.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 gc.set_threshold(YOUNG_OBJECTS_MAX)
+retain_freed_memory()
 
 
 @pytest.hookimpl(wrapper=True)
