@@ -119,7 +119,9 @@ def _start(system: System, setup: JobSetup, children: Children) -> list[str]:
         helpers.append(children.start("broker", broker).pid)
     elif system.program == "dora":
         (setup.folder / "dataflow.yml").write_text(_dataflow(setup, command))
-        daemon = children.start("daemon", ["dora", "run", str(setup.folder / "dataflow.yml")])
+        # Nodes start in the dataflow's folder, where the package `tests` would not be found.
+        run = ["dora", "run", str(setup.folder / "dataflow.yml")]
+        daemon = children.start("daemon", run, {"PYTHONPATH": str(Path(__file__).parents[2])})
         (setup.folder / "helpers.json").write_text(json.dumps([daemon.pid]))
         return ["daemon"]
     (setup.folder / "helpers.json").write_text(json.dumps(helpers))
