@@ -4,7 +4,7 @@ A run that has neither failed nor recovered by its end could still fail, as sway
 It is therefore repeated with a longer duration, and this follow-up gives the plan's outcome.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property
 
 from decmesh.studies.sweep import Sweep
@@ -29,7 +29,8 @@ class PlanRunner:
         """`on_run` is called for each finished run of the budget, which excludes follow-ups."""
         self._subject, self._sweep, self._allowed, self._on_run = subject, sweep, allowed, on_run
         self._expected: Checkpoints = ()
-        self._extension_notes: list[str] = []
+        self._extension_failure: str | None = None
+        """How the fault-free scenario fails when it is extended, if it does."""
         self._unrecovered = 0
 
     def run_fault_free(self) -> Outcome:
@@ -44,20 +45,28 @@ class PlanRunner:
         """Return the outcome of each plan."""
         outcomes = dict(zip(plans, self._run(plans, self._expected, self._on_run), strict=True))
         undecided = [plan for plan in outcomes if outcomes[plan].undecided]
-        if undecided and not self._extension_notes and not self._fault_free_follow_up.failed:
+        if undecided and self._can_follow_up():
             outcomes.update(zip(undecided, self._follow_up(undecided), strict=True))
         self._unrecovered += sum(outcomes[plan].undecided for plan in undecided)
         return [outcomes[plan] for plan in plans]
 
-    @property
-    def notes(self) -> list[str]:
-        """The reasons why a late failure may have been missed."""
-        unrecovered = (
-            f"{counted(self._unrecovered, 'run')} passed without returning to the fault-free"
-            " motion. To find a later failure, increase run.duration_s; to make a lasting"
-            " deviation fail, add a requirement."
-        )
-        return self._extension_notes + ([unrecovered] if self._unrecovered else [])
+    def notes(self) -> Iterator[str]:
+        """Yield the reasons why a late failure may have been missed."""
+        if self._extension_failure is not None:
+            yield (
+                f"Without faults, the scenario {self._extension_failure}. Runs therefore end with"
+                " the scenario, and a fall after a late fault can be missed."
+            )
+        if self._unrecovered:
+            yield (
+                f"{counted(self._unrecovered, 'run')} passed without returning to the fault-free"
+                " motion. To find a later failure, increase run.duration_s; to make a lasting"
+                " deviation fail, add a requirement."
+            )
+
+    def _can_follow_up(self) -> bool:
+        """Return whether the scenario passes without faults for the duration of a follow-up."""
+        return self._extension_failure is None and not self._fault_free_follow_up.failed
 
     @cached_property
     def _fault_free_follow_up(self) -> Outcome:
@@ -82,8 +91,6 @@ class PlanRunner:
         subject = self._subject
         extended_s = seconds(subject.extended_ticks, subject.tick_s)
         subject.extended_ticks = subject.ticks
-        self._extension_notes.append(
-            f"Without faults, the scenario fails when it runs on to {extended_s:g} s"
-            f" ({outcome.problems[0].message}). Runs therefore end with the scenario, and a fall"
-            " after a late fault can be missed."
+        self._extension_failure = (
+            f"fails when it runs on to {extended_s:g} s ({outcome.problems[0].message})"
         )

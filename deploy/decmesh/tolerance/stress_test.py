@@ -92,7 +92,7 @@ class StressTest:
             result = result._replace(
                 tolerance=findings.table(outages), loss=findings.loss(loss) if loss else None
             )
-        return result._replace(runs=self.runs, notes=[*runner.notes, *_budget_notes(result)])
+        return result._replace(runs=self.runs, notes=[*runner.notes(), *_budget_notes(result)])
 
     def _search_limits(
         self, times: StartTimes, run_plans: Runner
