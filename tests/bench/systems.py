@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 from decmesh.launch.rigs import claim
 from tests.bench.children import Children, UnavailableError
 from tests.bench.hanging import hanging
+from tests.bench.in_checkout import ROOT
 from tests.bench.job import JobSetup, job_figures, partners
 
 ROLES = [sys.executable, "-m", "tests.bench.peers"]
@@ -121,7 +122,7 @@ def _start(system: System, setup: JobSetup, children: Children) -> list[str]:
         (setup.folder / "dataflow.yml").write_text(_dataflow(setup, command))
         # Nodes start in the dataflow's folder, where the package `tests` would not be found.
         run = ["dora", "run", str(setup.folder / "dataflow.yml")]
-        daemon = children.start("daemon", run, {"PYTHONPATH": str(Path(__file__).parents[2])})
+        daemon = children.start("daemon", run, {"PYTHONPATH": str(ROOT)})
         (setup.folder / "helpers.json").write_text(json.dumps([daemon.pid]))
         return ["daemon"]
     (setup.folder / "helpers.json").write_text(json.dumps(helpers))
