@@ -78,6 +78,13 @@ def _stop_signals_restored() -> Iterator[None]:
         signal.signal(number, handler)
 
 
+@pytest.fixture
+def _one_core(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Replay and draw reports as on a single core, which needs less CPU time than forks do."""
+    for module in ("decmesh.recording.replay.message_comparison", "decmesh.report.pictures"):
+        monkeypatch.setattr(f"{module}.cores", lambda: 1)
+
+
 @pytest.fixture(scope="session", autouse=True)
 def _shared_firmware_cache(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Give all workers one cache, so that each firmware is built once."""

@@ -33,7 +33,7 @@ from tests.commands import decmesh
 from tests.decmesh.spools import spool, timed
 from tests.recorded import logical_sha256, read_run, read_spool_of, recorded_trajectory, write_mcap
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
 
 Change = Callable[[dict[str, Any]], dict[str, Any]]
 

@@ -15,7 +15,7 @@ from tests.decmesh.cli.test_recordings import invoke
 from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import write_mcap
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
 
 JUNK: tuple[Any, ...] = (
     None,

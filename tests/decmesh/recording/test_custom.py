@@ -28,7 +28,7 @@ from tests.module_agent.custom_parts import ELECTION, SERVO
 from tests.realtime.robot import Host, RealtimeRobot
 from tests.recorded import first_difference, replay, write_mcap
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
 
 EXECUTION_MARKER = """
 import pathlib

@@ -20,7 +20,7 @@ from tests.decmesh.cli.test_recordings import invoke, read_csv, write_spool_file
 from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import replay, tables, write_mcap
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
 
 RUNS = {
     "storm": lambda: timed(spool("storm")),

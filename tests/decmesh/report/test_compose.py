@@ -29,7 +29,7 @@ from tests.decmesh.cli.test_recordings import invoke
 from tests.decmesh.recordings import chain, recording, run
 from tests.decmesh.report.pages import page_of, report_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
 
 BYTES_MAX = 5_000_000
 
