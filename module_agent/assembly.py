@@ -11,30 +11,30 @@ from typing import Protocol
 from module_agent.backend import build_in_c
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.board import Board, Parts
-from module_agent.firmware.body_view import BodyView
-from module_agent.firmware.compensation import estimated_support, with_compensation
 from module_agent.firmware.config import BoardConfig, Source
+from module_agent.firmware.control.compensation import estimated_support, with_compensation
+from module_agent.firmware.control.servo import Servo, plain_servo
+from module_agent.firmware.control.servo_variants import with_variants
 from module_agent.firmware.controller import Controller, ElectionRule
-from module_agent.firmware.election import Election
+from module_agent.firmware.election.epochs import Election
+from module_agent.firmware.election.lease import LeasedElection
+from module_agent.firmware.election.protocols import PROTOCOLS
+from module_agent.firmware.election.quorum import Quorum
+from module_agent.firmware.election.rounded_rule import RoundedRule
+from module_agent.firmware.election.wireless_consensus import AirElection
 from module_agent.firmware.failsafe.supervisor import Supervisor
 from module_agent.firmware.failsafe.view import ReconstructingView
 from module_agent.firmware.firmware import Firmware
-from module_agent.firmware.frame_writer import FrameWriter
-from module_agent.firmware.lease import LeasedElection
-from module_agent.firmware.link_model import link_models
-from module_agent.firmware.link_receiver import LinkEnd, LinkReceiver
+from module_agent.firmware.links.frame_writer import FrameWriter
+from module_agent.firmware.links.link_model import link_models
+from module_agent.firmware.links.link_receiver import LinkEnd, LinkReceiver
 from module_agent.firmware.missed_deadline import MissedDeadline
-from module_agent.firmware.protocols import PROTOCOLS
-from module_agent.firmware.quorum import Quorum
 from module_agent.firmware.realtime.board import RealtimeBoard
 from module_agent.firmware.realtime.mailbox import Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator
-from module_agent.firmware.rounded_rule import RoundedRule
-from module_agent.firmware.sensing import Sensing
-from module_agent.firmware.servo import Servo, plain_servo
-from module_agent.firmware.servo_variants import with_variants
+from module_agent.firmware.sensing.body_view import BodyView
+from module_agent.firmware.sensing.readings import Sensing
 from module_agent.firmware.superposition import Antenna
-from module_agent.firmware.wireless_consensus import AirElection
 from module_agent.step.board import StepBoard
 from module_agent.step.engine import StepEngine
 from protocol.robot.clocks import Clock

@@ -11,7 +11,7 @@ BOARD_NAMES = ("protocol", "module_agent")
 NAMES = (*BOARD_NAMES, "plant_server")
 LANDMARKS = {
     "protocol": "wire/board_file.py",
-    "module_agent": "firmware/election.py",
+    "module_agent": "firmware/board.py",
     "plant_server": "session/lockstep.py",
 }
 """A file that identifies each of decmesh's packages."""

@@ -22,7 +22,7 @@ from typing import Any, NoReturn
 from module_agent.custom.validation import valid_torque, valid_vote
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import FaultError, Round, ServoInput, Vote
-from module_agent.firmware.protocols import NodeConfig
+from module_agent.firmware.election.protocols import NodeConfig
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import FaultCode
 

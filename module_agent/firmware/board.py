@@ -22,17 +22,17 @@ from functools import partial
 from math import fabs
 from typing import NamedTuple, assert_never
 
-from module_agent.firmware.body_view import AngleAndRate, BodySample, BodyView
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.control.estimators import TiltEstimate
 from module_agent.firmware.controller import Candidate, Controller, FaultError, ServoInput
-from module_agent.firmware.election import Election, Gossip, ReceivedGossip
-from module_agent.firmware.estimators import TiltEstimate
+from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 from module_agent.firmware.failsafe.supervisor import Supervisor
 from module_agent.firmware.firmware import Actuation, Firmware
-from module_agent.firmware.frame_writer import FrameWriter, TickOutput
-from module_agent.firmware.link_receiver import LinkEnd, missing_link
+from module_agent.firmware.links.frame_writer import FrameWriter, TickOutput
+from module_agent.firmware.links.link_receiver import LinkEnd, missing_link
 from module_agent.firmware.missed_deadline import MissedDeadline
-from module_agent.firmware.sensing import Sensing
+from module_agent.firmware.sensing.body_view import AngleAndRate, BodySample, BodyView
+from module_agent.firmware.sensing.readings import Sensing
 from protocol.robot.body_changes import SegmentOrder, restore_com_forward
 from protocol.robot.bus import BusOrder
 from protocol.robot.events import ANY, LinkOrder, ReferenceOrder, decode_board_command

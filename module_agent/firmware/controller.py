@@ -11,7 +11,7 @@ run non-deterministic.
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
-from module_agent.firmware.body_view import AngleAndRate, BodySample
+from module_agent.firmware.sensing.body_view import AngleAndRate, BodySample
 from module_agent.firmware.superposition import Superposition
 from protocol.robot.states import FaultCode, State
 from protocol.wire.frames import Observation

@@ -11,8 +11,8 @@ missing command, so the last torque stays in force. The link receipts are always
 """
 
 from module_agent.firmware.config import ElectionConfig
-from module_agent.firmware.frame_writer import TickOutput
-from module_agent.firmware.lease import revokes_repeated_y
+from module_agent.firmware.election.lease import revokes_repeated_y
+from module_agent.firmware.links.frame_writer import TickOutput
 from protocol.robot.clocks import Clock
 
 

@@ -6,8 +6,8 @@ current.
 """
 
 from module_agent.firmware.config import ElectionConfig
+from module_agent.firmware.election.lease import revokes_repeated_y
 from module_agent.firmware.firmware import Actuation
-from module_agent.firmware.lease import revokes_repeated_y
 from protocol.wire.compact import is_compact
 from protocol.wire.frames import CRC_BYTES, LinkFrame, TorqueFrame, decode, encode, encode_link
 

@@ -17,7 +17,7 @@ from typing import Any
 
 import zenoh
 
-from module_agent.firmware.elector import RIG, Elector, ElectorConfig, joint
+from module_agent.firmware.election.elector import RIG, Elector, ElectorConfig, joint
 from module_agent.process.network import is_up, publisher
 from protocol.process.addresses import listen_problem
 from protocol.process.exit_codes import ExitCode

@@ -19,9 +19,9 @@ from typing import assert_never
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.controller import FaultError
 from module_agent.firmware.firmware import Actuation, Firmware
-from module_agent.firmware.frame_writer import fault_frames
-from module_agent.firmware.link_model import link_models
-from module_agent.firmware.link_receiver import missing_link
+from module_agent.firmware.links.frame_writer import fault_frames
+from module_agent.firmware.links.link_model import link_models
+from module_agent.firmware.links.link_receiver import missing_link
 from module_agent.step.engine import NO_LEADER, StepEngine, StepInputs, StepOutputs
 from module_agent.step.receiver import UserFrameReceiver
 from protocol.robot.body_changes import SegmentOrder, restore_com_forward

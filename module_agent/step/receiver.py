@@ -8,8 +8,8 @@
 
 from msgspec import Struct
 
-from module_agent.firmware.link_model import FrameDelivery, LinkModel
-from module_agent.firmware.link_receiver import LATE_TICKS_MAX, TickBuffer
+from module_agent.firmware.links.link_model import FrameDelivery, LinkModel
+from module_agent.firmware.links.link_receiver import LATE_TICKS_MAX, TickBuffer
 from protocol.robot.bus import AGE_TICKS_MAX
 from protocol.wire.frames import Neighbour, Reason
 from protocol.wire.user_frames import RECEIVED_MAX, UserFrame, UserFrames

@@ -1,7 +1,7 @@
 """Literal versions of the two passages of the paper from which decmesh departs."""
 
 from decmesh import BoardConfig, Candidate, Round, ServoInput, Vote
-from module_agent.firmware.servo import Servo
+from module_agent.firmware.control.servo import Servo
 
 
 class AllEnabledFirst:

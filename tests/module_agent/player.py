@@ -3,9 +3,9 @@
 from types import SimpleNamespace
 
 from module_agent.firmware.config import ElectionConfig
-from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate
-from module_agent.firmware.election import Election, Gossip, ReceivedGossip
+from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
+from module_agent.firmware.election.max_consensus import MaxConsensus
 
 
 class ElectionDriver:

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from module_agent.assembly import assemble
-from module_agent.firmware.sensing import Sensing
+from module_agent.firmware.sensing.readings import Sensing
 from protocol.robot.hardware import STEADY, ClockSpec
 from protocol.wire.frames import Observation, decode
 from tests.module_agent.robot import RUN, ZERO_READINGS, config, observation

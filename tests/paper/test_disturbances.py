@@ -15,7 +15,7 @@ import pytest
 
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
-from module_agent.firmware.compensation import Compensation
+from module_agent.firmware.control.compensation import Compensation
 
 pytestmark = pytest.mark.slow
 

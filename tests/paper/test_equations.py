@@ -18,7 +18,7 @@ from decmesh.launch.twin import run_twin
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.load import load
 from module_agent.firmware.controller import Candidate
-from module_agent.firmware.election import Gossip
+from module_agent.firmware.election.epochs import Gossip
 from protocol.wire.frames import TorqueFrame, decode
 from tests.decmesh import recordings
 from tests.module_agent.player import ElectionDriver

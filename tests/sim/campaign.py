@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from decmesh.launch.twin import gc_disabled
 from decmesh.stability.bus import bus_forecast
-from module_agent.firmware.plausibility import WINDOW_TICKS
-from module_agent.firmware.sensing import HOLD_TICKS_MAX, RECOVERY_TICKS
+from module_agent.firmware.sensing.plausibility import WINDOW_TICKS
+from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
 from plant_server.session.record import TickRecord
 from protocol.robot.states import State
 from protocol.wire.frames import TorqueFrame, decode
@@ -23,7 +23,7 @@ from tests.sim.robot import Robot
 SENSOR_RECOVERY_TICKS = HOLD_TICKS_MAX + 1 + RECOVERY_TICKS
 """Time for a repaired sensor to recover. Its jump to the true value may first be rejected."""
 TRACKABLE_RAD_S_MAX = 40.0
-"""Up to this rate, `module_agent.firmware.plausibility` rejects no working sensor."""
+"""Up to this rate, `module_agent.firmware.sensing.plausibility` rejects no working sensor."""
 STUCK_EXPIRY_TICKS = 2 * WINDOW_TICKS
 """Time after which an angle is trusted again that a faulty rate made appear stuck."""
 DRAIN_TICKS_MAX = 1000

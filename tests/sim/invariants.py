@@ -8,8 +8,8 @@ from math import copysign, fabs, isfinite
 from typing import get_args
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.body_view import CLEANUP_INTERVAL_TICKS
-from module_agent.firmware.link_receiver import EARLY_FRAMES_MAX, LinkEnd, LinkReceiver
+from module_agent.firmware.links.link_receiver import EARLY_FRAMES_MAX, LinkEnd, LinkReceiver
+from module_agent.firmware.sensing.body_view import CLEANUP_INTERVAL_TICKS
 from plant_server.session.record import TickRecord
 from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command
 from protocol.robot.hardware import IDEAL

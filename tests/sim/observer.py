@@ -10,7 +10,7 @@ from math import fabs
 from typing import NamedTuple
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.plausibility import WINDOW_TICKS
+from module_agent.firmware.sensing.plausibility import WINDOW_TICKS
 from plant_server.session.record import TickRecord
 from protocol.robot.events import EnergyLoss
 from protocol.robot.hardware import Segment

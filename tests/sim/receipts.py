@@ -7,7 +7,7 @@ The invariants therefore hold for any random draw.
 
 from typing import NamedTuple
 
-from module_agent.firmware.link_receiver import LATE_TICKS_MAX, LinkEnd
+from module_agent.firmware.links.link_receiver import LATE_TICKS_MAX, LinkEnd
 from plant_server.bus.robot_bus import BusStatus
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.wire.frames import ECHO_AGE_TICKS_MAX, NO_TICK

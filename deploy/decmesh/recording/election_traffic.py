@@ -20,8 +20,8 @@ from numpy.typing import NDArray
 from decmesh.recording.chunk import NO_FRAME, RecordChunk, decoded_answers
 from decmesh.tabular.columns import ColumnBuffer, Integers
 from decmesh.upgrade.origin import Origin
-from module_agent.firmware.frame_writer import EMPTY_BODY_FIELDS
-from module_agent.firmware.quorum import encode_votes
+from module_agent.firmware.election.quorum import encode_votes
+from module_agent.firmware.links.frame_writer import EMPTY_BODY_FIELDS
 from protocol.robot.quorum import vote_round
 from protocol.robot.scenario import Scenario
 from protocol.wire.compact import link_frame_bytes

@@ -28,7 +28,7 @@ from decmesh.scenario.params import are_valid
 from decmesh.scenario.settings import hint
 from module_agent.custom.parameters import parameter_problem
 from module_agent.firmware.config import Source
-from module_agent.firmware.protocols import PROTOCOLS, NodeConfig
+from module_agent.firmware.election.protocols import PROTOCOLS, NodeConfig
 
 
 def _validate_reference(text: str) -> str:

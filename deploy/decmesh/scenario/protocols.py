@@ -10,7 +10,7 @@ from decmesh.scenario.params import checked_params
 from module_agent.custom.sandbox import SandboxedRule
 from module_agent.firmware.config import Source
 from module_agent.firmware.controller import ElectionRule
-from module_agent.firmware.protocols import PROTOCOLS, NodeConfig
+from module_agent.firmware.election.protocols import PROTOCOLS, NodeConfig
 from protocol.robot.scenario import ScenarioError
 
 

@@ -3,9 +3,9 @@
     w[k] = K_p alpha + K_d alpha' + K_i integral(alpha) + G_g alpha_CoM        from sample k
     u[k] = -w[k - delay]
 
-This is the control law of `module_agent.firmware.servo` without its limits. References and held
-values are constant within a mode. The state consists of the plant's state, one integral for each
-board that has one, and the contents of the delay lines.
+This is the control law of `module_agent.firmware.control.servo` without its limits. References and
+held values are constant within a mode. The state consists of the plant's state, one integral for
+each board that has one, and the contents of the delay lines.
 
 A disabled board holds its position. In the paper's equation it holds its controlled variable with
 the same gains, so the loop does not depend on the winner. With `disabled_holds =

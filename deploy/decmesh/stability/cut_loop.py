@@ -10,7 +10,7 @@ The body and the servos are those of `ClosedLoop`. Only the boards' measurements
 
 In the fail-operational mode the reckoned mass is hinged instead of rigid, and a K_d on its sway
 is limited. The lowest board uses the sway observer instead. The boards above the cut are disabled.
-The laws are those of `module_agent.firmware.body_view` and `module_agent.firmware.failsafe`.
+The laws are those of `sensing.body_view` and `failsafe` in `module_agent.firmware`.
 """
 
 from dataclasses import dataclass
@@ -24,10 +24,10 @@ import numpy as np
 from decmesh.stability.closed_loop import ClosedLoop, LoopMode, Tuning
 from decmesh.stability.linear_plant import LinearPlant
 from decmesh.tabular.columns import Floats
-from module_agent.firmware.body_view import HOLD_TICKS_MAX
 from module_agent.firmware.failsafe import supervisor, sway_observer
 from module_agent.firmware.failsafe.parameters import FailsafeConfig
 from module_agent.firmware.failsafe.view import HINGED_VELOCITY_SHARE
+from module_agent.firmware.sensing.body_view import HOLD_TICKS_MAX
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Controls
 

@@ -8,8 +8,8 @@ from decmesh.stability.bus import without_bus
 from decmesh.stability.closed_loop import STATES_MAX, ClosedLoop, LoopMode, unsupported
 from decmesh.stability.cut_loop import CutLoop
 from decmesh.stability.linear_plant import linear_plant
-from module_agent.firmware.body_view import GAP_TICKS_MAX
 from module_agent.firmware.failsafe.parameters import failsafe_config
+from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario

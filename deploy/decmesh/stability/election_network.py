@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from decmesh.tabular.columns import Floats, Integers
-from module_agent.firmware.link_model import LinkModel
+from module_agent.firmware.links.link_model import LinkModel
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.robot.quorum import majority, rounds_min, vote_round
 from protocol.robot.scenario import Scenario

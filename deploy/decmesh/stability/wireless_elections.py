@@ -10,9 +10,9 @@ import numpy as np
 
 from decmesh.stability.election_network import Links, epoch_timing
 from decmesh.tabular.columns import Integers
-from module_agent.firmware.link_model import LinkModel
+from module_agent.firmware.election.wireless_consensus import AirConsensus
+from module_agent.firmware.links.link_model import LinkModel
 from module_agent.firmware.superposition import Air, Antenna, level
-from module_agent.firmware.wireless_consensus import AirConsensus
 from protocol.robot.events import PERFECT
 from protocol.robot.scenario import Scenario
 

@@ -2,8 +2,8 @@
 
 from math import fabs, inf, nan, sqrt
 
-from module_agent.firmware.body_view import AngleAndRate, MeasuredAngles, Suspect
-from module_agent.firmware.plausibility import NOISE_DEVIATIONS
+from module_agent.firmware.sensing.body_view import AngleAndRate, MeasuredAngles, Suspect
+from module_agent.firmware.sensing.plausibility import NOISE_DEVIATIONS
 from protocol.robot.sensors import SensorSpec
 
 RECOVERY_TICKS_MIN, RECOVERY_TICKS_MAX = 50, 3200

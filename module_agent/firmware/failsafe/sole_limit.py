@@ -1,6 +1,6 @@
 """The range of ankle torques that leaves the foot flat on the ground (S27)."""
 
-from module_agent.firmware.body_view import BodySample
+from module_agent.firmware.sensing.body_view import BodySample
 from protocol.robot.hardware import GRAVITY_M_S2, FootSpec
 
 SOLE_SHARE = 0.98

@@ -6,15 +6,15 @@
 The controller itself stays the same in every state, so a custom one is supervised too.
 """
 
-from module_agent.firmware.body_view import GAP_TICKS_MAX, BodySample
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.control.servo import Servo, feedback_scale
 from module_agent.firmware.controller import Controller, ServoInput
 from module_agent.firmware.failsafe.ground_contact import GroundContact
 from module_agent.firmware.failsafe.sole_limit import sole_range_nm
 from module_agent.firmware.failsafe.sway_observer import SwayObserver
 from module_agent.firmware.failsafe.transfer import BumplessTransfer
 from module_agent.firmware.failsafe.view import ReconstructingView
-from module_agent.firmware.servo import Servo, feedback_scale
+from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX, BodySample
 from protocol.robot.scenario import Controls
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour

@@ -15,7 +15,7 @@ leave out the segment's own mode. A share of the dead-reckoned rate passes direc
 
 from math import sqrt
 
-from module_agent.firmware.kinematics import CarriedMass
+from module_agent.firmware.sensing.kinematics import CarriedMass
 from protocol.robot.hardware import GRAVITY_M_S2
 
 PREDICTION_S = 0.15

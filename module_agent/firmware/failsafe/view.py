@@ -14,7 +14,8 @@
 
 from typing import Any
 
-from module_agent.firmware.body_view import (
+from module_agent.firmware.failsafe.parameters import FailsafeConfig
+from module_agent.firmware.sensing.body_view import (
     GAP_TICKS_MAX,
     HOLD_TICKS_MAX,
     UNKNOWN,
@@ -24,9 +25,8 @@ from module_agent.firmware.body_view import (
     MeasuredAngles,
     Suspect,
 )
-from module_agent.firmware.dynamics import JointDynamics
-from module_agent.firmware.failsafe.parameters import FailsafeConfig
-from module_agent.firmware.kinematics import CarriedMass, CarriedShape
+from module_agent.firmware.sensing.dynamics import JointDynamics
+from module_agent.firmware.sensing.kinematics import CarriedMass, CarriedShape
 from protocol.robot.hardware import Segment
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK, LinkFrame

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.election import NO_MARKS
+from module_agent.firmware.election.epochs import NO_MARKS
 from module_agent.firmware.firmware import Actuation, RepeatedObservationError
 from module_agent.firmware.realtime.mailbox import Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator

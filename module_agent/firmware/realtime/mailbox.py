@@ -13,8 +13,8 @@ to the board's own periods.
 
 from typing import NamedTuple
 
-from module_agent.firmware.link_model import LinkModel
-from module_agent.firmware.link_receiver import LinkEnd
+from module_agent.firmware.links.link_model import LinkModel
+from module_agent.firmware.links.link_receiver import LinkEnd
 from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.wire.frames import (
     ECHO_AGE_TICKS_MAX,

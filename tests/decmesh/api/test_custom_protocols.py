@@ -155,7 +155,7 @@ def test_the_examples_of_the_manual_work():
     root = Path(__file__).parents[3]
     manual = (root / "deploy/docs/own-controllers.md").read_text("utf-8")
     *_, triggered, average = re.findall(r"```python\n(.*?)```", manual, re.DOTALL)
-    built_in = (root / "module_agent/firmware/event_triggered.py").read_text("utf-8")
+    built_in = (root / "module_agent/firmware/election/event_triggered.py").read_text("utf-8")
     listing = triggered[triggered.index("class ") :]
     assert built_in.replace("config: HasIndex", "config: BoardConfig").endswith(listing)
     for rule in (notebook_class(triggered, "EventTriggered"), notebook_class(average)):

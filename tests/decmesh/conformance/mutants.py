@@ -8,8 +8,8 @@ from functools import partial
 
 from decmesh.conformance.script import Cue, Input, Reaction, Reply, ScriptRunner
 from module_agent.firmware.board import Board
-from module_agent.firmware.frame_writer import TickOutput
-from module_agent.firmware.link_receiver import LinkReceiver
+from module_agent.firmware.links.frame_writer import TickOutput
+from module_agent.firmware.links.link_receiver import LinkReceiver
 from protocol.robot.states import COUNTERS
 from protocol.wire.enrolment import (
     EnrolmentVerdict,

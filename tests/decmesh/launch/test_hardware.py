@@ -8,7 +8,7 @@ import pytest
 from decmesh.launch.twin import Twin, run_twin
 from decmesh.recording.trajectory import Trajectory, trajectory
 from decmesh.scenario.load import load
-from module_agent.firmware.sensing import HOLD_TICKS_MAX, RECOVERY_TICKS
+from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
 from plant_server.session.record import COMPLETE, FELL
 from protocol.robot.states import State
 from tests.decmesh.recordings import run as run_of

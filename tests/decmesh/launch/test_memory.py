@@ -4,8 +4,8 @@ from collections import deque
 
 import pytest
 
-from module_agent.firmware import body_view
-from module_agent.firmware.body_view import CLEANUP_INTERVAL_TICKS
+from module_agent.firmware.sensing import body_view
+from module_agent.firmware.sensing.body_view import CLEANUP_INTERVAL_TICKS
 from tests import soak
 
 pytestmark = pytest.mark.slow

@@ -138,8 +138,10 @@ def test_a_file_is_found_in_the_working_folder_or_on_the_python_path(
     assert load("paper", [f"controller={SERVO_CLASS}"]).rig.sources == {
         "my_servo": str(folder / "my_servo.py")
     }
-    sources = load("paper", ["controller=module_agent.firmware.servo:Servo"]).rig.sources
-    assert sources["module_agent.firmware.servo"].endswith("module_agent/firmware/servo.py")
+    sources = load("paper", ["controller=module_agent.firmware.control.servo:Servo"]).rig.sources
+    assert sources["module_agent.firmware.control.servo"].endswith(
+        "module_agent/firmware/control/servo.py"
+    )
 
 
 @pytest.mark.slow
@@ -281,8 +283,8 @@ def test_built_in_classes_loaded_as_custom_give_the_same_motion(folder: Path) ->
     built_in = run_with(folder)
     custom = run_with(
         folder,
-        "controller=module_agent.firmware.servo:Servo",
-        "election=module_agent.firmware.consensus:MaxConsensus",
+        "controller=module_agent.firmware.control.servo:Servo",
+        "election=module_agent.firmware.election.max_consensus:MaxConsensus",
     )
     assert custom.state_sha256 == built_in.state_sha256
     assert custom.scenario != built_in.scenario

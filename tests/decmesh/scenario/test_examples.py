@@ -8,7 +8,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenarios.hysteresis import MARGIN, Hysteresis
 from module_agent.firmware.config import ElectionConfig
-from module_agent.firmware.election import Election, Gossip, ReceivedGossip
+from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 from protocol.robot.structure import in_line
 from tests.decmesh.recordings import run
 from tests.module_agent.robot import config

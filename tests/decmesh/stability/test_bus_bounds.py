@@ -13,7 +13,7 @@ from decmesh.stability.bus import bus_forecast, bus_warnings, forecast_line
 from plant_server.bus.links import largest_frame_sizes
 
 RULE = """
-from module_agent.firmware.consensus import MaxConsensus
+from module_agent.firmware.election.max_consensus import MaxConsensus
 
 
 class Padded(MaxConsensus):

@@ -9,7 +9,7 @@ import pytest
 from decmesh.scenario.load import load
 from decmesh.stability.linear_plant import linear_plant, standing_posture_rad
 from decmesh.tabular.columns import Floats
-from module_agent.firmware.kinematics import NO_MASS, CarriedMass, add_segment
+from module_agent.firmware.sensing.kinematics import NO_MASS, CarriedMass, add_segment
 from plant_server.body.articulated import chain_of
 from plant_server.body.body import Body, Spring
 from protocol.robot.scenario import BoardSettings, Scenario

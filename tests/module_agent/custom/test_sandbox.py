@@ -69,8 +69,8 @@ def fault_report(acts: dict[int, list[Actuation]], board: int) -> tuple[int, Fau
 @pytest.mark.parametrize("board", [ANKLE, KNEE, HIP])
 def test_built_in_classes_work_as_custom_classes(board: int) -> None:
     """Loaded as custom classes, they produce the same bytes."""
-    controller = source(FIRMWARE_FOLDER / "servo.py", "Servo")
-    rule = source(FIRMWARE_FOLDER / "consensus.py", "MaxConsensus")
+    controller = source(FIRMWARE_FOLDER / "control/servo.py", "Servo")
+    rule = source(FIRMWARE_FOLDER / "election/max_consensus.py", "MaxConsensus")
     robot = robot_with_custom(board, controller=controller, rule=rule)
     assert robot.run(3 * PERIOD_TICKS) == Robot(sensors=still).run(3 * PERIOD_TICKS)
 

@@ -4,8 +4,8 @@ from math import cos, hypot, sin, tau
 
 import pytest
 
-from module_agent.firmware.kinematics import NO_MASS, add_segment
-from module_agent.firmware.servo import Servo
+from module_agent.firmware.control.servo import Servo
+from module_agent.firmware.sensing.kinematics import NO_MASS, add_segment
 from protocol.robot.sensors import Readings
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame, decode

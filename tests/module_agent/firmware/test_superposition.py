@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from module_agent.firmware.election.wireless_consensus import AirConsensus
 from module_agent.firmware.superposition import (
     BOARDS_MAX,
     FULL,
@@ -15,7 +16,6 @@ from module_agent.firmware.superposition import (
     Superposition,
     level,
 )
-from module_agent.firmware.wireless_consensus import AirConsensus
 
 pytestmark = pytest.mark.sampling
 

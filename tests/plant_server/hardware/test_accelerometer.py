@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import numpy as np
 import pytest
 
-from module_agent.firmware.dynamics import (
+from module_agent.firmware.sensing.dynamics import (
     UNLOADED,
     JointDynamics,
     MeasuredAccelerations,

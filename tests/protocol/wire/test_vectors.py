@@ -8,7 +8,7 @@ from zlib import crc32
 
 import pytest
 
-from module_agent.firmware import link_model
+from module_agent.firmware.links import link_model
 from protocol.robot.events import (
     IN_TICKS,
     PERFECT,

@@ -3,8 +3,8 @@
 from typing import Any
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate, Round, Vote
+from module_agent.firmware.election.max_consensus import MaxConsensus
 from protocol.robot.states import State
 from tests.sim.mutants.mutant import Method, wrap_method
 

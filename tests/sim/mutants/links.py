@@ -5,9 +5,9 @@ from math import nan
 from typing import Any
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.frame_writer import TickOutput
-from module_agent.firmware.link_model import FrameDelivery
-from module_agent.firmware.link_receiver import LinkReceiver
+from module_agent.firmware.links.frame_writer import TickOutput
+from module_agent.firmware.links.link_model import FrameDelivery
+from module_agent.firmware.links.link_receiver import LinkReceiver
 from protocol.robot.states import COUNTERS
 from protocol.wire.frames import LinkFrame, Neighbour
 from tests.sim.mutants.mutant import Method, modify_statement, wrap_method

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from decmesh.launch.twin import Twin
 from module_agent.firmware.board import Board
-from module_agent.firmware.frame_writer import TickOutput
+from module_agent.firmware.links.frame_writer import TickOutput
 from plant_server.session.lockstep import Lockstep
 from protocol.robot.scenario import Scenario
 

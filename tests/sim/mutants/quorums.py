@@ -4,7 +4,7 @@ from typing import Any
 
 from module_agent.firmware.board import Board
 from module_agent.firmware.controller import Round, Vote
-from module_agent.firmware.quorum import Quorum
+from module_agent.firmware.election.quorum import Quorum
 from tests.sim.mutants.mutant import Method, wrap_method
 
 

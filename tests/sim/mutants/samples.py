@@ -3,8 +3,8 @@
 from typing import Any
 
 from module_agent.firmware.board import Board
-from module_agent.firmware.body_view import BodySample
-from module_agent.firmware.frame_writer import BodyData
+from module_agent.firmware.links.frame_writer import BodyData
+from module_agent.firmware.sensing.body_view import BodySample
 from protocol.robot.states import State
 from protocol.wire.frames import Observation
 from tests.sim.mutants.mutant import Method, wrap_method

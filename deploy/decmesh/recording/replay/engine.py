@@ -23,7 +23,7 @@ from module_agent.assembly import CustomParts, assemble, build_native_board
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
 from module_agent.firmware.firmware import Firmware
-from module_agent.firmware.link_model import FrameDelivery, LinkModel
+from module_agent.firmware.links.link_model import FrameDelivery, LinkModel
 from module_agent.firmware.overrun import OverrunRule
 from module_agent.step.board import StepBoard
 from plant_server.session.record import TickRecord

@@ -17,7 +17,7 @@ import numpy as np
 from decmesh.studies.consensus.draws import link_roots, uniform
 from decmesh.studies.consensus.graphs import ArcTable
 from decmesh.tabular.columns import Integers
-from module_agent.firmware.link_model import LOSS
+from module_agent.firmware.links.link_model import LOSS
 
 
 class Flood:

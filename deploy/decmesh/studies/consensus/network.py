@@ -17,7 +17,7 @@ from decmesh.studies.consensus.flood import Flood
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.rule_network import ProtocolFailedError, RuleNetwork
 from decmesh.studies.consensus.wireless_flood import WirelessFlood
-from module_agent.firmware.elector import ElectorConfig
+from module_agent.firmware.election.elector import ElectorConfig
 
 BATCH_ARCS = 400_000
 """The size of a batch in epochs times arcs, which takes about one second."""

@@ -19,7 +19,7 @@ from decmesh.launch.rigs import NoPortsError, claim_ports
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.network import elector_configs
 from module_agent.firmware.controller import Candidate
-from module_agent.firmware.elector import RIG, ElectorConfig, joint
+from module_agent.firmware.election.elector import RIG, ElectorConfig, joint
 from protocol.process.exit_codes import ExitCode
 from protocol.process.interpreter import module_command
 from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors

@@ -18,10 +18,10 @@ from decmesh.studies.consensus.round_cost import message_bytes, round_ticks
 from decmesh.studies.consensus.variants import QUORUM
 from module_agent.firmware.config import ElectionConfig
 from module_agent.firmware.controller import FaultError
-from module_agent.firmware.election import Election, Gossip, ReceivedGossip
-from module_agent.firmware.elector import urgency
-from module_agent.firmware.link_model import LOSS
-from module_agent.firmware.protocols import NodeConfig
+from module_agent.firmware.election.elector import urgency
+from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
+from module_agent.firmware.election.protocols import NodeConfig
+from module_agent.firmware.links.link_model import LOSS
 
 Inboxes = dict[int, list[ReceivedGossip]]
 """The messages that each board consumes in one round."""

@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeVar
 
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.tabular.columns import Floats
-from module_agent.firmware.elector import urgency
+from module_agent.firmware.election.elector import urgency
 
 Loss = TypeVar("Loss", float, Floats)
 LINE_OF_THREE, R = ("line", 3), 2

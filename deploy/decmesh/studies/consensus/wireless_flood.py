@@ -10,7 +10,7 @@ import numpy as np
 from decmesh.studies.consensus.draws import draws, link_roots, uniform
 from decmesh.studies.consensus.graphs import ArcTable
 from decmesh.tabular.columns import Integers
-from module_agent.firmware.link_model import LOSS
+from module_agent.firmware.links.link_model import LOSS
 from module_agent.firmware.superposition import (
     BOARDS_MAX,
     FADING,

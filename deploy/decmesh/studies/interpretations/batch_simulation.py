@@ -1,8 +1,9 @@
 """Vectorised simulation of many bodies with their boards; the parameter search needs 100,000.
 
 The module adds no model of its own. It runs the plant's integration step on arrays and reproduces
-the control law of `module_agent.firmware.servo`. An election enables the board with the largest
-urgency, R rounds after the start of the epoch. A test compares all of this with the in-process run.
+the control law of `module_agent.firmware.control.servo`. An election enables the board with the
+largest urgency, R rounds after the start of the epoch. A test compares all of this with the
+in-process run.
 
 The simulation serves only the search. Reported results come from in-process runs.
 
@@ -131,7 +132,7 @@ class Boards:
         return self._servo(controlled_rad - self.goal_rad, rate_rad_s, sway_rad)
 
     def _servo(self, error_rad: Floats, rate_rad_s: Floats, sway_rad: Floats) -> Floats:
-        """Apply the control law of `module_agent.firmware.servo`."""
+        """Apply the control law of `module_agent.firmware.control.servo`."""
         tick_s = self.scenario.run.tick_s
         if self.scenario.boards[0].servo.derives_error:
             rate_rad_s = (error_rad - self.error_rad) / tick_s

@@ -20,10 +20,10 @@ from decmesh.studies.consensus.theory import (
     compare_with_theory,
     theory_applies,
 )
-from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import Candidate, Round
-from module_agent.firmware.elector import Elector, urgency
-from module_agent.firmware.link_model import LinkModel
+from module_agent.firmware.election.elector import Elector, urgency
+from module_agent.firmware.election.max_consensus import MaxConsensus
+from module_agent.firmware.links.link_model import LinkModel
 from protocol.robot.events import PERFECT
 
 pytestmark = pytest.mark.sampling

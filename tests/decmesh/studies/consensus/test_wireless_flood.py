@@ -9,10 +9,10 @@ from decmesh.studies.consensus.graphs import Topology, arc_table
 from decmesh.studies.consensus.network import EpochBatch, run_batch
 from decmesh.studies.consensus.wireless_cases import parse_ranges, wireless_channel, wireless_grid
 from decmesh.studies.consensus.wireless_flood import WirelessFlood
-from module_agent.firmware.elector import urgency
-from module_agent.firmware.link_model import LinkModel
+from module_agent.firmware.election.elector import urgency
+from module_agent.firmware.election.wireless_consensus import AirConsensus
+from module_agent.firmware.links.link_model import LinkModel
 from module_agent.firmware.superposition import Air, Antenna, level
-from module_agent.firmware.wireless_consensus import AirConsensus
 from protocol.robot.events import PERFECT
 
 pytestmark = pytest.mark.sampling

@@ -7,7 +7,6 @@ from random import Random
 import pytest
 
 from module_agent.firmware.config import ElectionConfig
-from module_agent.firmware.consensus import MaxConsensus
 from module_agent.firmware.controller import (
     Candidate,
     ElectionRule,
@@ -15,7 +14,8 @@ from module_agent.firmware.controller import (
     Round,
     Vote,
 )
-from module_agent.firmware.election import Election, Gossip, ReceivedGossip
+from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
+from module_agent.firmware.election.max_consensus import MaxConsensus
 from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.robot.cadence import Cadence
 from protocol.robot.states import FaultCode

@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from module_agent.firmware.dynamics import UNLOADED
-from module_agent.firmware.link_model import LinkModel
+from module_agent.firmware.links.link_model import LinkModel
 from module_agent.firmware.realtime.mailbox import FRAMES_MAX, STALE_PERIODS, Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator
+from module_agent.firmware.sensing.dynamics import UNLOADED
 from protocol.robot.cadence import Cadence
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame, Neighbour, Reason, encode

@@ -4,7 +4,7 @@ from math import nan
 
 import pytest
 
-from module_agent.firmware.sensing import Sensing
+from module_agent.firmware.sensing.readings import Sensing
 from protocol.wire.frames import Observation, decode
 from tests.module_agent.robot import moving, observation
 

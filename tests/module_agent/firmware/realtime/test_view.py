@@ -2,14 +2,14 @@
 
 import pytest
 
-from module_agent.firmware.body_view import (
+from module_agent.firmware.sensing.body_view import (
     CLEANUP_INTERVAL_TICKS,
     LATENESS_TICKS_MAX,
     AngleAndRate,
     BodyView,
     MeasuredAngles,
 )
-from module_agent.firmware.dynamics import UNLOADED
+from module_agent.firmware.sensing.dynamics import UNLOADED
 from protocol.robot.hardware import Segment
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH, NO_TICK, LinkFrame

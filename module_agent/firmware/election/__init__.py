@@ -1,0 +1,1 @@
+"""The election of the board that may move: epochs, max-consensus and the other protocols."""

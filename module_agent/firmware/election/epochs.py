@@ -1,0 +1,228 @@
+"""One board's part in the election: epochs, rounds and the handling of missing frames.
+
+All boards count rounds from the release of the body. With N rounds per epoch, epoch e opens in
+round e N, in which each board enters its own urgency. In each of the next R rounds it consumes the
+frames that its neighbours sent in the previous one; after the last it latches y (S10, S11). In
+lockstep a round is one tick. In realtime a round can span several ticks, and a board can miss
+rounds.
+
+1. A round runs once, in its first tick, on everything received since the previous round. Missed
+   rounds run without input.
+2. A board that joins an epoch late, but before its last round, forwards votes and competes with w =
+   0, because its urgency could no longer reach the others. If it joins later still, it misses the
+   epoch and keeps its y.
+3. An epoch is complete for a board if, in every round, it received a frame of this epoch from every
+   neighbour on the roster. A silent frame counts. Otherwise the board either latches its own result
+   (`each-side`) or keeps its y (`keep-last`) (S12).
+
+An `ElectionRule` chooses the messages and the winner. In a wireless election it receives only the
+two sums that the antenna forms.
+"""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from module_agent.firmware.config import ElectionConfig
+from module_agent.firmware.controller import Candidate, ElectionRule, Message, Round, Vote
+from module_agent.firmware.election.max_consensus import HasIndex, MaxConsensus
+from module_agent.firmware.superposition import Antenna, decode_level
+from protocol.wire.frames import NO_EPOCH
+from protocol.wire.trace import Mark
+
+NO_MARKS = Mark(0)
+
+
+class Gossip(NamedTuple):
+    """The result of one round, as sent to the neighbours or reported to the plant."""
+
+    epoch: int
+    round: int
+    best: Candidate
+    payload: tuple[float, ...] = ()
+    silent: bool = False
+    """The board sends no message in this round. Its frame is still the lockstep barrier."""
+    estimate: float | None = None
+    """See `Vote.estimate`. Like `tolerance`, it is reported to the plant only."""
+    tolerance: float = 0.0
+
+
+SILENCE = Candidate(0.0, 0)
+"""Placeholder for `best` in the frame of a silent board."""
+
+
+class ReceivedGossip(NamedTuple):
+    """A neighbour's gossip, and the index of the link on which it arrived."""
+
+    link: int
+    gossip: Gossip
+
+
+class Election:
+    """The election state of one board, including its enabling variable y.
+
+    `neighbours` gives the board index behind each link; by default it equals the link's index. With
+    `always_buffers` (realtime), gossip that arrives between rounds is kept for the next one.
+    """
+
+    def __init__(
+        self,
+        config: ElectionConfig,
+        rule: ElectionRule,
+        *,
+        board: int,
+        neighbours: Sequence[int] = (),
+        always_buffers: bool = False,
+        antenna: Antenna | None = None,
+    ) -> None:
+        assert 0 < config.rounds < config.period_rounds
+        self.config = config
+        self.rule = rule
+        self.enabled = True
+        self.incomplete_epochs = 0
+        self.gossip = Gossip(NO_EPOCH, config.rounds, Candidate(0.0, board))
+        """The latest vote, as reported to the plant."""
+        self.sent = self.gossip
+        """The part of that vote that is sent to the neighbours."""
+        self.antenna = antenna
+        self.marks = NO_MARKS
+        """The epoch events of the last tick, for the realtime trace."""
+        self._neighbours = neighbours
+        self._complete = True
+        self._epoch_open = False
+        self._last_round: int | None = None
+        self._received: list[ReceivedGossip] = []
+        self._always_buffers = always_buffers
+        self._period_rounds = config.period_rounds
+
+    def due(self, round_: int) -> bool:
+        """Return whether `tick` must be called in this round. Otherwise it would have no effect."""
+        return self._epoch_open or self._always_buffers or round_ % self._period_rounds == 0
+
+    def tick(
+        self,
+        round_: int,
+        urgency: float,
+        received: Sequence[ReceivedGossip],
+        present_links: Sequence[int],
+    ) -> None:
+        """Buffer received gossip. In a round's first tick, run it and latch y if it is the last.
+
+        `present_links` are the links whose neighbour is on the plant's roster.
+        """
+        self.marks = NO_MARKS
+        self._received += received
+        previous, epoch_start = self._last_round, round_ - round_ % self._period_rounds
+        if round_ == previous:
+            return
+        if previous is None and round_ != epoch_start:
+            self._last_round = round_  # Admitted in mid-epoch: start with the next epoch (S11).
+            return
+        self.marks = self._catch_up(previous, round_, epoch_start, urgency, present_links)
+        self._last_round = round_
+        self._received = []
+
+    def relay(self, config: HasIndex) -> None:
+        """Stop competing, but keep forwarding votes so that the network stays connected."""
+        self.enabled = False
+        if self.antenna is not None:
+            return  # The wireless rule is built in and already forwards.
+        rule = MaxConsensus(config)
+        rule.best = self.gossip.best
+        self.rule = rule
+
+    def _catch_up(
+        self,
+        previous: int | None,
+        round_: int,
+        epoch_start: int,
+        urgency: float,
+        present_links: Sequence[int],
+    ) -> Mark:
+        """Run all rounds since the last one, and return the resulting epoch events."""
+        start, marks = round_, NO_MARKS
+        if previous is not None and previous >= epoch_start:
+            start = previous + 1
+        elif round_ != epoch_start:
+            if round_ - epoch_start >= self.config.rounds:
+                return Mark.MISSED_EPOCH
+            start, urgency, marks = epoch_start, 0.0, Mark.MISSED_EPOCH
+        else:
+            marks = Mark.BEGAN
+        was_open = self._epoch_open or start == epoch_start
+        for missed in range(start, round_):
+            self._run_round(missed, urgency, (), present_links)
+            self._last_round = missed  # A custom rule can fail in a later round and be replaced.
+        self._run_round(round_, urgency, self._received, present_links)
+        if was_open and round_ != epoch_start and not self._epoch_open:
+            marks |= Mark.LATCHED
+        return marks
+
+    def _run_round(
+        self,
+        round_: int,
+        urgency: float,
+        received: Sequence[ReceivedGossip],
+        present_links: Sequence[int],
+    ) -> None:
+        """Open an epoch, or run a round and latch y if it was the last."""
+        epoch, number = self.gossip.epoch, self.gossip.round
+        not_silent: list[ReceivedGossip] = []
+        if round_ % self._period_rounds == 0:
+            epoch, number = round_ // self._period_rounds, 0
+            self._complete = True
+        elif self._epoch_open:
+            number += 1
+            current = [item for item in received if item.gossip.epoch == epoch]
+            self._complete = self._complete and {item.link for item in current}.issuperset(
+                present_links
+            )
+            not_silent = [item for item in current if not item.gossip.silent]
+        else:
+            return
+        last = number == self.config.rounds
+        fields = round_, epoch, number, last, urgency, [item.gossip.best for item in not_silent]
+        rule_input = Round(*fields, self._complete, self.enabled, None, self._messages(not_silent))
+        if self.antenna is not None:
+            rule_input = _superposed(self.antenna, rule_input, received)
+        vote = self.rule.vote(rule_input)
+        self._publish(epoch, number, vote)
+        self._epoch_open = not last
+        if last:
+            self._latch(enabled=vote.enabled)
+
+    def _messages(self, received: Sequence[ReceivedGossip]) -> list[Message]:
+        """Return one message per link and round; realtime and faulty links repeat frames."""
+        distinct = {(gossip.round, link): gossip for link, gossip in received}
+        return [
+            Message(self._neighbours[link] if self._neighbours else link, vote.best, vote.payload)
+            for (_round, link), vote in sorted(distinct.items())
+        ]
+
+    def _publish(self, epoch: int, number: int, vote: Vote) -> None:
+        # On the wireless channel, silence is a level of zero and needs no flag.
+        silent = not vote.speaks and self.antenna is None
+        best, payload = (vote.best, vote.payload) if vote.speaks else (SILENCE, ())
+        self.sent = Gossip(epoch, number, best, payload, silent)
+        self.gossip = Gossip(
+            epoch, number, vote.best, payload, silent, vote.estimate, vote.tolerance
+        )
+
+    def _latch(self, *, enabled: bool) -> None:
+        if not self._complete:
+            self.incomplete_epochs += 1
+            if self.config.keeps_last:
+                return
+        self.enabled = enabled
+
+
+def _superposed(antenna: Antenna, rule_input: Round, received: Sequence[ReceivedGossip]) -> Round:
+    """Replace everything that identifies or counts the senders with the two sums."""
+    if rule_input.number == 0:
+        return rule_input
+    levels = [
+        (link, decode_level(gossip.best.urgency))
+        for link, gossip in received
+        if gossip.epoch == rule_input.epoch
+    ]
+    sums = antenna.receive(rule_input.tick, levels)
+    return rule_input._replace(heard=(), messages=(), complete=True, sums=sums)

@@ -1,0 +1,1 @@
+"""The network side of a board: link faults, received frames and output frames."""
