@@ -25,7 +25,7 @@ PRELOADED = (
     "decmesh.scenario.load", "decmesh.stability.stability", "decmesh.launch.processes",
     "rich.progress", "decmesh.launch.run", "decmesh.launch.control_client",
     "decmesh.launch.cluster", "decmesh.launch.status", "decmesh.launch.certificates",
-    "decmesh.stability.advice", "decmesh.studies.sweep", "decmesh.text.overview",
+    "decmesh.stability.advice", "decmesh.sweep.runner", "decmesh.text.overview",
     "matplotlib.backends.backend_agg", "matplotlib.backends.backend_svg",
 )  # fmt: skip
 """Modules that the server preloads. None of them reads the terminal width on import."""

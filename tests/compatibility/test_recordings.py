@@ -15,7 +15,7 @@ from decmesh.live.recorded_run import RecordedRun
 from decmesh.recording.reading import read_recording
 from decmesh.recording.replay.custom import shipped_files
 from decmesh.scenario.load import load as load_scenario
-from decmesh.studies.study.journal import JOURNAL, Journal
+from decmesh.sweep.journal import JOURNAL, Journal
 from decmesh.upgrade.origin import RELEASED_CONTROLLERS
 from protocol.robot.host_paths import without_host_paths
 from protocol.version import RELEASE

@@ -11,8 +11,8 @@ from decmesh.launch.cluster import ClusterPool
 from decmesh.launch.workers import LocalPool
 from decmesh.metrics.verdicts import VerdictKind
 from decmesh.scenario.settings import hint
-from decmesh.studies.study.journal import Journal, locked_folder
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.journal import Journal, locked_folder
+from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.options import StressOptions
 from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
 from decmesh.tolerance.results import StressResult

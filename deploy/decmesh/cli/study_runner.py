@@ -12,8 +12,8 @@ from decmesh.cli.terminal import log
 from decmesh.launch.cluster import ClusterPool
 from decmesh.launch.workers import Result, Work
 from decmesh.progress import progress
-from decmesh.studies.study.journal import Journal, study_folder
-from decmesh.studies.sweep import Experiment, Sweep
+from decmesh.sweep.journal import Journal, study_folder
+from decmesh.sweep.runner import Experiment, Sweep
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
 

@@ -15,7 +15,7 @@ from protocol.robot.scenario import Scenario, ScenarioError, lockstep_overrides
 
 if TYPE_CHECKING:
     from decmesh.scenario.reading import WrittenScenario
-    from decmesh.studies.tuning_gains import Kind
+    from decmesh.tuning.gains import Kind
 
 
 def tune(
@@ -78,7 +78,7 @@ def tune(
 
 
 def _parse_gain_kinds(text: str) -> "list[Kind]":
-    from decmesh.studies.tuning_gains import KINDS
+    from decmesh.tuning.gains import KINDS
 
     names = {name.strip() for name in text.split(",")}
     if not names <= set(KINDS):
@@ -89,7 +89,7 @@ def _parse_gain_kinds(text: str) -> "list[Kind]":
 
 def _read_modules(scenario: Scenario, options: list[str]) -> list[Attach]:
     """Resolve the `--module` options, and check that the robot would accept these modules."""
-    from decmesh.studies.tuning_modules import check_modules
+    from decmesh.tuning.modules import check_modules
 
     try:
         modules = [_read_module(scenario, option) for option in options]

@@ -24,11 +24,11 @@ from decmesh.progress import err, progress
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts
-from decmesh.studies.parts_verdicts import PartsVerdict, verify_parts
-from decmesh.studies.standing import StandingVerdict, Verification
-from decmesh.studies.tuning import Progress, TuningResult, tune_gains
-from decmesh.studies.tuning_cost import FELL, UNSTABLE
-from decmesh.studies.tuning_gains import KINDS, Kind
+from decmesh.tuning.cost import FELL, UNSTABLE
+from decmesh.tuning.gains import KINDS, Kind
+from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts
+from decmesh.tuning.standing import StandingVerdict, Verification
+from decmesh.tuning.tune import Progress, TuningResult, tune_gains
 from protocol.process.streams import one_line
 from protocol.robot.modules import Attach
 

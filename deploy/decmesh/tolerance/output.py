@@ -6,7 +6,7 @@ from pathlib import Path
 from decmesh.atomic_file import atomic_text
 from decmesh.failure import writing
 from decmesh.progress import progress
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.results import StressResult
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trial import Outcome, Trial

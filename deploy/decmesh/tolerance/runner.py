@@ -7,7 +7,7 @@ It is therefore repeated with a longer duration, and this follow-up gives the pl
 from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property
 
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.faults import Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
 from decmesh.tolerance.result_text import counted

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from decmesh.launch.emulation import check_emulation
 from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.budget import Budget, drive, together
 from decmesh.tolerance.combinations import CombinationSearch
 from decmesh.tolerance.faults import Plan, outage_targets, push_target, seconds

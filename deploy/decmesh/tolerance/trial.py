@@ -9,8 +9,8 @@ import numpy as np
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import VerdictKind
 from decmesh.recording.trajectory import Trajectory, simulated
-from decmesh.studies.study.journal import Entry
-from decmesh.studies.sweep import Experiment, journal_key
+from decmesh.sweep.journal import Entry
+from decmesh.sweep.runner import Experiment, journal_key
 from decmesh.tabular.columns import Floats
 from decmesh.tolerance.faults import Plan
 from decmesh.tolerance.recovery import (

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import decmesh
-from decmesh.studies.study.journal import JOURNAL
+from decmesh.sweep.journal import JOURNAL
 from decmesh.tolerance.stress_test import StressTest
 from protocol.process.rig_folder import try_lock
 

@@ -11,8 +11,8 @@ from decmesh.cli import tuning
 from decmesh.cli.application import app
 from decmesh.scenario.load import load
 from decmesh.stability.parts import with_parts
-from decmesh.studies import parts_verdicts
-from decmesh.studies import tuning as search
+from decmesh.tuning import parts_verdicts
+from decmesh.tuning import tune as search
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
 from protocol.robot.sole import plausible_sole

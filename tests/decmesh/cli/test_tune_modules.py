@@ -12,8 +12,8 @@ from decmesh.cli.application import app
 from decmesh.scenario.load import load
 from decmesh.scenario.module_file import read_module
 from decmesh.stability.stability import stability
-from decmesh.studies import tuning as search
-from decmesh.studies.tuning_modules import fixed_robots, plug_runs
+from decmesh.tuning import tune as search
+from decmesh.tuning.modules import fixed_robots, plug_runs
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import Unplug
 from protocol.robot.modules import Attach

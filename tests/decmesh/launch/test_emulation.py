@@ -15,7 +15,7 @@ from decmesh.recording.replay.verification import verify
 from decmesh.recording.source import RecordSource
 from decmesh.scenario.load import load
 from decmesh.studies.study.task import StudyTask, run_task
-from decmesh.studies.sweep import journal_key
+from decmesh.sweep.runner import journal_key
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh

@@ -14,9 +14,9 @@ from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
 from decmesh.scenario.load import load
 from decmesh.studies.run_status import status_of
-from decmesh.studies.standing import verify_standing
 from decmesh.studies.study.optimise import NEVER, cost
-from decmesh.studies.tuning_cost import PENALTY, run_cost
+from decmesh.tuning.cost import PENALTY, run_cost
+from decmesh.tuning.standing import verify_standing
 from protocol.robot.events import ReferenceChange
 from tests.decmesh import recordings
 

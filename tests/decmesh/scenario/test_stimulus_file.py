@@ -9,9 +9,9 @@ from decmesh.scenario.load import load
 from decmesh.scenario.stimulus_file import read_column
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.ticks import ResolutionError
-from decmesh.studies.study.journal import Journal, study_folder
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.journal import Journal, study_folder
+from decmesh.sweep.runner import Sweep
 from protocol.robot.scenario import ScenarioError, canonical, decode
 from protocol.robot.stimuli import Points
 from tests.decmesh.studies.study.pole import SerialPool

@@ -12,10 +12,10 @@ from decmesh.studies.consensus.theory import several_enabled
 from decmesh.studies.loss import LOSS, loss_groups, points
 from decmesh.studies.loss_figure import loss_figure
 from decmesh.studies.loss_table import loss_table
-from decmesh.studies.study.journal import Journal, study_folder
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.task import Row
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.journal import Journal, study_folder
+from decmesh.sweep.runner import Sweep
 from tests.commands import decmesh
 from tests.decmesh.studies.study.pole import SerialPool
 

@@ -9,8 +9,8 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
-from decmesh.studies.study.journal import Journal, study_folder
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.journal import Journal, study_folder
+from decmesh.sweep.runner import Sweep
 from decmesh.tolerance import subject
 from decmesh.tolerance.options import StressOptions, divide_runs
 from decmesh.tolerance.stress_test import StressTest

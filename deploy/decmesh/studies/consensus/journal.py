@@ -9,8 +9,8 @@ from msgspec import convert
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.network import BatchResult, EpochBatch, run_batch
 from decmesh.studies.consensus.variants import Variant
-from decmesh.studies.study.journal import Entry
-from decmesh.studies.sweep import Experiment
+from decmesh.sweep.journal import Entry
+from decmesh.sweep.runner import Experiment
 
 
 def _digest(batch: EpochBatch) -> str:

@@ -28,7 +28,7 @@ from decmesh.studies.interpretations.catalogue import (
 from decmesh.studies.interpretations.score import Score, score
 from decmesh.studies.interpretations.search import SearchEffort, search
 from decmesh.studies.run_status import RunStatus, joined_kinds
-from decmesh.studies.sweep import Experiment, journal_key
+from decmesh.sweep.runner import Experiment, journal_key
 from decmesh.tabular.csv_file import write_csv_records
 
 CSV = "readings.csv"

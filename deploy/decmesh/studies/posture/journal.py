@@ -16,8 +16,8 @@ from decmesh.studies.posture.run import AngleResult, PostureCase, PostureResult,
 from decmesh.studies.posture.step_response import StepResponse
 from decmesh.studies.posture.sway import Sway
 from decmesh.studies.run_status import stored_status
-from decmesh.studies.study.journal import Entry
-from decmesh.studies.sweep import Experiment, journal_key
+from decmesh.sweep.journal import Entry
+from decmesh.sweep.runner import Experiment, journal_key
 
 PERIODIC_FIELDS = ("cycles", "ending", "ended_s", "path_mm_s", "state_sha256")
 

@@ -27,7 +27,6 @@ from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.tables import SEED_LIMIT
 from decmesh.studies.run_status import FAILED, stored_status
 from decmesh.studies.study.design import Point, cell_of
-from decmesh.studies.study.journal import DIGEST, Entry
 from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.studies.study.requirements import (
     RANKED_VALUES,
@@ -35,7 +34,8 @@ from decmesh.studies.study.requirements import (
     row_results,
 )
 from decmesh.studies.study.task import FURTHER, Row, StudyTask, failure_row, run_task
-from decmesh.studies.sweep import Experiment, Sweep, journal_key
+from decmesh.sweep.journal import DIGEST, Entry
+from decmesh.sweep.runner import Experiment, Sweep, journal_key
 from module_agent.firmware.config import Source
 from plant_server.session.record import DIVERGED, FELL
 from protocol.process.stop_signals import StoppedError

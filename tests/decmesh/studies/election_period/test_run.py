@@ -15,10 +15,10 @@ from decmesh.scenario.ticks import whole_ticks
 from decmesh.studies.election_period.figure import te_drawing, te_figure
 from decmesh.studies.election_period.run import PERIOD, periods_s, points
 from decmesh.studies.election_period.table import te_table
-from decmesh.studies.study.journal import Journal, study_folder
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.task import Row
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.journal import Journal, study_folder
+from decmesh.sweep.runner import Sweep
 from protocol.robot.scenario import ScenarioError
 from tests.commands import decmesh
 from tests.decmesh import recordings

@@ -3,10 +3,10 @@
 from pathlib import Path
 from typing import Self
 
-from decmesh.studies.study.journal import Journal, study_folder
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.task import Row
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.journal import Journal, study_folder
+from decmesh.sweep.runner import Sweep
 
 POLE = """
 [run]

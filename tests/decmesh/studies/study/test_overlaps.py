@@ -10,10 +10,10 @@ import pytest
 from decmesh.scenario.load import load
 from decmesh.studies.posture import elections
 from decmesh.studies.study.design import DesignError, parse_vary, seed_key
-from decmesh.studies.study.journal import JOURNAL, Journal, study_folder
 from decmesh.studies.study.overlaps import SettingOrder, overlap_warnings, replaced_settings
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.journal import JOURNAL, Journal, study_folder
+from decmesh.sweep.runner import Sweep
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario
 from tests.commands import decmesh
@@ -23,7 +23,7 @@ HIP, ALL = "board.hip.servo.g_servo", "board.*.servo.g_servo"
 HOLD_LOCK = """
 import sys
 from pathlib import Path
-from decmesh.studies.study.journal import study_folder
+from decmesh.sweep.journal import study_folder
 study_folder(Path(sys.argv[1]), "", exclusive=True)
 print(flush=True)
 sys.stdin.read()

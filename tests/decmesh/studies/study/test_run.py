@@ -17,10 +17,10 @@ from decmesh.launch.cluster import ClusterPool
 from decmesh.launch.workers import LocalPool
 from decmesh.scenario.load import load
 from decmesh.studies.study.design import parse_vary, points
-from decmesh.studies.study.journal import JOURNAL, Journal, study_folder
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.task import Row, StudyTask
-from decmesh.studies.sweep import Sweep
+from decmesh.sweep.journal import JOURNAL, Journal, study_folder
+from decmesh.sweep.runner import Sweep
 from tests.decmesh import recordings
 from tests.decmesh.studies.study.pole import SerialPool, pole, rows_of
 from tests.system.rig import eventually

@@ -7,8 +7,7 @@ from math import inf, log1p
 
 from decmesh.stability.cuts import fallback_stability
 from decmesh.stability.parts import PARTS, with_parts
-from decmesh.studies.standing import run_problems
-from decmesh.studies.tuning_cost import (
+from decmesh.tuning.cost import (
     PENALTY,
     margin_growth_per_s,
     nominal_growth_per_s,
@@ -16,6 +15,7 @@ from decmesh.studies.tuning_cost import (
     simulate,
     trial_s,
 )
+from decmesh.tuning.standing import run_problems
 from protocol.robot.scenario import Scenario
 
 

@@ -14,9 +14,9 @@ from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, driving_joint
 from decmesh.stability.stability_text import friction_notes
 from decmesh.stability.switched import switched_stability
-from decmesh.studies.tuning_cost import simulate
-from decmesh.studies.tuning_modules import fixed_robots, plug_runs
-from decmesh.studies.user_inputs import custom_folder
+from decmesh.sweep.user_inputs import custom_folder
+from decmesh.tuning.cost import simulate
+from decmesh.tuning.modules import fixed_robots, plug_runs
 from plant_server.session.record import COMPLETE
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.modules import Attach

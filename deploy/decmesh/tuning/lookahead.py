@@ -11,8 +11,8 @@ from functools import partial
 from itertools import cycle
 
 from decmesh.launch.forks import prefetch_in_fork
-from decmesh.studies.tuning_cost import Evaluation
-from decmesh.studies.tuning_gains import Values
+from decmesh.tuning.cost import Evaluation
+from decmesh.tuning.gains import Values
 
 Results = Iterator[tuple[float, int]]
 

@@ -9,9 +9,7 @@ from typing import Any, NamedTuple
 from decmesh.metrics.fault_free import without_faults
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts, with_parts
-from decmesh.studies.parts_verdicts import PartsVerdict, verify_parts
-from decmesh.studies.standing import StandingVerdict, Verification, is_pure
-from decmesh.studies.tuning_cost import (
+from decmesh.tuning.cost import (
     FELL,
     INVALID,
     RESOLVE_WORK,
@@ -19,7 +17,7 @@ from decmesh.studies.tuning_cost import (
     evaluate,
     tick_work,
 )
-from decmesh.studies.tuning_gains import (
+from decmesh.tuning.gains import (
     KINDS,
     Gain,
     Kind,
@@ -28,10 +26,12 @@ from decmesh.studies.tuning_gains import (
     tree_with,
     tunable_gains,
 )
-from decmesh.studies.tuning_lookahead import Lookahead
-from decmesh.studies.tuning_modules import check_modules, fixed_robots, unused_sockets
-from decmesh.studies.tuning_parts import parts_penalty
-from decmesh.studies.tuning_search import Search
+from decmesh.tuning.lookahead import Lookahead
+from decmesh.tuning.modules import check_modules, fixed_robots, unused_sockets
+from decmesh.tuning.parts import parts_penalty
+from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts
+from decmesh.tuning.search import Search
+from decmesh.tuning.standing import StandingVerdict, Verification, is_pure
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import Scenario, ScenarioError
 

@@ -4,11 +4,11 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.scenario.load import load
-from decmesh.studies import parts_verdicts, standing
-from decmesh.studies.parts_verdicts import verify_parts
-from decmesh.studies.standing import Verification
-from decmesh.studies.tuning_cost import simulate
-from decmesh.studies.tuning_parts import parts_penalty
+from decmesh.tuning import parts_verdicts, standing
+from decmesh.tuning.cost import simulate
+from decmesh.tuning.parts import parts_penalty
+from decmesh.tuning.parts_verdicts import verify_parts
+from decmesh.tuning.standing import Verification
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from decmesh.scenario.conflicts import MUJOCO_BOARDS_MAX
 from decmesh.stability.cuts import CutStability, fallback_stability
 from decmesh.stability.parts import PARTS, Parts, with_parts
 from decmesh.stability.stability_text import cut_growth
-from decmesh.studies.standing import Lines, StandingVerdict, Verification
+from decmesh.tuning.standing import Lines, StandingVerdict, Verification
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 

@@ -7,8 +7,8 @@ gradient, which matters because elections make the cost discontinuous.
 
 from collections.abc import Callable, Sequence
 
-from decmesh.studies.tuning_cost import FELL, Evaluation
-from decmesh.studies.tuning_gains import KINDS, Gain, Values
+from decmesh.tuning.cost import FELL, Evaluation
+from decmesh.tuning.gains import KINDS, Gain, Values
 
 STEPS = (1.0, 0.5, 0.25, 0.125)
 """Step sizes in the order used; see `Gain.stepped`."""

@@ -8,12 +8,12 @@ import pytest
 
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import read_scenario, tree_of
-from decmesh.studies import parts_verdicts
-from decmesh.studies.standing import Verification, verify_standing
-from decmesh.studies.tuning import _fault_notes, tune_gains
-from decmesh.studies.tuning_cost import FELL, UNSTABLE, Evaluation, evaluate, run_cost, simulate
-from decmesh.studies.tuning_gains import KINDS, scenario_with, tree_with, tunable_gains
-from decmesh.studies.tuning_search import Search
+from decmesh.tuning import parts_verdicts
+from decmesh.tuning.cost import FELL, UNSTABLE, Evaluation, evaluate, run_cost, simulate
+from decmesh.tuning.gains import KINDS, scenario_with, tree_with, tunable_gains
+from decmesh.tuning.search import Search
+from decmesh.tuning.standing import Verification, verify_standing
+from decmesh.tuning.tune import _fault_notes, tune_gains
 
 DRIFTING = [
     "board.*.servo.gravity_weight=0.3",

@@ -6,9 +6,9 @@ import shutil
 
 import pytest
 
-from decmesh.studies import user_inputs
-from decmesh.studies.study.journal import JOURNAL
-from decmesh.studies.sweep import INPUTS
+from decmesh.sweep import user_inputs
+from decmesh.sweep.journal import JOURNAL
+from decmesh.sweep.runner import INPUTS
 from tests.commands import decmesh
 from tests.decmesh.studies.study.pole import POLE
 

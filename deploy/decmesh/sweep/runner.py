@@ -15,8 +15,8 @@ from typing import Generic, TypeVar
 
 from decmesh.launch.emulation import built_in_firmware_hashes
 from decmesh.launch.workers import LocalPool, LostWorkError, WorkerPool, raise_lost_work
-from decmesh.studies import user_inputs
-from decmesh.studies.study.journal import Entry, Journal
+from decmesh.sweep import user_inputs
+from decmesh.sweep.journal import Entry, Journal
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.scenario import Scenario
 

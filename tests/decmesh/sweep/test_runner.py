@@ -6,8 +6,8 @@ import pytest
 
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.run import FITS, QUICK, cases
-from decmesh.studies.study.journal import JOURNAL
-from decmesh.studies.sweep import journal_key
+from decmesh.sweep.journal import JOURNAL
+from decmesh.sweep.runner import journal_key
 from tests.commands import decmesh
 
 COARSE = ("--set", "run.tick_ms=5", "--set", "run.substeps=auto")
@@ -23,7 +23,7 @@ def test_an_unused_input_keeps_the_key():
 def test_the_key_covers_the_version_of_an_external_engine(monkeypatch):
     free = load("paper", ["run.engine=mujoco"])
     before = journal_key(free)
-    monkeypatch.setattr("decmesh.studies.sweep.version", lambda _name: "0.0")
+    monkeypatch.setattr("decmesh.sweep.runner.version", lambda _name: "0.0")
     assert journal_key(free) != before
 
 

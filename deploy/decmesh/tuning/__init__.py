@@ -1,0 +1,1 @@
+"""The search for servo gains, and the verification that a robot stands with them."""
