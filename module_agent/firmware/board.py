@@ -148,16 +148,16 @@ class Board(Firmware):
         return self.rejected if link is None else self.receivers[link].rejected
 
     def observe(self, payload: bytes) -> int:
-        """Store the observation of the next tick and return its tick. Raises like `read`."""
+        """Store the next observation and return its tick. Raises like `decode_next`."""
         self._observation = self.decode_next(payload)
         return self._observation.tick
 
     def awaited_link(self) -> int | None:
-        """Call `missing` with the stored observation."""
+        """Return the first link whose frame is still due, or None."""
         return self.missing_link(self._observation)
 
-    def play(self) -> Actuation:
-        """Call `tick` with the stored observation."""
+    def run_tick(self) -> Actuation:
+        """Run the tick of the stored observation."""
         return self.tick(self._observation)
 
     def missing_link(self, observation: Observation) -> int | None:
@@ -256,7 +256,7 @@ class Board(Firmware):
             case ReferenceOrder():
                 self.reference_rad = command.reference_rad
             case SegmentOrder():
-                self.view.link = restore_com_forward(command.spec, self.config.link)
+                self.view.segment = restore_com_forward(command.spec, self.config.link)
             case BusOrder():
                 self._apply_bus_order(command)
             case _:

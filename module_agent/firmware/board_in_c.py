@@ -14,7 +14,7 @@ from protocol.wire.frames import ProtocolError, Reason
 try:
     from module_agent.firmware.board_core import Core
 except ImportError:
-    Core = type("Core", (), {"hear": None})  # type: ignore[assignment,misc]
+    Core = type("Core", (), {"hear": None, "play": None})  # type: ignore[assignment,misc]
     C_AVAILABLE = False
 else:
     C_AVAILABLE = True
@@ -29,6 +29,7 @@ class BoardInC(Core, Firmware):
     """A board whose per-tick methods are implemented in C."""
 
     receive = Core.hear  # type: ignore[assignment]  # The C method takes no keywords.
+    run_tick = Core.play
 
     def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
         """Raise ValueError, naming the cause, if the C board rejects the configuration."""

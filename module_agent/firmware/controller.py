@@ -5,7 +5,9 @@ arguments, and called in tick order. It receives only data that is local to its 
 must depend only on its inputs so far: reading a clock, a file or unseeded random numbers makes the
 run non-deterministic.
 
-`deploy/docs/own-controllers.md` has an example of each interface.
+The paper's controller is `control.servo.Servo`, and its election rule is
+`election.max_consensus.MaxConsensus`. `deploy/docs/own-controllers.md` has a custom example of each
+interface.
 """
 
 from collections.abc import Sequence

@@ -68,14 +68,14 @@ class Firmware(ABC):
 
     @abstractmethod
     def observe(self, payload: bytes) -> int:
-        """Store the observation of the next tick and return its tick. Raises like `read`."""
+        """Store the next observation and return its tick. Raises like `decode_next`."""
 
     @abstractmethod
     def awaited_link(self) -> int | None:
         """Return the first link whose frame of the previous tick is still due, or None."""
 
     @abstractmethod
-    def play(self) -> Actuation:
+    def run_tick(self) -> Actuation:
         """Run the tick of the stored observation. Ticks must be consecutive."""
 
     @abstractmethod

@@ -59,11 +59,11 @@ class BoardLockstepLoop:
         self._external_links = config.foreign_links
         self._emulated = config.mcu is not None
         self._attach_inbox(inbox)
-        self.member = Membership(self, network, config, rig, problem=problem)
+        self.membership = Membership(self, network, config, rig, problem=problem)
         self.pending_tick: int | None = None
         """The tick whose observation has arrived, but which has not run yet."""
         self.timing = BoardTiming(clock=clock_id(), links=len(config.neighbours))
-        self.effort = UsageMeter()
+        self.usage = UsageMeter()
         self.stalls = Stalls()
         self._started_ns = 0
         self._next_check_s = time.monotonic() + CHECK_INTERVAL_S
@@ -73,7 +73,7 @@ class BoardLockstepLoop:
     def reconnect(self, network: BoardNetwork, inbox: LockstepInbox, problem: str | None) -> None:
         """Continue in a new Zenoh session."""
         self._attach_inbox(inbox)
-        self.member.reconnect(network, problem)
+        self.membership.reconnect(network, problem)
 
     def _attach_inbox(self, inbox: LockstepInbox) -> None:
         self.inbox = inbox
@@ -85,7 +85,7 @@ class BoardLockstepLoop:
 
     def run(self) -> NoReturn:
         """Enrol and tick until the end. Raises `FinishedError` or `EnrolmentTimeoutError`."""
-        self.member.enrol()
+        self.membership.enrol()
         with Watchdog(lambda: self._iterations, self._report_stuck, on_quiet=self._trim_backlog):
             self._loop()
 
@@ -94,21 +94,21 @@ class BoardLockstepLoop:
         return self.inbox.trim_backlog()
 
     def _classify_observation(self, sample: zenoh.Sample) -> int | None:
-        board = self.member.board
+        board = self.membership.board
         return None if board and not board.is_current_observation(sample.payload.to_bytes()) else 0
 
     def _count_dropped(self, link: int, count: int) -> None:
         """Count dropped backlog as corrupt, because nearly all of it is not from any board."""
-        if self.member.board is not None:
-            self.member.board.count_rejected(Reason.CORRUPT, link=link, frames=count)
+        if self.membership.board is not None:
+            self.membership.board.count_rejected(Reason.CORRUPT, link=link, frames=count)
 
     def _is_current_frame(self, payload: bytes) -> bool:
-        board = self.member.board
+        board = self.membership.board
         return board is not None and board.is_current_frame(payload)
 
     def needs_restart(self, board: Firmware, reply: EnrolmentReply) -> bool:
         """Return whether the reply is for another run, and this board has not ticked yet."""
-        return self.member.last is None and board.run_id != reply.run_id
+        return self.membership.last is None and board.run_id != reply.run_id
 
     def make_board(self, run_id: int, incarnation: int) -> Firmware:
         """Build the firmware for a newly admitted incarnation."""
@@ -131,8 +131,8 @@ class BoardLockstepLoop:
         while self.timing.ticks:
             self._report_timing()
         self._report_load(final=True)
-        if self.member.board is not None:
-            self._report_log(self.member.board, final=True)
+        if self.membership.board is not None:
+            self._report_log(self.membership.board, final=True)
 
     def _loop(self) -> NoReturn:
         while True:
@@ -148,10 +148,10 @@ class BoardLockstepLoop:
             pass
         else:
             if type(event) is tuple:
-                self.member.handle(event)
+                self.membership.handle(event)
             else:
                 self._observe(event.payload.to_bytes())
-        board = self.member.board
+        board = self.membership.board
         if board is not None:
             self.inbox.deliver(board, self.timing)
             if self.pending_tick is not None:
@@ -172,49 +172,49 @@ class BoardLockstepLoop:
     def _tick(self, board: Firmware, tick: int) -> None:
         if self._gdb is not None:
             self._gdb.before_tick(tick)
-        actuation = board.play()
+        actuation = board.run_tick()
         decided_ns = time.monotonic_ns()
         # Reports precede the torque, after which the plant may unplug this board.
         if self._emulated:
             self._report_load(final=False)
         if board.log is not None:
             self._report_log(board, final=False)
-        self.member.send(actuation)
+        self.membership.send(actuation)
         sent_ns = time.monotonic_ns()
         if self.timing.ticked(tick, self._started_ns, decided_ns, sent_ns):
             self._report_timing()
         for link in self._external_links:
             # After the torque, because no process waits for these.
             for frame in board.received_frames(link):
-                self.member.network.report_trace(encode(frame))
+                self.membership.network.report_trace(encode(frame))
         if actuation.faults and board.fault is not None:
             fault = board.fault
-            self.member.log(f"fault {fault.code} in tick {tick}\n{fault.trace}")
+            self.membership.log(f"fault {fault.code} in tick {tick}\n{fault.trace}")
         self.pending_tick = None
-        self.member.waiting_since_s = sent_ns * 1e-9
+        self.membership.waiting_since_s = sent_ns * 1e-9
 
     def _report_timing(self) -> None:
         """Send a timing frame if the plant records, and otherwise discard the timestamps."""
-        network = self.member.network
+        network = self.membership.network
         if network.records:
-            network.report(Timing, self.timing.frame(self.effort.read()))
+            network.report(Timing, self.timing.frame(self.usage.read()))
         else:
             self.timing.ticks.clear()
 
     def _report_load(self, *, final: bool) -> None:
-        board, network = self.member.board, self.member.network
+        board, network = self.membership.board, self.membership.network
         if board is not None and network.records and (frame := board.load_report(final=final)):
             network.report(Mcu, frame)
 
     def _report_log(self, board: Firmware, *, final: bool) -> None:
-        lines, network = board.log_reports(final=final), self.member.network
+        lines, network = board.log_reports(final=final), self.membership.network
         self._display.show(lines, faulted=board.fault is not None)
         if lines and network.records:
             for line in lines:
                 network.report(Log, encode(line))
 
     def _observe(self, payload: bytes) -> None:
-        board = self.member.board
+        board = self.membership.board
         if board is None:
             self._early_observation = payload  # An observation can overtake the enrolment reply.
             return
@@ -223,38 +223,38 @@ class BoardLockstepLoop:
         except ProtocolError as error:
             board.count_rejected(error.reason)
         except RepeatedObservationError:
-            self.member.retransmit()
+            self.membership.retransmit()
         except ReplacedError as replaced:
             if 0 < replaced.incarnation < board.incarnation:
                 return  # For the predecessor; it arrived while the plant was probing that one.
             if replaced.incarnation != 0:
                 line = "the plant has given this joint to another process"
                 raise FinishedError(ExitCode.REPLACED, line) from None
-            self.member.enrol_again("evicted by the plant; enrolling again")
+            self.membership.enrol_again("evicted by the plant; enrolling again")
         else:
             self._started_ns = time.monotonic_ns()
 
     def _periodic_check(self, board: Firmware | None, now_s: float) -> None:
         """Periodically report missing frames to the user and the plant, and check for floods."""
-        member, pending = self.member, self.pending_tick
+        membership, pending = self.membership, self.pending_tick
         if board is None or pending is None:
-            member.on_idle()
-        elif not member.ticking:
-            member.request_enrolment()
+            membership.on_idle()
+        elif not membership.ticking:
+            membership.request_enrolment()
         if board is None:
             return
-        if now_s > member.floods.due_s:
-            member.check_for_floods(board, now_s)
+        if now_s > membership.floods.due_s:
+            membership.check_for_floods(board, now_s)
         link = None if pending is None else board.awaited_link()
         if link is None or pending is None:
             return
         if self.stalls.should_report(link, now_s):
-            member.report_stall(board, pending, self.config.neighbours[link])
+            membership.report_stall(board, pending, self.config.neighbours[link])
         if now_s - self.stalls.since_s > LOG_AFTER_S:
             sender = self.config.neighbour_joints[link]
-            member.log(f"waiting for {sender}'s frame of tick {pending - 1}")
+            membership.log(f"waiting for {sender}'s frame of tick {pending - 1}")
 
     def _report_stuck(self, where: str) -> None:
         # A halted chip is not stuck, a running one cannot hang, and a host library times out.
-        if self._gdb is None and self.member.config.step is None:
-            self.member.report_stuck(where, self.pending_tick)
+        if self._gdb is None and self.membership.config.step is None:
+            self.membership.report_stuck(where, self.pending_tick)

@@ -105,7 +105,7 @@ class BoardRealtimeLoop:
     ) -> None:
         self.config = config
         self.inbox = inbox
-        self.member = Membership(self, network, config, rig, problem=problem)
+        self.membership = Membership(self, network, config, rig, problem=problem)
         self.cycle: Cycle | None = None
         self._requested_ns = self._observed_ns = inbox.now_ns()
         self._iterations = 0
@@ -113,11 +113,11 @@ class BoardRealtimeLoop:
     def reconnect(self, network: BoardNetwork, inbox: RealtimeInbox, problem: str | None) -> None:
         """Continue in a new Zenoh session."""
         self.inbox = inbox
-        self.member.reconnect(network, problem)
+        self.membership.reconnect(network, problem)
 
     def run(self) -> NoReturn:
         """Enrol, then loop until the run ends. Raises like `BoardLockstepLoop.run`."""
-        self.member.enrol()
+        self.membership.enrol()
         gc.freeze()  # Existing objects are long-lived, so exclude them from collections.
         with Watchdog(lambda: self._iterations, self._report_stuck):
             try:
@@ -133,7 +133,7 @@ class BoardRealtimeLoop:
         """Build the firmware and the cycle for a newly admitted incarnation."""
         if self.cycle is not None:
             self._flush_trace()
-            self.member.log("evicted by the plant; restarting")
+            self.membership.log("evicted by the plant; restarting")
         board = assemble_realtime(self.config, run_id=run_id, incarnation=incarnation)
         self.cycle = Cycle(board, self.config)
         return self.cycle.board.board
@@ -153,11 +153,11 @@ class BoardRealtimeLoop:
         Closing a QUIC connection discards unacknowledged data, whereas TCP keeps sending it. The
         reply to a request on the same stream proves that the plant has everything before it.
         """
-        if not self.member.rig.datagram:
+        if not self.membership.rig.datagram:
             return
         self._flush_trace()
         self.inbox.clear()
-        self.member.request_enrolment()
+        self.membership.request_enrolment()
         deadline_s = time.monotonic() + DELIVERY_S
         while (wait_s := deadline_s - time.monotonic()) > 0.0:
             with suppress(Empty):
@@ -175,7 +175,7 @@ class BoardRealtimeLoop:
 
     def _flush_trace(self) -> None:
         if self.cycle is not None:
-            self.member.network.report_trace(self.cycle.flush_trace())
+            self.membership.network.report_trace(self.cycle.flush_trace())
 
     def _wait(self) -> None:
         """Sleep until the next iteration. Before the loop has started, wait for an event."""
@@ -183,12 +183,12 @@ class BoardRealtimeLoop:
         if next_ns is None:
             with suppress(Empty):
                 self._handle(self.inbox.events.get(timeout=IDLE_S))
-            self._request_if_due(self.member.on_idle)
+            self._request_if_due(self.membership.on_idle)
             return
         if (wait_ns := next_ns - self.inbox.now_ns()) > 0:
             time.sleep(wait_ns * 1e-9 / self.inbox.rate)
         if self.inbox.now_ns() - self._observed_ns > SILENT_NS:
-            self._request_if_due(self.member.request_enrolment)
+            self._request_if_due(self.membership.request_enrolment)
 
     def _request_if_due(self, request: Callable[[], None]) -> None:
         now_ns = self.inbox.now_ns()
@@ -198,7 +198,7 @@ class BoardRealtimeLoop:
 
     def _handle(self, event: "zenoh.Sample | Event") -> None:
         assert isinstance(event, tuple), "observations use a separate queue"
-        self.member.handle(event)
+        self.membership.handle(event)
 
     def _process_input(self) -> None:
         """Process all input that has arrived since the last iteration."""
@@ -226,20 +226,20 @@ class BoardRealtimeLoop:
         iteration = cycle.wake(self.inbox.now_ns())
         if iteration is None:
             return
-        member = self.member
+        membership = self.membership
         for slot in iteration.slots:
-            member.send(cycle.board.step(slot))
-            member.network.report_trace(cycle.record_slot(slot, self.inbox.now_ns()))
+            membership.send(cycle.board.step(slot))
+            membership.network.report_trace(cycle.record_slot(slot, self.inbox.now_ns()))
         for frame in cycle.received_frames():
-            member.network.report_trace(frame)
+            membership.network.report_trace(frame)
         for report in cycle.link_reports():
-            member.log(report)
+            membership.log(report)
         warning = cycle.end_iteration(self.inbox.now_ns(), time.thread_time_ns() - started_ns)
         if warning is not None:
-            member.log(warning)
+            membership.log(warning)
         now_s = time.monotonic()
-        if now_s > member.floods.due_s:
-            member.check_for_floods(cycle.board.board, now_s)
+        if now_s > membership.floods.due_s:
+            membership.check_for_floods(cycle.board.board, now_s)
 
     def _report_stuck(self, where: str) -> None:
-        self.member.report_stuck(where, None)
+        self.membership.report_stuck(where, None)

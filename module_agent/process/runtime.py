@@ -88,7 +88,7 @@ def _run_sessions(
         with session:
             try:
                 loop = _attach_loop(loop, session, config, rig, boot=boot, problem=problem, gdb=gdb)
-                loop.member.network.connections = connections
+                loop.membership.network.connections = connections
                 loop.run()
             except EnrolmentTimeoutError:
                 problem = handshake_problem(rig, config.joint)

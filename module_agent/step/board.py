@@ -97,7 +97,7 @@ class StepBoard(Firmware):
         """Return whether a message is valid, of this run, and of the last tick or later."""
         return self._is_current(UserFrames, payload)
 
-    def play(self) -> Actuation:
+    def run_tick(self) -> Actuation:
         """Run the tick of the stored observation."""
         observation, tick = self._observation, self._observation.tick
         if self.next_tick is None:

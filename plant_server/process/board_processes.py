@@ -79,7 +79,7 @@ class BoardProcesses:
         self._offers = ModuleOffers(driver.plant)
         self.holders = Holders(network.peers)
         self._awaiting_admission: set[int] = set()
-        network.events.sample_key = self._could_use
+        network.events.sample_key = self._is_awaited
 
     def connected(self, board: int) -> bool:
         """Return whether a board is enrolled and linked to the plant and its neighbours."""
@@ -223,16 +223,16 @@ class BoardProcesses:
     def take_torque(self, sample: zenoh.Sample) -> None:
         """Pass a torque frame to the driver and note the time if it is accepted."""
         board = self.network.torque_keys[str(sample.key_expr)]
-        if self.driver.answer(board, sample.payload.to_bytes()):
+        if self.driver.receive_torque(board, sample.payload.to_bytes()):
             self.answered_ns[board] = time.monotonic_ns()
 
-    def _could_use(self, sample: zenoh.Sample) -> int | None:
+    def _is_awaited(self, sample: zenoh.Sample) -> int | None:
         """Return the board of a torque frame if the driver may be waiting for it, else None."""
         payload = sample.payload.to_bytes()
         if not is_sealed(payload):  # Rejects most of a flood at a tenth of the cost of decoding.
             return None
         board = self.network.torque_keys[str(sample.key_expr)]
-        return board if self.driver.could_use(board, payload) else None
+        return board if self.driver.is_awaited(board, payload) else None
 
     def decode_stall(self, sample: zenoh.Sample) -> StallReport | None:
         """Decode a board's stall report. Count it and return None if it is invalid."""

@@ -1,9 +1,9 @@
 """The lockstep driver: the body and its boards advance together, tick by tick.
 
-    command = lockstep.plant.begin()        a board to plug or unplug before the tick
-    observations = lockstep.open()          one encoded frame for each present board
-    lockstep.answer(board, payload)         in any order, any number of times
-    record = lockstep.close()               once every board has replied
+    command = lockstep.plant.begin()          a board to plug or unplug before the tick
+    observations = lockstep.open()            one encoded frame for each present board
+    lockstep.receive_torque(board, payload)   in any order, any number of times
+    record = lockstep.close()                 once every board has replied
 
 Rule 1: a tick ends when every board on the roster has replied. The order of the replies and
         duplicates have no effect.
@@ -102,11 +102,11 @@ class Lockstep:
                 observation = self._observations[board] = plant.observation(board)
                 yield board, observation
 
-    def answer(self, board: int, payload: bytes) -> bool:
+    def receive_torque(self, board: int, payload: bytes) -> bool:
         """Receive a torque frame; return whether it is the board's first valid reply."""
         plant = self.plant
         try:
-            frame = plant.read_answer(board, payload, plant.tick)
+            frame = plant.decode_torque(board, payload, plant.tick)
         except ProtocolError as error:
             plant.reject(board, error.reason)
             return False
@@ -118,10 +118,10 @@ class Lockstep:
         plant.telemetry.add(board, frame)
         return True
 
-    def could_use(self, board: int, payload: bytes) -> bool:
+    def is_awaited(self, board: int, payload: bytes) -> bool:
         """Return whether a torque frame is a reply that is still awaited; count it if invalid."""
         try:
-            self.plant.read_answer(board, payload, tick=self.plant.tick)
+            self.plant.decode_torque(board, payload, tick=self.plant.tick)
         except ProtocolError as error:
             self.plant.reject(board, error.reason)
             return False

@@ -271,7 +271,7 @@ class Plant:
             return encode_fields(Observation, (*head, order, neighbours))
         return payload
 
-    def read_answer(self, board: int, payload: bytes, tick: int | None) -> TorqueFrame:
+    def decode_torque(self, board: int, payload: bytes, tick: int | None) -> TorqueFrame:
         """Read and check a torque frame, of any tick if `tick` is None. Raises `ProtocolError`."""
         frame = checked_frame(
             TorqueFrame, payload, self.run_id, self.roster.incarnations[board], tick

@@ -1,10 +1,10 @@
 """The realtime driver: the body advances whether or not the boards have replied.
 
-    command = driver.plant.begin()        as in lockstep
-    observations = driver.open()          for the boards whose period starts in this tick
-    driver.answer(board, payload)         at any time between two ticks
-    driver.take_trace(board, payload)     likewise, for a board's timing trace
-    record = driver.close()               with the torques in force
+    command = driver.plant.begin()          as in lockstep
+    observations = driver.open()            for the boards whose period starts in this tick
+    driver.receive_torque(board, payload)   at any time between two ticks
+    driver.take_trace(board, payload)       likewise, for a board's timing trace
+    record = driver.close()                 with the torques in force
 
 Rule 1: a board gets an observation in each tick that is a multiple of its period, so all boards
         label their samples with the same tick numbers.
@@ -72,7 +72,7 @@ class RealtimeDriver:
             if plant.tick % period == 0 and plant.roster.present(board):
                 yield board, plant.observation(board)
 
-    def answer(self, board: int, payload: bytes) -> bool:
+    def receive_torque(self, board: int, payload: bytes) -> bool:
         """Receive a torque frame; return whether it is now in force."""
         plant = self.plant
         try:
@@ -95,7 +95,7 @@ class RealtimeDriver:
         if self.plant.latest[board] is None:
             self._expired_unseen.add(board)
 
-    def could_use(self, board: int, payload: bytes) -> bool:
+    def is_awaited(self, board: int, payload: bytes) -> bool:
         """Return whether a torque frame is newer than the one in force; count it if invalid."""
         try:
             frame = self._read(board, payload)
@@ -127,7 +127,7 @@ class RealtimeDriver:
         return self.plant.advance([self._usable_answer(board) for board in range(self.plant.size)])
 
     def _read(self, board: int, payload: bytes) -> TorqueFrame:
-        frame, tick = self.plant.read_answer(board, payload, tick=None), self.plant.tick
+        frame, tick = self.plant.decode_torque(board, payload, tick=None), self.plant.tick
         if frame.tick > tick + self.cadence.ahead_ticks_max:
             raise ProtocolError(Reason.TICK, f"tick {frame.tick} is far ahead of {tick}")
         return frame

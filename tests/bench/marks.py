@@ -37,12 +37,12 @@ class Marks:
             self._watch(
                 plant_server.process.network.PlantNetwork, "observe", after="put", per_board=True
             )
-            self._watch(Lockstep, "answer", before="came", per_board=True)
+            self._watch(Lockstep, "receive_torque", before="came", per_board=True)
             self._watch(Lockstep, "close", after="closed")
         else:
             for kind in (Board, BoardInC):  # A process uses only one of these classes.
                 self._watch(kind, "observe", before="seen")
-                self._watch(kind, "play", before="begun", after="thought")
+                self._watch(kind, "run_tick", before="begun", after="thought")
             self._watch(module_agent.process.network.BoardNetwork, "send", after="said")
 
     def write(self, setup: JobSetup, role: int) -> None:

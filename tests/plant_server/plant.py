@@ -112,7 +112,7 @@ def reply(
     payload = answer(
         lockstep.plant.tick, torque_nm, board=board, incarnation=incarnation, state=state
     )
-    return lockstep.answer(board, payload)
+    return lockstep.receive_torque(board, payload)
 
 
 def finish_tick(lockstep: Lockstep, *torques_nm: float) -> TickRecord:

@@ -241,7 +241,7 @@ class RealtimeRobot:
 
     def _answer(self, board: int, incarnation: int, payload: bytes) -> None:
         if self.running.plant.roster.incarnations[board] == incarnation:
-            self.running.answer(board, payload)
+            self.running.receive_torque(board, payload)
 
     def _trace(self, board: int, node: SimulatedBoard, payload: bytes | None) -> None:
         if payload is not None:

@@ -65,7 +65,7 @@ class Noise:
         for board in range(lockstep.plant.size):
             if self._rate and self.rng.random() < self._rate:
                 past = self._past[board, PLANT]
-                lockstep.answer(board, self._garbage(past, self._forged_torque))
+                lockstep.receive_torque(board, self._garbage(past, self._forged_torque))
 
     def _garbage(
         self, past: deque[bytes], forged: Callable[[LinkFrame | TorqueFrame], AnyFrame]

@@ -137,7 +137,7 @@ def _outputs(board: Firmware, inputs: tuple[Input, ...]) -> Iterator[Actuation]:
             if frame:
                 board.receive(link, frame)
         board.observe(observation)
-        yield board.play()
+        yield board.run_tick()
 
 
 @cache

@@ -181,7 +181,7 @@ class Robot:
         self.answered[board], self.ticked[board] = actuation.torque, firmware
         self.readings[board] = observation.readings
         if self.noise.coin_flip():
-            self.twin.lockstep.answer(board, actuation.torque)
+            self.twin.lockstep.receive_torque(board, actuation.torque)
         self.noise.remember(board, PLANT, actuation.torque)
         self._send(firmware, actuation.links, drop=False)
 

@@ -44,7 +44,7 @@ class Rig:
         self.processes: list[Process] = []
 
     def start(self, *command: str, name: str = "") -> Process:
-        """Start `python -m COMMAND`. Read its output with `said`."""
+        """Start `python -m COMMAND`. Read its output with `output_of`."""
         log = (self.folder / f"{name or command[0]}.{len(self.processes)}.log").open("w")
         with log:
             process = subprocess.Popen(

@@ -104,7 +104,7 @@ class Twin(Generic[F]):
             assert firmware is not None
             self.current_board = board
             firmware.observe(payload)
-            actuation = firmware.play()
+            actuation = firmware.run_tick()
             self.submit_actuation(board, actuation)
             self.deliver_frames(board, actuation.links)
 
@@ -128,7 +128,7 @@ class Twin(Generic[F]):
         """Pass a board's faults and torque frame for the open tick to the plant."""
         for fault in actuation.faults:
             self.lockstep.report(board, fault)
-        self.lockstep.answer(board, actuation.torque)
+        self.lockstep.receive_torque(board, actuation.torque)
 
     def deliver_frames(self, sender: int, frames: Sequence[bytes]) -> None:
         """Deliver a board's link frames to its neighbours, skipping empty (unknown) frames."""

@@ -133,13 +133,11 @@ def _simulated_problems(scenario: Scenario, duration_s: float) -> Lines:
     return run_problems(simulate(scenario, duration_s))
 
 
-def verify_standing(scenario: Scenario, duration_s: float) -> StandingVerdict:
-    """Run the scenario's own boards for this long, and analyse the loop with its elections."""
-    return _verified(scenario, duration_s)[0]
-
-
 def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, Lines]:
-    """Return the verdict, and those of its problems that the simulation shows."""
+    """Run the scenario's own boards for this long, and analyse the loop with its elections.
+
+    Returns the verdict, and those of its problems that the simulation shows.
+    """
     run = simulate(scenario, duration_s)
     warnings = RunAnalysis(run).verdicts
     if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.

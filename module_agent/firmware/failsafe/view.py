@@ -41,9 +41,9 @@ STALLED_FRAMES = 10
 class ReconstructingView(BodyView):
     """A `BodyView` that replaces a suspect sensor with the neighbours' data."""
 
-    def __init__(self, link: Segment, failsafe: FailsafeConfig, **settings: Any) -> None:
+    def __init__(self, segment: Segment, failsafe: FailsafeConfig, **settings: Any) -> None:
         """Take the arguments of `BodyView`, and the load to assume until it is reported."""
-        super().__init__(link, **settings)
+        super().__init__(segment, **settings)
         self.isolated = False
         """Whether to withhold the samples from the boards above."""
         self._shape = CarriedShape(failsafe.load_kg, failsafe.load_height_m, 0.0)

@@ -106,7 +106,7 @@ class BodyView:
 
     def __init__(
         self,
-        link: Segment,
+        segment: Segment,
         *,
         tick_s: float,
         lumped_delay_ticks: int,
@@ -119,7 +119,7 @@ class BodyView:
         arithmetic: Arithmetic = LIBM,
     ) -> None:
         self._arithmetic = arithmetic
-        self.link = link
+        self.segment = segment
         self.imu_height_m = imu_height_m
         self.tick_s = tick_s
         self.has_imu = has_imu
@@ -272,7 +272,7 @@ class BodyView:
     def _complete_sample(
         self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
-        supported = add_segment(self.link, link.rad, link.rad_s, above, self._arithmetic)
+        supported = add_segment(self.segment, link.rad, link.rad_s, above, self._arithmetic)
         dynamics = None if forces is None else self._dynamics(tick, link, forces)
         self._complete[tick] = BodySample(self._joint[tick], link, supported, dynamics)
         if tick >= self._newest_complete_tick:
@@ -287,13 +287,13 @@ class BodyView:
         if measured is None:
             return None
         if self.has_imu:
-            above_imu_m = self.link.length_m - self.imu_height_m
+            above_imu_m = self.segment.length_m - self.imu_height_m
             x_m_s2, y_m_s2 = upper_end_acceleration(
                 measured, above_imu_m, link.rad, link.rad_s, self._arithmetic
             )
             above = JointDynamics(measured.link_rad_s2, x_m_s2, y_m_s2, *above[3:])
         return add_forces(
-            self.link, link.rad, link.rad_s, measured.joint_rad_s2, above, self._arithmetic
+            self.segment, link.rad, link.rad_s, measured.joint_rad_s2, above, self._arithmetic
         )
 
     def _store_lower(self, tick: int, lower: AngleAndRate) -> None:
@@ -318,7 +318,7 @@ class BodyView:
         if self._shape is not None:
             above = carried_rigidly(self._shape, *self._carrier(link), self._arithmetic)
         return BodySample(
-            joint, link, add_segment(self.link, link.rad, link.rad_s, above, self._arithmetic)
+            joint, link, add_segment(self.segment, link.rad, link.rad_s, above, self._arithmetic)
         )
 
     def _hold(self, end: int) -> None:

@@ -215,12 +215,12 @@ def without_link_faults(**faults: float) -> Mutant:
 
 
 def ignores_segment_change(board: Board) -> None:
-    segment = board.view.link
+    segment = board.view.segment
 
     def mutate(apply_command: Method) -> Method:
         def mutated(payload: bytes) -> None:
             apply_command(payload)
-            board.view.link = segment
+            board.view.segment = segment
 
         return mutated
 

@@ -49,7 +49,7 @@ def test_gains_follow_the_load_without_commands_to_the_neighbours() -> None:
         twin.step_boards()
         for board, firmware in enumerate(twin.boards):
             assert firmware is not None
-            if firmware.view.link != twin.scenario.boards[board].link:
+            if firmware.view.segment != twin.scenario.boards[board].link:
                 refitted.setdefault(tick, set()).add(board)
         twin.lockstep.close()
         if tick > 0:
@@ -105,7 +105,7 @@ def test_segment_plugged_in_with_a_board_remains_for_its_successor() -> None:
     assert (plug, admitted) == (Plug(HIP), Admission(HIP, 2))
     hip = twin.boards[HIP]
     assert hip is not None
-    assert (hip.incarnation, hip.view.link) == (3, new_trunk)
+    assert (hip.incarnation, hip.view.segment) == (3, new_trunk)
     assert twin.lockstep.plant.body.chain.segments[HIP] == new_trunk
     changes = [event for record in records.values() for event in record.events]
     assert sum(isinstance(event, Refit) for event in changes) == 1

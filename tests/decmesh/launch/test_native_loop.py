@@ -58,7 +58,7 @@ def python_tick(twin: Twin[Any]) -> tuple[TickRecord, list[bytes], list[bytes], 
             draws += [None] * len(adjacency[board])
             continue
         firmware.observe(observations[board])
-        actuation = firmware.play()
+        actuation = firmware.run_tick()
         twin.submit_actuation(board, actuation)
         twin.deliver_frames(board, actuation.links)
         links += actuation.links

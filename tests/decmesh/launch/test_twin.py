@@ -30,8 +30,8 @@ def tick_in_order(twin: Twin, order: Sequence[int]) -> TickRecord:
             twin.deliver(index, receiver, frame)
         replies.append((index, actuation.torque))
     for index, torque in reversed(replies):
-        twin.lockstep.answer(index, torque)
-        twin.lockstep.answer(index, torque)  # A duplicate reply has no effect.
+        twin.lockstep.receive_torque(index, torque)
+        twin.lockstep.receive_torque(index, torque)  # A duplicate reply has no effect.
     return twin.lockstep.close()
 
 

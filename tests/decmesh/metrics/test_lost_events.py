@@ -12,11 +12,11 @@ from decmesh.metrics.lost_events import event_warnings
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
-from decmesh.tuning.standing import verify_standing
 from protocol.robot.body_changes import Load
 from protocol.robot.events import Departure, Plug, Unplug
 from protocol.robot.scenario import ScenarioEvent
 from tests.decmesh import recordings
+from tests.decmesh.standing import verify_standing
 
 
 def settings(*events):

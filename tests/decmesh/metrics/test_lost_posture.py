@@ -16,9 +16,9 @@ from decmesh.scenario.load import load
 from decmesh.studies.run_status import status_of
 from decmesh.studies.study.optimise import NEVER, cost
 from decmesh.tuning.cost import PENALTY, run_cost
-from decmesh.tuning.standing import verify_standing
 from protocol.robot.events import ReferenceChange
 from tests.decmesh import recordings
+from tests.decmesh.standing import verify_standing
 
 SHORT = "run.duration_s=4"
 DAMPED = "board.hip.passive.damping_nm_s_rad=20"

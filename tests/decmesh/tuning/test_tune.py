@@ -12,8 +12,9 @@ from decmesh.tuning import parts_verdicts
 from decmesh.tuning.cost import FELL, UNSTABLE, Evaluation, evaluate, run_cost, simulate
 from decmesh.tuning.gains import KINDS, scenario_with, tree_with, tunable_gains
 from decmesh.tuning.search import Search
-from decmesh.tuning.standing import Verification, verify_standing
+from decmesh.tuning.standing import Verification
 from decmesh.tuning.tune import _fault_notes, tune_gains
+from tests.decmesh.standing import verify_standing
 
 DRIFTING = [
     "board.*.servo.gravity_weight=0.3",

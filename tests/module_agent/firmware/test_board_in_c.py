@@ -149,7 +149,7 @@ def test_both_backends_reject_and_count_alike() -> None:
         with pytest.raises(ReplacedError):
             board.observe(encode(observation._replace(incarnation=4)))
         assert board.observe(encode(observation)) == observation.tick
-        assert board.play().links
+        assert board.run_tick().links
         with pytest.raises(RepeatedObservationError):
             board.observe(encode(observation))
         with pytest.raises(ProtocolError):
@@ -164,7 +164,7 @@ def test_both_backends_reject_and_count_alike() -> None:
     with pytest.raises(IndexError):
         boards[1].receive(2, b"")
     with pytest.raises(RuntimeError):
-        boards[1].play()
+        boards[1].run_tick()
 
 
 def test_both_backends_accept_the_same_observations() -> None:

@@ -65,7 +65,7 @@ def ticks_of(board, script, *, copies=1):
             board.observe(given.frame)
         if due.reaction is Reaction.SENDS:
             assert board.awaited_link() is None
-            yield board.play(), due
+            yield board.run_tick(), due
 
 
 def copy_sources(folder):

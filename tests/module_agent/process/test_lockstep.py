@@ -72,7 +72,7 @@ def test_missing_frame_is_reported_during_a_flood(flood: bytes) -> None:
     """In its second tick the knee waits for link frames, while its queue is never empty."""
     network = FakeNetwork()
     knee = loop(network)
-    knee.member.board = knee.make_board(RUN, 1)
+    knee.membership.board = knee.make_board(RUN, 1)
     for tick in (-DELAY_TICKS, 1 - DELAY_TICKS):
         knee.inbox.events.put(sample(observation(KNEE, tick)))
         knee.process_next()
@@ -99,11 +99,11 @@ def test_reconnection_retransmits_the_last_two_link_frames() -> None:
     """The ankle may lack the frame of the knee's previous tick, which would deadlock the run."""
     network = FakeNetwork()
     knee = loop(network)
-    knee.member.board = knee.make_board(RUN, 1)
+    knee.membership.board = knee.make_board(RUN, 1)
     first, second = (Actuation(b"torque", (bytes([tick]), bytes([tick]))) for tick in (1, 2))
-    knee.member.send(first)
-    knee.member.send(second)
+    knee.membership.send(first)
+    knee.membership.send(second)
     network.sent_links.clear()
-    knee.member.handle((MATCHING, None))
+    knee.membership.handle((MATCHING, None))
     assert network.sent_links == [first.links, second.links]
     assert network.sent[-1] is second

@@ -374,7 +374,7 @@ def test_a_one_way_link_is_detected_from_the_receipts_of_its_sender(
     open_tick(lockstep)
     frame: TorqueFrame = torque_frame(0, board=HIP)
     frame = frame._replace(links=(LinkUse(1, 0, age_ticks),))
-    lockstep.answer(HIP, encode(frame))
+    lockstep.receive_torque(HIP, encode(frame))
     assert one_way_links(lockstep) == []  # The knee has not replied yet.
     finish_tick(lockstep)
     assert one_way_links(lockstep) == ([("hip", "knee")] if detected else [])
@@ -412,7 +412,7 @@ def test_the_status_reports_the_best_candidate_of_each_round() -> None:
             "urgency": urgency,
             "candidate": candidate,
         }
-        lockstep.answer(ANKLE, encode(torque_frame(tick)._replace(**fields)))
+        lockstep.receive_torque(ANKLE, encode(torque_frame(tick)._replace(**fields)))
         finish_tick(lockstep)
     ankle, knee, _ = ask(lockstep, STATUS)["boards"]
     rounds = [[0, 0.1, "ankle"], [1, 0.2, "knee"], [2, 0.3, "hip"]]
@@ -425,7 +425,9 @@ def test_the_status_counts_the_consumed_frames_of_each_link() -> None:
     for tick, mask in enumerate([0b1, 0b0, 0b11, 0b1]):
         open_tick(lockstep)
         receipts = LinkUse(mask, 0, 0), LinkUse(0b1, 0, 0)
-        lockstep.answer(KNEE, encode(torque_frame(tick, board=KNEE)._replace(links=receipts)))
+        lockstep.receive_torque(
+            KNEE, encode(torque_frame(tick, board=KNEE)._replace(links=receipts))
+        )
         finish_tick(lockstep)
     links = ask(lockstep, STATUS)["links"]
     consumed = {(link["from"], link["to"]): link["heard"] for link in links}

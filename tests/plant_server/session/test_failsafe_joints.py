@@ -108,9 +108,9 @@ def test_in_realtime_an_expired_frame_has_no_effect() -> None:
     driver = RealtimeDriver(plant(unattended=BRAKED, fail_operational=True, cadence=cadence).plant)
     for _ in range(cadence.age_ticks_max + 2):
         driver.close()
-    assert driver.answer(KNEE, answer(0, board=KNEE, state=State.SAFE))
+    assert driver.receive_torque(KNEE, answer(0, board=KNEE, state=State.SAFE))
     assert not losses(driver.close())
-    assert driver.answer(KNEE, answer(driver.plant.tick, board=KNEE, state=State.SAFE))
+    assert driver.receive_torque(KNEE, answer(driver.plant.tick, board=KNEE, state=State.SAFE))
     assert len(losses(driver.close())) == 1
 
 

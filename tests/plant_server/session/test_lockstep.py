@@ -72,10 +72,10 @@ def test_an_invalid_reply_is_counted_by_reason(case: int) -> None:
     lockstep = plant()
     open_tick(lockstep)
     reason, payload = invalid_replies(0, 0)[case]
-    assert not lockstep.answer(0, payload)
+    assert not lockstep.receive_torque(0, payload)
     assert lockstep.plant.rejected == Counter({reason: 1})
     assert lockstep.waiting_for == [0, 1, 2]
-    assert lockstep.answer(0, answer(0, 1.0))
+    assert lockstep.receive_torque(0, answer(0, 1.0))
     assert lockstep.waiting_for == [1, 2]
 
 
@@ -105,7 +105,7 @@ def test_a_reply_with_out_of_range_values_is_rejected(impossible: dict[str, Any]
     lockstep = plant()
     open_tick(lockstep)
     good = torque_frame(0, 1.0)
-    assert not lockstep.answer(0, encode(TorqueFrame(**{**good._asdict(), **impossible})))
+    assert not lockstep.receive_torque(0, encode(TorqueFrame(**{**good._asdict(), **impossible})))
     assert lockstep.plant.rejected == Counter({Reason.RANGE: 1})
 
 
@@ -130,7 +130,7 @@ def test_order_and_duplicates_of_replies_have_no_effect(data: st.DataObject) -> 
         invalid = data.draw(st.lists(st.sampled_from(noise), max_size=8))
         for board, reason, payload in data.draw(st.permutations([*answers, *repeats, *invalid])):
             waited_for = board in chaotic.waiting_for
-            assert chaotic.answer(board, payload) == (waited_for and reason is None)
+            assert chaotic.receive_torque(board, payload) == (waited_for and reason is None)
             if reason is not None:
                 expected[reason] += 1
         assert not chaotic.waiting_for
@@ -144,9 +144,9 @@ def test_only_the_first_reply_of_a_tick_counts() -> None:
     """A second, different torque for the same tick is ignored."""
     lockstep = plant()
     open_tick(lockstep)
-    assert lockstep.answer(0, answer(0, 5.0))
-    assert not lockstep.answer(0, answer(0, 9.0))
-    assert not lockstep.answer(0, answer(0, nan))
+    assert lockstep.receive_torque(0, answer(0, 5.0))
+    assert not lockstep.receive_torque(0, answer(0, 9.0))
+    assert not lockstep.receive_torque(0, answer(0, nan))
     reply(lockstep, KNEE)
     reply(lockstep, HIP)
     assert lockstep.close().torques_nm == (5.0, 0.0, 0.0)

@@ -89,7 +89,7 @@ def test_s5_a_board_that_dies_before_it_has_answered_has_not_completed_the_tick(
     lockstep.remove(HIP, "died")
     assert not lockstep.waiting
     assert not reply(lockstep, HIP, 30.0)  # A reply in flight is rejected.
-    assert not lockstep.answer(HIP, answer(1, 30.0, board=HIP))
+    assert not lockstep.receive_torque(HIP, answer(1, 30.0, board=HIP))
     record = lockstep.close()
     assert record.torques_nm[HIP] == 0.0
     assert record.answers[HIP] == b""
@@ -277,9 +277,9 @@ def test_other_incarnations_are_fenced(stale: int) -> None:
     lockstep.remove(HIP, "died")
     lockstep.plant.admit(HIP, 2)
     open_tick(lockstep)
-    assert not lockstep.answer(HIP, answer(0, 9.0, board=HIP, incarnation=stale))
+    assert not lockstep.receive_torque(HIP, answer(0, 9.0, board=HIP, incarnation=stale))
     assert lockstep.plant.rejected == Counter({Reason.INCARNATION: 1})
-    assert lockstep.answer(HIP, answer(0, 9.0, board=HIP, incarnation=2))
+    assert lockstep.receive_torque(HIP, answer(0, 9.0, board=HIP, incarnation=2))
 
 
 def test_removing_a_board_twice_or_an_absent_one_is_harmless() -> None:

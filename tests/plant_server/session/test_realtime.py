@@ -78,11 +78,11 @@ def test_an_observation_names_its_tick() -> None:
 
 def test_the_latest_torque_is_in_force_until_a_newer_one_comes() -> None:
     driver = warmed_up(make_driver())
-    assert driver.answer(0, torque(0, 0, 5.0))
+    assert driver.receive_torque(0, torque(0, 0, 5.0))
     applied = [run_tick(driver)[1].torques_nm[0] for _ in range(3)]
-    assert driver.answer(0, torque(0, 2, 7.0))
-    assert not driver.answer(0, torque(0, 2, 8.0)), "same tick, different torque"
-    assert not driver.answer(0, torque(0, 0, 5.0)), "arrived out of order"
+    assert driver.receive_torque(0, torque(0, 2, 7.0))
+    assert not driver.receive_torque(0, torque(0, 2, 8.0)), "same tick, different torque"
+    assert not driver.receive_torque(0, torque(0, 0, 5.0)), "arrived out of order"
     applied.append(run_tick(driver)[1].torques_nm[0])
     assert applied == [5.0, 5.0, 5.0, 7.0]
     assert not driver.plant.rejected
@@ -91,18 +91,18 @@ def test_the_latest_torque_is_in_force_until_a_newer_one_comes() -> None:
 def test_the_record_has_the_frames_in_force() -> None:
     driver = warmed_up(make_driver())
     payload = torque(1, 0, 1.0)
-    driver.answer(1, payload)
+    driver.receive_torque(1, payload)
     assert [run_tick(driver)[1].answers for _ in range(2)] == [(b"", payload, b"")] * 2
 
 
 def test_an_expired_torque_is_counted_and_not_applied() -> None:
     driver = warmed_up(make_driver())
-    driver.answer(0, torque(0, 0, 5.0))
+    driver.receive_torque(0, torque(0, 0, 5.0))
     records = [run_tick(driver)[1] for _ in range(30)]
     assert [record.torques_nm[0] for record in records] == [5.0] * 21 + [0.0] * 9
     assert driver.stale_ticks == [9, 0, 0]
     assert StaleTorque(0) in records[21].events
-    driver.answer(0, torque(0, 28, 6.0))
+    driver.receive_torque(0, torque(0, 28, 6.0))
     record = run_tick(driver)[1]
     assert record.torques_nm[0] == 6.0
     assert FreshTorque(0) in record.events
@@ -110,7 +110,7 @@ def test_an_expired_torque_is_counted_and_not_applied() -> None:
 
 def test_a_torque_from_the_future_ages_from_its_arrival() -> None:
     driver = warmed_up(make_driver())
-    assert driver.answer(0, torque(0, 100, 5.0))
+    assert driver.receive_torque(0, torque(0, 100, 5.0))
     assert [run_tick(driver)[1].torques_nm[0] for _ in range(22)] == [5.0] * 21 + [0.0]
 
 
@@ -127,24 +127,24 @@ def test_a_torque_from_the_future_ages_from_its_arrival() -> None:
 )
 def test_an_invalid_torque_frame_is_rejected(payload: bytes, reason: Reason) -> None:
     driver = warmed_up(make_driver())
-    assert not driver.answer(0, payload)
+    assert not driver.receive_torque(0, payload)
     assert driver.plant.rejected == {reason: 1}
     assert run_tick(driver)[1].torques_nm[0] == 0.0
 
 
 def test_nan_is_bridged_and_a_large_torque_is_saturated() -> None:
     driver = warmed_up(make_driver())
-    driver.answer(0, torque(0, 0, 5.0))
-    driver.answer(0, torque(0, 2, float("nan")))
+    driver.receive_torque(0, torque(0, 0, 5.0))
+    driver.receive_torque(0, torque(0, 2, float("nan")))
     assert run_tick(driver)[1].torques_nm[0] == 5.0
-    driver.answer(0, torque(0, 4, 1e9))
+    driver.receive_torque(0, torque(0, 4, 1e9))
     assert run_tick(driver)[1].torques_nm[0] == 1000.0
     assert driver.plant.actuators.saturated == 1
 
 
 def test_a_removed_board_leaves_its_joint_unattended_at_once() -> None:
     driver = warmed_up(make_driver("unattended.how=braked"))
-    driver.answer(1, torque(1, 0, 50.0))
+    driver.receive_torque(1, torque(1, 0, 50.0))
     for _ in range(10):
         run_tick(driver)
     driver.remove(1, "died")
@@ -162,11 +162,11 @@ def test_a_new_board_drives_once_it_reports_running() -> None:
     driver.remove(1, "died")
     run_tick(driver)
     driver.plant.admit(1, 2)
-    assert not driver.answer(1, torque(1, 0, 50.0)), "from the previous incarnation"
-    driver.answer(1, torque(1, 2, 0.0, incarnation=2, state=State.SYNCING))
+    assert not driver.receive_torque(1, torque(1, 0, 50.0)), "from the previous incarnation"
+    driver.receive_torque(1, torque(1, 2, 0.0, incarnation=2, state=State.SYNCING))
     run_tick(driver)
     assert driver.plant.body._braked[1]
-    driver.answer(1, torque(1, 3, 9.0, incarnation=2))
+    driver.receive_torque(1, torque(1, 3, 9.0, incarnation=2))
     assert run_tick(driver)[1].torques_nm[1] == 9.0
     assert not driver.plant.body._braked[1]
 
@@ -218,7 +218,7 @@ def test_motors_sensors_and_passive_joints_are_as_in_lockstep() -> None:
     driver = warmed_up(
         make_driver("board.0.actuator.lag_ms=10", "board.0.sensors.encoder_offset_deg=1")
     )
-    driver.answer(0, torque(0, 0, 5.0))
+    driver.receive_torque(0, torque(0, 0, 5.0))
     assert 0.0 < run_tick(driver)[1].torques_nm[0] < 5.0
     while driver.plant.tick % 2:
         run_tick(driver)
@@ -233,11 +233,11 @@ def test_a_first_frame_that_expired_on_arrival_can_be_replayed() -> None:
     for driver in (live, replayed):
         for _ in range(40):
             run_tick(driver)
-    live.answer(0, torque(0, live.plant.tick - 30, 1.0, state=State.SYNCING))
+    live.receive_torque(0, torque(0, live.plant.tick - 30, 1.0, state=State.SYNCING))
     replayed.assume_expired(0)
     records = [(run_tick(live)[1], run_tick(replayed)[1]) for _ in range(3)]
     for driver in (live, replayed):
-        driver.answer(0, torque(0, driver.plant.tick, 1.0))
+        driver.receive_torque(0, torque(0, driver.plant.tick, 1.0))
     records.append((run_tick(live)[1], run_tick(replayed)[1]))
     assert StaleTorque(0) in records[0][0].events
     assert FreshTorque(0) in records[-1][0].events

@@ -30,7 +30,7 @@ def test_counters_are_updated_one_per_tick() -> None:
         open_tick(lockstep)
         index = tick % len(COUNTERS)
         frame = torque_frame(tick, board=KNEE)._replace(counter=index, counted=100 * tick + index)
-        lockstep.answer(KNEE, encode(frame))
+        lockstep.receive_torque(KNEE, encode(frame))
         finish_tick(lockstep)
     expected = [100 * tick + tick % len(COUNTERS) for tick in range(2 * len(COUNTERS))]
     assert lockstep.plant.telemetry.counters(KNEE) == Counters(*expected[len(COUNTERS) :])

@@ -47,7 +47,7 @@ def test_the_status_reports_counters_faults_and_stuck_boards() -> None:
     lockstep.report(KNEE, encode(Fault(RUN, 1, 0, 4, 0, 1, "vote answered a NoneType\nwhere")))
     index = COUNTERS.index("refused_tick")
     counted = torque_frame(0, board=HIP)._replace(counter=index, counted=17)
-    lockstep.answer(HIP, encode(counted))
+    lockstep.receive_torque(HIP, encode(counted))
     finish_tick(lockstep)
     watch.stuck[ANKLE] += 2
     ankle, knee, hip = get_status(lockstep, watch)["boards"]
@@ -69,7 +69,7 @@ def test_floods_are_detected_from_rejections_by_the_plant_and_by_boards() -> Non
     open_tick(lockstep)
     index = COUNTERS.index("refused_range")
     counted = torque_frame(0, board=KNEE)._replace(counter=index, counted=3000)
-    lockstep.answer(KNEE, encode(counted))
+    lockstep.receive_torque(KNEE, encode(counted))
     finish_tick(lockstep)
     expected = {
         ("frames of hip", 2000.0, Reason.CORRUPT),

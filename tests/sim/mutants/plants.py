@@ -26,16 +26,16 @@ def every_board_counts_as_the_first(lockstep: Lockstep) -> None:
 
 
 def answers_of_any_incarnation_count(lockstep: Lockstep) -> None:
-    def wrap(read_answer: Method) -> Method:
+    def wrap(decode_torque: Method) -> Method:
         def mutated(board: int, payload: bytes, tick: int | None) -> Any:
             frame, _ = receive(TorqueFrame, payload)
             if frame.tick == tick and frame.incarnation > 0:
                 return frame
-            return read_answer(board, payload, tick=tick)
+            return decode_torque(board, payload, tick=tick)
 
         return mutated
 
-    wrap_method(lockstep.plant, "read_answer", wrap)
+    wrap_method(lockstep.plant, "decode_torque", wrap)
 
 
 def brakes_do_not_hold(lockstep: Lockstep) -> None:

@@ -167,7 +167,7 @@ class Replay:
             firmware.observe(payload)
         except ProtocolError as error:
             raise ImpossibleRunError(f"board {board} rejects its observation: {error}") from error
-        actuation = self.origin.actuation(firmware.play())
+        actuation = self.origin.actuation(firmware.run_tick())
         if board in self._overruns:
             actuation = self._overruns[board].as_recorded(actuation, recorded.answers[board])
         if self.external is not None and board in self.external.boards:

@@ -109,7 +109,7 @@ class PlantReplay:
         observations = dict(running.open())
         for board, payload in enumerate(record.answers):
             if payload:
-                running.answer(board, payload)
+                running.receive_torque(board, payload)
         replayed = running.close()
         # Faults are reported by boards, so the plant does not reproduce them.
         events = (event for event in record.events if not isinstance(event, BoardFault))

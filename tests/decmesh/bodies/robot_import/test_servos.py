@@ -18,8 +18,8 @@ from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import fallback_stability
 from decmesh.stability.damping import growth_at_margin_per_s
 from decmesh.stability.parts import PARTS, with_parts
-from decmesh.tuning.standing import verify_standing as verdict_on
 from protocol.robot.hardware import FootSpec
+from tests.decmesh.standing import verify_standing as verdict_on
 
 TALL = [(6, 0.4), (12, 0.4), (45, 0.7)]
 """Mass and length of each segment, from the ground up."""
