@@ -15,6 +15,7 @@ import pytest
 from decmesh.__main__ import YOUNG_OBJECTS_MAX
 from decmesh.launch.allocator import retain_freed_memory
 from protocol.process.stop_signals import STOP_SIGNALS
+from tests.cpu_times import CpuTimes
 
 # As in the command line. One BLAS thread suffices, because tests already run on every core.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
@@ -46,6 +47,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="rewrite tests/transcripts/*.txt from the current output; review the diff",
     )
+    parser.addoption(
+        "--expensive-files",
+        type=int,
+        metavar="N",
+        help="list the N test files with the most CPU time, child processes included",
+    )
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if shown := config.getoption("--expensive-files"):
+        config.pluginmanager.register(CpuTimes(shown))
 
 
 SLOW_FILE_MARKER = re.compile(
