@@ -22,7 +22,6 @@ from msgspec import to_builtins
 from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.event_timeline import event_entries, timeline
-from decmesh.recording.event_text import EventFormatter
 from decmesh.recording.mcap import channels, messages
 from decmesh.recording.mcap.channel import encode_all
 from decmesh.recording.replay.engine import Replay
@@ -32,6 +31,7 @@ from plant_server.session.control import Control
 from plant_server.session.record import COMPLETE, Outcome, TickRecord
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.spool import SpoolWriter, read_spool
+from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import COMMANDS, EVENTS, Consequence, FrameWaived, check_event, values_of
 from protocol.robot.named_events import event_from_fields
 from protocol.robot.scenario import Scenario

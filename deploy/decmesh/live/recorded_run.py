@@ -32,7 +32,6 @@ from decmesh.plots.decimation import (
 )
 from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import Boards, bodies, empty_sockets
-from decmesh.recording.event_text import describe_election, describe_link_faults
 from decmesh.recording.posture import com_m, joint_positions_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import (
@@ -42,6 +41,7 @@ from decmesh.tabular.columns import (
     release_pages,
 )
 from plant_server.body.foot_state import FootState
+from protocol.robot.event_text import describe_election, describe_link_faults
 from protocol.robot.events import ReferenceChange
 from protocol.robot.modules import Attach, decode_module
 from protocol.robot.states import State

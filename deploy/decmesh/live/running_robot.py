@@ -28,8 +28,8 @@ from decmesh.live.view import (
     SegmentView,
     foot_view,
 )
-from decmesh.recording.event_text import EventFormatter, ProblemEvent, describe_link_faults
 from plant_server.body.foot_state import FootState
+from protocol.robot.event_text import EventFormatter, ProblemEvent, describe_link_faults
 from protocol.robot.events import Admission, event_of
 from protocol.robot.hardware import FootSpec
 from protocol.robot.states import FaultCode

@@ -9,7 +9,14 @@ from enum import StrEnum
 from math import ceil, degrees
 from typing import NamedTuple
 
-from decmesh.recording.event_text import (
+from decmesh.recording.time_range import EXCERPT
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.column_statistics import (
+    matching_spans,
+)
+from plant_server.session.record import COMPLETE
+from protocol.robot.body_changes import Refit
+from protocol.robot.event_text import (
     ALL_LINKS,
     PARTITIONED,
     EventFormatter,
@@ -19,13 +26,6 @@ from decmesh.recording.event_text import (
     describe_sides,
     link_lanes,
 )
-from decmesh.recording.time_range import EXCERPT
-from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.column_statistics import (
-    matching_spans,
-)
-from plant_server.session.record import COMPLETE
-from protocol.robot.body_changes import Refit
 from protocol.robot.events import (
     PERFECT,
     Admission,

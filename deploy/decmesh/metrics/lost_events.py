@@ -9,8 +9,8 @@ from collections import defaultdict, deque
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from decmesh.recording.event_text import EventFormatter
 from protocol.robot.body_changes import BodyCommand, Refit
+from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import (
     Admission,
     Departure,

@@ -18,11 +18,11 @@ from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.run_metrics import RunMetrics
-from decmesh.recording.event_text import EventFormatter
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
 from plant_server.session.termination import DIED
+from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import SUBSTEPS_MAX
 from protocol.robot.sole import plausible_sole
 from protocol.robot.states import FaultCode

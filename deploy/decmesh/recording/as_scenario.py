@@ -17,7 +17,6 @@ from msgspec.structs import replace
 
 from decmesh.failure import FailedError
 from decmesh.launch.twin import Twin
-from decmesh.recording.event_text import EventFormatter
 from decmesh.recording.reading import read_recording
 from decmesh.recording.replay.custom import named_controllers, shipped_files
 from decmesh.recording.schedule import schedule_of
@@ -31,6 +30,7 @@ from module_agent.assembly import build_board
 from plant_server.session.record import NATURAL_ENDINGS
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
+from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import Scenario, ScenarioError
 
 COMMENT_COLUMNS = 98

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, zip_longest
 from typing import NamedTuple, assert_never
 
-from decmesh.recording.event_text import EventFormatter
 from plant_server.session.command_queue import CommandQueue, StartUp
 from plant_server.session.config import plant_config
 from protocol.robot.clocks import Clock
+from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import (
     Admission,
     Command,

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from msgspec import Struct, to_builtins
 
 from decmesh.recording.arrays import Recording
-from decmesh.recording.event_text import EventFormatter
+from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import Scenario
 
 NONE = "-"

@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from decmesh.recording.event_text import EventFormatter, ProblemEvent, describe_election
 from decmesh.recording.mcap import topics, viewers
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
 from decmesh.recording.mcap.log_time import log_time_ns
 from decmesh.recording.mcap.viewers import Body
 from plant_server.session.record import COMPLETE, Outcome, TickRecord
 from protocol.robot.body_changes import Refit
+from protocol.robot.event_text import EventFormatter, ProblemEvent, describe_election
 from protocol.robot.events import Admission, Event
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import TorqueFrame
