@@ -15,6 +15,7 @@ import pytest
 from decmesh.__main__ import YOUNG_OBJECTS_MAX
 from decmesh.launch.allocator import retain_freed_memory
 from protocol.process.stop_signals import STOP_SIGNALS
+from tests.cores import CORE_COUNTS, on_cores
 from tests.cpu_times import CpuTimes
 
 # As in the command line. One BLAS thread suffices, because tests already run on every core.
@@ -90,11 +91,11 @@ def _stop_signals_restored() -> Iterator[None]:
         signal.signal(number, handler)
 
 
-@pytest.fixture
-def _one_core(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Replay and draw reports as on a single core, which needs less CPU time than forks do."""
-    for module in ("decmesh.recording.replay.message_comparison", "decmesh.report.pictures"):
-        monkeypatch.setattr(f"{module}.cores", lambda: 1)
+@pytest.fixture(params=CORE_COUNTS)
+def _each_core_count(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Run a test twice: with replay and reports in one process, and with forks."""
+    with on_cores(CORE_COUNTS[request.param]):
+        yield
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -2,6 +2,7 @@
 
 import csv
 import json
+import os
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -30,10 +31,11 @@ from protocol.process.fingerprint import fingerprint
 from protocol.robot.events import FrameWaived, MidwayDeparture, tag_of
 from protocol.wire.frames import VERSION
 from tests.commands import decmesh
+from tests.cores import CORE_COUNTS, on_cores
 from tests.decmesh.spools import spool, timed
 from tests.recorded import logical_sha256, read_run, read_spool_of, recorded_trajectory, write_mcap
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
+pytestmark = pytest.mark.slow
 
 Change = Callable[[dict[str, Any]], dict[str, Any]]
 
@@ -100,6 +102,7 @@ def test_every_command_has_an_example(command: str) -> None:
     assert f"Example: decmesh {command} runs/" in invoke(command, "--help").output
 
 
+@pytest.mark.usefixtures("_each_core_count")
 def test_replay_reports_identical_and_the_tick_count(run_folder: Path) -> None:
     assert invoke("replay", run_folder).output == "identical: 500 ticks\n"
     assert invoke("replay", run_folder / "run.mcap").exit_code == ExitCode.OK
@@ -175,6 +178,7 @@ def per_joint(lowest: Any, others: Any) -> dict[str, Any]:
         ("/outcome", 500, {"ending": "fell"}, "tick 500: ending of the outcome: "),
     ],
 )
+@pytest.mark.usefixtures("_each_core_count")
 def test_replay_reports_a_tampered_value_with_its_tick(
     tmp_path: Path, run_folder: Path, topic: str, tick: int, change: dict[str, Any], message: str
 ) -> None:
@@ -188,6 +192,33 @@ def test_replay_reports_a_tampered_value_with_its_tick(
     assert difference["tick"] == tick
 
 
+@pytest.mark.parametrize(
+    ("command", "code"), [("replay", ExitCode.FAILED), ("report", ExitCode.OK)]
+)
+def test_a_tampered_recording_gives_the_same_output_with_and_without_forks(
+    tmp_path: Path, run_folder: Path, monkeypatch: pytest.MonkeyPatch, command: str, code: int
+) -> None:
+    path = tmp_path / "run.mcap"
+    change = {"torques_nm": per_joint(1e6, 0)}
+    write_tampered(run_folder / "run.mcap", path, "/plant/tick", 78, lambda body: body | change)
+    fork, forks, outputs = os.fork, [], []
+
+    def counted_fork() -> int:
+        forks.append(1)
+        return fork()
+
+    monkeypatch.setattr(os, "fork", counted_fork)
+    for count in CORE_COUNTS.values():
+        forks.clear()
+        with on_cores(count):
+            result = invoke(command, path)
+        assert (result.exit_code, len(forks)) == (code, count - 1)
+        files = {file: file.read_bytes() for file in tmp_path.rglob("*") if file.is_file()}
+        outputs.append((result.stdout, files))
+    assert outputs[0] == outputs[1]
+
+
+@pytest.mark.usefixtures("_each_core_count")
 def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, run_folder: Path) -> None:
     """The report shows the stored hash, so a wrong one would mislead the reader."""
     path = tmp_path / "run.mcap"
@@ -210,6 +241,7 @@ def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, run_folder: Pa
     assert result.stdout.startswith("tick -10: logical_sha256 in the metadata: recorded '0000")
 
 
+@pytest.mark.usefixtures("_each_core_count")
 def test_a_re_encoded_recording_replays_identically(tmp_path: Path, run_folder: Path) -> None:
     """Whitespace, key order and container layout differ; only the content is compared."""
     path = tmp_path / "run.mcap"
@@ -232,6 +264,7 @@ def small_chunks(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize("share", [0.1, 0.5, 0.99])
 @pytest.mark.usefixtures("small_chunks")
+@pytest.mark.usefixtures("_each_core_count")
 def test_the_intact_part_of_a_truncated_spool_is_recovered(tmp_path: Path, share: float) -> None:
     recorded = local_spool()
     path = write_spool_file(recorded, tmp_path / "run")
@@ -282,6 +315,7 @@ def test_a_complete_spool_is_recovered_completely(tmp_path: Path, run_folder: Pa
     }
 
 
+@pytest.mark.usefixtures("_each_core_count")
 def test_the_beginning_of_a_damaged_mcap_file_is_recovered(
     tmp_path: Path, run_folder: Path
 ) -> None:
@@ -295,6 +329,7 @@ def test_the_beginning_of_a_damaged_mcap_file_is_recovered(
     assert not read_spool_of(tmp_path / "run.recovered.mcap").complete
 
 
+@pytest.mark.usefixtures("_each_core_count")
 def test_recovery_into_another_folder_gives_a_normal_run_folder(
     tmp_path: Path, run_folder: Path
 ) -> None:
@@ -311,6 +346,7 @@ def test_recovery_into_another_folder_gives_a_normal_run_folder(
     assert caught.value.code == ExitCode.NO_OUTPUT
 
 
+@pytest.mark.usefixtures("_each_core_count")
 def test_a_file_truncated_before_its_first_tick_is_unreadable(
     tmp_path: Path, run_folder: Path
 ) -> None:
@@ -419,6 +455,7 @@ def test_a_run_without_elections_has_no_epochs_table(tmp_path: Path) -> None:
         ("cut.mcap", b"\x89MCAP0\r\n", "cut.mcap is not a valid recording: it is corrupt"),
     ],
 )
+@pytest.mark.usefixtures("_each_core_count")
 def test_an_invalid_recording_gives_a_one_line_error(
     tmp_path: Path, command: tuple[str, ...], name: str, content: bytes | None, line: str
 ) -> None:
@@ -469,6 +506,7 @@ def test_a_tick_with_the_wrong_joint_count_is_rejected(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "command", [("replay",), ("recover",), ("report",), ("export", "--to", "csv")]
 )
+@pytest.mark.usefixtures("_each_core_count")
 def test_a_recording_of_another_wire_version_is_rejected(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, command: tuple[str, ...], version: int
 ) -> None:
@@ -488,6 +526,7 @@ def test_a_recording_of_another_wire_version_is_rejected(
 
 
 @pytest.mark.parametrize("command", [("report",), ("export", "--to", "csv")])
+@pytest.mark.usefixtures("_each_core_count")
 def test_a_spool_opens_without_recovery(tmp_path: Path, command: tuple[str, ...]) -> None:
     path = write_spool_file(local_spool(), tmp_path / "run")
     assert invoke(command[0], path.parent, *command[1:]).exit_code == ExitCode.OK

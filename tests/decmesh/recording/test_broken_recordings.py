@@ -11,11 +11,12 @@ from mcap.writer import Writer
 
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
+from tests.cores import CORE_COUNTS, on_cores
 from tests.decmesh.cli.test_recordings import invoke
 from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import write_mcap
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
+pytestmark = pytest.mark.slow
 
 JUNK: tuple[Any, ...] = (
     None,
@@ -85,12 +86,14 @@ def source(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     return path
 
 
-def outcome(*argv: str | Path) -> tuple[int, str]:
-    """Run a command and return its exit code and error message."""
+def outcome(cores: int, *argv: str | Path) -> tuple[int, str, str]:
+    """Run a command and return its exit code, output and error message."""
     try:
-        return invoke(*argv).exit_code, ""
+        with on_cores(cores):
+            result = invoke(*argv)
     except FailedError as error:
-        return error.code, str(error)
+        return error.code, "", str(error)
+    return result.exit_code, result.stdout, ""
 
 
 @pytest.mark.parametrize("seed", range(6))
@@ -100,6 +103,9 @@ def test_commands_handle_a_corrupted_value(tmp_path: Path, source: Path, seed: i
     commands = [("replay",), ("recover",), ("export", "--to", "npz")]
     commands += [("report",)] if seed < REPORTED else []
     for command in commands:
-        code, line = outcome(command[0], path, *command[1:])
+        counts = CORE_COUNTS.values() if command[0] in ("replay", "report") else [1]
+        outcomes = {outcome(count, command[0], path, *command[1:]) for count in counts}
+        assert len(outcomes) == 1, "forks do not change the outcome"
+        code, _output, line = outcomes.pop()
         assert code in (ExitCode.OK, ExitCode.FAILED, ExitCode.BAD_INPUT)
         assert "\n" not in line

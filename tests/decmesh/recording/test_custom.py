@@ -28,7 +28,7 @@ from tests.module_agent.custom_parts import ELECTION, SERVO
 from tests.realtime.robot import Host, RealtimeRobot
 from tests.recorded import first_difference, replay, write_mcap
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
+pytestmark = pytest.mark.slow
 
 EXECUTION_MARKER = """
 import pathlib
@@ -146,6 +146,7 @@ def test_built_in_controllers_are_executed_only_if_their_hash_matches() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_each_core_count")
 def test_no_command_executes_code_named_by_a_recording(files: Files) -> None:
     records = files.recorded(PD_SERVO, None, "run.duration_s=0.3")
     path = files.folder / "run.mcap"
@@ -171,6 +172,7 @@ def test_no_command_executes_code_named_by_a_recording(files: Files) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("_each_core_count")
 def test_controllers_in_a_given_folder_are_matched_by_hash_and_executed(files: Files) -> None:
     records = files.recorded()
     path = files.folder / "run.mcap"

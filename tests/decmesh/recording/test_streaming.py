@@ -20,7 +20,7 @@ from tests.decmesh.cli.test_recordings import invoke, read_csv, write_spool_file
 from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import replay, tables, write_mcap
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
+pytestmark = pytest.mark.slow
 
 RUNS = {
     "storm": lambda: timed(spool("storm")),
@@ -44,6 +44,7 @@ def exported(folder, *options):
 
 
 @pytest.mark.parametrize("name", RUNS)
+@pytest.mark.usefixtures("_each_core_count")
 def test_small_chunks_give_the_same_tables_and_replay(name, tmp_path, monkeypatch):
     write_mcap(RUNS[name](), tmp_path / "run.mcap")
     expected, verified = (
@@ -105,6 +106,7 @@ def test_a_realtime_replay_needs_only_recent_frames(monkeypatch):
     assert replay(realtime_spool()) == expected
 
 
+@pytest.mark.usefixtures("_each_core_count")
 def test_the_pipeline_retains_no_ticks(tmp_path, monkeypatch):
     """A retained tick takes at least 700 bytes."""
     shrink(monkeypatch)

@@ -29,7 +29,7 @@ from tests.decmesh.cli.test_recordings import invoke
 from tests.decmesh.recordings import chain, recording, run
 from tests.decmesh.report.pages import page_of, report_of
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("_one_core")]
+pytestmark = pytest.mark.slow
 
 BYTES_MAX = 5_000_000
 
@@ -155,6 +155,7 @@ def test_incomplete_recording_has_a_warning(comparison: Page) -> None:
     assert "tick 500 (0.5 s)" in warning
 
 
+@pytest.mark.usefixtures("_each_core_count")
 def test_the_same_recording_gives_the_same_page(lossy_report: tuple[Page, Pictures]) -> None:
     again, _pictures = report_of(recording(run("lossy", "run.duration_s=0.5")))
     assert again.html() == lossy_report[0].html()
