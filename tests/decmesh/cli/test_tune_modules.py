@@ -42,16 +42,13 @@ def tune(*argv):
 
 @pytest.mark.slow
 def test_gains_that_fail_only_with_a_module_are_tuned_to_hold_with_and_without_it():
-    no_elections = "election.enabled=false"  # Their analysis is slow, and is not the subject.
-
     def stable_empty_and_occupied(source):
         plug = 'event=[{at_s=1.0,do="plug",joint="neck",module="crate.toml"}]'
-        result = stability(load(source, [plug, no_elections]))
+        result = stability(load(source, [plug]))
         return result.stable, result.with_modules[0].stable
 
     assert stable_empty_and_occupied("add-module") == (True, False)
-    options = "--set", no_elections, "--module", "crate.toml", "--gains", "gain", "--json"
-    result = tune(*FREE_SOCKET, *options)
+    result = tune(*FREE_SOCKET, "--module", "crate.toml", "--gains", "gain", "--json")
     facts = json.loads(result.stdout)
     assert facts["tuning"]["cases"] == ["with empty sockets", "with crate in neck"]
     assert stable_empty_and_occupied(facts["scenario"]) == (True, True)
