@@ -3,9 +3,10 @@
 import numpy as np
 import pytest
 
+from decmesh.launch.twin import run_twin
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.indices import samples
-from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.recording.trajectory import Trajectory, simulated, trajectory
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.batch_simulation import FALLEN_RAD, Bodies, simulate
 from decmesh.studies.interpretations.catalogue import (
@@ -30,7 +31,9 @@ COARSE = "run.tick_ms=5"
 
 def twin(settings: list[str]) -> Trajectory:
     scenario = load(SCENARIO, [*settings, f"run.duration_s={DURATION_S}"])
-    return simulated(scenario)
+    run = trajectory(scenario, *run_twin(scenario))
+    assert run.state_sha256 == simulated(scenario).state_sha256, "the C loop agrees"
+    return run
 
 
 @pytest.mark.parametrize(
@@ -83,13 +86,14 @@ def test_a_falling_body_does_not_affect_the_others() -> None:
 
 
 @pytest.mark.slow
-def test_batch_score_matches_that_of_in_process_summaries() -> None:
+@pytest.mark.parametrize(("tick", "figures"), [("run.tick_ms=1", 8), (COARSE, 7)])
+def test_batch_score_matches_that_of_in_process_summaries(tick: str, figures: int) -> None:
     settings = "election.enabled=false", "election.enabled=true"
-    runs = [RunAnalysis(recordings.run(SCENARIO, COARSE, setting)).summary for setting in settings]
+    runs = [RunAnalysis(recordings.run(SCENARIO, tick, setting)).summary for setting in settings]
     expected, actual = (
         score(*runs),
-        next(scores(load(SCENARIO, [COARSE]), INITIAL_GUESSES[:1], 10.0)),
+        next(scores(load(SCENARIO, [tick]), INITIAL_GUESSES[:1], 10.0)),
     )
-    assert (expected.figures, expected.shape, expected.energies) == (7, 2, 0)
+    assert (expected.figures, expected.shape, expected.energies) == (figures, 2, 0)
     assert actual[:3] == expected[:3]
     assert actual.cost == pytest.approx(expected.cost, abs=1e-3)

@@ -15,7 +15,6 @@ from rich.console import Console
 import decmesh.studies.interpretations.run as studies
 from decmesh.recording.posture import com_m
 from decmesh.scenario.load import load
-from decmesh.studies.interpretations import search
 from decmesh.studies.interpretations.catalogue import (
     EQUATION,
     INITIAL_GUESSES,
@@ -223,7 +222,6 @@ def test_command_finds_the_known_fit_and_writes_csv_and_figure(
 ) -> None:
     """The fit of the equation is no worse than its best initial guess."""
     monkeypatch.setattr(studies, "QUICK", SMALL_SEARCH)
-    monkeypatch.setattr(search, "FINAL_HORIZON_S", search.HORIZON_S)
     output = json.loads(
         invoke("study", "readings", "--only", EQUATION, "--out", tmp_path, "--json").stdout
     )
