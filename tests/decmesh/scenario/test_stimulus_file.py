@@ -5,6 +5,7 @@ import gzip
 import pytest
 
 import decmesh
+from decmesh.launch.workers import LocalPool
 from decmesh.scenario.load import load
 from decmesh.scenario.stimulus_file import read_column
 from decmesh.scenario.stimulus_notes import stimulus_notes
@@ -14,7 +15,6 @@ from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
 from protocol.robot.scenario import ScenarioError, canonical, decode
 from protocol.robot.stimuli import Points
-from tests.decmesh.studies.study.pole import SerialPool
 
 PLAIN = "time_s,way_m\n0.0,0.0\n0.5,-1.234\n1.0,0.75\n"
 
@@ -139,8 +139,8 @@ def test_a_study_reports_each_note_once(tmp_path):
     scenario(tmp_path, (0, 2, 0))
     notes = []
     folder = study_folder(tmp_path / "out", "study")
-    with Journal(folder) as journal:
-        sweep, source = Sweep(SCENARIO_RUNS, journal, SerialPool()), str(tmp_path / "s.toml")
+    with LocalPool(SCENARIO_RUNS.work) as pool, Journal(folder) as journal:
+        sweep, source = Sweep(SCENARIO_RUNS, journal, pool), str(tmp_path / "s.toml")
         study = Study(source, ["run.duration_s=0.01"], sweep, seeds=2, on_note=notes.append)
         study.run([{"event.0.forward_n": "3"}, {"event.0.forward_n": "4"}])
     first, second = notes

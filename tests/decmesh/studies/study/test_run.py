@@ -25,7 +25,7 @@ from tests.decmesh import recordings
 from tests.decmesh.studies.study.pole import SerialPool, pole, rows_of
 from tests.system.rig import eventually
 
-RUN_COUNT = 200
+RUN_COUNT = 2000
 
 
 def seeds(count: int) -> list[dict[str, str]]:
@@ -101,7 +101,7 @@ def test_no_run_is_lost_when_a_worker_is_killed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The rows also equal those of a single process."""
-    monkeypatch.setattr(machine, "cores", lambda: 3)
+    monkeypatch.setattr(machine, "cores", lambda: 4)
     killed = []
 
     def kill_half_way(_row: Row) -> None:
@@ -134,11 +134,11 @@ def test_cluster_gives_the_same_rows_as_one_process(tmp_path: Path) -> None:
 
     def kill_half_way(_row: Row) -> None:
         done.append(1)
-        if len(done) == 20:
+        if len(done) == 50:
             os.kill(next(iter(pids.values())), signal.SIGKILL)
 
     with distributed.LocalCluster(
-        n_workers=2, threads_per_worker=1, dashboard_address=None
+        n_workers=3, threads_per_worker=1, dashboard_address=None
     ) as cluster:
         with distributed.Client(cluster) as client:
             pids = client.run(os.getpid)
@@ -149,8 +149,8 @@ def test_cluster_gives_the_same_rows_as_one_process(tmp_path: Path) -> None:
             study = Study(
                 pole(tmp_path), [], Sweep(SCENARIO_RUNS, journal, pool), on_row=kill_half_way
             )
-            rows = study.run(seeds(40))
-    assert rows == rows_of(tmp_path / "alone", SerialPool(), seeds(40))
+            rows = study.run(seeds(100))
+    assert rows == rows_of(tmp_path / "alone", SerialPool(), seeds(100))
 
 
 @pytest.mark.slow
