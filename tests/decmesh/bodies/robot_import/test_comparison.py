@@ -14,7 +14,7 @@ from tests.decmesh.bodies.robot_import.bipeds import urdf
 HEIGHT_M = (5 * 0.21 + 8 * 0.6 + 1 * 0.78 + 20 * 1.03 + 4 * 1.13 + 2 * 0.83) / 40
 
 
-@pytest.mark.usefixtures("unsimulated_gains")
+@pytest.mark.slow
 def test_a_crouch_and_a_lost_mass_are_warnings():
     model = read(urdf().replace('lower="-0.1"', 'lower="0.7"'))
     result = convert(model, "biped.urdf", delay_ms=5.0)

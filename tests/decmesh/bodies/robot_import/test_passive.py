@@ -74,7 +74,6 @@ def test_a_damper_that_no_step_can_integrate_is_rejected():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("springref", "leans"), [(0.2, True), (-0.2, False)])
-@pytest.mark.usefixtures("unsimulated_gains")
 def test_the_reference_leans_against_a_spring_that_pulls_towards_the_heel(springref, leans):
     ankle = 'range="-0.9 0.6"'
     text = edited(mjcf(), ankle, f'{ankle} stiffness="10" springref="{springref}"')
@@ -83,7 +82,6 @@ def test_the_reference_leans_against_a_spring_that_pulls_towards_the_heel(spring
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("unsimulated_gains")
 def test_scenario_has_summed_coefficients_and_enough_substeps(tmp_path):
     text = edited(urdf(), KNEE_LIMIT, KNEE_LIMIT + '<dynamics damping="300" friction="1.5"/>')
     written = convert(read(text), "biped.urdf").text

@@ -91,7 +91,6 @@ def test_the_search_finds_gains_for_a_long_chain(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("delay_ms", "tick_ms"), [(3, 1), (2.5, 0.5), (1, 0.5), (0.3, 0.1)])
-@pytest.mark.usefixtures("unsimulated_gains")
 def test_a_given_delay_is_kept_and_gets_a_matching_tick(delay_ms, tick_ms, tmp_path):
     resolved = loaded(standing_robot(chain(TALL), delay_ms), tmp_path)
     assert resolved.run.tick_s == pytest.approx(tick_ms / 1e3)

@@ -39,7 +39,6 @@ PLAUSIBLE = (sole_for_height(1.0).ahead_m, sole_for_height(1.0).behind_m)
         ("", "x", PLAUSIBLE),
     ],
 )
-@pytest.mark.usefixtures("unsimulated_gains")
 def test_sole_is_derived_from_the_lowest_contact_points(shapes, forward, expected_m):
     axis = "1 0 0" if forward == "y" else "0 1 0"
     robot = standing_robot(
@@ -52,7 +51,6 @@ def test_sole_is_derived_from_the_lowest_contact_points(shapes, forward, expecte
 
 @pytest.mark.slow
 @pytest.mark.parametrize("toes_down_deg", [-20, 10, 45])
-@pytest.mark.usefixtures("unsimulated_gains")
 def test_a_pitched_foot_is_laid_flat_and_its_stops_are_shifted(toes_down_deg):
     shapes = f'<frame euler="0 {toes_down_deg} 0">{BOX}</frame>'
     text = PENDULUM.format(shapes=shapes, axis='0 1 0" range="-60 70')
@@ -84,7 +82,7 @@ def test_shapes_that_collide_through_pairs_count(pairs, name, points):
     assert len(read(text.replace("<worldbody>", scene)).bodies[1].contacts) == points
 
 
-@pytest.mark.usefixtures("unsimulated_gains")
+@pytest.mark.slow
 def test_a_leaning_shin_is_not_taken_for_a_foot():
     text = PENDULUM.format(
         shapes='<geom type="capsule" size="0.03" fromto="0 0 0 0.2 0 -0.2"/>', axis="0 1 0"
