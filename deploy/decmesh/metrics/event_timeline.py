@@ -108,9 +108,9 @@ def timeline(trajectory: Trajectory) -> list[Span]:
     """Return the spans within the time range, by lane: links, boards, partitions, stimuli."""
     start, end = trajectory.start_tick, trajectory.end_tick
     spans = [
-        *_link_spans(trajectory),
+        *link_spans(trajectory),
         *_board_spans(trajectory),
-        *_sensor_spans(trajectory),
+        *sensor_spans(trajectory),
         *_side_spans(trajectory),
         *_moments_and_pushes(trajectory),
     ]
@@ -129,11 +129,21 @@ def commanded_spans(trajectory: Trajectory) -> list[Span]:
     A cut does not interrupt the span of the link's other faults, such as a constant loss.
     """
     return [
-        *_link_spans(trajectory, lambda link: link._replace(cut=PERFECT.cut)),
-        *_link_spans(trajectory, lambda link: PERFECT._replace(cut=link.cut)),
-        *_sensor_spans(trajectory),
+        *link_spans(trajectory, lambda link: link._replace(cut=PERFECT.cut)),
+        *cut_spans(trajectory),
+        *sensor_spans(trajectory),
         *_moments_and_pushes(trajectory),
     ]
+
+
+def cut_spans(trajectory: Trajectory) -> Iterator[Span]:
+    """Yield the cuts of all links."""
+    return link_spans(trajectory, lambda link: PERFECT._replace(cut=link.cut))
+
+
+def sensor_lane(joint: str) -> str:
+    """Return the lane of a board's sensor faults."""
+    return f"{joint} sensors"
 
 
 def _in_range(trajectory: Trajectory, tick: int) -> bool:
@@ -160,7 +170,7 @@ def event_entries(trajectory: Trajectory) -> list[EventEntry]:
     return entries
 
 
-def _link_spans(trajectory: Trajectory, select: LinkFilter = lambda link: link) -> Iterator[Span]:
+def link_spans(trajectory: Trajectory, select: LinkFilter = lambda link: link) -> Iterator[Span]:
     """Yield link fault spans, combining links that have the same faults at the same time."""
     joints = trajectory.scenario.joints
     pairs_by_fault: dict[tuple[int, int, LinkParameters], list[Pair]] = {}
@@ -225,7 +235,7 @@ def _state_looks(scenario: Scenario) -> dict[int, tuple[SpanKind, str]]:
     return looks
 
 
-def _sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
+def sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
     """Yield injected sensor faults, each until it expired or another command replaced it."""
     joints = trajectory.scenario.joints
     faults = [(tick, event) for tick, event in trajectory.events if isinstance(event, SensorFault)]
@@ -241,7 +251,7 @@ def _sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
         if event.fault != OK:
             label = f"{'all sensors' if sensor == ALL else sensor} {event.fault}"
             end = min([*ends, trajectory.end_tick])
-            yield Span(f"{joints[event.board]} sensors", max(tick, 0), end, SpanKind.FAULTS, label)
+            yield Span(sensor_lane(joints[event.board]), max(tick, 0), end, SpanKind.FAULTS, label)
 
 
 def _failures(trajectory: Trajectory, board: int) -> Iterator[tuple[int, str]]:

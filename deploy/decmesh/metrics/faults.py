@@ -5,7 +5,7 @@ fault, such as a partition, are not listed.
 """
 
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from decmesh.metrics.event_timeline import Span, SpanKind, commanded_spans
 from decmesh.recording.trajectory import Trajectory
@@ -28,6 +28,11 @@ class Fault(NamedTuple):
     absent_joint: str | None = None
     """The joint that had no board; None for other faults."""
 
+    @classmethod
+    def of(cls, span: Span) -> Self:
+        """Create the fault of a commanded span."""
+        return cls(span.first_tick, span.end_tick, _name(span))
+
     def describe(self, run: Trajectory) -> str:
         """Return the name with its time interval."""
         start, end = (f"{tick * run.tick_s:.10g} s" for tick in (self.first_tick, self.end_tick))
@@ -38,12 +43,9 @@ class Fault(NamedTuple):
 
 def faults(run: Trajectory) -> list[Fault]:
     """Return the faults that overlap the time range, in order of their start."""
-    commanded = (
-        Fault(span.first_tick, span.end_tick, _name(span))
-        for span in commanded_spans(run)
-        if span.kind is not SpanKind.MOMENT
-    )
-    found = [fault for fault in (*commanded, *_outages(run)) if fault.end_tick > run.start_tick]
+    spans = commanded_spans(run)
+    commanded = (Fault.of(span) for span in spans if span.kind is not SpanKind.MOMENT)
+    found = [fault for fault in (*commanded, *outages(run)) if fault.end_tick > run.start_tick]
     return sorted(found, key=lambda fault: fault.first_tick)
 
 
@@ -76,7 +78,7 @@ def _name(span: Span) -> str:
     return f"{span.lane}{' ' if span.kind is SpanKind.CUT else ': '}{span.label}"
 
 
-def _outages(run: Trajectory) -> Iterator[Fault]:
+def outages(run: Trajectory) -> Iterator[Fault]:
     """Yield each interval without a board. Unplugging a socket only detaches its module."""
     current: dict[int, Fault] = {}
     for tick, event in run.events:

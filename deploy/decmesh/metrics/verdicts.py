@@ -12,6 +12,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.metrics.chatter import chatter_line
+from decmesh.metrics.election_faults import explain_failed_elections
 from decmesh.metrics.faults import fall_cause
 from decmesh.metrics.growing_sway import growing_sway
 from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
@@ -63,7 +64,8 @@ class VerdictKind(StrEnum):
     """A free foot moved along the support by more than 2 % of its length."""
     FAILED_ELECTIONS = "failed-elections"
     """At least one election ended without agreement, or without exactly one winner. A quorum
-    election with one winner needs no agreement."""
+    election with one winner needs no agreement. The message names the faults or settings that
+    caused it."""
     OVERLAPPING_LEASES = "overlapping-leases"
     """With quorum elections, several boards were enabled in the same tick. In realtime this
     means that a board stalled or its clock was off; in lockstep, that custom firmware is wrong."""
@@ -323,7 +325,8 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
             f"{rows.sum():,} {cause}" for cause, rows in causes.items() if rows.any()
         )
         message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
-        yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, message)
+        explanation = explain_failed_elections(metrics.trajectory, epochs)
+        yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, f"{message}; {explanation}")
 
 
 def _leases(metrics: RunMetrics) -> Iterator[RunVerdict]:

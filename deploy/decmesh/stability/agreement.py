@@ -1,54 +1,43 @@
 """Analysis of whether a scenario's links let the elections end with one winner (S13).
 
-Enough rounds for the slowest path compensate for delay and jitter. Loss leaves a share of epochs
-with several winners. That share depends on which boards are the most urgent, so it is estimated by
-simulating the linearised body from the scenario's initial posture, if a model exists.
+`rounds` finds the settings for links that lose nothing. Loss leaves a share of epochs with several
+winners. That share depends on which boards are the most urgent, so it is estimated by simulating
+the linearised body from the scenario's initial posture, if a model exists.
 
 A quorum election never has several winners; loss leaves a share of its epochs with none.
 
-Link parameters can change during a run. The slowest and the lossiest phase are analysed. Cuts made
-by events are deliberate and are ignored. A bus adds delay and jitter to each link.
+Link parameters can change during a run; the lossiest phase is analysed.
 """
 
-from collections.abc import Iterator
 from contextlib import suppress
-from itertools import groupby, islice
+from itertools import islice
 from typing import NamedTuple
 
 import numpy as np
-from msgspec.structs import replace
 
 from decmesh.stability import wireless_elections
-from decmesh.stability.bus import BusForecast, bus_forecast, with_bus_delay, without_bus
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.election_network import (
+    BOARDS_MAX,
     Booleans,
     Deliveries,
     Links,
-    crossing_rounds,
     deliveries,
-    epoch_timing,
     late_ticks_max,
     loss_rate,
-    rounds_needed,
 )
 from decmesh.stability.linear_plant import standing_posture_rad
-from decmesh.stability.switched import BOARDS_MAX, LARGE_STATES, not_modelled, postures_rad
+from decmesh.stability.rounds import WIRELESS_ROUNDS_MAX, has_built_in_rounds, round_advice
+from decmesh.stability.switched import LARGE_STATES, not_modelled, postures_rad
 from decmesh.stability.switched_loop import SwitchedLoop
-from plant_server.bus.links import largest_frame_sizes
-from protocol.robot.compact_limits import ROUND_MAX
-from protocol.robot.events import PERFECT, LinkChange, LinkRepair, with_changes
 from protocol.robot.gains import with_upright_gains
-from protocol.robot.occupancy import fixed_robot, scheduled_modules
-from protocol.robot.quorum import rounds_min
+from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario
-from protocol.robot.structure import all_pairs
 
 TRAJECTORIES = 64
 EPOCHS_MAX = 300
 FLOPS_MAX = 1e10
 RANDOM_ELECTIONS = 4000
-WIRELESS_ROUNDS_MAX = 400
 
 
 class Agreement(NamedTuple):
@@ -73,38 +62,13 @@ class Agreement(NamedTuple):
         return self.rounds_needed is None or bool(self.fix)
 
 
-class Phase(NamedTuple):
-    """Link parameters that apply from a tick on."""
-
-    tick: int
-    links: Links
-
-
 def agreement(scenario: Scenario) -> Agreement | None:
     """Analyse the elections without executing custom code; None without built-in elections."""
-    election = scenario.election
-    if not election.enabled or scenario.has_step_boards:
+    if not has_built_in_rounds(scenario):
         return None
-    with_sockets, with_modules = scenario, _rounds_with_modules(scenario)
-    bus, scenario = bus_forecast(scenario), fixed_robot(scenario)
-    phases = list(_phases(scenario))
-    if bus is not None:  # Sockets take part in the bus, but not in this analysis.
-        kept = tuple(link for link in bus.links if max(link[:2]) < len(scenario.boards))
-        bus = bus._replace(links=kept)
-        phases = [Phase(tick, _with_bus_delays(bus, links)) for tick, links in phases]
-    slowest = _slowest(phases)
-    starved = bus is not None and any(link.starved for link in bus.links)
-    needed = None if starved else _rounds_needed(scenario, slowest)
-    needed = None if needed is None else max(needed, with_modules)
-    if needed is not None and needed > election.rounds and bus is not None:
-        needed = _rounds_with_longer_frames(with_sockets, needed)
-    timing = epoch_timing(scenario)
-    late = any(timing.rounds_for(late_ticks_max(link)) > 1 for link in slowest.values())
-    never_complete = late and election.incomplete == "keep-last"
-    fix = ["election.incomplete=each-side"] if never_complete else []
-    if needed is not None and needed > election.rounds:
-        fix += _round_overrides(scenario, needed)
-    result = Agreement(needed, tuple(fix), never_complete)
+    needed, fix, never_complete, phases = round_advice(scenario)
+    result = Agreement(needed, fix, never_complete)
+    election, has_bus, scenario = scenario.election, scenario.bus is not None, fixed_robot(scenario)
     worst = max(phases, key=lambda phase: _severity(phase.links))
     if election.in_python_only or len(scenario.boards) > BOARDS_MAX:
         return result
@@ -112,7 +76,7 @@ def agreement(scenario: Scenario) -> Agreement | None:
         share, basis = 0.0, "every vote arrives in time"
     else:
         share, basis = _failure_estimate(scenario, worst.links)
-        if bus is not None:
+        if has_bus:
             basis += ", with delay and jitter in place of the bus"
         if worst.tick:
             basis += f", with the links as from {worst.tick * scenario.run.tick_s:g} s"
@@ -121,92 +85,9 @@ def agreement(scenario: Scenario) -> Agreement | None:
     return result._replace(several_winners=share, basis=basis)
 
 
-def _round_overrides(scenario: Scenario, rounds: int) -> Iterator[str]:
-    """Yield the override of the rounds, and those without which it would be rejected."""
-    yield f"election.rounds={rounds}"
-    if rounds > ROUND_MAX and scenario.run.link_frame == "compact":
-        yield "run.link_frame=full"
-    period_ticks = (rounds + 1) * epoch_timing(scenario).round_ticks
-    if period_ticks > scenario.election.period_ticks:
-        yield f"election.period_s={period_ticks * scenario.run.tick_s:.12g}"
-
-
-def _rounds_with_longer_frames(scenario: Scenario, rounds: int) -> int | None:
-    """Return the rounds needed on a bus once `rounds` are set, which can enlarge the frames."""
-    period_ticks = max(scenario.election.period_ticks, rounds + 1)
-    advised = replace(
-        scenario,
-        election=replace(scenario.election, rounds=rounds, period_ticks=period_ticks),
-        run=replace(scenario.run, link_frame="full") if rounds > ROUND_MAX else scenario.run,
-    )
-    before, after = largest_frame_sizes(scenario), largest_frame_sizes(advised)
-    if all(after[link] <= size for link, size in before.items()):
-        return rounds
-    result = agreement(advised)
-    return (
-        None
-        if result is None or result.rounds_needed is None
-        else max(rounds, result.rounds_needed)
-    )
-
-
-def _rounds_with_modules(scenario: Scenario) -> int:
-    """Return the most rounds that any scheduled set of modules needs; 0 if there is none."""
-    needed = 0
-    for modules in scheduled_modules(scenario):
-        robot = fixed_robot(without_bus(scenario), modules)
-        crossing = crossing_rounds(robot, _slowest(list(_phases(robot))))
-        needed = max(needed, rounds_min(crossing) if scenario.election.has_quorum else crossing)
-    return needed
-
-
-def _phases(scenario: Scenario) -> Iterator[Phase]:
-    links = dict(scenario.initial_link_faults)
-    yield Phase(0, dict(links))
-    for tick, events in groupby(scenario.events, key=lambda event: event.tick):
-        commands = [event.command for event in events]
-        for command in commands:
-            if isinstance(command, LinkChange | LinkRepair):
-                for pair in command.pairs or all_pairs(scenario.adjacency):
-                    before = links.pop(pair, PERFECT)
-                    if isinstance(command, LinkChange):
-                        links[pair] = with_changes(before, command.changes)._replace(cut=before.cut)
-        if any(isinstance(command, LinkChange) for command in commands):
-            yield Phase(tick, dict(links))
-
-
-def _with_bus_delays(bus: BusForecast, links: Links) -> Links:
-    return {
-        forecast[:2]: with_bus_delay(links.get(forecast[:2], PERFECT), forecast)
-        for forecast in bus.links
-    }
-
-
-def _slowest(phases: list[Phase]) -> Links:
-    """Return each link's longest delay over all phases, without its loss."""
-    late: dict[tuple[int, int], float] = {}
-    for phase in phases:
-        for pair, link in phase.links.items():
-            late[pair] = max(late.get(pair, 0.0), late_ticks_max(link))
-    return {pair: PERFECT._replace(delay_ticks=ticks) for pair, ticks in late.items()}
-
-
 def _severity(links: Links) -> tuple[float, float]:
     lost = sum(link.cut or loss_rate(link) for link in links.values())
     return lost, sum(map(late_ticks_max, links.values()))
-
-
-def _rounds_needed(scenario: Scenario, links: Links) -> int | None:
-    """Return the rounds needed for one winner, or None if no such number was found.
-
-    Wireless elections need the rounds that cross the network, and more to silence the losers.
-    """
-    crossing, n = rounds_needed(scenario, links), len(scenario.boards)
-    if scenario.election.air is None or n > BOARDS_MAX:
-        return crossing
-    simulated_rounds = min((n + 2) * crossing + 4, WIRELESS_ROUNDS_MAX)
-    failed = (wireless_elections.winners(scenario, links, simulated_rounds) != 1).any(axis=0)
-    return None if failed[-1] else max(crossing, int(failed.sum()) + 1)
 
 
 def _failure_estimate(scenario: Scenario, links: Links) -> tuple[float, str]:

@@ -30,6 +30,8 @@ NAMED_MAX = 4
 INTERVALS_TRIED = 4
 LATE_TICKS_MAX = 2 * AGE_TICKS_MAX
 ROUNDED_UP = Context(prec=3, rounding=ROUND_CEILING)
+_Simulation = tuple[RobotBus, dict[Link, set[int]]]
+_latest_simulation: dict[str, _Simulation] = {}
 
 
 class LinkBound(NamedTuple):
@@ -197,7 +199,16 @@ def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
         )
 
 
-def _simulated(layout: BusLayout, sizes: dict[Link, int]) -> tuple[RobotBus, dict[Link, set[int]]]:
+def _simulated(layout: BusLayout, sizes: dict[Link, int]) -> _Simulation:
+    """Return `_simulate`, which the runs of a study share. The caller must not change it."""
+    key = repr((layout, sizes))
+    if key not in _latest_simulation:
+        _latest_simulation.clear()
+        _latest_simulation[key] = _simulate(layout, sizes)
+    return _latest_simulation[key]
+
+
+def _simulate(layout: BusLayout, sizes: dict[Link, int]) -> _Simulation:
     """Run the bus; also return the ages, in ticks, that each link's newest frame had."""
     answers = [
         NO_FRAME._replace(

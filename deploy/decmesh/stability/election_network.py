@@ -26,6 +26,8 @@ Booleans = NDArray[np.bool_]
 Links = Mapping[tuple[int, int], LinkParameters]
 """Parameters by (sender, receiver). Links that are not listed have no faults."""
 
+BOARDS_MAX = 64
+"""The largest robot whose elections are simulated for an analysis."""
 EPOCHS_MAX = 2000
 FRAMES_MAX = 60_000
 """Delivery statuses drawn for one sample of epochs; each takes a few microseconds."""

@@ -1,6 +1,5 @@
 """Text for the stability analysis: verdicts, advice, election warnings and the margins table."""
 
-import shlex
 from collections.abc import Iterator
 from math import inf, log
 
@@ -8,6 +7,7 @@ from rich import box
 from rich.table import Table
 
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, CutStability
+from decmesh.stability.rounds import set_options
 from decmesh.stability.stability import Bounds, JointStability, ModuleStability, Stability
 from protocol.robot.gains import upright_gains
 from protocol.robot.hardware import ServoGains
@@ -92,7 +92,7 @@ def brake_notes(scenario: Scenario) -> list[str]:
 def advice_lines(result: Stability) -> list[str]:
     """Return the advice for an unstable scenario."""
     if result.advice:
-        return [f"verified to be valid and stable: {_options(result.advice)}"]
+        return [f"verified to be valid and stable: {set_options(result.advice)}"]
     if result.stable is False or result.stable_with_elections is False:
         return ["no stabilising change was found"]
     return []
@@ -118,7 +118,7 @@ def election_warnings(scenario: Scenario, result: Stability) -> list[str]:
             f"election.rounds: {rounds} rounds are too few for these links, so {effect};"
             f" {agreement.rounds_needed} rounds are needed"
         )
-    return [f"{'; '.join(problems)}; use {_options(agreement.fix)}"]
+    return [f"{'; '.join(problems)}; use {set_options(agreement.fix)}"]
 
 
 def agreement_lines(result: Stability) -> list[str]:
@@ -129,10 +129,6 @@ def agreement_lines(result: Stability) -> list[str]:
     percent = float(f"{100 * share:.2g}")
     outcome = "several winners are" if agreement.several_winners else "no winner is"
     return [f"{outcome} expected in about {percent:g} % of epochs ({agreement.basis})"]
-
-
-def _options(overrides: tuple[str, ...]) -> str:
-    return " ".join(f"--set {shlex.quote(override)}" for override in overrides)
 
 
 def margins_table(scenario: Scenario, result: Stability) -> Table:
@@ -286,7 +282,7 @@ def cut_lines(scenario: Scenario, result: Stability) -> list[str]:
     lines += [f"  {', '.join(names)}: not analysed: {why}" for why, names in skipped.items()]
     for fix, names in fixes.items():
         which = "" if len(fixes) == 1 else f"{', '.join(names)}: "
-        found = f"verified fix: {_options(fix)}" if fix else "no stabilising change was found"
+        found = f"verified fix: {set_options(fix)}" if fix else "no stabilising change was found"
         lines.append(f"  {which}{found}")
     return lines
 

@@ -18,14 +18,13 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
-from decmesh.stability.election_network import deliveries, loss_rate
+from decmesh.stability.election_network import BOARDS_MAX, deliveries, loss_rate
 from decmesh.stability.switched_loop import SwitchedLoop
 from decmesh.tabular.columns import Floats
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.scenario import Scenario
 
 STATES_MAX = 1200
-BOARDS_MAX = 64
 STARTS = 48
 LARGE_STATES, LARGE_STARTS = 300, 16
 """A model with more states is simulated from fewer postures."""

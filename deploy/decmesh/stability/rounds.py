@@ -1,0 +1,162 @@
+"""The rounds that a scenario's links need for one winner when no frame is lost (S13).
+
+Enough rounds for the slowest path compensate for delay and jitter. Link parameters can change
+during a run, so each link counts with its longest delay. Cuts made by events are deliberate and are
+ignored. A bus adds delay and jitter to each link.
+"""
+
+import shlex
+from collections.abc import Iterator
+from itertools import groupby
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from decmesh.stability import wireless_elections
+from decmesh.stability.bus import BusForecast, bus_forecast, with_bus_delay, without_bus
+from decmesh.stability.election_network import (
+    BOARDS_MAX,
+    Links,
+    crossing_rounds,
+    epoch_timing,
+    late_ticks_max,
+    rounds_needed,
+)
+from plant_server.bus.links import largest_frame_sizes
+from protocol.robot.compact_limits import ROUND_MAX
+from protocol.robot.events import PERFECT, LinkChange, LinkRepair, with_changes
+from protocol.robot.occupancy import fixed_robot, scheduled_modules
+from protocol.robot.quorum import rounds_min
+from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
+
+WIRELESS_ROUNDS_MAX = 400
+
+
+class Phase(NamedTuple):
+    """Link parameters that apply from a tick on."""
+
+    tick: int
+    links: Links
+
+
+class RoundAdvice(NamedTuple):
+    """The election settings that a scenario's links need. See `Agreement` for the first fields."""
+
+    rounds_needed: int | None
+    fix: tuple[str, ...]
+    never_complete: bool
+    phases: list[Phase]
+    """The links of the robot without its sockets, including the delays of a bus."""
+
+
+def has_built_in_rounds(scenario: Scenario) -> bool:
+    """Return whether the boards hold elections whose rounds the scenario sets."""
+    return scenario.election.enabled and not scenario.has_step_boards
+
+
+def round_advice(scenario: Scenario) -> RoundAdvice:
+    """Analyse a scenario that `has_built_in_rounds`, without executing custom code."""
+    election, robot, bus = scenario.election, fixed_robot(scenario), bus_forecast(scenario)
+    phases = list(_phases(robot))
+    if bus is not None:  # Sockets take part in the bus, but not in this analysis.
+        kept = tuple(link for link in bus.links if max(link[:2]) < len(robot.boards))
+        bus = bus._replace(links=kept)
+        phases = [Phase(tick, _with_bus_delays(bus, links)) for tick, links in phases]
+    slowest = _slowest(phases)
+    starved = bus is not None and any(link.starved for link in bus.links)
+    needed = None if starved else _rounds_needed(robot, slowest)
+    needed = None if needed is None else max(needed, _rounds_with_modules(scenario))
+    if needed is not None and needed > election.rounds and bus is not None:
+        needed = _rounds_with_longer_frames(scenario, needed)
+    timing = epoch_timing(robot)
+    late = any(timing.rounds_for(late_ticks_max(link)) > 1 for link in slowest.values())
+    never_complete = late and election.incomplete == "keep-last"
+    fix = ["election.incomplete=each-side"] if never_complete else []
+    if needed is not None and needed > election.rounds:
+        fix += _round_overrides(robot, needed)
+    return RoundAdvice(needed, tuple(fix), never_complete, phases)
+
+
+def set_options(overrides: tuple[str, ...]) -> str:
+    """Format overrides as options for a shell."""
+    return " ".join(f"--set {shlex.quote(override)}" for override in overrides)
+
+
+def _round_overrides(scenario: Scenario, rounds: int) -> Iterator[str]:
+    """Yield the override of the rounds, and those without which it would be rejected."""
+    yield f"election.rounds={rounds}"
+    if rounds > ROUND_MAX and scenario.run.link_frame == "compact":
+        yield "run.link_frame=full"
+    period_ticks = (rounds + 1) * epoch_timing(scenario).round_ticks
+    if period_ticks > scenario.election.period_ticks:
+        yield f"election.period_s={period_ticks * scenario.run.tick_s:.12g}"
+
+
+def _rounds_with_longer_frames(scenario: Scenario, rounds: int) -> int | None:
+    """Return the rounds needed on a bus once `rounds` are set, which can enlarge the frames."""
+    period_ticks = max(scenario.election.period_ticks, rounds + 1)
+    advised = replace(
+        scenario,
+        election=replace(scenario.election, rounds=rounds, period_ticks=period_ticks),
+        run=replace(scenario.run, link_frame="full") if rounds > ROUND_MAX else scenario.run,
+    )
+    before, after = largest_frame_sizes(scenario), largest_frame_sizes(advised)
+    if all(after[link] <= size for link, size in before.items()):
+        return rounds
+    needed = round_advice(advised).rounds_needed
+    return None if needed is None else max(rounds, needed)
+
+
+def _rounds_with_modules(scenario: Scenario) -> int:
+    """Return the most rounds that any scheduled set of modules needs; 0 if there is none."""
+    needed = 0
+    for modules in scheduled_modules(scenario):
+        robot = fixed_robot(without_bus(scenario), modules)
+        crossing = crossing_rounds(robot, _slowest(list(_phases(robot))))
+        needed = max(needed, rounds_min(crossing) if scenario.election.has_quorum else crossing)
+    return needed
+
+
+def _phases(scenario: Scenario) -> Iterator[Phase]:
+    links = dict(scenario.initial_link_faults)
+    yield Phase(0, dict(links))
+    for tick, events in groupby(scenario.events, key=lambda event: event.tick):
+        commands = [event.command for event in events]
+        for command in commands:
+            if isinstance(command, LinkChange | LinkRepair):
+                for pair in command.pairs or all_pairs(scenario.adjacency):
+                    before = links.pop(pair, PERFECT)
+                    if isinstance(command, LinkChange):
+                        links[pair] = with_changes(before, command.changes)._replace(cut=before.cut)
+        if any(isinstance(command, LinkChange) for command in commands):
+            yield Phase(tick, dict(links))
+
+
+def _with_bus_delays(bus: BusForecast, links: Links) -> Links:
+    return {
+        forecast[:2]: with_bus_delay(links.get(forecast[:2], PERFECT), forecast)
+        for forecast in bus.links
+    }
+
+
+def _slowest(phases: list[Phase]) -> Links:
+    """Return each link's longest delay over all phases, without its loss."""
+    late: dict[tuple[int, int], float] = {}
+    for phase in phases:
+        for pair, link in phase.links.items():
+            late[pair] = max(late.get(pair, 0.0), late_ticks_max(link))
+    return {pair: PERFECT._replace(delay_ticks=ticks) for pair, ticks in late.items()}
+
+
+def _rounds_needed(scenario: Scenario, links: Links) -> int | None:
+    """Return the rounds needed for one winner, or None if no such number was found.
+
+    Wireless elections need the rounds that cross the network, and more to silence the losers.
+    """
+    crossing, n = rounds_needed(scenario, links), len(scenario.boards)
+    if scenario.election.air is None or n > BOARDS_MAX:
+        return crossing
+    simulated_rounds = min((n + 2) * crossing + 4, WIRELESS_ROUNDS_MAX)
+    failed = (wireless_elections.winners(scenario, links, simulated_rounds) != 1).any(axis=0)
+    return None if failed[-1] else max(crossing, int(failed.sum()) + 1)

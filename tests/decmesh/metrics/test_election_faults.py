@@ -1,0 +1,101 @@
+"""The warning about failed elections names their causes."""
+
+import random
+import re
+
+import pytest
+
+import decmesh
+from decmesh.scenario.load import load
+from decmesh.stability.agreement import agreement
+
+BRAKED = {"unattended.how": "braked"}
+
+
+def warning(scenario="paper", **settings):
+    result = decmesh.run(scenario, set={"run.duration_s": 1.0, **settings})
+    return next((v.message for v in result.verdicts if v.kind == "failed-elections"), None)
+
+
+def event(at_s, do, duration_s, **keys):
+    return {"at_s": at_s, "do": do, "duration_s": duration_s, **keys}
+
+
+def test_a_constant_loss_is_named():
+    assert warning(**{"link.loss": 0.2}).endswith("caused by all links: loss 0.2 (from the start)")
+
+
+def test_a_cut_takes_its_elections_from_the_loss():
+    message = warning(**{"link.loss": 0.01}, event=[event(0.25, "cut", 0.3, link="knee-hip")])
+    assert "caused by knee-hip cut (0.25 s to 0.55 s)" in message
+    assert message.startswith("3 of 10")
+
+
+def test_a_missing_relay_is_named_but_not_a_missing_leaf():
+    knee = warning(**BRAKED, event=[event(0.25, "unplug", 0.3, joint="knee")])
+    hip = warning(**BRAKED, **{"link.loss": 0.5}, event=[event(0.25, "unplug", 0.3, joint="hip")])
+    assert "caused by knee unplugged (0.25 s to 0.55 s)" in knee
+    assert "loss 0.5" in hip
+    assert "hip" not in hip
+
+
+@pytest.mark.parametrize(
+    ("scenario", "setting"),
+    [
+        ("paper", "link.delay_ms=5"),
+        ("paper", "link.jitter_ms=3"),
+        ("two-arms", "link.delay_ms=1"),
+        pytest.param("can-fd", "bus.every_ticks=4", marks=pytest.mark.slow),
+    ],
+)
+def test_settings_get_the_fix_of_check_and_it_works(scenario, setting):
+    key, value = setting.split("=")
+    advised = re.findall(r"--set (\S+)", warning(scenario, **{key: int(value)}))
+    assert tuple(advised) == agreement(load(scenario, [setting])).fix != ()
+    fixed = {key: int(value)} | {k: int(v) for k, v in (fix.split("=") for fix in advised)}
+    assert warning(scenario, **fixed) is None
+
+
+def test_a_custom_rule_is_suspected_if_there_is_no_fault():
+    class AllWin:
+        def __init__(self, config):
+            self.board = config.index
+
+        def vote(self, now):
+            return decmesh.Vote(decmesh.Candidate(now.urgency, self.board), enabled=True)
+
+    message = warning(**{"election": AllWin, "run.duration_s": 0.2})
+    assert message.endswith("no injected fault explains them, so check the custom election")
+
+
+def random_fault(rng, at_s):
+    link, joint = rng.choice(["ankle-knee", "knee-hip"]), rng.choice(["knee", "hip"])
+    do, keys = rng.choice(
+        [
+            ("cut", {"link": link, "one_way": rng.random() < 0.5}),
+            ("faults", {"link": link, "loss": rng.choice([0.01, 0.6])}),
+            ("faults", {"link": link, "duplicate": 0.5}),
+            ("unplug", {"joint": joint}),
+            ("push", {"segment": "trunk", "force_n": 2.0}),
+        ]
+    )
+    return event(at_s, do, rng.randrange(20, 300) / 1000, **keys)
+
+
+@pytest.mark.sampling
+@pytest.mark.parametrize("seed", range(25))
+def test_exactly_the_faults_that_fail_elections_on_their_own_are_named(seed):
+    """A spring keeps the hip from its reference, so no fault changes a later election's winner."""
+    rng = random.Random(seed)
+    faults = [random_fault(rng, start_s + rng.randrange(100) / 1000) for start_s in (0.1, 0.6, 1.1)]
+    settings = BRAKED | {
+        "run.duration_s": 1.6,
+        "board.*.initial_deg": 0.0,
+        "board.hip.reference_deg": 30.0,
+        "board.hip.servo.torque_limit_nm": 0.01,
+        "board.hip.passive.stiffness_nm_rad": 300.0,
+    }
+    message = warning(**settings, event=faults) or ""
+    assert "no injected fault" not in message
+    named = [fault for fault in faults if f"({fault['at_s']:.10g} s to" in message]
+    assert named == [fault for fault in faults if warning(**settings, event=[fault])]
