@@ -4,6 +4,7 @@ Network callbacks on all threads put their events into one queue. The main threa
 """
 
 import time
+from collections.abc import Collection
 from contextlib import suppress
 from functools import partial
 from queue import Empty, SimpleQueue
@@ -11,6 +12,7 @@ from queue import Empty, SimpleQueue
 import zenoh
 
 from plant_server.process.console import Console
+from plant_server.process.event_log import EventLog
 from plant_server.process.holder_probe import Holders
 from plant_server.process.network import ALIVE, CONTROL, ENROL, FAULT, STALLED, Event, PlantNetwork
 from plant_server.session.control import Control
@@ -19,9 +21,11 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.module_offers import ModuleOffers
 from plant_server.session.plugs import PlugAction, Plugs
 from plant_server.session.realtime import RealtimeDriver
+from plant_server.session.record import TickRecord
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
+from protocol.robot.events import Plugging
 from protocol.robot.modules import encode_module
 from protocol.wire import keys
 from protocol.wire.enrolment import (
@@ -60,12 +64,14 @@ class BoardProcesses:
         console: Console,
         recorder: Recorder | None,
         plugs: Plugs,
+        event_log: EventLog,
         from_launcher: "SimpleQueue[str] | None" = None,
     ) -> None:
         self.network = network
         self.enrolment = enrolment
         self.driver = driver
         self.console = console
+        self.event_log = event_log
         self.recorder = recorder
         self.joints = enrolment.joints
         self.from_launcher: SimpleQueue[str] = from_launcher or SimpleQueue()
@@ -80,6 +86,20 @@ class BoardProcesses:
         self.holders = Holders(network.peers)
         self._awaiting_admission: set[int] = set()
         network.events.sample_key = self._is_awaited
+
+    def begin_tick(self, busy: Collection[int] = ()) -> Plugging | None:
+        """Call `Plant.begin`, and print its command before the plant waits for any process."""
+        plant = self.driver.plant
+        command = plant.begin(busy)
+        if plant.events:
+            self.event_log.show(plant.tick, plant.events, time.monotonic())
+        return command
+
+    def show_tick(self, record: TickRecord, released_s: float | None) -> None:
+        """Print the remaining events of a closed tick, and send the progress to the launcher."""
+        if record.events:
+            self.event_log.show(record.tick, record.events, time.monotonic())
+        self.console.show(record.tick, released_s)
 
     def connected(self, board: int) -> bool:
         """Return whether a board is enrolled and linked to the plant and its neighbours."""

@@ -31,7 +31,11 @@ class Console:
         """Print a line for the user, unless it repeats the previous one."""
         if line != self._last_line:
             self._last_line = line
-            print(f"plant: {one_line(line)}", file=sys.stderr, flush=True)
+            self.write(f"plant: {line}")
+
+    def write(self, line: str) -> None:
+        """Print a line for the user without a prefix."""
+        print(one_line(line), file=sys.stderr, flush=True)
 
     def log_throttled(self, kind: Hashable, line: str) -> None:
         """Log a line with exponential backoff per kind, and count the suppressed lines."""

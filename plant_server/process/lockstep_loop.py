@@ -80,7 +80,7 @@ class PlantLockstepLoop:
     def _between_ticks(self) -> None:
         """Apply the command that is due, and admit or remove boards, between two ticks."""
         plant, boards = self.lockstep.plant, self.boards
-        match plant.begin():
+        match boards.begin_tick():
             case None:
                 pass
             case Unplug(board) if plant.roster.present(board):
@@ -108,7 +108,7 @@ class PlantLockstepLoop:
             record = lockstep.close()
             if self._recorder is not None:
                 self._recorder.add_tick(record, wall_times)
-        boards.console.show(record.tick, self.released_s)
+        boards.show_tick(record, self.released_s)
 
     def _wait_for_answers(self) -> None:
         """Do housekeeping while the boards compute, then handle events until all have replied."""

@@ -70,7 +70,7 @@ class PlantRealtimeLoop:
     def _between_ticks(self) -> None:
         """Apply the command that is due and admit boards, without waiting for any process."""
         plant, boards = self.driver.plant, self.boards
-        match plant.begin(self._busy() if boards.plugs.waited_for else ()):
+        match boards.begin_tick(self._busy() if boards.plugs.waited_for else ()):
             case Unplug(board) if plant.roster.present(board):
                 self._replugged.discard(board)
                 boards.kill(board)
@@ -122,7 +122,7 @@ class PlantRealtimeLoop:
             if isinstance(event, StaleTorque):
                 self._warn_stale(event.board)
         boards.check_floods()
-        boards.console.show(record.tick, self.released_s)
+        boards.show_tick(record, self.released_s)
 
     def _observe(self, board: int, payload: bytes) -> None:
         seen_tick = self.driver.tallies[board].seen_tick

@@ -11,6 +11,7 @@ import zenoh
 
 from plant_server.process.board_processes import BoardProcesses
 from plant_server.process.console import Console
+from plant_server.process.event_log import EventLog
 from plant_server.process.lockstep_loop import PlantLockstepLoop
 from plant_server.process.network import Event, PlantNetwork
 from plant_server.process.realtime_loop import PlantRealtimeLoop
@@ -26,6 +27,7 @@ from plant_server.session.termination import BoardLosses
 from plant_server.spool.recorder import Recorder
 from plant_server.spool.spool import SpoolWriter
 from protocol.process.stop_signals import StoppedError
+from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import Scenario
 from protocol.wire.wire_features import required_features
 
@@ -105,6 +107,7 @@ class PlantRuntime:
         except StoppedError:
             self.boards.announce_end(STOPPED, STOP_TIMEOUT_S)
             raise
+        self.boards.event_log.start(time.monotonic())
         cut_short, timed_faults = None, self.boards.control.timed_faults
         try:
             while not self.plant.over:
@@ -136,6 +139,7 @@ class PlantRuntime:
     def _shut_down(self, outcome: Outcome) -> None:
         """Announce the end, collect the boards' last reports and close the recording."""
         boards = self.boards
+        boards.event_log.flush()
         self.loop.finish()
         boards.console.send(f"{outcome.tick} {outcome.wall_s:.6f}")
         try:
@@ -163,11 +167,12 @@ def assemble(
     console = Console(sys.stdout if options.progress else None, by_hand=options.by_hand)
     start_command = None if console.launches else options.start_command
     plugs = Plugs(scenario.joints, start_command, options.plug_within_s)
-    inbox = options.from_launcher
+    event_log = EventLog(EventFormatter.from_scenario(scenario), console.write)
+    parts = console, recorder, plugs, event_log, options.from_launcher
     pace = options.pace or scenario.run.pace
     if config.cadence is None:
         lockstep = Lockstep(plant)
-        boards = StoppableBoards(network, enrolment, lockstep, console, recorder, plugs, inbox)
+        boards = StoppableBoards(network, enrolment, lockstep, *parts)
         held_at_tick = 0 if options.hold else None
         paced = Pace(tick_s=config.run.tick_s, pace=pace, held_at_tick=held_at_tick)
         boards.watch.pace = paced
@@ -175,6 +180,6 @@ def assemble(
         loop = PlantLockstepLoop(lockstep, boards, timeout_s=timeout_s, pace=paced)
         return PlantRuntime(boards, loop)
     driver = RealtimeDriver(plant)
-    boards = StoppableBoards(network, enrolment, driver, console, recorder, plugs, inbox)
+    boards = StoppableBoards(network, enrolment, driver, *parts)
     realtime = Pace(tick_s=config.run.tick_s, pace=pace or 1.0)
     return PlantRuntime(boards, PlantRealtimeLoop(driver, boards, pace=realtime))

@@ -43,6 +43,8 @@ PLANT_EXIT_TIMEOUT_S = 5.0
 """The same for a board that exited normally, since the plant may still be closing its recording."""
 BOARD_CHECK_INTERVAL_S = 0.05
 """Interval between checks for exited boards."""
+NAMED_MAX = 12
+"""The number of processes that are named at the start."""
 SPOOL = "run.spool"
 SCENARIO = "scenario.json"
 PLANT, TWIN = "plant", "twin"
@@ -117,7 +119,15 @@ class Processes:
         self._start(self._lead, built_in_command(module, *options, scenario=scenario))
         for joint, command in commands.items():
             self._start(joint, command)
+        if self._lead == PLANT:
+            self.watch.on_line(self._process_list())
         return self
+
+    def _process_list(self) -> str:
+        children = self.children.by_name.items()
+        names = [f"{name} (pid {child.process.pid})" for name, child in children]
+        more = f" and {len(names) - NAMED_MAX} more" if len(names) > NAMED_MAX else ""
+        return f"started {', '.join(names[:NAMED_MAX])}{more}"
 
     def __exit__(self, *_: object) -> None:
         self.children.__exit__()
@@ -209,8 +219,9 @@ class Processes:
         word, argument, *module = line.split()
         if word == "kill":
             self._reported.add(argument)  # The plant requested this exit.
-            if argument in self.children.by_name:  # The user may have started a module.
-                self.children.by_name[argument].process.kill()
+            if child := self.children.by_name.get(argument):  # The user may have started a module.
+                child.process.kill()
+                self.watch.on_line(f"killed {argument} (pid {child.process.pid})")
         elif word == "start":
             if module:
                 self._modules[argument] = module[0]
@@ -230,6 +241,7 @@ class Processes:
                 self.children.remove(joint)
             self._last_errors.pop(joint, None)
             self._start(joint, self._command(joint))
+            self.watch.on_line(f"started {joint} (pid {self.children.by_name[joint].process.pid})")
         except (OSError, subprocess.TimeoutExpired) as error:
             self._reported.add(joint)
             reason = (

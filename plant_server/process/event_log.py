@@ -1,0 +1,62 @@
+"""The events of a run for the user, with their simulated times, as they happen."""
+
+from collections.abc import Callable, Sequence
+
+from protocol.robot.event_text import EventFormatter
+from protocol.robot.events import Admission, Event
+
+BURST_LINES = 30
+LINES_PER_S = 10.0
+"""The sustained limit, by the wall clock."""
+
+
+class EventLog:
+    """Prints events within a rate limit, and counts the others. The caller supplies the time."""
+
+    def __init__(self, formatter: EventFormatter, write: Callable[[str], None]) -> None:
+        self._formatter = formatter
+        self._write = write
+        self._allowance = float(BURST_LINES)
+        self._refilled_s = 0.0
+        self._omitted = 0
+        self._omitted_tick = 0
+        self._tick: int | None = None
+        self._seen = 0
+        """The number of events of `_tick` that were printed or counted."""
+
+    def start(self, now_s: float) -> None:
+        """Print the link faults that apply from the start."""
+        self._refilled_s = now_s
+        for text in self._formatter.initial_faults():
+            if self._may_print(0, now_s):
+                self._print(0, text)
+
+    def show(self, tick: int, events: Sequence[Event], now_s: float) -> None:
+        """Print the events of a tick so far. Those of an earlier call are not repeated."""
+        seen = self._seen if tick == self._tick else 0
+        self._tick, self._seen = tick, len(events)
+        for event in events[seen:]:
+            is_initial_board = tick < 0 and isinstance(event, Admission)
+            if not is_initial_board and self._may_print(tick, now_s):
+                self._print(tick, self._formatter.event(event))
+
+    def flush(self) -> None:
+        """Print the number of events that the rate limit has omitted since the last line."""
+        if omitted := self._omitted:
+            self._omitted = 0
+            events = f"{omitted:,} event{'s' if omitted > 1 else ''}"
+            self._print(self._omitted_tick, f"{events} not shown; the recording has all")
+
+    def _may_print(self, tick: int, now_s: float) -> bool:
+        """Take a line from the allowance. After an omission, wait for a second's allowance."""
+        refill = (now_s - self._refilled_s) * LINES_PER_S
+        self._allowance, self._refilled_s = min(self._allowance + refill, BURST_LINES), now_s
+        if self._allowance < (LINES_PER_S if self._omitted else 1.0):
+            self._omitted, self._omitted_tick = self._omitted + 1, tick
+            return False
+        self._allowance -= 2.0 if self._omitted else 1.0
+        self.flush()
+        return True
+
+    def _print(self, tick: int, text: str) -> None:
+        self._write(f"{max(tick, 0) * self._formatter.tick_s:9.3f} s  {text}")
