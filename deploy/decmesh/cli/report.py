@@ -13,10 +13,13 @@ from decmesh.cli.terminal import JsonOption, print_dim, print_files, print_json
 from decmesh.failure import writing
 from decmesh.launch.folders import new_folder
 from decmesh.progress import progress, spinner
-from decmesh.recording.time_range import TimeRange
+from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 
 if TYPE_CHECKING:
     from decmesh.recording.arrays import Recording
+    from decmesh.report.page import Page
+    from decmesh.report.pictures import Pictures
+    from decmesh.report.runs import ReportedRun
 
 
 def report(
@@ -52,9 +55,7 @@ def report(
 
     Example: decmesh report runs/storm-20260101-120000 --epoch 12
     """
-    from decmesh.report.compose import compose, write
-    from decmesh.report.runs import read_runs
-    from decmesh.tabular.columns import scratch_folder
+    from decmesh.report.compose import write
 
     times_s = [quantity(time, "time") for time in still or []]
     if len(runs) > 1 and (animation or times_s):
@@ -63,11 +64,7 @@ def report(
         )
     selected = time_range(start, end)
     _check_stills(times_s, selected)
-    with writing(Path(scratch_folder() or gettempdir()), "TMPDIR"):
-        reported_runs = read_runs(runs, selected)
-        with spinner("analysing ..."):
-            page, pictures = compose(reported_runs, epoch)
-        pictures.draw()  # Forks, so the spinner's thread must have ended.
+    reported_runs, page, pictures = _composed(runs, selected, epoch)
     folder = _output_folder(runs, out_folder)
     with writing(folder):
         report_file, *figure_files = write(page, pictures, folder)
@@ -79,6 +76,31 @@ def report(
         return
     print_files([report_file, *motion_files])
     print_dim(f"{len(figure_files)} figure files in {figure_files[0].parent}")
+
+
+def write_report(folder: Path) -> Path:
+    """Write the default report of a run into its folder. Return the path of the page."""
+    from decmesh.report.compose import write
+
+    _, page, pictures = _composed([folder], WHOLE_RUN, None)
+    with writing(folder):
+        return write(page, pictures, folder)[0]
+
+
+def _composed(
+    runs: Sequence[Path], selected: TimeRange, epoch: int | None
+) -> "tuple[list[ReportedRun], Page, Pictures]":
+    """Read and analyse the runs, and draw the pictures of their report."""
+    from decmesh.report.compose import compose
+    from decmesh.report.runs import read_runs
+    from decmesh.tabular.columns import scratch_folder
+
+    with writing(Path(scratch_folder() or gettempdir()), "TMPDIR"):
+        reported_runs = read_runs(runs, selected)
+        with spinner("analysing ..."):
+            page, pictures = compose(reported_runs, epoch)
+        pictures.draw()  # Forks, so the spinner's thread must have ended.
+    return reported_runs, page, pictures
 
 
 def _check_stills(times_s: Sequence[float], selected: TimeRange) -> None:

@@ -21,6 +21,7 @@ from decmesh.cli.terminal import (
     SetOption,
     log,
     out,
+    print_dim,
     print_files,
     print_json,
 )
@@ -34,6 +35,7 @@ from decmesh.launch.folders import new_folder, release_claims
 from decmesh.launch.namespaces import Hosts
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.progress import abandon_display, tick_progress
+from decmesh.recording.files import MCAP
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.durations import duration_s
@@ -114,6 +116,9 @@ ByHandOption = Annotated[
 LiveOption = Annotated[
     bool,
     typer.Option("--live", help="Show the run in a browser; --pace defaults to 1."),
+]
+ReportOption = Annotated[
+    bool, typer.Option("--report", help="Also write report.html, as `decmesh report` does.")
 ]
 NamespacesOption = Annotated[
     bool,
@@ -200,6 +205,7 @@ def run(
     settings: SetOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
+    report: ReportOption = False,
     require: RequireOption = None,
     strict: StrictOption = False,
     allow: AllowOption = None,
@@ -250,7 +256,8 @@ def run(
     )
     if junit is not None:
         launch = partial(_with_junit, launch, junit, (allow or []) if strict else None)
-    outcome = (_run_with_page if live else _run_once)(launch, folder, as_json=as_json)
+    run_once = partial(_run_once, launch, as_json=as_json, report=report)
+    outcome = _run_with_page(run_once, folder) if live else run_once(folder)
     raise typer.Exit(_exit_code([outcome], strict=strict, allow=allow))
 
 
@@ -310,24 +317,25 @@ class _StopCommandError(StoppedError):
 
 
 def _run_once(
-    launch: "Callable[[Path], _RunOutcome]", folder: Path, *, as_json: bool
+    launch: "Callable[[Path], _RunOutcome]", folder: Path, *, as_json: bool, report: bool
 ) -> "_RunOutcome":
-    """Run and print the result. Raises `StoppedError`."""
+    """Run, print the result and optionally write the report. Raises `StoppedError`."""
     outcome = launch(folder)
     _print_result(outcome, as_json=as_json)
+    if report and folder / MCAP in outcome.files:
+        from decmesh.cli.report import write_report
+
+        (log if as_json else print_dim)(str(write_report(folder)))
     return outcome
 
 
-def _run_with_page(
-    launch: "Callable[[Path], _RunOutcome]", first: Path, *, as_json: bool
-) -> "_RunOutcome":
+def _run_with_page(run_once: "Callable[[Path], _RunOutcome]", first: Path) -> "_RunOutcome":
     """Run as often as the page requests; return the last run. Raises `StoppedError`."""
     folder: Path | None = first
     with run_page(first) as page:
         while folder is not None:
             try:
-                outcome = launch(folder)
-                _print_result(outcome, as_json=as_json)
+                outcome = run_once(folder)
             except _StopCommandError:
                 if (folder := page.next_run()) is None:
                     raise

@@ -37,6 +37,7 @@ SUMMARIES = {
     "tilt": "The support tilts by 1° peak to peak (PRTS), acting through a passive ankle.",
     "tilt-4": "Like tilt, with 4° peak to peak.",
     "tilt-and-push": "Like tilt, with a 100 ms forward push and a smooth backward trunk force.",
+    "tour": "The body rises from its bow through frame loss, a cut link and a replaced board.",
     "translation": "The support moves forward and backward by 2 cm peak to peak (PRTS).",
     "two-arms": "A body with two arms rises from a bow and lowers its arms.",
     "wireless": "Wireless elections: all boards transmit at once and receive the summed signal.",

@@ -45,6 +45,7 @@ SHORTENED = {
     "tilt-and-push": ["event.1.at_s=2", "event.2.at_s=4", "run.duration_s=6"],
     "cortex-m": ["run.duration_s=0.2"],
     "testbed": ["event=[]", "run.duration_s=0.2"],
+    "tour": [],
     "two-arms": ["run.duration_s=6"],
 }
 """Overrides that shorten each scenario. Unlisted scenarios run for two seconds."""

@@ -1,0 +1,42 @@
+"""The command of `make run`: separate processes through loss, a cut and a replaced board."""
+
+import json
+import re
+
+import pytest
+
+from tests.commands import decmesh
+from tests.system.rig import twin_digest
+
+
+@pytest.mark.core
+def test_the_tour_prints_its_processes_and_events_and_stands(tmp_path):
+    done = decmesh("run", "tour", "--report", "--out", tmp_path)
+    assert done.returncode == 0, done.stderr
+    lines = [line.strip() for line in done.stderr.splitlines() if not line.startswith("plant:")]
+    pids = dict(re.findall(r"(\w+) \(pid (\d+)\)", lines[0]))
+    assert list(pids) == ["plant", "ankle", "knee", "hip"]
+    assert f"killed hip (pid {pids['hip']})" in lines
+    events = [
+        "0.500 s  knee-hip: loss 0.3",
+        "1.850 s  ankle-knee: cut",
+        "2.150 s  ankle-knee: cut cleared",
+        "2.650 s  hip: disconnected: unplugged",
+        "3.150 s  hip: admitted, incarnation 2",
+    ]
+    assert [line for line in lines if line in events] == events
+
+    labels = {line.split()[0] for line in done.stdout.splitlines()}
+    assert {"Rounds", "Latency", "Plug", "Heal"} <= labels
+    assert done.stdout.splitlines()[-1] == str(tmp_path / "report.html")
+    assert "ankle-knee cut" in (tmp_path / "report.html").read_text()
+    summary = json.loads((tmp_path / "summary.json").read_text())
+    assert [verdict["kind"] for verdict in summary["verdicts"]] == ["failed-elections"]
+    assert summary["state_sha256"] == twin_digest(source="tour")
+
+
+def test_a_report_keeps_standard_output_valid_json(tmp_path):
+    short = "--set", "run.duration_s=0.2"
+    done = decmesh("run", "paper", "--twin", "--report", "--json", *short, "--out", tmp_path)
+    assert json.loads(done.stdout)["ticks"] == 200
+    assert done.stderr.splitlines() == [str(tmp_path / "report.html")]
