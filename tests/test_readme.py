@@ -39,3 +39,14 @@ def test_the_architecture_page_lists_every_folder() -> None:
 
 def subfolders(package: Path) -> list[str]:
     return [path.name for path in package.iterdir() if path.is_dir() and path.name[0] != "_"]
+
+
+def test_the_table_of_the_paper_names_existing_code() -> None:
+    table = section(CHAPTERS / "architecture.md", "The paper in the code")
+    rows = re.findall(r"\]\(([\w./]+\.py)\) \| `([\w.]+)` \|", table)
+    assert len(rows) == table.count("\n| ") - 1
+    assert "architecture.md#the-paper-in-the-code" in text_of(README)
+    for file, code in rows:
+        source = text_of(CHAPTERS / file)
+        for name in code.split("."):
+            assert re.search(rf"^ *(class |def )?{name}[(:]", source, re.MULTILINE), code
