@@ -1,7 +1,9 @@
-# make run          install, then run the paper's experiment
+# make run          install, then run a robot through frame loss, a cut link and a replaced board
+# make paper        install, then run the paper's experiment
+# make test         run the main uses in real processes, the paper's equations and all quick tests
+# make test-slow    run all other tests
 # make lint         check style, formatting and types
-# make check        lint and run the fast tests
-# make test         lint and run all tests
+# make check        lint, then make test
 # make bench        run the benchmarks; BENCH="--quick" for a short run
 # make board        build the standalone C board; ZENOH_C or ZENOH_PICO is the library's installation prefix
 # make firmware     build the Cortex-M firmware into build/ and print its sizes
@@ -12,21 +14,31 @@
 PYTHON ?= python3
 BIN := .venv/bin
 CORES := $(shell getconf _NPROCESSORS_ONLN)
-# Work stealing keeps adjacent tests, which share cached runs, on one worker. Bytecode caching stays
-# on because the tests start thousands of processes.
-PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/pytest --dist worksteal -n $(CORES)
+# Work stealing keeps adjacent tests, which share cached runs, on one worker.
+PYTEST := $(BIN)/pytest --dist worksteal -n $(CORES)
+# Most modules of the libraries are never imported, so Python compiles each on its first use.
+INSTALL := $(BIN)/pip install --quiet --disable-pip-version-check --no-compile
+export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: board firmware run check test bench docs lint lock clean
+.PHONY: board firmware run paper check test test-slow bench docs lint lock clean libraries extensions
 
 run: .venv/run
+	$(BIN)/decmesh run tour --report
+	@printf '%s\n' '' 'Try next, after `. .venv/bin/activate`:' \
+	  '  decmesh run tour --live      watch in a browser, and inject your own faults' \
+	  '  decmesh measure consensus    rounds and latency by graph, size and loss' \
+	  "  decmesh paper                the paper's experiment, against its Table II"
+
+paper: .venv/run
 	$(BIN)/decmesh paper
 
-# Lists the slowest tests. Mark a test `slow` if it takes over 0.2 s on an idle machine.
-check: lint
-	$(PYTEST) -m "not sampling and not processes and not slow" --durations 10
+test: .venv/dev
+	$(PYTEST) -m "core or not (slow or sampling or processes)"
 
-test: lint
-	$(PYTEST)
+test-slow: .venv/dev
+	$(PYTEST) -m "not core and (slow or sampling or processes)"
+
+check: lint test
 
 # These C files are formatted by hand or generated. Every other one follows .clang-format.
 C_EXEMPT := $(addprefix module_agent/c/, \
@@ -77,21 +89,32 @@ docs: .venv/run
 	$(PYTHON) -m venv .venv
 
 .venv/run: .venv/bin/python requirements.lock pyproject.toml $(wildcard module_agent/c/*.[ch] module_agent/mcu/c/*.[ch] plant_server/body/c/*.[ch] deploy/decmesh/launch/native/c/*.[ch] protocol/arithmetic/*.[ch])
-	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements.lock
-	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
+	@echo "installing the libraries and compiling the C extensions"
+	@sed -n '/^setuptools==/,/#/p' requirements.lock > .venv/setuptools.lock
+	@$(INSTALL) --require-hashes -r .venv/setuptools.lock
+	@$(MAKE) --no-print-directory -j2 libraries extensions
+	@$(INSTALL) --no-deps --force-reinstall .venv/wheel/*.whl
 	@# A plain path entry takes precedence over a folder named decmesh, such as this clone.
-	echo "$(CURDIR)/deploy" > "$$($(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/decmesh-source.pth"
+	@echo "$(CURDIR)/deploy" > "$$($(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/decmesh-source.pth"
 	@$(BIN)/python -c "from module_agent.firmware import board_in_c as c; c.C_AVAILABLE or print('no C compiler: boards run in Python')"
-	touch $@
+	@touch $@
 
-# --no-compile saves time: most modules of these packages are never imported.
+libraries:
+	@$(INSTALL) --require-hashes -r requirements.lock
+
+# The editable wheel is built without pip, so that only one pip changes .venv at a time.
+extensions:
+	@rm -rf .venv/wheel
+	@$(BIN)/python -c "from setuptools import build_meta; build_meta.build_editable('.venv/wheel')" \
+	  > .venv/build.log 2>&1 || { cat .venv/build.log; exit 1; }
+
 .venv/dev: .venv/run requirements-dev.lock
-	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements-dev.lock
+	$(INSTALL) --require-hashes -r requirements-dev.lock
 	touch $@
 
 # Installation may fail: the benchmarks skip missing systems.
 .venv/bench: .venv/dev requirements-bench.lock
-	-$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements-bench.lock
+	-$(INSTALL) --require-hashes -r requirements-bench.lock
 	touch $@
 
 LOCK := uv pip compile pyproject.toml --universal --generate-hashes --no-emit-index-url --no-header --quiet --upgrade

@@ -61,16 +61,21 @@ def pytest_configure(config: pytest.Config) -> None:
         config.pluginmanager.register(CpuTimes(shown))
 
 
+QUICK = "core or not (slow or sampling or processes)"
+"""The selection of `make test`."""
+PAPER = Path(__file__).parent / "paper"
 SLOW_FILE_MARKER = re.compile(
     rb"^pytestmark = .*pytest\.mark\.(slow|processes|sampling)", re.MULTILINE
 )
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Skip importing the files that `make check` deselects entirely, to save collection time."""
-    if "not slow" not in config.getoption("markexpr") or collection_path.suffix != ".py":
+    """Skip importing the files that `make test` deselects entirely, to save collection time."""
+    if config.getoption("markexpr") != QUICK or collection_path.suffix != ".py":
         return None
-    return bool(SLOW_FILE_MARKER.search(collection_path.read_bytes())) or None
+    source = collection_path.read_bytes()
+    has_core = b"mark.core" in source or collection_path.parent == PAPER
+    return (not has_core and bool(SLOW_FILE_MARKER.search(source))) or None
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -78,6 +83,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if "system" in item.path.parts:
             item.add_marker("processes")
+        if item.path.parent == PAPER:
+            item.add_marker("core")
         if getattr(getattr(item, "obj", None), "is_hypothesis_test", False):
             item.add_marker("sampling")
 

@@ -7,7 +7,7 @@ Differences from a reader's session:
 
 - `git clone` copies this checkout, including uncommitted changes.
 - `.venv` points to the current interpreter. CI covers the installation.
-- `make run` simulates half a second.
+- `make paper` simulates half a second.
 - `pip install` does nothing.
 - The consensus measurement in processes, whose output is not compared, runs 5 epochs.
 - The README's ten seconds of `hotplug` run in-process, which gives the same results.
@@ -87,7 +87,7 @@ def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
         elif block.kind == "bash":
             text = re.sub(r"(--processes .*--epochs) 100", r"\1 5", block.text)
             text = text.replace("decmesh run hotplug", "decmesh run hotplug --twin")
-            text = text.replace("make run", f"SHORTER='{shorter}' make run")
+            text = text.replace("make paper", f"SHORTER='{shorter}' make paper")
             lines.append(f"{text}echo '{MARK}'")
     return "\n".join(lines)
 
@@ -141,13 +141,16 @@ def check(steps: list[Block], out: list[str]) -> None:
 
 def test_readme_commands_print_the_documented_output(tmp_path: Path) -> None:
     steps = [block for block in blocks(ROOT / "README.md") if block.kind]
+    steps.append(Block("bash", "make paper\n", None))
     out = run_blocks(steps, tmp_path, shorter="--set run.duration_s=0.5")
     check(steps, out)
-    assert "Original" in out[0]
-    assert "complete after 500 ticks" in out[0]
+    assert "decmesh paper" in out[0]
+    assert next(tmp_path.glob("decmesh/runs/tour-*/report.html")).is_file()
+    assert "Original" in out[-1]
+    assert "complete after 500 ticks" in out[-1]
     assert next(tmp_path.glob("decmesh/runs/paper-*/comparison.png")).stat().st_size > 10_000
     assert next(tmp_path.glob("decmesh/runs/hotplug-*/run.mcap")).is_file()
-    assert "Consensus latency" in out[-1]
+    assert "Consensus latency" in out[-2]
 
 
 def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:

@@ -60,7 +60,10 @@ SHORT = {
 }
 
 
-@pytest.mark.parametrize("scenario", SHORT)
+@pytest.mark.parametrize(
+    "scenario",
+    [pytest.param("hotplug", marks=pytest.mark.core), *sorted(SHORT.keys() - {"hotplug"})],
+)
 def test_scheduled_deaths_of_real_processes_equal_the_twin(tmp_path: Path, scenario: str) -> None:
     """The process is actually killed and restarted, in the same ticks as in-process."""
     options = [word for setting in SHORT[scenario] for word in ("--set", setting)]
@@ -113,6 +116,7 @@ def test_killed_board_is_named_and_the_run_continues(launch: Callable[..., Launc
     assert events_tagged(recorded, "sides")[0][1] == Sides(((0,), (2,)))
 
 
+@pytest.mark.core
 def test_boards_are_unplugged_and_plugged_in_by_command(launch: Callable[..., Launched]) -> None:
     run = launch()
     assert run.command("unplug", "hip").returncode == ExitCode.OK
@@ -142,6 +146,7 @@ def test_a_board_started_by_hand_takes_the_place_of_a_dead_one(
     assert "Traceback" not in errors
 
 
+@pytest.mark.core
 def test_links_are_cut_and_healed_by_command(launch: Callable[..., Launched]) -> None:
     run = launch()
     assert run.command("cut", "ankle-knee").returncode == ExitCode.OK

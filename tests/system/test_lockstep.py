@@ -21,7 +21,12 @@ def burn() -> None:
 
 
 @pytest.mark.parametrize(
-    "variant", ["election.enabled=true", "election.enabled=false", "run.link_frame=compact"]
+    "variant",
+    [
+        pytest.param("election.enabled=true", marks=pytest.mark.core),
+        "election.enabled=false",
+        "run.link_frame=compact",
+    ],
 )
 def test_processes_and_twin_are_bit_identical(tmp_path: Path, variant: str) -> None:
     settings = ("run.duration_s=0.6", variant)
@@ -52,6 +57,7 @@ def test_a_loaded_machine_changes_nothing(tmp_path: Path) -> None:
     assert run.state_sha256 == twin_digest(*settings)
 
 
+@pytest.mark.core
 def test_processes_can_be_started_in_any_order(
     make_rig: Callable[..., Rig], tmp_path: Path
 ) -> None:

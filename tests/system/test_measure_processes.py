@@ -36,7 +36,11 @@ def case(graph: str, boards: int, loss: float, *, rounds: int | None = None) -> 
 
 @pytest.mark.parametrize(
     ("graph", "boards", "loss", "rounds"),
-    [("line", 3, 0.3, 2), ("random", 5, 0.0, 1), ("switching", 4, 0.1, None)],
+    [
+        pytest.param("line", 3, 0.3, 2, marks=pytest.mark.core),
+        ("random", 5, 0.0, 1),
+        ("switching", 4, 0.1, None),
+    ],
 )
 def test_processes_count_the_same_rounds_as_the_twin(
     graph: str, boards: int, loss: float, rounds: int | None, tmp_path: Path

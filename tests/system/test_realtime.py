@@ -71,7 +71,9 @@ def check_statistics(folder: Path, joints: tuple[str, ...] = ("ankle", "knee", "
     assert replay_result.torques > 0
 
 
-@pytest.mark.parametrize(("missed", "busy"), [("skip", 0), ("catch-up", 2)])
+@pytest.mark.parametrize(
+    ("missed", "busy"), [pytest.param("skip", 0, marks=pytest.mark.core), ("catch-up", 2)]
+)
 def test_statistics_are_consistent_and_the_run_replays(
     tmp_path: Path, missed: str, busy: int
 ) -> None:

@@ -49,7 +49,7 @@ def settings(name: str) -> list[str]:
     return [word for setting in SHORT[name] for word in ("--set", setting)]
 
 
-@pytest.mark.parametrize("name", ["storm", "two-arms"])
+@pytest.mark.parametrize("name", [pytest.param("storm", marks=pytest.mark.core), "two-arms"])
 def test_s20_processes_and_twin_have_the_same_logical_hash(tmp_path: Path, name: str) -> None:
     digests = set()
     for mode in ([], ["--twin"]):
