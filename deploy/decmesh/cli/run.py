@@ -321,8 +321,11 @@ def _run_once(
 ) -> "_RunOutcome":
     """Run, print the result and optionally write the report. Raises `StoppedError`."""
     outcome = launch(folder)
+    report = report and folder / MCAP in outcome.files
+    if report and outcome.stop is not None:
+        log(f"a stopped run gets no report; write it with decmesh report {folder}")
     _print_result(outcome, as_json=as_json)
-    if report and folder / MCAP in outcome.files:
+    if report:
         from decmesh.cli.report import write_report
 
         (log if as_json else print_dim)(str(write_report(folder)))

@@ -2,105 +2,173 @@
 
 Each failed election is attributed to the faults of the first group that has one during it:
 
-1. Faults that no vote can pass: a cut, a missing board that others depend on, a crashed rule.
-2. Faults of a board that was not driving its joint, if all boards agreed but none was enabled.
-3. Links that lose or delay frames.
-4. Any other fault of a link or a board, during the election or the epoch before it.
+1. Faults that no vote can pass: a cut between two members, a missing board that forwards the votes
+   of others, a crashed election rule.
+2. Faults that kept a board from driving its joint, if all boards agreed but none was enabled.
+3. An overloaded bus.
+4. Loss, if it is frequent enough to have hit that many elections, and delay, if the rounds are too
+   few for it.
+5. A cut or a missing board shortly before the election. This needs a built-in rule.
 
 Pushes and duplicated frames are never named. Faults of one group can share an election.
 """
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from math import inf, sqrt
+from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.event_timeline import cut_spans, link_spans, sensor_lane, sensor_spans
+from decmesh.metrics.bus import BusSummary
+from decmesh.metrics.event_timeline import LinkFilter, faulty_links, sensor_lane, sensor_spans
 from decmesh.metrics.faults import CAUSES_MAX, Fault, outages
 from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
 from decmesh.recording.trajectory import Trajectory
-from decmesh.stability.election_network import late_ticks_max
+from decmesh.stability.election_network import epoch_timing, loss_rate
 from decmesh.stability.rounds import has_built_in_rounds, round_advice, set_options
+from decmesh.tabular.column_statistics import matching_spans
 from decmesh.tabular.columns import Flags
 from protocol.robot.events import PERFECT, Admission, BoardFault, LinkParameters
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
 
+DELAYS = ("delay_ticks", "jitter_ticks", "reorder")
+LOSSES = ("loss", "burst_start", "burst_end", "burst_loss", "corrupt")
+DEVIATIONS_MAX = 10.0
+"""Loss is not the cause if it would have had to exceed its mean by so many standard deviations."""
 
-def explain_failed_elections(run: Trajectory, epochs: Epochs) -> str:
+
+class _Suspect(NamedTuple):
+    """A fault, and the conditions under which it can fail an election."""
+
+    fault: Fault
+    effect_ticks: int = 0
+    """The time for which its effect outlasts it."""
+    pairs: tuple[tuple[int, int], ...] = ()
+    """For a link fault: its links, of which one must connect two members."""
+    loss: float | None = None
+    """For a random fault: the share of frames that it affects."""
+
+
+def explain_failed_elections(run: Trajectory, epochs: Epochs, bus: BusSummary | None) -> str:
     """Name the faults that made elections fail, and the settings that `check` would change."""
-    failed = _FailedElections(run, epochs)
-    absences = list(outages(run))
-    cuts, crashes = map(Fault.of, cut_spans(run)), _board_failures(run, of_rule=True)
-    failed.attribute([*cuts, *_relay_outages(run, absences), *crashes])
-    settings_may_matter = bool(failed.unexplained.any())
+    scenario, failed = run.scenario, _FailedElections(run, epochs)
+    election = scenario.election
+    cuts, absences = list(_link_faults(run, ("cut",))), list(map(_Suspect, outages(run)))
+    failed.attribute([*cuts, *_relays(run, absences), *_board_failures(run, of_rule=True)])
+    needs_advice = bool(failed.unexplained.any())
 
-    board_faults = [*absences, *_board_failures(run, of_rule=False), *_sensor_faults(run)]
     agreed, winners = epochs.agreed()[failed.rows], epochs.enabled_boards[failed.rows]
+    board_faults = [*absences, *_board_failures(run, of_rule=False), *_sensor_faults(run)]
     failed.attribute(board_faults, only=agreed & (winners == 0))
-    failed.attribute(map(Fault.of, link_spans(run, _loss_and_delay)))
-    if run.scenario.election.air is not None and not failed.unexplained.any():
-        settings_may_matter &= any(link_spans(run, _delay))  # Its analysis is slow.
 
-    fix = _settings_fix(run.scenario) if settings_may_matter else ""
-    if not fix:
-        others = [*map(Fault.of, link_spans(run, _without_duplicates)), *absences]
-        failed.attribute(others, lasting_ticks=run.scenario.election.period_ticks)
-    clauses = [_cause_text(run, failed.counts, len(failed.rows)), fix]
-    if not fix and (rest := int(failed.unexplained.sum())):
-        clauses.append(_unexplained_text(run.scenario, rest if failed.counts else None))
-    return "; ".join(filter(None, clauses))
+    # In these elections, a missing frame matters even if all boards learn the maximum.
+    needs_every_frame = election.has_quorum or election.incomplete == "keep-last"
+    needs_every_frame |= election.air is not None or scenario.realtime is not None
+    by_network = ~agreed | needs_every_frame
+    if bus is not None and (bus.dropped or any(link.starved for link in bus.links)):
+        failed.attribute([_Suspect(Fault(0, run.end_tick, "the overloaded bus"))], only=by_network)
+    delays = list(_link_faults(run, DELAYS))
+    undelayed = failed.unexplained & by_network
+    failed.attribute(_link_faults(run, LOSSES), only=by_network)
+    if election.air is not None and not delays:  # The analysis of this channel is slow.
+        needs_advice = bool(failed.unexplained.any())
+    fix = _settings_fix(scenario) if needs_advice else ""
+    if fix or not has_built_in_rounds(scenario):
+        failed.attribute(delays, among=undelayed)
+    if not fix and not _has_custom_rule(scenario):
+        effect_ticks = election.period_ticks
+        failed.attribute(fault._replace(effect_ticks=effect_ticks) for fault in (*cuts, *absences))
+
+    rest = int(failed.unexplained.sum())
+    unexplained = _unexplained_text(scenario, rest if failed.counts else None) if rest else ""
+    return "; ".join(filter(None, [failed.cause_text(), fix or unexplained]))
 
 
 class _FailedElections:
     """The failed elections of a run, and the number that each fault explains."""
 
     def __init__(self, run: Trajectory, epochs: Epochs) -> None:
+        self._run = run
         self.rows = np.flatnonzero(epochs.failed(run.scenario.election))
         self.unexplained = np.ones(len(self.rows), dtype=bool)
         self.counts: Counter[Fault] = Counter()
         self._first_tick = epochs.first_tick[self.rows]
         self._latch_tick = epochs.latch_tick[self.rows]
+        self._members = epochs.members[self.rows]
 
     def attribute(
-        self, group: Iterable[Fault], *, only: Flags | None = None, lasting_ticks: int = 0
+        self, group: Iterable[_Suspect], *, only: Flags | None = None, among: Flags | None = None
     ) -> None:
-        """Attribute unexplained elections to faults, whose effect lasts `lasting_ticks` longer."""
-        candidates = self.unexplained.copy() if only is None else self.unexplained & only
-        for fault in group:
+        """Attribute elections to faults: the unexplained ones, `only` some of them, or `among`."""
+        candidates = self.unexplained.copy() if among is None else among
+        if only is not None:
+            candidates &= only
+        for suspect in group:
+            fault = suspect.fault
             during = slice(
                 np.searchsorted(self._latch_tick, fault.first_tick),
-                np.searchsorted(self._first_tick, fault.end_tick + lasting_ticks),
+                np.searchsorted(self._first_tick, fault.end_tick + suspect.effect_ticks),
             )
-            if count := int(candidates[during].sum()):
+            affected = candidates[during]
+            if suspect.pairs:
+                affected = affected & self._members[during][:, suspect.pairs].all(2).any(1)
+            if 0 < (count := int(affected.sum())) <= self._elections_max(suspect):
                 self.counts[fault] += count
-                self.unexplained[during] &= ~candidates[during]
+                self.unexplained[during] &= ~affected
+
+    def _elections_max(self, suspect: _Suspect) -> float:
+        """Return a generous bound on the elections in which a random fault hits a frame."""
+        if suspect.loss is None:
+            return inf
+        fault, timing = suspect.fault, epoch_timing(self._run.scenario)
+        elections = (fault.end_tick - fault.first_tick) / timing.epoch_ticks + 1.0
+        frames = self._run.scenario.election.rounds * timing.round_ticks * len(suspect.pairs)
+        mean = elections * (1.0 - (1.0 - suspect.loss) ** frames)
+        return 1.0 + mean + DEVIATIONS_MAX * sqrt(mean)
+
+    def cause_text(self) -> str:
+        """List the faults that explain the most elections, in chronological order."""
+        counts, run = self.counts, self._run
+        if list(counts.values()) == [len(self.rows)]:
+            return f"caused by {next(iter(counts)).describe(run)}"
+        shown = sorted(counts.most_common(CAUSES_MAX))
+        parts = [f"{count:,} by {fault.describe(run)}" for fault, count in shown]
+        if others := len(counts) - len(shown):
+            parts.append(f"others by {others:,} more fault{'s' if others > 1 else ''}")
+        if counts.total() > (~self.unexplained).sum():
+            parts.append("some by several of these")
+        return ", ".join(parts).replace(" by ", " caused by ", 1)
 
 
-def _without_duplicates(link: LinkParameters) -> LinkParameters:
-    return link._replace(duplicate=PERFECT.duplicate)
+def _only(names: tuple[str, ...]) -> LinkFilter:
+    def select(link: LinkParameters) -> LinkParameters:
+        return PERFECT._replace(**{name: getattr(link, name) for name in names})
+
+    return select
 
 
-def _loss_and_delay(link: LinkParameters) -> LinkParameters:
-    return _without_duplicates(link)._replace(cut=PERFECT.cut)
+def _link_faults(run: Trajectory, names: tuple[str, ...]) -> Iterator[_Suspect]:
+    """Yield the faults of some link parameters."""
+    for span, pairs, parameters in faulty_links(run, _only(names)):
+        loss = loss_rate(parameters) if names is LOSSES else None
+        if loss != 0.0:
+            yield _Suspect(Fault.of(span), pairs=pairs, loss=loss)
 
 
-def _delay(link: LinkParameters) -> LinkParameters:
-    return PERFECT._replace(delay_ticks=late_ticks_max(link))
-
-
-def _relay_outages(run: Trajectory, absences: Iterable[Fault]) -> Iterator[Fault]:
-    """Yield the outages of boards that forward votes between others."""
+def _relays(run: Trajectory, absences: Iterable[_Suspect]) -> Iterator[_Suspect]:
+    """Yield the absences of boards that forward votes between others."""
     adjacency, sockets = run.scenario.adjacency, run.scenario.sockets
     relays = {
         joint
         for joint, neighbours in zip(run.joints, adjacency, strict=True)
         if len(set(neighbours) - sockets) > 1
     }
-    return (fault for fault in absences if fault.absent_joint in relays)
+    return (absence for absence in absences if absence.fault.absent_joint in relays)
 
 
-def _board_failures(run: Trajectory, *, of_rule: bool) -> Iterator[Fault]:
+def _board_failures(run: Trajectory, *, of_rule: bool) -> Iterator[_Suspect]:
     """Yield the failures of election rules, or of controllers, until the board was replaced."""
     current: dict[int, Fault] = {}
     for tick, event in run.events:
@@ -108,29 +176,25 @@ def _board_failures(run: Trajectory, *, of_rule: bool) -> Iterator[Fault]:
             name = f"the failed {'election rule' if of_rule else 'controller'} of"
             current[event.board] = Fault(tick, run.end_tick, f"{name} {run.joints[event.board]}")
         elif isinstance(event, Admission) and event.board in current:
-            yield current.pop(event.board)._replace(end_tick=tick)
-    yield from current.values()
+            yield _Suspect(current.pop(event.board)._replace(end_tick=tick))
+    yield from map(_Suspect, current.values())
 
 
-def _sensor_faults(run: Trajectory) -> Iterator[Fault]:
-    """Yield the sensor faults during which their board was in the safe state."""
-    boards = {sensor_lane(joint): board for board, joint in enumerate(run.joints)}
-    for span in sensor_spans(run):
-        rows = slice(*(max(tick - run.start_tick, 0) for tick in (span.first_tick, span.end_tick)))
-        if (run.state[rows, boards[span.lane]] == State.SAFE).any():
-            yield Fault.of(span)
+def _sensor_faults(run: Trajectory) -> Iterator[_Suspect]:
+    """Yield the sensor faults that put their board into the safe state, until it left that."""
+    spans = list(sensor_spans(run))
+    for board, joint in enumerate(run.joints):
+        faults = [Fault.of(span) for span in spans if span.lane == sensor_lane(joint)]
+        for first, end in matching_spans(run.state[:, board], State.SAFE) if faults else ():
+            first_tick, end_tick = run.start_tick + first, run.start_tick + end
+            delay_ticks = run.scenario.boards[board].lumped_delay_ticks
+            for fault in faults:
+                if fault.first_tick < end_tick and first_tick <= fault.end_tick + delay_ticks:
+                    yield _Suspect(fault, effect_ticks=max(end_tick - fault.end_tick, 0))
 
 
-def _cause_text(run: Trajectory, counts: Counter[Fault], failed: int) -> str:
-    if not counts:
-        return ""
-    if list(counts.values()) == [failed]:
-        return f"caused by {next(iter(counts)).describe(run)}"
-    shown = sorted(counts.most_common(CAUSES_MAX))
-    text = ", ".join(f"{count:,} by {fault.describe(run)}" for fault, count in shown)
-    others = len(counts) - len(shown)
-    more = f", others by {others:,} more fault{'s' if others > 1 else ''}" if others else ""
-    return f"{text.replace(' by ', ' caused by ', 1)}{more}"
+def _has_custom_rule(scenario: Scenario) -> bool:
+    return scenario.election.rule is not None or scenario.has_step_boards
 
 
 def _settings_fix(scenario: Scenario) -> str:
@@ -142,15 +206,14 @@ def _settings_fix(scenario: Scenario) -> str:
 
 def _unexplained_text(scenario: Scenario, count: int | None) -> str:
     """List the parts of a robot that can fail an election without an injected fault."""
-    election = scenario.election
     suspects = {
-        "the custom election": election.rule is not None or scenario.has_step_boards,
+        "the custom election": _has_custom_rule(scenario),
         "external boards": bool(scenario.rig.commands),
         "missed deadlines": scenario.realtime is not None
         or any(board.clock.overrun_ticks or board.mcu for board in scenario.boards),
         "the bus": scenario.bus is not None,
-        "the wireless channel": election.air is not None,
+        "the wireless channel": scenario.election.air is not None,
     }
-    text = f"no injected fault explains {'them' if count is None else f'{count:,}'}"
+    text = "the cause is unknown" if count is None else f"the cause of {count:,} is unknown"
     named = " and ".join(name for name, applies in suspects.items() if applies)
-    return f"{text}, so check {named}" if named else text
+    return f"{text}, check {named}" if named else text

@@ -95,6 +95,14 @@ class Span(NamedTuple):
     label: str
 
 
+class LinkSpan(NamedTuple):
+    """The span of a link fault, with its directed links and its parameters."""
+
+    span: Span
+    pairs: tuple[Pair, ...]
+    parameters: LinkParameters
+
+
 class EventEntry(NamedTuple):
     """An event with its description."""
 
@@ -108,7 +116,7 @@ def timeline(trajectory: Trajectory) -> list[Span]:
     """Return the spans within the time range, by lane: links, boards, partitions, stimuli."""
     start, end = trajectory.start_tick, trajectory.end_tick
     spans = [
-        *link_spans(trajectory),
+        *_link_spans(trajectory),
         *_board_spans(trajectory),
         *sensor_spans(trajectory),
         *_side_spans(trajectory),
@@ -129,16 +137,11 @@ def commanded_spans(trajectory: Trajectory) -> list[Span]:
     A cut does not interrupt the span of the link's other faults, such as a constant loss.
     """
     return [
-        *link_spans(trajectory, lambda link: link._replace(cut=PERFECT.cut)),
-        *cut_spans(trajectory),
+        *_link_spans(trajectory, lambda link: link._replace(cut=PERFECT.cut)),
+        *_link_spans(trajectory, lambda link: PERFECT._replace(cut=link.cut)),
         *sensor_spans(trajectory),
         *_moments_and_pushes(trajectory),
     ]
-
-
-def cut_spans(trajectory: Trajectory) -> Iterator[Span]:
-    """Yield the cuts of all links."""
-    return link_spans(trajectory, lambda link: PERFECT._replace(cut=link.cut))
 
 
 def sensor_lane(joint: str) -> str:
@@ -170,7 +173,11 @@ def event_entries(trajectory: Trajectory) -> list[EventEntry]:
     return entries
 
 
-def link_spans(trajectory: Trajectory, select: LinkFilter = lambda link: link) -> Iterator[Span]:
+def _link_spans(trajectory: Trajectory, select: LinkFilter = lambda link: link) -> Iterator[Span]:
+    return (fault.span for fault in faulty_links(trajectory, select))
+
+
+def faulty_links(trajectory: Trajectory, select: LinkFilter) -> Iterator[LinkSpan]:
     """Yield link fault spans, combining links that have the same faults at the same time."""
     joints = trajectory.scenario.joints
     pairs_by_fault: dict[tuple[int, int, LinkParameters], list[Pair]] = {}
@@ -183,8 +190,11 @@ def link_spans(trajectory: Trajectory, select: LinkFilter = lambda link: link) -
         kind = SpanKind.CUT if parameters.cut else SpanKind.FAULTS
         label = describe_link_faults(parameters._asdict(), trajectory.tick_s)
         lanes = {ALL_LINKS: -1} if faulty == pairs else link_lanes(faulty, joints)
-        rows += [(order, Span(lane, first, end, kind, label)) for lane, order in lanes.items()]
-    yield from (span for _order, span in sorted(rows))
+        for lane, order in lanes.items():
+            # A lane's order is that of its upper board; see `link_lanes`.
+            in_lane = tuple(pair for pair in faulty if order < 0 or max(pair) == order // 2)
+            rows.append((order, LinkSpan(Span(lane, first, end, kind, label), in_lane, parameters)))
+    yield from (fault for _order, fault in sorted(rows))
 
 
 def link_faults(

@@ -325,7 +325,7 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
             f"{rows.sum():,} {cause}" for cause, rows in causes.items() if rows.any()
         )
         message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
-        explanation = explain_failed_elections(metrics.trajectory, epochs)
+        explanation = explain_failed_elections(metrics.trajectory, epochs, metrics.bus)
         yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, f"{message}; {explanation}")
 
 

@@ -64,8 +64,44 @@ def test_a_custom_rule_is_suspected_if_there_is_no_fault():
         def vote(self, now):
             return decmesh.Vote(decmesh.Candidate(now.urgency, self.board), enabled=True)
 
-    message = warning(**{"election": AllWin, "run.duration_s": 0.2})
-    assert message.endswith("no injected fault explains them, so check the custom election")
+    message = warning(**{"election": AllWin, "run.duration_s": 0.2, "link.loss": 1e-4})
+    assert message.endswith("the cause is unknown, check the custom election")
+
+
+@pytest.mark.slow
+def test_a_negligible_loss_does_not_hide_the_settings():
+    settings = {"election.rounds": 2, "election.range": 1, "link.loss": 1e-6}
+    message = warning("wireless", **settings)
+    assert "loss" not in message
+    assert "use --set election.rounds=" in message
+
+
+def test_an_overloaded_bus_is_named_and_not_a_delay_on_it():
+    delay = event(0.25, "faults", 0.2, link="knee-hip", delay_ms=1.0)
+    message = warning("can-fd", event=[delay], **{"bus.data_bit_rate": 1_000_000})
+    assert "caused by the overloaded bus" in message
+    assert "delay" not in message
+
+
+def test_a_cut_to_a_missing_board_is_not_named():
+    events = [
+        event(0.15, "unplug", 0.5, joint="hip"),
+        event(0.2, "cut", 0.4, link="knee-hip"),
+        event(0.25, "cut", 0.2, link="ankle-knee"),
+    ]
+    message = warning(**BRAKED, event=events)
+    assert "ankle-knee cut" in message
+    assert "knee-hip" not in message
+
+
+def test_sensor_faults_explain_elections_until_their_boards_recover():
+    events = [
+        event(0.25, "sensor", 0.2, joint=joint, sensor="all", fault="off")
+        for joint in ("ankle", "knee", "hip")
+    ]
+    message = warning(**BRAKED, event=events)
+    assert "all sensors off" in message
+    assert "unknown" not in message
 
 
 def random_fault(rng, at_s):
@@ -96,6 +132,6 @@ def test_exactly_the_faults_that_fail_elections_on_their_own_are_named(seed):
         "board.hip.passive.stiffness_nm_rad": 300.0,
     }
     message = warning(**settings, event=faults) or ""
-    assert "no injected fault" not in message
+    assert "unknown" not in message
     named = [fault for fault in faults if f"({fault['at_s']:.10g} s to" in message]
     assert named == [fault for fault in faults if warning(**settings, event=[fault])]
