@@ -10,8 +10,6 @@ from tests.bench.plot import draw_figure
 from tests.bench.results import Entry, GroupResult, RatioResult, Results
 from tests.bench.table import comparison_table, footnotes, markdown, rows
 
-pytestmark = pytest.mark.slow
-
 MACHINE: dict[str, Any] = {
     "when": "now", "commit": "abc", "processor": "some", "cores": 2, "system": "Linux",
     "python": "3", "boards": "in C", "versions": {"numpy": "2"},
@@ -117,6 +115,7 @@ def test_comparison_table_lists_only_changes() -> None:
     assert comparison_table(changes).row_count == 1
 
 
+@pytest.mark.slow
 def test_figure_is_drawn_only_for_groups_with_a_panel(tmp_path: Path) -> None:
     path = tmp_path / "bench.png"
     draw_figure(results(seconds=[1.0]), path)

@@ -21,8 +21,6 @@ from protocol.robot.host_paths import without_host_paths
 from protocol.version import RELEASE
 from tests.commands import decmesh
 
-pytestmark = pytest.mark.slow
-
 STORED = Path(__file__).parent / "recordings"
 RUNS = [
     f"{release}/{mode}" for release in ("02fa7b8", "f50a14a") for mode in ("lockstep", "realtime")
@@ -47,6 +45,7 @@ def messages(file, part):
         ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*RUNS, *(f"{name}.spool" for name in RUNS)])
 def test_stored_runs_replay_before_and_after_recovery(name, tmp_path):
     assert_replays(STORED / name)
@@ -54,6 +53,7 @@ def test_stored_runs_replay_before_and_after_recovery(name, tmp_path):
     assert_replays(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*RUNS, *FIXED])
 def test_loading_gives_the_stored_summary(name):
     stored = json.loads((STORED / name / "summary.json").read_bytes())
@@ -63,6 +63,7 @@ def test_loading_gives_the_stored_summary(name):
     assert loaded["consensus"].items() >= stored["consensus"].items()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RUNS)
 def test_export_keeps_every_column_and_value(name, tmp_path):
     assert decmesh("export", STORED / name, "--to", "npz", "--out", tmp_path).returncode == 0
@@ -75,6 +76,7 @@ def test_export_keeps_every_column_and_value(name, tmp_path):
                     np.testing.assert_array_equal(exported[column], stored[column], column)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RUNS[:2])
 def test_report_and_live_page_open_the_first_format(name, tmp_path):
     assert decmesh("report", STORED / name, "--out", tmp_path).returncode == 0
@@ -82,6 +84,7 @@ def test_report_and_live_page_open_the_first_format(name, tmp_path):
     assert view.boards[1].torque_nm == load(STORED / name).ticks.torques_nm[40, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "fix"), FIXED.items())
 def test_replay_names_the_fix_that_changed_a_run(name, fix):
     process = decmesh("replay", STORED / name)
@@ -90,6 +93,7 @@ def test_replay_names_the_fix_that_changed_a_run(name, fix):
     assert "largest deviation" in process.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["recover", "save"])
 def test_frames_that_cannot_be_regenerated_are_kept(method, tmp_path):
     source = STORED / "02fa7b8/motor-lag"
@@ -107,6 +111,7 @@ def test_example_controllers_of_the_releases_count_as_built_in():
     assert all(shipped_files()[digest].is_file() for digest in RELEASED_CONTROLLERS)
 
 
+@pytest.mark.slow
 def test_a_recording_names_its_version_and_no_path(tmp_path):
     result = run("hysteresis", set={"run.duration_s": 0.01})
     file = result.save(tmp_path) / "run.mcap"
@@ -124,6 +129,7 @@ def test_paths_are_removed_from_commands_and_keys():
     assert shared.commands == {"hip": ("board", "--gains=hip.json", "tcp/127.0.0.1:7447")}
 
 
+@pytest.mark.slow
 def test_a_newer_recording_is_rejected_in_one_line(tmp_path):
     with (tmp_path / "run.mcap").open("wb") as file:
         writer = Writer(file)

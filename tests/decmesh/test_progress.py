@@ -12,8 +12,6 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import WrappedText, padded_to_wrap
 from tests.screen import Screen
 
-pytestmark = pytest.mark.slow
-
 PRELUDE = """
 import os, signal, sys
 from protocol.process.streams import guard_streams
@@ -28,6 +26,7 @@ def script(body: str, folder: Path) -> Screen:
     return Screen("-c", PRELUDE + body, columns=80, cwd=folder)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("display", [f"progress({TITLE!r}, 1)", f"spinner({TITLE!r})"])
 def test_printed_text_is_escaped_and_stays_above_the_display(tmp_path: Path, display: str) -> None:
     body = f"""
@@ -43,6 +42,7 @@ with {display}:
     assert b"\x1b]" not in screen.received
 
 
+@pytest.mark.slow
 def test_the_python_api_runs_in_a_terminal(tmp_path: Path) -> None:
     program = "import decmesh; print(decmesh.run('paper', set={'run.duration_s': 0.1}).ending)"
     with Screen("-c", program, columns=80, cwd=tmp_path) as screen:
@@ -50,6 +50,7 @@ def test_the_python_api_runs_in_a_terminal(tmp_path: Path) -> None:
     assert screen.lines == ["complete"]
 
 
+@pytest.mark.slow
 def test_redirected_output_stays_in_its_file(tmp_path: Path) -> None:
     body = """
 sys.stdout = open("output", "w")
@@ -62,6 +63,7 @@ with progress("work", 1):
     assert (tmp_path / "output").read_text() == "result\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "handler",
     ["stop_on_signals()", "exit_on_signal(lambda: (abandon_display(), report()))"],

@@ -41,8 +41,6 @@ from protocol.robot.stimuli import SINES_MAX, VALUES_MAX
 from protocol.robot.structure import NEIGHBOURS_MAX
 from tests.decmesh.spools import run_to_spool
 
-pytestmark = pytest.mark.slow
-
 Changes = dict[str, Any]
 LONGEST_FLOAT = -1.2345678901234567e-100
 
@@ -139,6 +137,7 @@ LIMITS: dict[str, tuple[int, Callable[[int], Changes]]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LIMITS)
 def test_the_maximum_runs_and_one_more_is_rejected(tmp_path: Path, name: str) -> None:
     limit, changes = LIMITS[name]
@@ -168,6 +167,7 @@ def _serialised_once(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(module, "canonical_json", serialise)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_serialised_once")
 def test_stimulus_length_and_file_size_limits(tmp_path: Path) -> None:
     longest = stimulus_file(tmp_path, VALUES_MAX, head="time_ms,tilt_deg\nms,deg\n")
@@ -182,6 +182,7 @@ def test_stimulus_length_and_file_size_limits(tmp_path: Path) -> None:
         scenario_with({"event": [stimulus_file(tmp_path, VALUES_MAX + 1)]})
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_serialised_once")
 def test_total_stimulus_row_limit(tmp_path: Path) -> None:
     """The repetition also makes the scenario compress like a decompression bomb."""
@@ -210,6 +211,7 @@ def params(count: int = PARAMS_MAX, length: int = PARAM_LENGTH_MAX, name: int = 
     return {f"p{i}".ljust(name, "x"): [LONGEST_FLOAT] * length for i in range(count)}
 
 
+@pytest.mark.slow
 def test_params_size_limits(tmp_path: Path) -> None:
     (tmp_path / "anything.py").write_text(
         "class Servo:\n"
@@ -224,6 +226,7 @@ def test_params_size_limits(tmp_path: Path) -> None:
     assert_runs_and_replays(scenario_with({"params": params()}, str(base)), tmp_path)
 
 
+@pytest.mark.slow
 def test_file_size_and_extends_depth_limits(tmp_path: Path) -> None:
     base = "paper"
     for level in range(1, EXTENDS_MAX + 2):

@@ -53,7 +53,6 @@ def test_every_link_resolves(path: Path) -> None:
         assert not anchor or anchor in anchors(linked), target
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", DOCUMENTS, ids=name)
 def test_documented_commands_parse(path: Path) -> None:
     root: Any = typer.main.get_command(app)

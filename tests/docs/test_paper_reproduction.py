@@ -11,8 +11,6 @@ from decmesh.studies.interpretations.score import score
 from tests.decmesh import recordings
 from tests.docs.documents import CHAPTERS, section, text_of
 
-pytestmark = pytest.mark.slow
-
 CHAPTER = CHAPTERS / "paper-reproduction.md"
 COLUMNS = 6
 DERIVATIVE_KICK = ("derivative=error", "torque_limit_nm=1e9")
@@ -46,6 +44,7 @@ def table_ii() -> list[tuple[str, str]]:
     return [(row[4].strip(" ✓"), row[6].strip(" ✓")) for row in rows[2:] if len(row) == COLUMNS + 2]
 
 
+@pytest.mark.slow
 def test_table_ii_matches_current_results() -> None:
     distributed = result()
     computed = zip(cells(result("election.enabled=false")), cells(distributed), strict=True)
@@ -54,6 +53,7 @@ def test_table_ii_matches_current_results() -> None:
     assert distributed["consensus"]["enabled_1"] == 100
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("row", "settings"),
     [
@@ -74,6 +74,7 @@ def test_departures_from_the_paper_are_as_documented(row: str, settings: tuple[s
     assert all(f"--set {setting}" in text for setting in settings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.4])
 def test_energy_with_less_inertia_is_as_documented(share: float) -> None:
     """Less inertia changes little until the loop chatters, and never gives the paper's ratio."""
@@ -101,6 +102,7 @@ def test_documented_command_scales_the_inertia_as_its_row_states() -> None:
         assert board.link.inertia_kg_m2 == pytest.approx(0.4 * slender.link.inertia_kg_m2, rel=1e-4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("elects", "joules", "degrees"), [("false", 174, 21), ("true", 183, 16)])
 def test_energy_and_overshoot_with_k_d_on_the_error_are_as_documented(
     elects: str, joules: int, degrees: int
@@ -114,6 +116,7 @@ def test_energy_and_overshoot_with_k_d_on_the_error_are_as_documented(
     assert round(run["indices"]["KNEE"]["overshoot_deg"]) == degrees
 
 
+@pytest.mark.slow
 def test_paper_b_results_are_as_documented() -> None:
     runs = []
     for elects in ("false", "true"):

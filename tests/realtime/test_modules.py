@@ -10,8 +10,6 @@ from decmesh.text.realtime_table import verdict
 from tests.realtime.robot import MS, Host, RealtimeRobot
 from tests.recorded import realtime_times, replay
 
-pytestmark = pytest.mark.slow
-
 SHORT = (
     "run.mode=realtime",
     "run.duration_s=1.5",
@@ -21,6 +19,7 @@ SHORT = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("host", [Host(), Host(busy=0.05, busy_ns=12 * MS)], ids=["quiet", "busy"])
 def test_a_module_is_replaced_by_another_and_the_run_replays(host):
     spool = RealtimeRobot(load("add-module", SHORT), host).spool()
@@ -32,6 +31,7 @@ def test_a_module_is_replaced_by_another_and_the_run_replays(host):
     assert all(plug.first_torque_s is not None for plug in plugs)
 
 
+@pytest.mark.slow
 def test_a_socket_that_stays_empty_is_not_reported_as_a_silent_board():
     scenario = load("add-module", ["run.mode=realtime", "run.duration_s=0.2", "event=[]"])
     summary = realtime_summary(realtime_times(RealtimeRobot(scenario).spool()), scenario.joints)

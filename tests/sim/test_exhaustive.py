@@ -7,9 +7,8 @@ from tests.sim.exhaustive import CASES, Search, scenario_of
 from tests.sim.mutants import quorums
 from tests.sim.quorum_model import BoardModel, Content, Input
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["2-all-faults", "3-loss"])
 def test_no_tick_has_two_enabled_boards_and_c_equals_python(name: str) -> None:
     result = Search(CASES[name]).run()
@@ -17,6 +16,7 @@ def test_no_tick_has_two_enabled_boards_and_c_equals_python(name: str) -> None:
     assert result.winners == set(range(len(CASES[name].parents) + 1))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", [quorums.votes_for_others_count, quorums.lease_never_ends])
 def test_mutant_is_detected(mutant) -> None:
     assert Search(CASES["3-loss"], mutant).run().violation
@@ -41,6 +41,7 @@ def test_python_and_c_read_unusual_payloads_alike(payload, wins) -> None:
     assert model.states[state].enabled == wins
 
 
+@pytest.mark.slow
 def test_repeated_y_that_outlives_its_lease_is_detected(monkeypatch) -> None:
     monkeypatch.setattr(missed_deadline, "revokes_repeated_y", lambda _config, _tick: False)
     assert Search(CASES["3-overruns"]._replace(parents=(0,)), lambda _board: None).run().violation

@@ -10,8 +10,6 @@ from typer.testing import CliRunner
 from decmesh.cli.application import app
 from decmesh.cli.command_table import ENTRIES
 
-pytestmark = pytest.mark.slow
-
 MODULES_AT_EXIT = """
 import sys
 from decmesh.cli.application import main
@@ -27,6 +25,7 @@ def modules_loaded_by(*argv: str) -> set[str]:
     return set(subprocess.run(command, capture_output=True, text=True, check=True).stderr.split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--help", "--version"])
 def test_the_own_options_import_no_command(option: str) -> None:
     loaded = modules_loaded_by(option)
@@ -34,6 +33,7 @@ def test_the_own_options_import_no_command(option: str) -> None:
     assert not loaded & {"msgspec", "psutil", *(entry.module for entry in ENTRIES.values())}
 
 
+@pytest.mark.slow
 def test_a_command_imports_no_other() -> None:
     modules = {entry.module for entry in ENTRIES.values()}
     assert modules_loaded_by("tune", "--help") & modules == {"decmesh.cli.tune"}

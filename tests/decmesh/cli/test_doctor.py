@@ -214,7 +214,6 @@ def test_a_failed_check_exits_with_unfit(tmp_path: Path) -> None:
     assert process.stderr == ""
 
 
-@pytest.mark.slow
 def test_a_missing_dependency_is_reported_in_one_line(tmp_path: Path) -> None:
     """There is no traceback, even if the command line itself cannot be imported."""
     (tmp_path / "pydantic.py").write_text("raise ModuleNotFoundError(name='pydantic')")

@@ -35,8 +35,6 @@ from tests.cores import CORE_COUNTS, on_cores
 from tests.decmesh.spools import spool, timed
 from tests.recorded import logical_sha256, read_run, read_spool_of, recorded_trajectory, write_mcap
 
-pytestmark = pytest.mark.slow
-
 Change = Callable[[dict[str, Any]], dict[str, Any]]
 
 
@@ -78,6 +76,7 @@ def write_mcap_file(recorded: Spool, folder: Path) -> Path:
     return path
 
 
+@pytest.mark.slow
 def test_an_inconsistent_run_keeps_its_summary_and_spool(tmp_path: Path) -> None:
     """An external board could cause such events. The error is reported and the spool is kept."""
     recorded = local_spool()
@@ -97,11 +96,13 @@ def test_an_inconsistent_run_keeps_its_summary_and_spool(tmp_path: Path) -> None
     assert {path.name for path in tmp_path.iterdir()} == {"run.spool", "summary.json"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["replay", "recover", "export"])
 def test_every_command_has_an_example(command: str) -> None:
     assert f"Example: decmesh {command} runs/" in invoke(command, "--help").output
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_each_core_count")
 def test_replay_reports_identical_and_the_tick_count(run_folder: Path) -> None:
     assert invoke("replay", run_folder).output == "identical: 500 ticks\n"
@@ -123,6 +124,7 @@ def test_replay_reports_identical_and_the_tick_count(run_folder: Path) -> None:
     }
 
 
+@pytest.mark.slow
 def test_a_spool_can_be_replayed(tmp_path: Path) -> None:
     assert (
         invoke("replay", write_spool_file(local_spool(), tmp_path)).output
@@ -130,6 +132,7 @@ def test_a_spool_can_be_replayed(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_replay_warns_about_a_different_arithmetic_fingerprint(tmp_path: Path) -> None:
     recorded = local_spool()._replace(facts={"mode": "twin", "fingerprint": "0123456789abcdef"})
     result = invoke("replay", write_spool_file(recorded, tmp_path))
@@ -165,6 +168,7 @@ def per_joint(lowest: Any, others: Any) -> dict[str, Any]:
     return {"ankle": lowest, "knee": others, "hip": others}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("topic", "tick", "change", "message"),
     [
@@ -192,6 +196,7 @@ def test_replay_reports_a_tampered_value_with_its_tick(
     assert difference["tick"] == tick
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "code"), [("replay", ExitCode.FAILED), ("report", ExitCode.OK)]
 )
@@ -218,6 +223,7 @@ def test_a_tampered_recording_gives_the_same_output_with_and_without_forks(
     assert outputs[0] == outputs[1]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_each_core_count")
 def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, run_folder: Path) -> None:
     """The report shows the stored hash, so a wrong one would mislead the reader."""
@@ -241,6 +247,7 @@ def test_replay_verifies_the_hash_in_the_metadata(tmp_path: Path, run_folder: Pa
     assert result.stdout.startswith("tick -10: logical_sha256 in the metadata: recorded '0000")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_each_core_count")
 def test_a_re_encoded_recording_replays_identically(tmp_path: Path, run_folder: Path) -> None:
     """Whitespace, key order and container layout differ; only the content is compared."""
@@ -262,6 +269,7 @@ def small_chunks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(spool_module, "CHUNK_BYTES", 4000)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.1, 0.5, 0.99])
 @pytest.mark.usefixtures("small_chunks")
 @pytest.mark.usefixtures("_each_core_count")
@@ -282,6 +290,7 @@ def test_the_intact_part_of_a_truncated_spool_is_recovered(tmp_path: Path, share
     assert replayed.stdout == f"identical: {ticks} ticks; the recording is incomplete\n"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_chunks")
 def test_a_recovered_run_has_indices_up_to_the_truncation(tmp_path: Path) -> None:
     recorded = local_spool()
@@ -301,6 +310,7 @@ def test_a_recovered_run_has_indices_up_to_the_truncation(tmp_path: Path) -> Non
     assert all(len(frames.delivery) == run.ticks for frames in recovered.links.values())
 
 
+@pytest.mark.slow
 def test_a_complete_spool_is_recovered_completely(tmp_path: Path, run_folder: Path) -> None:
     """A plant that was started by hand leaves such a spool."""
     recorded = local_spool()._replace(reports=[])
@@ -315,6 +325,7 @@ def test_a_complete_spool_is_recovered_completely(tmp_path: Path, run_folder: Pa
     }
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_each_core_count")
 def test_the_beginning_of_a_damaged_mcap_file_is_recovered(
     tmp_path: Path, run_folder: Path
@@ -329,6 +340,7 @@ def test_the_beginning_of_a_damaged_mcap_file_is_recovered(
     assert not read_spool_of(tmp_path / "run.recovered.mcap").complete
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_each_core_count")
 def test_recovery_into_another_folder_gives_a_normal_run_folder(
     tmp_path: Path, run_folder: Path
@@ -346,6 +358,7 @@ def test_recovery_into_another_folder_gives_a_normal_run_folder(
     assert caught.value.code == ExitCode.NO_OUTPUT
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_each_core_count")
 def test_a_file_truncated_before_its_first_tick_is_unreadable(
     tmp_path: Path, run_folder: Path
@@ -357,6 +370,7 @@ def test_a_file_truncated_before_its_first_tick_is_unreadable(
             invoke(command, path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "argv", [("recover",), ("export", "--to", "csv"), ("export", "--to", "npz")]
 )
@@ -369,6 +383,7 @@ def test_an_unwritable_output_gives_a_one_line_error(
     assert caught.value.code == ExitCode.NO_OUTPUT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("argv", "message"),
     [
@@ -391,6 +406,7 @@ def read_csv(path: Path) -> dict[str, list[str]]:
     return dict(zip(names, (list(column) for column in zip(*rows, strict=True)), strict=True))
 
 
+@pytest.mark.slow
 def test_tables_have_a_row_for_each_tick_epoch_and_event(tmp_path: Path, run_folder: Path) -> None:
     result = invoke("export", run_folder, "--to", "csv", "--out", tmp_path)
     names = ["ticks", "epochs", "events"]
@@ -416,6 +432,7 @@ def test_tables_have_a_row_for_each_tick_epoch_and_event(tmp_path: Path, run_fol
     assert events["what"] == [tag_of(event) for _, event in recorded_events]
 
 
+@pytest.mark.slow
 def test_npz_and_parquet_contain_the_same_data(tmp_path: Path, run_folder: Path) -> None:
     recording = read_recording(run_folder)
     for file_format in ("npz", "parquet"):
@@ -430,6 +447,7 @@ def test_npz_and_parquet_contain_the_same_data(tmp_path: Path, run_folder: Path)
     assert table["knee_state"].to_pylist() == arrays["knee_state"].tolist()
 
 
+@pytest.mark.slow
 def test_parquet_without_pyarrow_gives_an_install_hint(
     tmp_path: Path, run_folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -439,6 +457,7 @@ def test_parquet_without_pyarrow_gives_an_install_hint(
     assert not (tmp_path / "new").exists()
 
 
+@pytest.mark.slow
 def test_a_run_without_elections_has_no_epochs_table(tmp_path: Path) -> None:
     recorded = spool("paper", "run.duration_s=0.05", "election.enabled=false")
     invoke("export", write_mcap_file(recorded, tmp_path), "--to", "npz")
@@ -468,6 +487,7 @@ def test_an_invalid_recording_gives_a_one_line_error(
     assert "\n" not in str(caught.value)
 
 
+@pytest.mark.slow
 def test_a_folder_without_a_recording_lists_those_in_its_subfolders(tmp_path: Path) -> None:
     with pytest.raises(UnreadableError, match=r"neither run\.mcap nor run\.spool$"):
         invoke("replay", tmp_path)
@@ -478,6 +498,7 @@ def test_a_folder_without_a_recording_lists_those_in_its_subfolders(tmp_path: Pa
         invoke("replay", tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "message"),
     [
@@ -493,6 +514,7 @@ def test_a_spool_without_ticks_is_rejected(
         invoke("replay", path)
 
 
+@pytest.mark.slow
 def test_a_tick_with_the_wrong_joint_count_is_rejected(tmp_path: Path) -> None:
     recorded = local_spool()
     ticks = list(recorded.ticks)
@@ -502,6 +524,7 @@ def test_a_tick_with_the_wrong_joint_count_is_rejected(tmp_path: Path) -> None:
         invoke("replay", path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", [VERSION - 1, VERSION + 1])
 @pytest.mark.parametrize(
     "command", [("replay",), ("recover",), ("report",), ("export", "--to", "csv")]
@@ -525,6 +548,7 @@ def test_a_recording_of_another_wire_version_is_rejected(
         assert caught.value.code == ExitCode.BAD_INPUT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [("report",), ("export", "--to", "csv")])
 @pytest.mark.usefixtures("_each_core_count")
 def test_a_spool_opens_without_recovery(tmp_path: Path, command: tuple[str, ...]) -> None:
@@ -532,6 +556,7 @@ def test_a_spool_opens_without_recovery(tmp_path: Path, command: tuple[str, ...]
     assert invoke(command[0], path.parent, *command[1:]).exit_code == ExitCode.OK
 
 
+@pytest.mark.slow
 def test_replay_as_a_process_prints_one_line_and_sets_the_exit_code(
     tmp_path: Path, run_folder: Path
 ) -> None:

@@ -83,7 +83,6 @@ def test_a_failing_controller_is_named_and_its_output_stays_out_of_the_json(core
     assert load("a-tuned.toml").boards[0].controller is not None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("argv", [["tune", "paper"], ["new", "--tune"]])
 @pytest.mark.parametrize("name", ["mine.toml", "missing/new.toml"])
 def test_an_unusable_output_is_rejected_before_the_search(argv, name, monkeypatch):

@@ -13,8 +13,6 @@ from decmesh.conformance.suite import ConformanceSuite
 from protocol.wire.frames import LinkFrame, decode, encode
 from tests.decmesh.conformance.mutants import MUTANTS, Mutant
 
-pytestmark = pytest.mark.slow
-
 
 @cache
 def robot() -> ScriptedRobot:
@@ -51,15 +49,18 @@ def test_every_clause_has_a_mutant() -> None:
     assert set(MUTANTS) == {clause.name for clause in CLAUSES}
 
 
+@pytest.mark.slow
 def test_unmodified_firmware_passes_all_clauses() -> None:
     assert failed_clauses(None) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
 def test_mutant_fails_only_its_own_clause(name: str) -> None:
     assert failed_clauses(MUTANTS[name]) == [name]
 
 
+@pytest.mark.slow
 def test_a_quorum_scenario_has_election_scripts_that_compare_the_votes() -> None:
     scripted = ScriptedRobot("paper", ["election.protocol=quorum"], "knee")
     assert script_builders.keep_last(scripted).scenario.election.incomplete == "keep-last"

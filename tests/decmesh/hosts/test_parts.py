@@ -43,7 +43,6 @@ def test_a_deployed_board_configuration_matches_the_scenario(tmp_path: Path) -> 
         assert loaded.board == board_config(scenario, part.name)
 
 
-@pytest.mark.slow
 def test_a_board_gets_only_the_addresses_of_the_plant_and_its_neighbours() -> None:
     ankle = host_parts(on_hosts(*HOSTS))[1].files["board.json"].decode()
     assert "10.0.0.1" in ankle
@@ -60,7 +59,6 @@ def test_default_hosts_are_named_after_their_processes() -> None:
     assert with_named_hosts(scenario) == scenario
 
 
-@pytest.mark.slow
 def test_each_host_has_its_own_certificate_and_no_other() -> None:
     scenario = with_named_hosts(load("paper"))
     plant, ankle, *_ = host_parts(scenario)
@@ -69,7 +67,6 @@ def test_each_host_has_its_own_certificate_and_no_other() -> None:
     assert not any(f"keys/{joint}.pem" in plant.files for joint in scenario.joints)
 
 
-@pytest.mark.slow
 def test_existing_keys_are_distributed(tmp_path: Path) -> None:
     scenario = load("paper", [*HOSTS[:2], "rig.security=mtls", f"rig.keys={tmp_path}"])
     with pytest.raises(FailedError, match=r"ca\.pem: No such file or directory.*decmesh keys"):

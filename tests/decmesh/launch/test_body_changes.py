@@ -14,8 +14,6 @@ from protocol.robot.events import Admission, Plug, Scheduled
 from protocol.robot.hardware import Segment
 from protocol.robot.scenario import Scenario
 
-pytestmark = pytest.mark.slow
-
 ANKLE, KNEE, HIP = range(3)
 LOAD_TICK = 1000
 DELAY_TICKS = 10
@@ -40,6 +38,7 @@ def stiffness_nm_rad(twin: Twin) -> list[float]:
     return stiffnesses
 
 
+@pytest.mark.slow
 def test_gains_follow_the_load_without_commands_to_the_neighbours() -> None:
     """Only the hip gets the new trunk; the knee sees the heavier body next, then the ankle."""
     twin = Twin(backpack())
@@ -86,6 +85,7 @@ def test_adapted_gains_hold_a_load_that_fixed_gains_cannot() -> None:
     assert leans_deg[1] > 45.0
 
 
+@pytest.mark.slow
 def test_segment_plugged_in_with_a_board_remains_for_its_successor() -> None:
     """The hip is plugged in with a new trunk and then without one; the new trunk stays."""
     events = [

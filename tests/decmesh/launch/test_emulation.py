@@ -22,7 +22,7 @@ from tests.commands import decmesh
 from tests.decmesh.emulation import needs_emulator
 from tests.module_agent.mcu.firmware import crashing_firmware
 
-pytestmark = [needs_emulator, pytest.mark.slow]
+pytestmark = needs_emulator
 
 SHORT = {"run.duration_s": 0.15}
 WITH_FAULTS = {
@@ -56,6 +56,7 @@ def replayed(result, folder, monkeypatch):
     return verify(source, RecordedParts(source.head))
 
 
+@pytest.mark.slow
 def test_without_overruns_cortex_m_moves_like_paper():
     emulated = run("cortex-m", set=SHORT).summary
     native = run("paper", set={**SHORT, "run.arithmetic": "portable"}).summary
@@ -68,6 +69,7 @@ def test_without_overruns_cortex_m_moves_like_paper():
         assert 0 < sum(board["functions"].values()) <= 1
 
 
+@pytest.mark.slow
 def test_overruns_change_the_motion_and_replay_without_the_emulator(
     marginal, tmp_path, monkeypatch
 ):
@@ -80,6 +82,7 @@ def test_overruns_change_the_motion_and_replay_without_the_emulator(
     assert replayed(result, tmp_path / "run", monkeypatch).exit_code == ExitCode.OK
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_processes_give_the_same_run_and_load(marginal):
     separate, in_process = (run("paper", set=marginal, processes=p).summary for p in (True, False))
@@ -87,6 +90,7 @@ def test_processes_give_the_same_run_and_load(marginal):
         assert separate[key] == in_process[key]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("processes", [False, pytest.param(True, marks=pytest.mark.processes)])
 def test_custom_elf_faults_alone_and_replays_from_its_recorded_output(
     custom_elf, processes, tmp_path, monkeypatch
@@ -104,6 +108,7 @@ def test_custom_elf_faults_alone_and_replays_from_its_recorded_output(
     ]
 
 
+@pytest.mark.slow
 def test_a_study_measures_the_load_and_keys_on_the_built_firmware():
     scenario = load("paper", ["run.duration_s=0.05", "board.hip.mcu.clock_mhz=1"])
     row = run_task(StudyTask(0, scenario, further=False))
@@ -113,6 +118,7 @@ def test_a_study_measures_the_load_and_keys_on_the_built_firmware():
     assert journal_key(scenario) != scenario.digest.hex()
 
 
+@pytest.mark.slow
 def test_an_elf_that_changed_after_loading_is_rejected(custom_elf, tmp_path):
     elf = shutil.copy(custom_elf, tmp_path)
     scenario = load("paper", [f"board.hip.mcu.elf={elf}"])
@@ -121,6 +127,7 @@ def test_an_elf_that_changed_after_loading_is_rejected(custom_elf, tmp_path):
         check_emulation(scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("clock_mhz", "warned"), [(80, ["knee"]), (1000, [])])
 def test_computing_longer_than_ready_ms_is_a_warning(clock_mhz, warned):
     result = run("can-fd", set={"run.duration_s": 0.02, "board.knee.mcu.clock_mhz": clock_mhz})
@@ -141,6 +148,7 @@ def test_a_missing_toolchain_is_an_error_before_the_run(monkeypatch):
         run("cortex-m")
 
 
+@pytest.mark.slow
 def test_check_warns_that_it_does_not_analyse_firmware():
     (warning,) = json.loads(decmesh("check", "cortex-m", "--json").stdout)["warnings"]
     assert "ankle, knee, hip" in warning

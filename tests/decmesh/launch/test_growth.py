@@ -9,8 +9,6 @@ from decmesh.scenario.load import load
 from tests.bench.hanging import hanging
 from tests.work import lines_run
 
-pytestmark = pytest.mark.slow
-
 
 def executed_lines(boards: int, ticks: int) -> int:
     """Count the lines executed in `ticks` ticks after warm-up, with all boards electing."""
@@ -20,6 +18,7 @@ def executed_lines(boards: int, ticks: int) -> int:
     return lines_run(lambda: [twin.tick() for _ in range(ticks)])
 
 
+@pytest.mark.slow
 def test_tick_cost_is_linear_in_the_number_of_boards() -> None:
     """Twice the boards take twice the work, in plant, boards and frame delivery together.
 
@@ -30,6 +29,7 @@ def test_tick_cost_is_linear_in_the_number_of_boards() -> None:
     assert third - second == pytest.approx(2 * (second - first), rel=0.01)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["paper", "bursty"])
 def test_tick_creates_no_reference_cycles(name: str) -> None:
     """This allows an in-process run to disable the cyclic garbage collector."""

@@ -17,8 +17,6 @@ from protocol.wire.frames import NO_TICK, TorqueFrame, decode
 from tests.decmesh.native_runs import run_natively
 from tests.decmesh.spools import SHORT
 
-pytestmark = pytest.mark.slow
-
 ANKLE, KNEE, HIP = range(3)
 JOINTS = ("ankle", "knee", "hip")
 DELAY_TICKS = 10
@@ -71,6 +69,7 @@ BOARDS = pytest.mark.parametrize("board", [ANKLE, KNEE, HIP], ids=JOINTS)
 UNDRIVEN_BEHAVIOURS = pytest.mark.parametrize("behaviour", ["limp", "braked", "passive"])
 
 
+@pytest.mark.slow
 @BOARDS
 @UNDRIVEN_BEHAVIOURS
 def test_s16_replugged_board_returns_on_schedule_as_a_new_incarnation(
@@ -93,6 +92,7 @@ def test_s16_replugged_board_returns_on_schedule_as_a_new_incarnation(
     ]
 
 
+@pytest.mark.slow
 @BOARDS
 @UNDRIVEN_BEHAVIOURS
 def test_s17_joint_is_undriven_until_the_new_board_has_synced(board: int, behaviour: str) -> None:
@@ -114,6 +114,7 @@ def test_s17_joint_is_undriven_until_the_new_board_has_synced(board: int, behavi
     assert at(records, first_driven + 2).rates_rad_s[board] != 0.0
 
 
+@pytest.mark.slow
 def test_s17_energy_lost_to_braking_is_recorded() -> None:
     """An unbraked joint dissipates no energy."""
     for behaviour in ("limp", "braked", "passive"):
@@ -126,6 +127,7 @@ def test_s17_energy_lost_to_braking_is_recorded() -> None:
         assert loss.energy_j > 0.0
 
 
+@pytest.mark.slow
 @BOARDS
 def test_s11_a_new_board_is_disabled_until_an_election_enables_it(board: int) -> None:
     """A board admitted after tick 0 starts with y = 0 and takes part from the next epoch."""
@@ -183,6 +185,7 @@ def test_new_board_gets_the_current_link_faults_and_reference() -> None:
             break
 
 
+@pytest.mark.slow
 def test_s5_roster_shows_no_board_and_then_the_new_incarnation() -> None:
     """The roster changes in the ticks of removal and admission; frames follow a tick later."""
     twin = Twin(swapped(HIP, "braked"))
@@ -203,6 +206,7 @@ def test_s5_roster_shows_no_board_and_then_the_new_incarnation() -> None:
     assert rosters[PLUG_TICK + 1] == (2, PLUG_TICK)
 
 
+@pytest.mark.slow
 def test_unplugging_the_middle_board_partitions_the_robot_until_it_returns() -> None:
     records, _ = swap(KNEE, "braked")
     assert events(records, "sides") == [
@@ -237,6 +241,7 @@ def test_s15_command_is_applied_in_the_tick_that_carries_it() -> None:
                 assert consumed == {0 if 150 <= tick < 350 else 1}, (board, tick)
 
 
+@pytest.mark.slow
 def test_a_push_acts_in_its_ticks_and_in_no_others() -> None:
     """The motion first differs at the start of the tick after the push begins."""
     push = "event=[{at_s=0.3, do='push', segment='trunk', force_n=40.0, duration_s=0.05}]"
@@ -252,6 +257,7 @@ def test_a_push_acts_in_its_ticks_and_in_no_others() -> None:
     assert differ[0] == 301
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*SHORT, "lossy", "one-way"])
 def test_the_same_seed_gives_the_same_bytes(name: str) -> None:
     """Every torque frame of every board is identical, including under faults and crashes."""

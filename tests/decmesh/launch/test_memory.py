@@ -8,14 +8,14 @@ from module_agent.firmware.sensing import body_view
 from module_agent.firmware.sensing.body_view import CLEANUP_INTERVAL_TICKS
 from tests import soak
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", ["paper", "lossy", "hysteresis"])
 def test_containers_are_bounded(scenario: str) -> None:
     assert soak.growing_containers(scenario, 400, 400 + 63 * CLEANUP_INTERVAL_TICKS) == {}
 
 
+@pytest.mark.slow
 def test_growing_container_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

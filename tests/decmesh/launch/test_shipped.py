@@ -24,8 +24,6 @@ from protocol.wire.frames import TorqueFrame, decode
 from tests.decmesh.emulation import shipped
 from tests.decmesh.native_runs import run_natively
 
-pytestmark = pytest.mark.slow
-
 ANKLE, KNEE, HIP = range(3)
 SHORTENED = {
     "add-module": [*(f"event.{i}.at_s={0.5 + 0.5 * i}" for i in range(3)), "run.duration_s=2"],
@@ -174,6 +172,7 @@ CHECKS: dict[str, Callable[[ScenarioRun], None]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", shipped())
 def test_built_in_scenario_runs_to_its_end_and_shows_its_effect(name: str) -> None:
     """Values are finite, no reply is rejected, no joint chatters, and only `hotplug-limp` falls."""

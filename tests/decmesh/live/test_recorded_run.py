@@ -13,8 +13,6 @@ from decmesh.live.view import CONDITIONS, STATES
 from protocol.robot.states import State
 from tests.decmesh.recordings import recording, run
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def faulty_run() -> RecordedRun:
@@ -22,6 +20,7 @@ def faulty_run() -> RecordedRun:
     return RecordedRun("storm", recording(run("storm")))
 
 
+@pytest.mark.slow
 def test_each_tick_is_shown_as_it_was_recorded(faulty_run: RecordedRun) -> None:
     trajectory = faulty_run.run
     for tick in range(0, trajectory.ticks, 97):
@@ -37,6 +36,7 @@ def test_each_tick_is_shown_as_it_was_recorded(faulty_run: RecordedRun) -> None:
             assert np.arctan2(forward_m, up_m) == pytest.approx(orientation_rad)
 
 
+@pytest.mark.slow
 def test_segments_start_at_the_end_of_their_parent() -> None:
     two_arms = RecordedRun("arms", recording(run("two-arms", "run.duration_s=0.05")))
     _, _, trunk, left_arm, _, right_arm, _ = two_arms.at(40).segments
@@ -44,6 +44,7 @@ def test_segments_start_at_the_end_of_their_parent() -> None:
     assert left_arm.end_m != right_arm.end_m
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [slice(1900, 2200), slice(4900, 5100), slice(7000, 7100)])
 def test_a_socket_has_an_angle_only_with_a_module(rows: slice) -> None:
     ticks_with_module = [*range(2050, 5000), *range(7050, 7100)]
@@ -58,6 +59,7 @@ def test_the_page_has_a_condition_for_every_board_state() -> None:
     assert set(CONDITIONS) == set(STATES)
 
 
+@pytest.mark.slow
 def test_rounds_belong_to_the_current_epoch(faulty_run: RecordedRun) -> None:
     """The first round has the board's own error, and no round belongs to another election."""
     epochs, joints = faulty_run.recording.epochs, faulty_run.run.joints
@@ -71,6 +73,7 @@ def test_rounds_belong_to_the_current_epoch(faulty_run: RecordedRun) -> None:
                 assert view.rounds[0].error_deg == pytest.approx(w_deg)
 
 
+@pytest.mark.slow
 def test_failed_elections_are_listed_as_events(faulty_run: RecordedRun) -> None:
     epochs = faulty_run.recording.epochs
     assert epochs is not None
@@ -81,6 +84,7 @@ def test_failed_elections_are_listed_as_events(faulty_run: RecordedRun) -> None:
     assert failed_ticks
 
 
+@pytest.mark.slow
 def test_link_style_reflects_its_faults(faulty_run: RecordedRun) -> None:
     looks = {
         link.look
@@ -90,6 +94,7 @@ def test_link_style_reflects_its_faults(faulty_run: RecordedRun) -> None:
     assert looks == {"lossy", "cut"}
 
 
+@pytest.mark.slow
 def test_two_runs_are_synchronised_by_simulated_time(faulty_run: RecordedRun) -> None:
     other = RecordedRun("slower", recording(run("paper", "run.tick_ms=2", "run.duration_s=0.5")))
     source = RecordedSource([faulty_run, other])

@@ -138,7 +138,6 @@ def test_a_heal_that_leaves_another_cut_has_no_recovery(tmp_path):
     assert RunAnalysis(run).measure("recovery_ms") is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plug_s", [0.15, 0.289, 0.29, 0.291])
 def test_a_plugged_board_counts_from_the_end_of_its_start_up(tmp_path, plug_s):
     events = '{at_s = 0.05, do = "unplug", joint = "knee"}, '

@@ -21,8 +21,6 @@ from decmesh.recording.trajectory import Trajectory, spans, trajectory
 from decmesh.scenario.load import load
 from tests.decmesh import recordings
 
-pytestmark = pytest.mark.slow
-
 EXTENSIONS = ("svg", "png", "pdf")
 
 
@@ -35,6 +33,7 @@ def distributed() -> Trajectory:
     return run()
 
 
+@pytest.mark.slow
 def test_figures_are_identical_on_any_number_of_cores(distributed, tmp_path, monkeypatch):
     def written(cores):
         monkeypatch.setattr(figures, "cores", lambda: cores)
@@ -50,6 +49,7 @@ def test_figures_are_identical_on_any_number_of_cores(distributed, tmp_path, mon
     assert b"CreationDate" not in files["original.pdf"]
 
 
+@pytest.mark.slow
 def test_limits_contain_every_motion(distributed: Trajectory) -> None:
     far = replace(distributed, angles_rad=3.0 * distributed.angles_rad)
     motions = [_motion(distributed), _motion(far)]
@@ -64,6 +64,7 @@ def test_limits_contain_every_motion(distributed: Trajectory) -> None:
                 assert values_m.max() < low_high_m[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ticks", [1, 2, 30])
 def test_short_run_that_ends_in_nan_is_drawn(distributed: Trajectory, ticks: int) -> None:
     angles_rad = distributed.angles_rad[: ticks + 1].copy()
@@ -77,6 +78,7 @@ def test_short_run_that_ends_in_nan_is_drawn(distributed: Trajectory, ticks: int
     assert encode_figure(stacked_figure([("", short)], strip=True), "png")
 
 
+@pytest.mark.slow
 def test_many_segments_are_drawn(tmp_path: Path) -> None:
     """Draw nine segments, which is more than there are colours, with elections enabled."""
     segments = 9
@@ -120,6 +122,7 @@ def test_spans_cover_the_set_flags(flags: str, expected: list[tuple[int, int]]) 
     assert list(spans(np.array([letter == "1" for letter in flags], dtype=bool))) == expected
 
 
+@pytest.mark.slow
 def test_metrics_do_not_import_matplotlib_and_figures_do_not_import_pyplot() -> None:
     code = (
         "import sys, decmesh.metrics.indices, decmesh.metrics.summary, decmesh.text.table_ii;"

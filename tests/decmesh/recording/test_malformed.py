@@ -23,8 +23,6 @@ from tests.decmesh.recording.malformed import (
 from tests.decmesh.spools import spool
 from tests.recorded import write_mcap
 
-pytestmark = pytest.mark.slow
-
 GIB = 1 << 30
 COMMAND_SCRIPT = """
 import json, os, resource, sys, time
@@ -83,6 +81,7 @@ def test_a_bomb_is_valid_compressed_data() -> None:
     assert decompress(bomb(1 << 20)) == bytes(1 << 20)
 
 
+@pytest.mark.slow
 def test_file_with_false_lengths_is_rejected(tmp_path: Path, genuine: Path) -> None:
     names = []
     for i, (name, content) in enumerate(containers(genuine.read_bytes())):
@@ -91,6 +90,7 @@ def test_file_with_false_lengths_is_rejected(tmp_path: Path, genuine: Path) -> N
     check(tmp_path, names, files=len(names))
 
 
+@pytest.mark.slow
 def test_invalid_scenario_is_rejected(tmp_path: Path, genuine: Path) -> None:
     names = []
     for i, (name, change) in enumerate(scenarios()):
@@ -99,6 +99,7 @@ def test_invalid_scenario_is_rejected(tmp_path: Path, genuine: Path) -> None:
     check(tmp_path, names, files=len(names))
 
 
+@pytest.mark.slow
 def test_deeply_nested_lists_are_rejected(tmp_path: Path, genuine: Path) -> None:
     fields = ["resolved", "all", None]
     for i, field in enumerate(fields):
@@ -106,6 +107,7 @@ def test_deeply_nested_lists_are_rejected(tmp_path: Path, genuine: Path) -> None
     check(tmp_path, list(map(str, fields)), files=len(fields))
 
 
+@pytest.mark.slow
 def test_malformed_spool_is_rejected(tmp_path: Path) -> None:
     resolved = canonical(spool("paper", "run.duration_s=0.01").scenario)
     names = []

@@ -20,8 +20,6 @@ from tests.decmesh.cli.test_recordings import invoke, read_csv, write_spool_file
 from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import replay, tables, write_mcap
 
-pytestmark = pytest.mark.slow
-
 RUNS = {
     "storm": lambda: timed(spool("storm")),
     "realtime": realtime_spool,
@@ -43,6 +41,7 @@ def exported(folder, *options):
     return read_csv(folder / "ticks.csv")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RUNS)
 @pytest.mark.usefixtures("_each_core_count")
 def test_small_chunks_give_the_same_tables_and_replay(name, tmp_path, monkeypatch):
@@ -62,6 +61,7 @@ def test_small_chunks_give_the_same_tables_and_replay(name, tmp_path, monkeypatc
     assert load(tmp_path).summary["realtime"] == timing
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RUNS)
 def test_a_time_range_is_a_slice_of_the_whole_run(name, tmp_path, monkeypatch):
     shrink(monkeypatch)
@@ -77,6 +77,7 @@ def test_a_time_range_is_a_slice_of_the_whole_run(name, tmp_path, monkeypatch):
         np.testing.assert_equal(getattr(excerpt.epochs, field.name), expected)
 
 
+@pytest.mark.slow
 def test_a_time_range_decompresses_only_its_own_chunks(tmp_path, monkeypatch):
     shrink(monkeypatch)
     write_mcap(spool("paper", "run.duration_s=1"), tmp_path / "run.mcap")
@@ -90,6 +91,7 @@ def test_a_time_range_decompresses_only_its_own_chunks(tmp_path, monkeypatch):
     assert range_reads < (len(read) - range_reads) / 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("start_s", "end_s"), [(-1, None), (0.2, 0.1), (0.3, None), (50, 60)])
 def test_an_empty_time_range_is_rejected(start_s, end_s, tmp_path):
     write_mcap(spool(), tmp_path / "run.mcap")
@@ -98,6 +100,7 @@ def test_an_empty_time_range_is_rejected(start_s, end_s, tmp_path):
     assert caught.value.code == 2
 
 
+@pytest.mark.slow
 def test_a_realtime_replay_needs_only_recent_frames(monkeypatch):
     expected = replay(realtime_spool())
     shrink(monkeypatch)
@@ -106,6 +109,7 @@ def test_a_realtime_replay_needs_only_recent_frames(monkeypatch):
     assert replay(realtime_spool()) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("_each_core_count")
 def test_the_pipeline_retains_no_ticks(tmp_path, monkeypatch):
     """A retained tick takes at least 700 bytes."""

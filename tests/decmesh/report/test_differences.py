@@ -9,8 +9,6 @@ from decmesh.recording.arrays import Recording
 from decmesh.report.differences import Trait, differences, run_labels
 from tests.decmesh.recordings import recording, run
 
-pytestmark = pytest.mark.slow
-
 SHORT = "run.duration_s=0.1"
 
 
@@ -18,12 +16,14 @@ def trait_values(*recordings: Recording) -> dict[str, Sequence[str]]:
     return {trait.name: trait.values for trait in differences(recordings)}
 
 
+@pytest.mark.slow
 def test_identical_runs_have_no_differences() -> None:
     recorded = recording(run("paper", SHORT))
     assert trait_values(recorded, recorded, recorded) == {}
     assert run_labels([], ["a", "b"]) == ["a", "b"]
 
 
+@pytest.mark.slow
 def test_a_value_is_named_by_its_key_and_its_joint() -> None:
     first = recording(run("paper", SHORT))
     second = recording(run("paper", SHORT, "run.seed=7", "board.1.servo.kd_nm_s_rad=20"))
@@ -36,6 +36,7 @@ def test_a_value_is_named_by_its_key_and_its_joint() -> None:
     }
 
 
+@pytest.mark.slow
 def test_events_and_link_faults_are_traits() -> None:
     pushed = recording(run("push", *(f"event.{i}.at_s=0.0{5 + i}" for i in range(3)), SHORT))
     lossy = recording(run("lossy", SHORT))
@@ -47,6 +48,7 @@ def test_events_and_link_faults_are_traits() -> None:
     assert values[loss] == ("-", "yes")
 
 
+@pytest.mark.slow
 def test_library_version_is_a_trait() -> None:
     first = recording(run("paper", SHORT))
     versions = {**first.facts.get("versions", {}), "numpy": "1.0"}

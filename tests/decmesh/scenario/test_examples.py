@@ -13,8 +13,6 @@ from protocol.robot.structure import in_line
 from tests.decmesh.recordings import run
 from tests.module_agent.robot import config
 
-pytestmark = pytest.mark.slow
-
 
 def winners(trajectory: Trajectory) -> list[int]:
     """Return the enabled board at the end of each epoch."""
@@ -30,6 +28,7 @@ def switches(trajectory: Trajectory) -> list[int]:
     return [epoch for epoch in range(1, len(leaders)) if leaders[epoch] != leaders[epoch - 1]]
 
 
+@pytest.mark.slow
 def test_hysteresis_switches_only_to_a_board_that_is_worse_by_the_margin() -> None:
     """It switches if and only if the margin is exceeded, by the urgencies sent in round 0."""
     trajectory = run("hysteresis")
@@ -45,6 +44,7 @@ def test_hysteresis_switches_only_to_a_board_that_is_worse_by_the_margin() -> No
     assert 0 < len(switches(trajectory)) < len(switches(run("paper")))
 
 
+@pytest.mark.slow
 def test_hysteresis_elects_exactly_one_board() -> None:
     trajectory = run("hysteresis")
     assert trajectory.ending == "complete"
@@ -82,6 +82,7 @@ def test_the_enabled_board_is_replaced_only_above_the_margin(mover: int, rival: 
         assert [election.enabled for election in boards] == [board == winner for board in range(3)]
 
 
+@pytest.mark.slow
 def test_computed_torque_raises_the_trunk_without_overshoot() -> None:
     """The hip's gains, 40 / s^2 and 12 / s, are close to critical damping."""
     trajectory = run("computed-torque")

@@ -112,7 +112,6 @@ def test_a_slow_bus_changes_the_stability_verdict():
     assert "board.0.lumped_delay_ms: 10" in next(bus_warnings(scenario, bus_forecast(scenario)))
 
 
-@pytest.mark.slow
 def test_no_stability_is_claimed_if_a_servo_gets_no_data():
     result = stability(load("paper", ["bus.kind=can"]))
     assert (result.stable, result.stable_with_elections) == (None, None)

@@ -78,7 +78,6 @@ def test_the_longest_full_frames_stay_within_the_forecast(settings):
     assert delay_ms <= bus_forecast(scenario).delay_max_ms < 1.03 * delay_ms
 
 
-@pytest.mark.slow
 def test_the_rounds_suffice_when_one_more_byte_misses_the_tick():
     settings = ["bus.ready_ms=0.475", "election.period_s=0.005", "run.duration_s=1.5"]
     assert_within_forecast("paper", ["bus.kind=uart", *settings])

@@ -80,7 +80,6 @@ def test_run_chatters_beyond_the_predicted_kd_bound(
         assert measured_per_s == pytest.approx(root.growth_per_s, abs=0.08)
 
 
-@pytest.mark.slow
 def test_fall_grows_at_the_predicted_rate() -> None:
     """With too weak an ankle, the body falls at the predicted rate, without oscillation."""
     weak = [f"board.0.servo.{gain}" for gain in ("kp_nm_rad=10", "load_stiffness_nm_rad=10")]

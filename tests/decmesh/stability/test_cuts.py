@@ -219,7 +219,6 @@ def test_a_run_with_a_module_chatters_as_predicted(mode, chatters):
     assert (np.ptp(torques_nm[-100:], axis=0).max() > 20.0) == chatters
 
 
-@pytest.mark.slow
 def test_the_fallback_holds_a_body_whose_rotors_dominate():
     overrides = [OPERATIONAL, "board.*.actuator.armature_kg_m2=100", "board.*.servo.ki_per_s=0"]
     overrides += [f"{ANKLE_KD}=300", f"{KNEE_KD}=200", f"{HIP_KD}=100"]

@@ -13,8 +13,6 @@ from decmesh.stability.margins import joint_edges
 from decmesh.stability.stability import stability
 from tests.decmesh.stability.bodies import four_joints
 
-pytestmark = pytest.mark.slow
-
 STABLE_DAMPINGS = [f"board.{i}.servo.kd_nm_s_rad={kd}" for i, kd in enumerate((100, 20, 20, 1))]
 
 
@@ -22,6 +20,7 @@ def source(name: str, folder: Path) -> str:
     return four_joints(folder) if name == "four" else name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["paper", "hardware", "four"])
 def test_unstable_root_count_matches_the_eigenvalues(name: str, tmp_path: Path) -> None:
     loop = ClosedLoop(load(source(name, tmp_path)))
@@ -40,6 +39,7 @@ def test_unstable_root_count_matches_the_eigenvalues(name: str, tmp_path: Path) 
     assert len(counts) > 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "settings"),
     [

@@ -137,7 +137,6 @@ def test_ill_conditioned_model_is_not_analysed() -> None:
     assert "ill-conditioned" in str(result.hindrance)
 
 
-@pytest.mark.slow
 def test_the_table_has_a_row_for_each_joint() -> None:
     scenario = load("paper")
     table = margins_table(scenario, stability(scenario))

@@ -27,7 +27,6 @@ def test_elections_destabilise_a_loop_that_is_stable_without_them():
     assert switched_stability(load("paper", [*RATCHET, "election.enabled=false"])).stable is True
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [

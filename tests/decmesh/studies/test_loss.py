@@ -19,8 +19,6 @@ from decmesh.sweep.runner import Sweep
 from tests.commands import decmesh
 from tests.decmesh.studies.study.pole import SerialPool
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def rows(tmp_path_factory: pytest.TempPathFactory) -> list[Row]:
@@ -54,6 +52,7 @@ def test_study_crosses_every_loss_with_every_round_count() -> None:
     assert len(points()) == 7 * 4
 
 
+@pytest.mark.slow
 def test_the_table_has_the_means_of_the_runs(rows: list[Row]) -> None:
     table = rendered(rows)
     assert len(table) == 4
@@ -69,6 +68,7 @@ def test_the_table_has_the_means_of_the_runs(rows: list[Row]) -> None:
         assert line[-1] == "0/2"
 
 
+@pytest.mark.slow
 def test_without_loss_all_elections_agree_and_the_motion_is_unchanged(rows: list[Row]) -> None:
     for row in rows:
         if row[LOSS] == 0:
@@ -76,12 +76,14 @@ def test_without_loss_all_elections_agree_and_the_motion_is_unchanged(rows: list
             assert row["holding"] == row["extrapolating"] == row["reckoning"] == 0.0
 
 
+@pytest.mark.slow
 def test_figure_is_deterministic(rows: list[Row], figure: list[Path], tmp_path: Path) -> None:
     second = loss_figure(loss_groups(rows), tmp_path / "b")
     assert [path.name for path in figure] == ["a.svg", "a.png"]
     assert [path.read_bytes() for path in figure] == [path.read_bytes() for path in second]
 
 
+@pytest.mark.slow
 def test_a_fall_is_counted_and_drawn(rows: list[Row], figure: list[Path], tmp_path: Path) -> None:
     fallen = [{**row, "ending": "fell"} for row in rows]
     assert {line[-1] for line in rendered(fallen)} == {"2/2"}
@@ -90,6 +92,7 @@ def test_a_fall_is_counted_and_drawn(rows: list[Row], figure: list[Path], tmp_pa
     )
 
 
+@pytest.mark.slow
 def test_command_prints_table_and_writes_csv_and_figure(tmp_path: Path) -> None:
     arguments = ("study", "loss", "--seeds", "1", "--duration", "0.1s", "--out", str(tmp_path))
     process = decmesh(*arguments)

@@ -8,8 +8,6 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.tolerance.recovery import can_end_early, checkpoints, run_until_recovered
 
-pytestmark = pytest.mark.slow
-
 UPRIGHT = ["run.duration_s=2.5", "board.*.initial_deg=0"]
 CUT = '{at_s=0.1, do="cut", link="knee-hip", duration_s=0.1}'
 
@@ -24,21 +22,25 @@ def run_with(*events):
     return run_until_recovered(scenario, 200, fault_free()).trajectory
 
 
+@pytest.mark.slow
 def test_a_run_ends_one_second_after_a_harmless_fault():
     run = run_with(CUT)
     assert run.ending == "cut off"
     assert 1100 <= run.ticks <= 1300
 
 
+@pytest.mark.slow
 def test_a_run_waits_for_the_last_event():
     assert run_with(CUT, '{at_s=2.0, do="push", segment="trunk", force_n=1.0}').ticks == 2500
 
 
+@pytest.mark.slow
 def test_a_body_that_balances_without_a_board_has_not_recovered():
     run = run_with('{at_s=0.1, do="unplug", joint="knee"}')
     assert (run.ending, run.ticks) == ("complete", 2500)
 
 
+@pytest.mark.slow
 def test_a_run_that_stays_off_the_fault_free_motion_continues():
     run = run_with('{at_s=0.1, do="reference", joint="hip", reference_deg=5.0}')
     assert (run.ending, run.ticks) == ("complete", 2500)

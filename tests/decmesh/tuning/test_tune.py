@@ -30,7 +30,6 @@ def _no_free_foot(monkeypatch):
     monkeypatch.setattr(parts_verdicts, "find_spec", lambda _name: None)
 
 
-@pytest.mark.slow
 def test_the_cost_ranks_standing_then_falling_then_unstable():
     def pushed(force_n):
         push = (
@@ -45,7 +44,6 @@ def test_the_cost_ranks_standing_then_falling_then_unstable():
     assert UNSTABLE < damped(200) < damped(400)
 
 
-@pytest.mark.slow
 def test_the_cost_follows_a_changed_reference():
     changed = load("paper", ['event=[{at_s=0.0, do="reference", joint="hip", reference_deg=10}]'])
     written_in = load("paper", ["board.hip.reference_deg=10"])
@@ -53,7 +51,6 @@ def test_the_cost_follows_a_changed_reference():
     assert costs[0] == pytest.approx(costs[1], rel=0.1)
 
 
-@pytest.mark.slow
 def test_penalties_are_omitted_only_if_the_candidate_loses_without_them():
     without_margin = load("paper", ["board.knee.servo.kd_nm_s_rad=35"])
     full, least = evaluate(without_margin), evaluate(without_margin, 0.0)

@@ -18,20 +18,20 @@ from module_agent.mcu.build import (
 from module_agent.mcu.cores import MCU_REQUIREMENTS, McuError
 from tests.module_agent.mcu.firmware import copy_sources, export_with_main
 
-pytestmark = pytest.mark.slow
-
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
 BUILD = """import pathlib, sys
 from module_agent.mcu.build import build_firmware
 build_firmware(pathlib.Path(sys.argv[1]), "cortex-m7", root=pathlib.Path(sys.argv[2]))"""
 
 
+@pytest.mark.slow
 def test_a_build_in_another_folder_gives_the_same_bytes(tmp_path):
     elf = tmp_path / "same.elf"
     build_firmware(elf, "cortex-m7", root=copy_sources(tmp_path / "another folder"))
     assert elf.read_bytes() == cached_firmware("cortex-m7").read_bytes()
 
 
+@pytest.mark.slow
 def test_parallel_builds_leave_one_complete_file(tmp_path):
     elf, root = tmp_path / "out" / "same.elf", tmp_path / "sources"
     export_with_main(root, "int main(void) { return 0; }")
@@ -42,6 +42,7 @@ def test_parallel_builds_leave_one_complete_file(tmp_path):
     assert elf.read_bytes() == (tmp_path / "alone.elf").read_bytes()
 
 
+@pytest.mark.slow
 def test_a_cached_firmware_is_not_built_again(monkeypatch):
     elf = cached_firmware("cortex-m7")
     monkeypatch.delattr(subprocess, "run")

@@ -10,19 +10,19 @@ from module_agent.mcu.build import cached_firmware
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 
-pytestmark = pytest.mark.slow
-
 
 def conform(elf, *arguments):
     return decmesh("conform", elf, "--joint", "knee", "--role", "standing", *arguments)
 
 
+@pytest.mark.slow
 def test_the_built_in_firmware_conforms():
     result = conform(cached_firmware("cortex-m7"))
     assert result.returncode == ExitCode.OK, result.stdout + result.stderr
     assert any(line.split()[:3] == ["torque", "8", "passed"] for line in result.stdout.splitlines())
 
 
+@pytest.mark.slow
 def test_copy_edit_and_rebuild(tmp_path):
     folder = tmp_path / "mine"
     build = ("firmware", folder, "--core", "cortex-m7", "--json")
@@ -46,6 +46,7 @@ def test_copy_edit_and_rebuild(tmp_path):
     assert "firmware.c:2" in result.stderr.splitlines()[-1]
 
 
+@pytest.mark.slow
 def test_bad_input_gets_one_line_and_overwrites_nothing(tmp_path):
     (notes := tmp_path / "notes.elf").write_text("mine")
     for result, value in [

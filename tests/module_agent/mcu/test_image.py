@@ -13,8 +13,6 @@ from module_agent.mcu.chip import Chip
 from module_agent.mcu.cores import CORE_FLAGS, McuError
 from module_agent.mcu.image import FILE_BYTES_MAX, load_image, parse_image
 
-pytestmark = pytest.mark.slow
-
 M4F = CORE_FLAGS["cortex-m4f"]
 
 
@@ -25,6 +23,7 @@ def _rejects(path, problem, core=None):
     assert "\n" not in str(caught.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("core", CORE_FLAGS)
 def test_sizes_are_those_of_binutils(core):
     elf = cached_firmware(core)
@@ -36,16 +35,19 @@ def test_sizes_are_those_of_binutils(core):
     assert image.ram_bytes == pytest.approx(data + bss, abs=8)
 
 
+@pytest.mark.slow
 def test_elf_for_another_core_is_rejected():
     _rejects(cached_firmware("cortex-m7"), "cortex-m7, not cortex-m4f", "cortex-m4f")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kept", [4, 52, 5000, -1])
 def test_truncated_file_is_rejected(tmp_path, kept):
     (elf := tmp_path / "cut.elf").write_bytes(cached_firmware("cortex-m7").read_bytes()[:kept])
     _rejects(elf, "truncated")
 
 
+@pytest.mark.slow
 def test_files_that_are_not_firmware_are_rejected(tmp_path):
     _rejects(tmp_path / "absent.elf", "no such file")
     _rejects(tmp_path, "no such file")
@@ -56,6 +58,7 @@ def test_files_that_are_not_firmware_are_rejected(tmp_path):
     _rejects(huge, str(FILE_BYTES_MAX))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "source", "problem"),
     [
@@ -74,6 +77,7 @@ def test_other_arm_programs_are_rejected(tmp_path, flags, source, problem):
     _rejects(elf, problem)
 
 
+@pytest.mark.slow
 def test_damaged_headers_raise_only_mcu_error():
     original, rng = cached_firmware("cortex-m7").read_bytes(), random.Random(1)
     loaded = 0

@@ -10,8 +10,6 @@ from module_agent.mcu.cores import CORE_FLAGS, McuError
 from module_agent.mcu.image import load_image
 from module_agent.mcu.step_chip import StepChip
 
-pytestmark = pytest.mark.slow
-
 SCRIPT = """
 MEMORY {{ FLASH : ORIGIN = {flash}, LENGTH = 64K
           CCM : ORIGIN = 0x10000000, LENGTH = 8K
@@ -67,6 +65,7 @@ def run(image):
     return chip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", [AT_END, RESERVED, HEAP_ABOVE, IN_CCM, LIMITED])
 @pytest.mark.parametrize("allocator", [MALLOC, ""], ids=["malloc", "custom"])
 def test_a_heap_is_mapped_and_does_not_count_as_stack(build, layout, allocator):
@@ -74,6 +73,7 @@ def test_a_heap_is_mapped_and_does_not_count_as_stack(build, layout, allocator):
     assert 2000 < run(image).stack_bytes() < 2100
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("layout", "allocator", "tick", "problem"),
     [
@@ -90,11 +90,13 @@ def test_an_overflow_is_a_fault(build, layout, allocator, tick, problem):
         run(build(layout, declarations=allocator, tick=tick))
 
 
+@pytest.mark.slow
 def test_a_task_stack_in_a_variable_is_no_overflow(build):
     switch = '__asm__ volatile("mov sp, %0" :: "r"(task_stack + 512)); use_stack(100)'
     assert run(build(LIMITED, tick=switch)).register("msp") < 0x20000400
 
 
+@pytest.mark.slow
 def test_a_stack_in_a_variable_may_be_cleared_at_start_up(build):
     layout = "top = task_stack + 512;"
     image = build(layout, boot="fill(task_stack, 400, 0)", tick="use_stack(300)")
@@ -102,6 +104,7 @@ def test_a_stack_in_a_variable_may_be_cleared_at_start_up(build):
     assert 300 < run(image).stack_bytes() < 400
 
 
+@pytest.mark.slow
 def test_code_runs_from_ram(build):
     fast = '__attribute__((section(".ccm"))) void fast(void) { variable = 7; }'
     copy = "for (int i = 0; i < 64; i++) ((char *)0x10000000)[i] = ccm_load[i]"
@@ -118,6 +121,7 @@ def test_the_vector_table_may_follow_a_header(build, flash, header_bytes):
     assert run(image).read(0xE000ED08, 4) == (0x08020200).to_bytes(4, "little")  # VTOR
 
 
+@pytest.mark.slow
 def test_a_section_without_a_copy_in_flash_must_be_zero(build):
     buffer = '__attribute__((section(".dma"))) char buffer[64]'
     chip = run(build(declarations=f"{buffer};", tick="buffer[0] = 7"))

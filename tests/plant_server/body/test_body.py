@@ -37,7 +37,6 @@ def body(
     )
 
 
-@pytest.mark.slow
 def test_a_free_swing_conserves_energy() -> None:
     """Ten seconds from 10 degrees off hanging, with the default step, to 1e-9 of the range.
 

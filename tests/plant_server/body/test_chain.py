@@ -32,7 +32,6 @@ CHAINS = [
 each_chain = pytest.mark.parametrize("segments", CHAINS, ids=lambda chain: f"{len(chain)}-segments")
 
 
-@pytest.mark.slow
 @each_chain
 def test_dynamics_agree_with_mujoco(segments: tuple[Segment, ...]) -> None:
     """Both engines are exact up to rounding, so any larger difference is a wrong term.

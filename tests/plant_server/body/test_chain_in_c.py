@@ -56,7 +56,6 @@ def test_every_method_in_c_is_compared() -> None:
     assert in_c == set(method_arguments(random.Random(0), 1))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", range(1, SEGMENTS_MAX + 1))
@@ -72,7 +71,6 @@ def test_chain_methods_are_bit_identical(size: int, beside: float, math) -> None
             assert repr(getattr(in_c, name)(*arguments)) == repr(expected), (name, arguments)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("math", ARITHMETICS.values(), ids=ARITHMETICS)
 @pytest.mark.parametrize("beside", [0.0, 0.2])
 @pytest.mark.parametrize("size", [1, 2, 5, 9, 40])

@@ -111,7 +111,6 @@ def test_with_the_foot_welded_both_engines_agree(act, tolerance):
         assert results[1] == pytest.approx(results[0], rel=tolerance, abs=tolerance), tick
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("edge_m", [SOLE.ahead_m, -SOLE.behind_m])
 @pytest.mark.parametrize("share", [0.99, 1.01])
 def test_the_foot_tips_when_the_moment_of_a_push_exceeds_that_of_the_weight(edge_m, share):

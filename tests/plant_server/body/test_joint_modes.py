@@ -32,8 +32,6 @@ from tests.plant_server.body.bodies import (
     subsets,
 )
 
-pytestmark = pytest.mark.slow
-
 
 def mujoco_accelerations(
     chain: Chain,
@@ -126,6 +124,7 @@ def test_a_braked_joint_does_not_move_at_all(size: int) -> None:
             assert [moving.rates_rad_s[joint] for joint in held] == [0.0] * len(held)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("braked", [held for held in subsets(3) if len(held) in (1, 2)])
 def test_a_braked_swing_conserves_energy(braked: tuple[int, ...]) -> None:
     """Five seconds near hanging, to 1e-9 of the range of potential energy (`test_body.py`)."""
@@ -371,6 +370,7 @@ START, RATES = [pi + 0.3, 0.2, -0.1], [0.5, -1.0, 1.5]
 STIFF = [50.0, 30.0, 20.0]
 
 
+@pytest.mark.slow
 def test_undamped_springs_conserve_energy() -> None:
     """Kinetic, potential and elastic energy are constant to 1e-9 of the exchanged energy."""
     swinging = body(START, rates_rad_s=RATES)
@@ -385,6 +385,7 @@ def test_undamped_springs_conserve_energy() -> None:
     assert np.ptp(totals) < 1e-9 * np.ptp(kinetics)
 
 
+@pytest.mark.slow
 def test_a_damper_dissipates_energy_in_every_tick() -> None:
     """Energy never rises by more than 1e-12 of 400 J, and the loss is the dampers' work.
 
@@ -436,6 +437,7 @@ def reference_state(
     return np.asarray(end, dtype=np.float64)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("joints", ["ppp", "dpd", "dbp", "bpd", "pdb", "bpb", "pbb", "ddd"])
 def test_motion_in_every_mode_matches_the_reference(joints: str) -> None:
     """Modes: d is driven by 5 N m, b braked, p passive. All segments are pushed.

@@ -210,7 +210,6 @@ def test_random_bodies_are_bit_identical(engine: str, situations: set[str]) -> N
     assert seen.keys() >= {"standing", "fallen", "diverged", "contact", *situations}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("seed", "engine"), [(299, "stops"), (248, "friction")])
 def test_an_overflowing_body_gives_the_same_nan(seed: int, engine: str) -> None:
     """These bodies reach accelerations of NaN while their state is still finite."""

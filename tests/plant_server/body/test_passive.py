@@ -40,7 +40,6 @@ def test_a_stiff_ankle_oscillates_about_upright() -> None:
     assert min(leans) == pytest.approx(-0.01, rel=1e-3)
 
 
-@pytest.mark.slow
 def test_energy_is_conserved_without_damping_and_decreases_with_it() -> None:
     def energies(damping: float) -> list[float]:
         springs = [Spring(0.1, 400.0, damping), Spring(-0.2, 100.0, damping)]

@@ -16,7 +16,6 @@ from tests.plant_server.body.bodies import (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("segment", range(3))
 @pytest.mark.parametrize("braked", [(), (1,), (0,), (0, 2)])
 def test_energy_gain_equals_the_work_of_a_push(segment: int, braked: tuple[int, ...]) -> None:

@@ -107,7 +107,6 @@ def test_a_refitted_body_is_bit_identical_to_a_new_one(size: int, mode: str) -> 
         assert changed.foot_force_n == fresh.foot_force_n
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_the_energy_balance_holds_as_loads_are_added_and_removed(seed: int) -> None:
     rng = random.Random(seed)

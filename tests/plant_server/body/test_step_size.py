@@ -47,7 +47,6 @@ def fastest_rad_s(chain: Chain, springs: Sequence[Spring], angles_rad: Sequence[
     return float(np.abs(np.linalg.eigvals(state)).max())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(60))
 def test_the_step_rate_bounds_every_mode(seed: int) -> None:
     """By NumPy's eigenvalues, |lambda| h is about 1 at most: inside the stability region."""

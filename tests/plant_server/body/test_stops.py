@@ -49,7 +49,6 @@ def test_a_rod_that_falls_on_its_stop_loses_its_kinetic_energy_and_rests() -> No
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_impacts_account_for_all_lost_energy(seed: int) -> None:
     """Chains and trees hit their stops under motors, pushes, springs and a moving support."""

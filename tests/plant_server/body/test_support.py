@@ -73,7 +73,6 @@ def test_accelerations_on_a_moving_support_agree_with_mujoco(kind: type[Chain], 
         assert np.abs(needed - torques).max() < TOLERANCE * scale
 
 
-@pytest.mark.slow
 @both_kinds
 @pytest.mark.parametrize("seed", range(8))
 def test_accelerations_with_springs_brakes_and_contacts_agree_with_mujoco(

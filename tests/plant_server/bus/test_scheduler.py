@@ -50,7 +50,6 @@ def test_response_times_match_pycpa(periods, costs, expected):
     assert response_times_ns(streams) == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(30))
 def test_delays_reach_the_analytic_bound_and_never_exceed_it(seed):
     rng = random.Random(seed)

@@ -60,7 +60,6 @@ def reference_m_s2(body: Body, segment: int, at_m: float) -> Sequence[float]:
     return [forward, up]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_specific_force_agrees_with_mujoco(seed: int) -> None:
     """Covers a moving support, pushes, springs and brakes, at any point of any segment."""

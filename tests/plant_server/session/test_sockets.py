@@ -38,7 +38,6 @@ def robot(**settings):
     return decmesh.Robot("add-module", set=QUIET | settings)
 
 
-@pytest.mark.slow
 def test_an_empty_socket_changes_neither_motion_nor_elections():
     with_socket, without = robot(), robot(socket=[])
     while with_socket.step(20) and without.step(20):

@@ -44,7 +44,6 @@ def test_fingerprint_is_deterministic() -> None:
     assert len(fingerprint()) == DIGITS
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("n", range(len(FUNCTIONS)))
 @pytest.mark.parametrize("call_number", [1, SAMPLES // 2, SAMPLES])
 def test_one_bit_in_one_result_changes_the_fingerprint(n: int, call_number: int) -> None:

@@ -84,7 +84,6 @@ MUTABLE_PATHS = [
 """Paths of the values that can be changed slightly."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", MUTABLE_PATHS, ids=lambda path: ".".join(map(str, path)))
 def test_the_digest_changes_with_everything_but_the_rig(path: tuple[Any, ...]) -> None:
     same = decode(set_at(path, altered(value_at(path)))).digest == EVERYTHING.digest

@@ -26,9 +26,8 @@ from tests.decmesh.bodies.robot_import.models import (
     text_of,
 )
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [HOPPER, WALKER, HUMANOID, JVRC])
 def test_imported_robot_stands_up(name: str, tmp_path: Path) -> None:
     chain, _ = detect_chain(read(text_of(name)))
@@ -43,6 +42,7 @@ def test_imported_robot_stands_up(name: str, tmp_path: Path) -> None:
         assert abs(degrees(controlled_rad - board.reference_rad)) < 0.5
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unsimulated_gains")
 def test_rounding_noise_is_written_as_zero() -> None:
     chain, _ = detect_chain(read(text_of(HOPPER)))
@@ -54,6 +54,7 @@ def test_rounding_noise_is_written_as_zero() -> None:
     assert re.findall("com_forward_m = (.*)", text) == ["0.0", "2e-06", "0.0"]
 
 
+@pytest.mark.slow
 def test_the_command_writes_a_scenario(tmp_path: Path) -> None:
     argv = ["import", str(path_of(HOPPER)), "--out", str(tmp_path / "robot.toml")]
     result = CliRunner().invoke(app, argv)

@@ -38,8 +38,6 @@ from tests.commands import decmesh
 from tests.decmesh.spools import SHORT, opened_ns, realtime_spool, spool, timed
 from tests.recorded import logical_sha256, read_spool_of, write_mcap
 
-pytestmark = pytest.mark.slow
-
 MessagesByTopic = dict[str, list[tuple[int, dict[str, Any]]]]
 """Log time and body of each message, by topic."""
 
@@ -73,6 +71,7 @@ def _reject_constant(constant: str) -> None:
     raise AssertionError(f"{constant} is not valid JSON")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SHORT)
 @pytest.mark.parametrize("prepare", [timed, lambda records: records], ids=["processes", "twin"])
 def test_round_trip_restores_the_spool_byte_for_byte(
@@ -83,6 +82,7 @@ def test_round_trip_restores_the_spool_byte_for_byte(
     assert_same(restored, records)
 
 
+@pytest.mark.slow
 def test_s20_runs_with_the_same_facts_give_identical_files(tmp_path: Path) -> None:
     first, second = tmp_path / "1", tmp_path / "2"
     for folder in (first, second):
@@ -118,6 +118,7 @@ def _long(value: float) -> bytes:
     return bytes(msgpack.packb(value))
 
 
+@pytest.mark.slow
 def test_round_trip_keeps_non_finite_values_and_non_canonical_frames(tmp_path: Path) -> None:
     records = with_edge_cases(spool())
     path = written(records, tmp_path)
@@ -127,6 +128,7 @@ def test_round_trip_keeps_non_finite_values_and_non_canonical_frames(tmp_path: P
     assert "frame_hex" in contents(path)["/hip/torque"][-1][1]
 
 
+@pytest.mark.slow
 def test_truncated_recording_is_marked_incomplete(tmp_path: Path) -> None:
     records = timed(spool("storm"))
     cut = records._replace(
@@ -146,6 +148,7 @@ def metadata(path: Path) -> dict[str, dict[str, str]]:
         return {record.name: record.metadata for record in make_reader(file).iter_metadata()}
 
 
+@pytest.mark.slow
 def test_metadata_describe_the_recording(tmp_path: Path) -> None:
     records = timed(spool())
     stored = metadata(written(records, tmp_path))
@@ -199,6 +202,7 @@ def sensors_off() -> Spool:
     return spool("paper", "run.duration_s=0.03", f"event=[{events}]")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "make_spool",
     [lambda: timed(spool("storm")), lambda: with_edge_cases(spool()), realtime_spool, sensors_off],
@@ -223,6 +227,7 @@ def test_every_message_matches_its_schema(tmp_path: Path, make_spool: Callable[[
     assert wrong == []
 
 
+@pytest.mark.slow
 def test_non_finite_messages_keep_their_topic_and_order_and_replay(tmp_path: Path) -> None:
     path = written(sensors_off(), tmp_path)
     with path.open("rb") as file:
@@ -270,6 +275,7 @@ def stored_messages(tmp_path_factory: pytest.TempPathFactory) -> MessagesByTopic
     return contents(written(faulty_spool(), tmp_path_factory.mktemp("storm")))
 
 
+@pytest.mark.slow
 def test_every_tick_of_plant_and_boards_is_logged_at_its_time(
     stored_messages: MessagesByTopic,
 ) -> None:
@@ -289,6 +295,7 @@ def test_every_tick_of_plant_and_boards_is_logged_at_its_time(
         } == {0}
 
 
+@pytest.mark.slow
 def test_observations_and_link_frames_are_those_of_the_run(
     stored_messages: MessagesByTopic,
 ) -> None:
@@ -304,6 +311,7 @@ def test_observations_and_link_frames_are_those_of_the_run(
         assert set(body) == names - {"command", "readings"}
 
 
+@pytest.mark.slow
 def test_compact_link_frames_are_stored_as_received(tmp_path: Path) -> None:
     run = spool("paper", "run.duration_s=0.02", "run.link_frame=compact")
     bodies = [body for _, body in contents(written(run, tmp_path))["/hip/link/knee"]]
@@ -314,6 +322,7 @@ def test_compact_link_frames_are_stored_as_received(tmp_path: Path) -> None:
         assert int.from_bytes(payload[-4:], "little") == body["sent_crc"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["full", "compact"])
 @pytest.mark.parametrize(
     ("protocol", "key"), [("quorum", "payload"), ("event-triggered", "silent")]
@@ -328,6 +337,7 @@ def test_payload_and_silence_are_stored(
     assert key not in bodies[0]
 
 
+@pytest.mark.slow
 def test_delivery_statuses_are_stored_by_name(stored_messages: MessagesByTopic) -> None:
     statuses = Counter(body["fate"] for *_, body in stored_messages["/knee/link/hip"])
     assert set(statuses) == {"heard", "late", "lost", "corrupt", "cut", "nobody", "pending"}
@@ -340,6 +350,7 @@ def test_delivery_statuses_are_stored_by_name(stored_messages: MessagesByTopic) 
             assert body["heard_tick"] == -(2**31)
 
 
+@pytest.mark.slow
 def test_every_epoch_and_event_is_stored(stored_messages: MessagesByTopic) -> None:
     assert [body["epoch"] for *_, body in stored_messages["/epoch"]] == list(range(5))
     first = stored_messages["/epoch"][0][1]
@@ -358,11 +369,13 @@ def test_every_epoch_and_event_is_stored(stored_messages: MessagesByTopic) -> No
     }
 
 
+@pytest.mark.slow
 def test_ten_seconds_take_less_than_30_mb(tmp_path: Path) -> None:
     size = written(faulty_spool(), tmp_path).stat().st_size
     assert size < 30e6 / 10_000 * len(faulty_spool().ticks) / 2, "with room to spare"
 
 
+@pytest.mark.slow
 def test_interrupted_write_leaves_no_file(tmp_path: Path) -> None:
     def stop(tick: int) -> None:
         if tick >= 100:
@@ -374,6 +387,7 @@ def test_interrupted_write_leaves_no_file(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.001, 0.1, 0.5, 0.9, 0.999])
 def test_truncated_file_is_rejected_but_its_intact_part_is_readable(
     tmp_path: Path, share: float
@@ -396,6 +410,7 @@ def test_truncated_file_is_rejected_but_its_intact_part_is_readable(
     assert len(restored.ticks) > 0.8 * share * len(records.ticks) - 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.3, 0.6])
 def test_a_flipped_bit_is_detected(tmp_path: Path, share: float) -> None:
     path = written(spool(), tmp_path)

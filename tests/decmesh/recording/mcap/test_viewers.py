@@ -31,8 +31,6 @@ from tests.decmesh.recording.mcap.test_file import (
 from tests.decmesh.spools import realtime_spool, spool, timed
 from tests.recorded import recorded_trajectory
 
-pytestmark = pytest.mark.slow
-
 PUBLISHED = json.loads((Path(__file__).parent / "foxglove/schemas.json").read_text("utf-8"))
 FOR_VIEWERS = {
     "/tf": "foxglove.FrameTransforms",
@@ -67,6 +65,7 @@ def stored_messages(records: Spool, tmp_path: Path) -> MessagesByTopic:
     return contents(written(records, tmp_path))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "make_spool",
     [lambda: recorded("storm"), lambda: with_edge_cases(spool()), realtime_spool],
@@ -145,6 +144,7 @@ def frame_poses(transforms: list[dict[str, Any]]) -> dict[str, np.ndarray[Any, A
     return poses
 
 
+@pytest.mark.slow
 def test_transforms_match_the_segment_poses(
     records: Spool, stored_messages: MessagesByTopic
 ) -> None:
@@ -169,6 +169,7 @@ def test_transforms_match_the_segment_poses(
             assert frames[name][:3, 2] == pytest.approx([np.sin(lean_rad), 0.0, np.cos(lean_rad)])
 
 
+@pytest.mark.slow
 def test_joint_states_are_those_of_the_plant(stored_messages: MessagesByTopic) -> None:
     ticks = dict(stored_messages["/plant/tick"])
     for at_ns, body in stored_messages["/joint_states"]:
@@ -178,6 +179,7 @@ def test_joint_states_are_those_of_the_plant(stored_messages: MessagesByTopic) -
             assert {joint["name"]: joint[name] for joint in body["joints"]} == ticks[at_ns][field]
 
 
+@pytest.mark.slow
 def test_a_halo_marks_each_enabled_board(records: Spool, stored_messages: MessagesByTopic) -> None:
     """Each scene is complete, so playback can start at any time."""
     scenes = dict(stored_messages["/scene"])
@@ -197,6 +199,7 @@ def test_a_halo_marks_each_enabled_board(records: Spool, stored_messages: Messag
         assert [entity["id"] for entity in latest["entities"]] == [SUPPORT, *names]
 
 
+@pytest.mark.slow
 def test_log_has_the_same_events_as_the_report(
     records: Spool, stored_messages: MessagesByTopic
 ) -> None:
@@ -219,6 +222,7 @@ def test_log_has_the_same_events_as_the_report(
     assert [int(text.split()[1].rstrip(":")) for text in warned] == failed
 
 
+@pytest.mark.slow
 def test_viewers_cost_less_than_a_tenth_of_the_file(tmp_path: Path) -> None:
     path, without = written(recorded("storm"), tmp_path), tmp_path / "without.mcap"
     with path.open("rb") as whole, without.open("wb") as file:

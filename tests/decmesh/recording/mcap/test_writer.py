@@ -9,9 +9,8 @@ from mcap.writer import Writer
 
 from decmesh.recording.mcap.writer import CHUNK_BYTES, MessageWriter
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bytes_of_messages", "batch_size"),
     [(0, 1), (3000, 1), (3 * CHUNK_BYTES, 70), (3 * CHUNK_BYTES, 12_000)],

@@ -11,8 +11,6 @@ from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
 from decmesh.report.charts.spacetime import MARKS, Scene, first_lossy_epoch, outcome, spacetime
 from tests.decmesh.recordings import recording, run
 
-pytestmark = pytest.mark.slow
-
 
 def epochs_of(recorded: Recording) -> Epochs:
     all_epochs = epochs(recorded.trajectory)
@@ -36,6 +34,7 @@ def marks(axes: Axes) -> int:
     return sum(height % 1.0 != 0.0 for height in heights)
 
 
+@pytest.mark.slow
 def test_every_frame_of_the_election_has_an_arrow_or_a_marker(lossy_recording: Recording) -> None:
     all_epochs = epochs_of(lossy_recording)
     for row in (0, 7, 42, 99):
@@ -60,6 +59,7 @@ def test_every_missed_delivery_status_has_a_marker() -> None:
     assert set(MARKS) == set(DeliveryStatus) - arrow - unsent
 
 
+@pytest.mark.slow
 def test_the_first_epoch_that_lost_a_frame_is_shown(lossy_recording: Recording) -> None:
     all_epochs = epochs_of(lossy_recording)
     clean_until = 40
@@ -87,6 +87,7 @@ def test_the_first_epoch_that_lost_a_frame_is_shown(lossy_recording: Recording) 
     assert selected == lost[0] >= clean_until
 
 
+@pytest.mark.slow
 def test_first_epoch_is_shown_if_no_frame_was_lost(lossy_recording: Recording) -> None:
     links = {
         pair: replace(link, delivery=np.full_like(link.delivery, DeliveryStatus.HEARD))
@@ -95,6 +96,7 @@ def test_first_epoch_is_shown_if_no_frame_was_lost(lossy_recording: Recording) -
     assert first_lossy_epoch(replace(lossy_recording, links=links), epochs_of(lossy_recording)) == 0
 
 
+@pytest.mark.slow
 def test_outcome_text_gives_agreement_and_winners(lossy_recording: Recording) -> None:
     all_epochs = epochs_of(lossy_recording)
     assert outcome(Scene(lossy_recording, all_epochs, 0)).endswith("7 rounds; enabled: hip")
@@ -109,6 +111,7 @@ def test_outcome_text_gives_agreement_and_winners(lossy_recording: Recording) ->
     assert outcome(Scene(lossy_recording, none, 0)).endswith("enabled: none")
 
 
+@pytest.mark.slow
 def test_absent_board_is_labelled_and_has_no_dots() -> None:
     """Board 2 is absent from tick 3000 on, so its line has no dots."""
     recorded = recording(run("hotplug"))

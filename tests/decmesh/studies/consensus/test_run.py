@@ -17,8 +17,6 @@ from decmesh.studies.consensus.run import ConsensusRow, grid, quantiles_of, rows
 from decmesh.studies.consensus.table import rounds_table, wall_table
 from tests.commands import decmesh
 
-pytestmark = pytest.mark.slow
-
 CASES = grid(
     graphs=["line", "ring"], boards=[3, 6], losses=[0.0, 0.3], rounds=None, epochs=40, seed=2
 )
@@ -86,6 +84,7 @@ def test_a_row_counts_its_epochs() -> None:
     assert row.agreement_rounds == (2, None, None, None)
 
 
+@pytest.mark.slow
 def test_rows_follow_the_grid_regardless_of_completion_order(summaries: list[ConsensusRow]) -> None:
     backwards = [run_batch(batch) for batch in reversed(split_into_batches(CASES))]
     assert list(rows(CASES, backwards)) == summaries
@@ -96,6 +95,7 @@ def test_a_case_without_an_epoch_has_no_row() -> None:
     assert [row.boards for row in rows(CASES, results)] == [6]
 
 
+@pytest.mark.slow
 def test_the_file_has_a_line_for_each_case(summaries: list[ConsensusRow], tmp_path: Path) -> None:
     write_csv(summaries, tmp_path / "consensus.csv")
     with (tmp_path / "consensus.csv").open(encoding="utf-8", newline="") as file:
@@ -115,6 +115,7 @@ def rendered(table: object) -> list[list[str]]:
     return [line.split() for line in capture.get().splitlines()]
 
 
+@pytest.mark.slow
 def test_the_table_fits_a_terminal_and_has_the_numbers_of_the_file(
     summaries: list[ConsensusRow],
 ) -> None:
@@ -132,6 +133,7 @@ def _enabled(row: ConsensusRow) -> Sequence[float]:
     return [count / row.epochs for count in counts]
 
 
+@pytest.mark.slow
 def test_wall_time_gets_its_own_table_and_panels(
     summaries: list[ConsensusRow], figure: list[Path], tmp_path: Path
 ) -> None:
@@ -145,6 +147,7 @@ def test_wall_time_gets_its_own_table_and_panels(
     assert consensus_figure(timed, tmp_path / "b")[0].read_bytes() != figure[0].read_bytes()
 
 
+@pytest.mark.slow
 def test_figure_is_deterministic(
     summaries: list[ConsensusRow], figure: list[Path], tmp_path: Path
 ) -> None:
@@ -154,6 +157,7 @@ def test_figure_is_deterministic(
         assert first.read_bytes() == second.read_bytes()
 
 
+@pytest.mark.slow
 def test_loss_is_the_x_axis_if_it_has_more_values_than_the_size(
     summaries: list[ConsensusRow], figure: list[Path], tmp_path: Path
 ) -> None:
@@ -166,6 +170,7 @@ def test_loss_is_the_x_axis_if_it_has_more_values_than_the_size(
     assert "<!-- Packet loss -->" not in over_boards
 
 
+@pytest.mark.slow
 def test_one_case_that_never_agreed_can_be_drawn(tmp_path: Path) -> None:
     case = CASES[1]
     assert consensus_figure(
@@ -173,6 +178,7 @@ def test_one_case_that_never_agreed_can_be_drawn(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_command_prints_tables_and_writes_csv_and_figure(tmp_path: Path) -> None:
     small = ("--boards", "3,4", "--graph", "line", "--loss", "0,0.3", "--epochs", "20")
     process = measure(*small, "--out", str(tmp_path))
@@ -185,6 +191,7 @@ def test_command_prints_tables_and_writes_csv_and_figure(tmp_path: Path) -> None
     assert process.stdout.splitlines()[-3:] == [str(tmp_path / name) for name in names]
 
 
+@pytest.mark.slow
 def test_json_is_the_only_output_and_contains_the_results(tmp_path: Path) -> None:
     small = ("--boards", "3", "--graph", "line", "--loss", "0.3", "--epochs", "20")
     process = measure(*small, "--out", str(tmp_path), "--json")
@@ -205,6 +212,7 @@ def test_json_is_the_only_output_and_contains_the_results(tmp_path: Path) -> Non
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "error"),
     [
@@ -224,6 +232,7 @@ def test_invalid_option_gives_a_one_line_error(
     assert not (tmp_path / "none").exists(), "no output folder is created"
 
 
+@pytest.mark.slow
 def test_too_many_processes_for_the_machine_are_rejected(
     tmp_path: Path,
 ) -> None:

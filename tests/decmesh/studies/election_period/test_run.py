@@ -24,8 +24,6 @@ from tests.commands import decmesh
 from tests.decmesh import recordings
 from tests.decmesh.studies.study.pole import SerialPool
 
-pytestmark = pytest.mark.slow
-
 SHORT = ("run.duration_s=0.3",)
 VALUES = (0.02, 0.05, 0.1)
 
@@ -83,6 +81,7 @@ def test_all_invalid_periods_are_reported_before_any_run() -> None:
     assert "election.rounds: 2 rounds" in lines[1]
 
 
+@pytest.mark.slow
 def test_a_row_is_reproducible_as_a_single_run(rows: list[Row]) -> None:
     repeated = recordings.run("paper", *SHORT, "election.period_s=0.05")
     assert [row.get(PERIOD) for row in rows] == [None, *VALUES]
@@ -90,6 +89,7 @@ def test_a_row_is_reproducible_as_a_single_run(rows: list[Row]) -> None:
     assert [row["epochs"] for row in rows] == [None, 15, 6, 3]
 
 
+@pytest.mark.slow
 def test_the_table_fits_a_terminal(rows: list[Row]) -> None:
     lines = [line for line in rendered(rows) if line and line[0] in ("none", "0.02", "0.05", "0.1")]
     assert len(lines) == 4
@@ -99,6 +99,7 @@ def test_the_table_fits_a_terminal(rows: list[Row]) -> None:
         assert line[-1] == f"{row['energy_j']:.2f}"
 
 
+@pytest.mark.slow
 def test_a_fall_is_marked_and_its_numbers_are_not_shown(
     rows: list[Row], files: list[Path], tmp_path: Path
 ) -> None:
@@ -110,10 +111,12 @@ def test_a_fall_is_marked_and_its_numbers_are_not_shown(
     assert standing.read_bytes() != fallen.read_bytes()
 
 
+@pytest.mark.slow
 def test_figure_can_be_drawn_if_all_runs_fell(rows: list[Row], tmp_path: Path) -> None:
     assert te_figure([{**row, "ending": "fell"} for row in rows], 0.1, tmp_path / "fell")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("letter", ["", "W"])
 def test_legend_fits_names_of_16_letters(rows: list[Row], letter: str) -> None:
     longer = {name: letter * (15 - i) + name for i, name in enumerate(("TS", "KNEE", "BS"))}
@@ -136,6 +139,7 @@ def test_legend_fits_names_of_16_letters(rows: list[Row], letter: str) -> None:
     assert (len(figure.axes), figure.get_size_inches()[1] > 4.0) == (4, bool(letter))
 
 
+@pytest.mark.slow
 def test_figure_is_deterministic(rows: list[Row], files: list[Path], tmp_path: Path) -> None:
     paths = files, te_figure(rows, 0.1, tmp_path / "b")
     assert [path.name for path in paths[0]] == ["a.svg", "a.png"]
@@ -147,6 +151,7 @@ def te(*arguments: str) -> subprocess.CompletedProcess[str]:
     return decmesh("measure", "te", *arguments, "--set", SHORT[0])
 
 
+@pytest.mark.slow
 def test_command_writes_csv_and_figure(tmp_path: Path) -> None:
     process = te("--values", "0.05,0.1", "--out", str(tmp_path))
     assert process.returncode == 0, process.stderr
@@ -158,6 +163,7 @@ def test_command_writes_csv_and_figure(tmp_path: Path) -> None:
     assert (tmp_path / "runs.csv").read_text("utf-8").count("\n") == 4
 
 
+@pytest.mark.slow
 def test_json_is_the_only_output_and_contains_the_rows(rows: list[Row], tmp_path: Path) -> None:
     process = te("--values", "0.05", "--out", str(tmp_path), "--json")
     output = json.loads(process.stdout)
@@ -166,6 +172,7 @@ def test_json_is_the_only_output_and_contains_the_rows(rows: list[Row], tmp_path
         assert run.items() >= row.items()
 
 
+@pytest.mark.slow
 def test_invalid_option_gives_a_one_line_error(tmp_path: Path) -> None:
     for values in ("0.1:0.05", "x", "0.0155"):
         process = te("--values", values, "--out", str(tmp_path / "none"))

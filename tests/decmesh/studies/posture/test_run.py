@@ -38,8 +38,6 @@ from protocol.robot.scenario import BoardSettings, ScenarioError
 from tests.commands import decmesh
 from tests.decmesh.studies.posture.test_humans import responses
 
-pytestmark = pytest.mark.slow
-
 UPRIGHT = tuple(f"board.{i}.initial_deg=0.0" for i in range(3))
 FAST = (*UPRIGHT, "event.0.at_s=0.0", "event.0.stimulus.state_s=0.02")
 """Settings for a cycle of 1.6 s instead of 20 s."""
@@ -133,6 +131,7 @@ def test_a_body_that_leans_by_half_of_the_tilt_has_a_gain_of_one_half() -> None:
     assert result.path_mm_s == pytest.approx(1e3 * centre_m * np.radians(path_deg) / 1.6, rel=1e-3)
 
 
+@pytest.mark.slow
 def test_a_fall_has_no_response(results: list[PostureResult]) -> None:
     fell = [result._replace(angles={}, path_mm_s=None) for result in results]
     lines = rendered([fell[0], *results[1:]])
@@ -140,6 +139,7 @@ def test_a_fall_has_no_response(results: list[PostureResult]) -> None:
     assert len(rendered(fell)) < len(lines)
 
 
+@pytest.mark.slow
 def test_a_result_is_reproducible_as_a_single_run(results: list[PostureResult]) -> None:
     scenario = load(results[0].case.scenario, list(results[0].case.settings))
     assert trajectory(scenario, *run_twin(scenario)).state_sha256 == results[0].state_sha256
@@ -172,6 +172,7 @@ def static_gains(boards: tuple[BoardSettings, ...]) -> tuple[float, float]:
     return float(weights @ segments / weights.sum()), float(segments[-1])
 
 
+@pytest.mark.slow
 def test_the_passive_body_has_no_warning(results: list[PostureResult]) -> None:
     assert [result.verdicts for result in results if result.case.body == PASSIVE] == [""]
 
@@ -192,6 +193,7 @@ def test_passive_body_matches_the_static_equilibrium() -> None:
     assert group.name == "upper closed 1"
 
 
+@pytest.mark.slow
 def test_only_tilts_in_the_bands_of_the_human_data_are_scored(results: list[PostureResult]) -> None:
     likeness = human_likeness(responses())
     slow = excitation(load("tilt"))
@@ -207,6 +209,7 @@ def rows(path: Path) -> list[dict[str, str]]:
         return list(csv.DictReader(file))
 
 
+@pytest.mark.slow
 def test_the_files_have_a_line_for_each_frequency_and_for_each_run(
     results: list[PostureResult], tmp_path: Path
 ) -> None:
@@ -222,6 +225,7 @@ def test_the_files_have_a_line_for_each_frequency_and_for_each_run(
     assert sway_rows[0]["human_likeness"] == ""
 
 
+@pytest.mark.slow
 def test_the_tables_fit_a_terminal(results: list[PostureResult]) -> None:
     lines = rendered(results)
     titles = [line for line in lines if "PRTS, 0.2° peak to peak, 1 cycle of 1.6 s" in line]
@@ -230,6 +234,7 @@ def test_the_tables_fit_a_terminal(results: list[PostureResult]) -> None:
     assert any(f"{gain[0]:.2f}" in line.split() for line in lines)
 
 
+@pytest.mark.slow
 def test_figure_is_deterministic(results: list[PostureResult], tmp_path: Path) -> None:
     summaries = list(means(results, published_likeness()))
     for name in ("a", "b"):
@@ -244,6 +249,7 @@ def posture(*arguments: str) -> subprocess.CompletedProcess[str]:
     return decmesh("measure", "posture", *arguments)
 
 
+@pytest.mark.slow
 def test_json_is_the_only_output_and_contains_the_results(
     results: list[PostureResult], tmp_path: Path
 ) -> None:
@@ -265,6 +271,7 @@ def test_json_is_the_only_output_and_contains_the_results(
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [

@@ -18,8 +18,6 @@ from protocol.robot.stimuli import prts_positions
 from tests.decmesh.studies.posture import theory
 from tests.decmesh.studies.posture.theory import pendulum_sway_deg, sensed_rate_deg_s
 
-pytestmark = pytest.mark.slow
-
 GAINS = {
     0.5: [1.674, 1.963, 2.367, 2.591, 2.156, 1.524, 0.824, 0.499, 0.319, 0.172, 0.100],
     1.0: [1.555, 1.826, 2.197, 2.405, 2.003, 1.414, 0.766, 0.464, 0.297, 0.159, 0.093],
@@ -64,6 +62,7 @@ def test_phases_are_the_published_ones() -> None:
     assert np.allclose(estimate.phase_deg - held_deg, PHASES_DEG, atol=1.0)
 
 
+@pytest.mark.slow
 def test_the_gain_falls_as_the_tilt_grows() -> None:
     """The dead band hides slow tilts, so small tilts are compensated least."""
     gains = [response(size).gain for size in (0.5, 1.0, 2.0, 4.0)]
@@ -81,6 +80,7 @@ def test_dead_band_subtracts_its_threshold() -> None:
     assert 0.0 < slow < 0.02
 
 
+@pytest.mark.slow
 def test_exact_integration_matches_an_ode_solver() -> None:
     """The reference is a general ODE solver applied to the equations as published."""
     tilt = tilt_deg(1.0)[:401]

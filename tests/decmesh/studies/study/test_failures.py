@@ -71,7 +71,6 @@ def test_a_rate_is_never_rounded_to_0_or_100_percent() -> None:
     assert rate_text(fall_rate(0, 0)) == "-"
 
 
-@pytest.mark.slow
 def test_a_fall_is_measured() -> None:
     fallen = run_paper("run.duration_s=3", "board.*.servo.g_servo=0")
     assert (fallen["ending"], fallen["fell"]) == ("fell", 1)
@@ -171,7 +170,6 @@ def test_astray_deg_is_measured_against_the_run_without_fault_events(fault: str)
     assert run_paper(events, further=True)["astray_deg"] > 0.0
 
 
-@pytest.mark.slow
 def test_pushes_and_sensor_noise_are_not_faults() -> None:
     noise = ("run.seed=5", "board.*.sensors.joint_rate_noise_deg_s_per_sqrt_hz=0.05")
     assert run_paper(*noise, f"event=[{PUSH}]", further=True)["astray_deg"] == 0.0

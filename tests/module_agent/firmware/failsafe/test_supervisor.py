@@ -77,7 +77,6 @@ def test_a_constant_delay_isolates_no_board() -> None:
     assert State.ISOLATED not in analysis.trajectory.state
 
 
-@pytest.mark.slow
 def test_an_isolated_board_returns_to_the_shared_posture_and_does_not_sag() -> None:
     trunk_rad = run([event("cut", 0.15, link="knee-hip")], 1.5).trajectory.controlled_rad[:, HIP]
     assert trunk_rad[-1] == pytest.approx(trunk_rad[158], abs=np.radians(0.5))
@@ -104,7 +103,6 @@ def test_a_new_board_does_not_drive_on_its_unchecked_first_reading(seed) -> None
     assert np.abs(torques_nm[:, KNEE]).max() < 20.0
 
 
-@pytest.mark.slow
 def test_the_observer_follows_late_samples() -> None:
     """Left to itself for 3 s, its unstable model would be far off when the cut begins."""
     faults = [event("cut", 3.0, link="ankle-knee")]
@@ -123,7 +121,6 @@ def test_a_glitch_during_a_cut_does_not_stop_the_board() -> None:
     assert State.SAFE not in run(faults, 0.15).trajectory.state
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [
@@ -142,7 +139,6 @@ def test_recovery_causes_no_torque_step(fault) -> None:
     assert np.ptp(torques_nm[:, HIP]) > 20.0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault", [event("unplug", 0.01, joint="hip"), sensor("hip.all", "off", 0.01)], ids=str
 )
@@ -167,14 +163,12 @@ def test_a_new_board_leaves_its_joint_to_the_brake_until_it_knows_its_load() -> 
     assert trajectory.state[-1, KNEE] == State.RUNNING
 
 
-@pytest.mark.slow
 def test_a_new_board_without_a_brake_assumes_the_upright_load() -> None:
     faults = [event("cut", 0.01, link="ankle-knee"), event("unplug", 0.05, 0.01, joint="ankle")]
     push = event("push", 0.3, 0.1, segment="trunk", force_n=30.0)
     assert not warnings(run([*faults, push], 3.0, UPRIGHT, source="add-module"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("link", ["ankle-knee", "knee-hip"])
 def test_a_permanent_cut_in_the_rise_ends_at_rest_on_real_parts(link) -> None:
     analysis = run([event("cut", 0.1, link=link)], 6.0, source="hardware")

@@ -110,7 +110,6 @@ class Line:
             self._in_flight.append((arrives, other, board, node.election.gossip))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rates", [(2, 2, 2), (1, 2, 1), (2, 1, 2), (1, 1, 2)])
 @pytest.mark.parametrize("seed", range(20))
 def test_exactly_one_is_elected_for_any_phases(rates: tuple[int, ...], seed: int) -> None:

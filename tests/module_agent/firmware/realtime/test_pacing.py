@@ -95,7 +95,6 @@ def test_catching_up_is_limited() -> None:
     assert iteration.skipped == 1001 - CATCH_UP_MAX
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("catches_up", [False, True])
 def test_every_period_is_run_or_skipped(catches_up: bool) -> None:
     """For any wake-up delays, every period is accounted for and slots only increase."""

@@ -108,7 +108,6 @@ def test_encoder_with_a_differentiated_rate_is_not_flagged(
     assert set(verdicts(readings.__getitem__, 3000, spec)) == {FINE}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("motion", [swing(), still], ids=["moving", "standing"])
 @pytest.mark.parametrize("seed", range(4))
 def test_specified_noise_and_bias_are_not_flagged(seed: int, motion: Motion) -> None:
