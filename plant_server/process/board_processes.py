@@ -26,6 +26,7 @@ from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
 from protocol.robot.events import Plugging
+from protocol.robot.failsafe import BASIC_BOARD_NOTE
 from protocol.robot.modules import encode_module
 from protocol.wire import keys
 from protocol.wire.enrolment import (
@@ -44,7 +45,6 @@ from protocol.wire.frames import (
     is_sealed,
     truncate_text,
 )
-from protocol.wire.wire_features import BASIC_BOARD_NOTE
 
 LOG_AFTER_S = 0.5
 """Shorter waits are not logged."""

@@ -41,12 +41,12 @@ from protocol.robot.events import (
     Unplug,
     Wrench,
 )
+from protocol.robot.failsafe import BASIC_BOARD_NOTE
 from protocol.robot.modules import PLACEHOLDER, Attach, ModuleRejection, decode_module
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 from protocol.robot.structure import all_pairs
-from protocol.wire.wire_features import BASIC_BOARD_NOTE
 
 ALL_LINKS, PARTITIONED, NO_BOARD = "all links", "partitioned", "no board"
 Pair = tuple[int, int]

@@ -19,3 +19,4 @@ class FailsafeSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
 
 BASIC = FailsafeSettings()
+BASIC_BOARD_NOTE = "does not declare fail-operational mode and runs in basic mode"

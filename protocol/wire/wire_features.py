@@ -29,7 +29,6 @@ CUSTOM_RULE = WireFeature(8, Feature.CUSTOM_RULE, "election.protocol")
 WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE)
 FAIL_OPERATIONAL_BIT = 16
 """Optional: the board implements `failsafe.mode = "fail-operational"`."""
-BASIC_BOARD_NOTE = "does not declare fail-operational mode and runs in basic mode"
 
 
 def required_features(scenario: Scenario) -> int:

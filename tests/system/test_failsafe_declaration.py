@@ -12,8 +12,9 @@ from module_agent.mcu.build import build_firmware, cached_firmware, export_sourc
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.image import load_image
 from protocol.process.exit_codes import ExitCode
+from protocol.robot.failsafe import BASIC_BOARD_NOTE
 from protocol.robot.states import FAIL_OPERATIONAL, State
-from protocol.wire.wire_features import BASIC_BOARD_NOTE, FAIL_OPERATIONAL_BIT
+from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
 from tests import commands
 from tests.decmesh.emulation import needs_emulator
 from tests.failsafe_faults import ANKLE, CUT, HIP, MODE

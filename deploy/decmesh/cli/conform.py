@@ -68,7 +68,7 @@ def conform(
     from decmesh.conformance.clauses import Role
     from decmesh.conformance.firmware import PORTABLE, is_firmware
     from decmesh.conformance.suite import required_clauses, run_clauses
-    from protocol.wire.wire_features import BASIC_BOARD_NOTE
+    from protocol.robot.failsafe import BASIC_BOARD_NOTE
 
     _reject_source(command)
     robot = _scripted_robot(

@@ -239,10 +239,8 @@ def run(
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
     check_emulation(resolved)
-    options = [] if patience is None else ["--patience", patience]
-    options += [] if zenoh_config is None else _zenoh_options(resolved, zenoh_config)
+    options = _plant_options(resolved, patience, zenoh_config, pace, live=live)
     folder = new_folder(out_folder, resolved.name)
-    options += _pace_options(pace, wait_for_page=live and resolved.realtime is None)
     launch = partial(
         _run,
         resolved,
@@ -306,10 +304,19 @@ def _with_junit(
     return outcome._replace(files=[*outcome.files, path]) if outcome.stop is None else outcome
 
 
-def _pace_options(pace: float | None, *, wait_for_page: bool) -> list[str]:
-    if wait_for_page:
-        return ["--hold", "--pace", str(pace or 1.0)]
-    return [] if pace is None else ["--pace", str(pace)]
+def _plant_options(
+    scenario: Scenario,
+    patience: str | None,
+    zenoh_config: Path | None,
+    pace: float | None,
+    *,
+    live: bool,
+) -> list[str]:
+    options = [] if patience is None else ["--patience", patience]
+    options += [] if zenoh_config is None else _zenoh_options(scenario, zenoh_config)
+    if live and scenario.realtime is None:  # The run waits for its page.
+        return [*options, "--hold", "--pace", str(pace or 1.0)]
+    return options if pace is None else [*options, "--pace", str(pace)]
 
 
 class _StopCommandError(StoppedError):

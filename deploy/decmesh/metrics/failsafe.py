@@ -10,9 +10,8 @@ import numpy as np
 
 from decmesh.recording.trajectory import Trajectory
 from protocol.robot.events import BasicBoard
-from protocol.robot.failsafe import FailsafeMode
+from protocol.robot.failsafe import BASIC_BOARD_NOTE, FailsafeMode
 from protocol.robot.states import ON_WIRE, State
-from protocol.wire.wire_features import BASIC_BOARD_NOTE
 
 SHOWN_MAX = 8
 NORMAL_STATES = ("syncing", "running")
