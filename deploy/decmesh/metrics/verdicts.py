@@ -19,6 +19,7 @@ from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.metrics.starved_joints import starvation_line, starved_joints
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
@@ -53,6 +54,9 @@ class VerdictKind(StrEnum):
     """A joint's commanded torque stayed at its limit for 2 s."""
     END_STOP = "end-stop"
     """A joint stayed on an end stop for 2 s, away from its reference."""
+    STARVED_JOINT = "starved-joint"
+    """A joint stayed more than 15° from its reference without progress, and its board was not
+    enabled for 2 s longer than waiting its turn takes. Time isolated or absent does not count."""
     GROWING_SWAY = "growing-sway"
     """The control error grew while the inputs were constant or periodic."""
     CHATTER = "chatter"
@@ -88,7 +92,12 @@ class VerdictKind(StrEnum):
     """An event of the scenario was not executed before the run completed, or had no effect."""
 
 
-POSTURE_KINDS = (VerdictKind.OFF_REFERENCE, VerdictKind.SATURATION, VerdictKind.END_STOP)
+POSTURE_KINDS = (
+    VerdictKind.OFF_REFERENCE,
+    VerdictKind.SATURATION,
+    VerdictKind.END_STOP,
+    VerdictKind.STARVED_JOINT,
+)
 """A robot with one of these warnings does not stand, although it did not fall."""
 
 
@@ -173,6 +182,8 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
                 f"{stay.joint} stayed {where} from {stay.from_s:.2f} s to {stay.until_s:.2f} s"
             )
             yield RunVerdict(kind.value, message, stay.joint)
+    for starved in starved_joints(joints):
+        yield RunVerdict(VerdictKind.STARVED_JOINT.value, starvation_line(starved), starved.joint)
 
 
 def _deaths(metrics: RunMetrics) -> Iterator[RunVerdict]:

@@ -18,6 +18,7 @@ FAILURES = {
     VerdictKind.OFF_REFERENCE: "The posture was lost",
     VerdictKind.SATURATION: "A motor stayed saturated",
     VerdictKind.END_STOP: "A joint stayed on its end stop",
+    VerdictKind.STARVED_JOINT: "A joint did not get its turn",
 }
 ROUNDS, LATENCY, FAILED = "Rounds to agreement", "Consensus latency", "Failed elections"
 LEADER = "Time to leader"
