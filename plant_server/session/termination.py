@@ -51,7 +51,9 @@ RUN_ENDS = (
         "in one step, or reached a non-finite state. The last ticks are not physical; increase "
         "`run.substeps`.",
     ),
-    RunEnd(FELL, "any", ExitCode.FELL, "The body fell, with or without all of its boards."),
+    RunEnd(
+        FELL, "any", ExitCode.FELL, "The body fell or collapsed, with or without all of its boards."
+    ),
     RunEnd(
         COMPLETE,
         "died",

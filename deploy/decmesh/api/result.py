@@ -108,8 +108,16 @@ class Result:
 
     @property
     def ending(self) -> str:
-        """The termination reason, e.g. `complete`, `fell`, `diverged` or `stopped`."""
-        return self.ticks.ending
+        """The termination reason, e.g. `complete`, `fell`, `diverged` or `stopped`.
+
+        A run that reached its duration after a collapse has `fell`.
+        """
+        return self._motion.ending
+
+    @property
+    def fell(self) -> bool:
+        """Whether the body fell or collapsed, also in a stopped run or a time range."""
+        return self._motion.fell
 
     @property
     def verdicts(self) -> list[RunVerdict]:
@@ -240,6 +248,8 @@ class Result:
     def __repr__(self) -> str:
         run = self.ticks
         termination = f"{run.ending} after {run.ticks * run.tick_s:g} s"
+        if collapse := self._motion.collapse:
+            termination = f"fell (collapsed at {collapse.tick * run.tick_s:g} s)"
         kinds = ", ".join(dict.fromkeys(verdict.kind for verdict in self.verdicts))
         warnings = f"; warnings: {kinds}" if kinds else ""
         if violated := violation_count_text(self.requirements):

@@ -37,6 +37,7 @@ from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.progress import abandon_display, tick_progress
 from decmesh.recording.files import MCAP
 from decmesh.scenario.stimulus_notes import stimulus_notes
+from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
@@ -514,6 +515,8 @@ def _run(
     if finished is None:
         line = "the run ended before any data was recorded"
         raise RunFailedError(ExitCode.NO_OUTPUT if ended else code, line)
+    if ended and finished.summary["ending"] == FELL:  # The plant does not detect a collapse.
+        code = ExitCode.FELL
     if ended and not (files and finished.recording.complete):
         code = ExitCode.NO_OUTPUT
     if died and not finished.recording.complete:

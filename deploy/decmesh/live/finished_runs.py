@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from decmesh.live.server import Request, Routes
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.faults import fall_cause
+from decmesh.metrics.faults import collapse_cause, fall_cause
 from decmesh.metrics.requirements import violation_count_text
 from decmesh.metrics.verdicts import (
     POSTURE_KINDS,
@@ -27,6 +27,7 @@ HEADLINES = {
     STOPPED: "Run stopped by the user at {}",
     CUT_OFF: "The recording breaks off at {}",
 }
+COLLAPSED = "The body fell: it collapsed at {}"
 IN_HEADLINE = (VerdictKind.FALL, VerdictKind.DIVERGENCE)
 
 
@@ -57,14 +58,17 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
         warning_lines(verdict for verdict in run_verdicts if verdict.kind not in IN_HEADLINE)
     )
     headline = HEADLINES.get(run.ending, "The recording ends at {}")
-    failed = run.ending in (FELL, DIVERGED, CUT_OFF) or any(
-        verdict.kind in POSTURE_KINDS for verdict in run_verdicts
+    tick, cause = run.end_tick, fall_cause(run)
+    if collapse := analysis.collapse:
+        headline, tick, cause = COLLAPSED, collapse.tick, collapse_cause(run, collapse)
+    failed = run.ending == CUT_OFF or any(
+        verdict.kind in (*IN_HEADLINE, *POSTURE_KINDS) for verdict in run_verdicts
     )
     if violated := violation_count_text(analysis.requirements):
         headline, failed = f"{headline}; {violated}", True
     return OutcomeView(
-        headline=headline.format(f"{run.end_tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
-        cause=fall_cause(run),
+        headline=headline.format(f"{tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
+        cause=cause,
         severity="bad" if failed else "warned" if warnings else "good",
         warnings=warnings,
         can_save=run.scenario.realtime is None,

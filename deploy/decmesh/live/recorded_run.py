@@ -188,9 +188,16 @@ class RecordedRun:
             tilt_deg=degrees(tilt_rad),
             boards=[self._board(board, min(row, run.ticks - 1)) for board in range(len(boards))],
             links=[self._link(pair, min(tick, run.end_tick - 1)) for pair in self.pairs],
-            notes=[run.ending] if row == run.ticks and run.ending != "complete" else [],
+            notes=self._notes(tick),
             foot=foot,
         )
+
+    def _notes(self, tick: int) -> list[str]:
+        run, collapse = self.run, self.analysis.collapse
+        notes = [run.ending] if tick == run.end_tick and run.ending != "complete" else []
+        if collapse and tick >= collapse.tick:
+            notes.insert(0, f"collapsed at {collapse.tick * run.tick_s:.2f} s")
+        return notes
 
     def _board(self, board: int, row: int) -> BoardView:
         run, joint = self.run, self.run.joints[board]

@@ -1,12 +1,13 @@
 """The faults and disturbances of a run, and the cause of a fall.
 
-Terminal, summary, report and live page all take the cause from `fall_cause`. Consequences of a
-fault, such as a partition, are not listed.
+Terminal, summary, report and live page all take the cause from `fall_cause` or `collapse_cause`.
+Consequences of a fault, such as a partition, are not listed.
 """
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, Self
 
+from decmesh.metrics.collapse import Collapse, describe_collapse
 from decmesh.metrics.event_timeline import Span, SpanKind, commanded_spans
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import FELL, undriven_clauses
@@ -64,6 +65,17 @@ def fall_cause(run: Trajectory) -> str:
     if recent:
         clauses.append(f"preceded by {fault_list(run, recent[::-1], CAUSES_MAX)}")
     return "; ".join(clauses)
+
+
+def collapse_cause(run: Trajectory, collapse: Collapse) -> str:
+    """Describe a collapse, and name the latest faults before it."""
+    recent = [
+        fault
+        for fault in faults(run)
+        if fault.first_tick <= collapse.tick <= fault.end_tick + RECENT_S / run.tick_s
+    ]
+    preceded = f"; preceded by {fault_list(run, recent[::-1], CAUSES_MAX)}" if recent else ""
+    return describe_collapse(collapse) + preceded
 
 
 def fault_list(run: Trajectory, listed: Sequence[Fault], limit: int) -> str:

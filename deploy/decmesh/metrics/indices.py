@@ -23,7 +23,6 @@ from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_rows, parts
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers
-from plant_server.session.record import DIVERGED, FELL
 from protocol.robot.scenario import BoardSettings, Scenario, structure_of
 from protocol.robot.structure import GROUND
 
@@ -177,11 +176,11 @@ def indices(times_s: Floats, variable: Variable) -> Indices:
 
 
 def all_indices(
-    trajectory: Trajectory, times_s: Floats, variables: Sequence[Variable]
+    times_s: Floats, variables: Sequence[Variable], *, stood: bool
 ) -> dict[str, Indices]:
-    """Return the indices by variable. A body that fell or diverged has no settling times."""
+    """Return the indices by variable. Only a body that stood has settling times."""
     by_name = {variable.name: indices(times_s, variable) for variable in variables}
-    if trajectory.ending not in (FELL, DIVERGED):
+    if stood:
         return by_name
     return {
         name: values._replace(settling_paper_s=None, settling_band_s=None)

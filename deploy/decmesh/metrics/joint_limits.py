@@ -18,7 +18,8 @@ import numpy as np
 from decmesh.metrics.indices import SAMPLES_PER_S
 from decmesh.metrics.lost_posture import SUSTAINED_S, Activity, SampledJoints
 from decmesh.recording.trajectory import spans
-from decmesh.tabular.columns import Flags
+from decmesh.tabular.columns import Flags, Floats
+from protocol.robot.scenario import BoardSettings
 
 SHARE = 0.8
 WINDOW_MIN_S, BOUNCE_S = 1.0, 0.25
@@ -50,19 +51,24 @@ def saturated_joints(joints: SampledJoints) -> Iterator[AtLimit]:
 def stopped_joints(joints: SampledJoints) -> Iterator[AtLimit]:
     """Yield each joint that stayed on an end stop, unless that was intended."""
     for board, settings in enumerate(joints.run.scenario.boards):
-        if (stops := settings.stops) is None:
+        if settings.stops is None:
             continue
-        low_rad = -inf if stops.low_rad is None else stops.low_rad + ON_STOP_RAD
-        high_rad = inf if stops.high_rad is None else stops.high_rad - ON_STOP_RAD
         flags, never_left = [], True
         for part in joints.blocks(board):
-            angles_rad = joints.run.angles_rad[part.rows, board]
-            on_stop = (angles_rad <= low_rad) | (angles_rad >= high_rad)
+            on_stop = np.logical_or(*on_stops(settings, joints.run.angles_rad[part.rows, board]))
             since_start = np.logical_and.accumulate(on_stop) & never_left
             never_left = bool(since_start[-1])
             holds = since_start & (part.activity != Activity.TRACKING)
             flags.append(on_stop & ~holds & (part.error_rad > AT_REFERENCE_RAD))
         yield from _longest_stay(joints, board, flags, BOUNCE_S)
+
+
+def on_stops(settings: BoardSettings, angles_rad: Floats) -> tuple[Flags, Flags]:
+    """Return whether each angle of a joint is on its low stop, and whether on its high stop."""
+    stops = settings.stops
+    low_rad = -inf if stops is None or stops.low_rad is None else stops.low_rad
+    high_rad = inf if stops is None or stops.high_rad is None else stops.high_rad
+    return angles_rad <= low_rad + ON_STOP_RAD, angles_rad >= high_rad - ON_STOP_RAD
 
 
 def _longest_stay(

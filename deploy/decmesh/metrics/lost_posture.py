@@ -67,6 +67,8 @@ class JointSamples(NamedTuple):
     torque_limit_nm: Floats
     held_rad: Floats
     """The quantity that the joint keeps constant unless it is tracking."""
+    deviation_rad: Floats
+    """`error_rad` with its sign, forward positive."""
 
 
 class LostPosture(NamedTuple):
@@ -120,7 +122,19 @@ class SampledJoints:
                 reference_rad,
                 limits_nm[current],
                 held_rad,
+                error_rad,
             )
+
+    def orientations_rad(self, part: JointSamples) -> Floats:
+        """Return the orientations of all segments in some samples, (S, N)."""
+        return self._samples.orientations_rad[np.searchsorted(self._samples.times_s, part.times_s)]
+
+    def references_rad(self, board: int, rows: Integers) -> Floats:
+        """Return the reference of a joint in rows of the trajectory."""
+        ticks, references_rad, _ = np.array(_setpoints(self.run, board)).T
+        current = np.searchsorted(ticks, self.run.start_tick + rows, side="right") - 1
+        current_rad: Floats = references_rad[current]
+        return current_rad
 
 
 def lost_postures(joints: SampledJoints) -> Iterator[LostPosture]:

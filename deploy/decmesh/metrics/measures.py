@@ -19,7 +19,6 @@ from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.mcu_load import McuLoad
 from decmesh.recording.trajectory import simulated
 from decmesh.tabular.columns import Floats
-from plant_server.session.record import FELL
 from protocol.robot.scenario import Scenario, canonical, decode
 from protocol.robot.states import State
 
@@ -185,11 +184,11 @@ def _of_bus(value: Callable[[BusSummary], float | None]) -> Formula:
 OUTCOME_MEASURES = {
     "ended_s": Measure(
         "Simulated time at which the run ended; for a fall, the time of the fall.",
-        lambda run: run.simulated_s,
+        lambda run: run.ended_s,
     ),
     "fell": Measure(
-        "1 if the body fell, otherwise 0. Its mean is the fall rate.",
-        lambda run: int(run.trajectory.ending == FELL),
+        "1 if the body fell or collapsed, otherwise 0. Its mean is the fall rate.",
+        lambda run: int(run.fell),
     ),
 }
 """The ending of a run."""

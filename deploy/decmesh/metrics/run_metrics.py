@@ -11,6 +11,7 @@ import numpy as np
 
 from decmesh.metrics.bus import BusSummary, bus_summary
 from decmesh.metrics.chatter import Chatter, chatter
+from decmesh.metrics.collapse import Collapse, describe_collapse, first_collapse
 from decmesh.metrics.com_path import ComPath, com_path
 from decmesh.metrics.consensus_summary import (
     LatencySummary,
@@ -36,6 +37,7 @@ from decmesh.metrics.indices import (
 )
 from decmesh.metrics.latency import Distribution, decisions_ns, spread
 from decmesh.metrics.link_counts import LinkCounts, counts
+from decmesh.metrics.lost_posture import SampledJoints
 from decmesh.metrics.plugs import PlugTiming, plug_timings
 from decmesh.metrics.realtime_summary import RealtimeKeys, realtime_summary
 from decmesh.metrics.sole_needed import (
@@ -52,6 +54,7 @@ from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_rows, parts
 from decmesh.tabular.columns import Floats, blocks
+from plant_server.session.record import COMPLETE, DIVERGED, FELL
 
 Mode = Literal["processes", "twin"]
 
@@ -112,6 +115,35 @@ class RunMetrics:
         times = self.realtime_times
         return None if times is None else realtime_summary(times, self.trajectory.joints)
 
+    # Outcome
+
+    @cached_property
+    def collapse(self) -> Collapse | None:
+        """The first collapse; None without one, or if the plant saw a fall or a divergence."""
+        run = self.trajectory
+        if run.ending in (FELL, DIVERGED) or not run.ticks:
+            return None
+        return first_collapse(SampledJoints(run, self.samples, self.variables))
+
+    @property
+    def fell(self) -> bool:
+        """Whether the body fell or collapsed."""
+        return self.trajectory.ending == FELL or self.collapse is not None
+
+    @property
+    def ending(self) -> str:
+        """The plant's termination reason, except that a collapse turns `complete` into `fell`."""
+        recorded = self.trajectory.ending
+        return FELL if recorded == COMPLETE and self.collapse else recorded
+
+    @property
+    def ended_s(self) -> float:
+        """The simulated duration up to a collapse, or else of the whole run."""
+        run = self.trajectory
+        if self.collapse is None:
+            return self.simulated_s
+        return (self.collapse.tick - run.start_tick) * run.tick_s
+
     # Motion
 
     @cached_property
@@ -127,7 +159,8 @@ class RunMetrics:
     @cached_property
     def indices(self) -> dict[str, Indices]:
         """The indices of the paper's Table II, by controlled variable."""
-        return all_indices(self.trajectory, self.samples.times_s, self.variables)
+        stood = not self.fell and self.ending != DIVERGED
+        return all_indices(self.samples.times_s, self.variables, stood=stood)
 
     @cached_property
     def energy(self) -> Energy:
@@ -256,4 +289,9 @@ class RunMetrics:
     @cached_property
     def events(self) -> list[EventEntry]:
         """The events with their descriptions."""
-        return event_entries(self.trajectory)
+        entries = event_entries(self.trajectory)
+        if collapse := self.collapse:
+            text = f"the body collapsed: {describe_collapse(collapse)}"
+            entries.append(EventEntry(collapse.tick, text, is_problem=True))
+            entries.sort(key=lambda entry: entry.tick)
+        return entries

@@ -36,7 +36,11 @@ class SummaryKeys(TypedDict):
     controller: Literal["distributed", "original"]
     """`original`: all joints move at once; `distributed`: the boards elect one joint to move."""
     ending: str
-    """Termination reason, e.g. `complete`, `fell`, `diverged`, `stopped`; `cut off` if unknown."""
+    """Termination reason, e.g. `complete`, `fell`, `diverged`, `stopped`; `cut off` if unknown.
+    A run that reached its duration after a collapse has `fell`."""
+    collapse: dict[str, Any] | None
+    """The first [collapse](scenarios.md#falls): joint, segment, tick, pose (`hanging`, `on_stop` or
+    `sagged`), error_deg; null without one."""
     verdicts: list[dict[str, Any]]
     """All warnings about the run; empty if it is healthy."""
     requirements: list[dict[str, Any]]
@@ -106,7 +110,8 @@ def summary(
         "seed": run.scenario.run.seed,
         "mode": metrics.mode,
         "controller": metrics.controller,
-        "ending": run.ending,
+        "ending": metrics.ending,
+        "collapse": metrics.collapse and metrics.collapse._asdict(),
         "verdicts": _objects(verdicts),
         "requirements": [result.as_json() for result in requirements],
         "ticks": run.ticks,

@@ -13,7 +13,7 @@ import numpy as np
 
 from decmesh.metrics.chatter import chatter_line
 from decmesh.metrics.election_faults import explain_failed_elections
-from decmesh.metrics.faults import fall_cause
+from decmesh.metrics.faults import collapse_cause, fall_cause
 from decmesh.metrics.growing_sway import growing_sway
 from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
@@ -40,7 +40,7 @@ class VerdictKind(StrEnum):
     """The stable names of the warnings."""
 
     FALL = "fall"
-    """The body fell."""
+    """The body fell or collapsed."""
     DIVERGENCE = "divergence"
     """The integration diverged."""
     BOARD_DEATH = "board-death"
@@ -98,7 +98,7 @@ POSTURE_KINDS = (
     VerdictKind.END_STOP,
     VerdictKind.STARVED_JOINT,
 )
-"""A robot with one of these warnings does not stand, although it did not fall."""
+"""A robot with one of these warnings does not stand, even if it did not fall."""
 
 
 class RunVerdict(NamedTuple):
@@ -134,6 +134,9 @@ def _ending(metrics: RunMetrics) -> Iterator[RunVerdict]:
     if run.ending == FELL:
         message = "; ".join(filter(None, [f"the body fell {when}", fall_cause(run)]))
         yield RunVerdict(VerdictKind.FALL.value, f"{message}{_not_reached(run)}")
+    if collapse := metrics.collapse:
+        message = f"the body collapsed {_at(run, collapse.tick)}; {collapse_cause(run, collapse)}"
+        yield RunVerdict(VerdictKind.FALL.value, message, collapse.joint)
     if run.ending == DIVERGED:
         message = f"the integration diverged {when}; {divergence_fix(run)}{_not_reached(run)}"
         yield RunVerdict(VerdictKind.DIVERGENCE.value, message)
@@ -161,7 +164,7 @@ def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
 
 
 def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
-    """Yield the warnings of `POSTURE_KINDS`. A fall or a divergence replaces them."""
+    """Yield the warnings of `POSTURE_KINDS`, unless a fall or a divergence ended the run."""
     run = metrics.trajectory
     if run.ending in (FELL, DIVERGED):
         return

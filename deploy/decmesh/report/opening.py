@@ -50,6 +50,8 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
 def _verdict(run: ReportedRun) -> tuple[Severity, str]:
     ending, end = run.ending, f"{run.end_s:.10g} s"
     kinds = [verdict.kind for verdict in run.analysis.verdicts]
+    if collapse := run.analysis.collapse:
+        return "failure", f"Fell: collapsed at {collapse.tick * run.scenario.run.tick_s:.10g} s"
     if ending in ENDINGS:
         return "failure", f"{ENDINGS[ending]} at {end}"
     for kind, text in FAILURES.items():
@@ -98,7 +100,7 @@ def _time_to_leader(run: ReportedRun) -> Headline:
 
 
 def _overshoot(run: ReportedRun) -> Headline:
-    if run.ending in ENDINGS:
+    if run.ending in ENDINGS or run.analysis.fell:
         return Headline("Overshoot", NONE, "not meaningful")
     overshoots_deg = {
         name: indices.overshoot_deg

@@ -37,8 +37,8 @@ class ReportedRun:
 
     @property
     def ending(self) -> str:
-        """The termination reason."""
-        return self.recording.trajectory.ending
+        """The termination reason; `fell` also after a collapse."""
+        return self.analysis.ending
 
     @property
     def epochs(self) -> Epochs | None:

@@ -6,11 +6,16 @@ from typing import Any, NamedTuple
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import VerdictKind
+from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario
 
 FAILED = "failed"
 """The ending of a run that was invalid, crashed or had a controller fault."""
 ERRORS_SHOWN = 5
+COLLAPSE_CHECKED = "collapse_checked"
+"""Key of a journal entry whose release counted a collapse as a fall."""
+LEAN_MAX_DEG2_S = 1000.0
+"""A trunk that tips over exceeds this integral of the squared lean; the paper's rise does not."""
 
 
 class RunStatus(NamedTuple):
@@ -39,9 +44,7 @@ def status_of(run: RunAnalysis) -> RunStatus:
     faults = [
         verdict.message for verdict in run.verdicts if verdict.kind == VerdictKind.CONTROLLER_FAULT
     ]
-    return (
-        RunStatus(FAILED, kinds, faults[0]) if faults else RunStatus(run.trajectory.ending, kinds)
-    )
+    return RunStatus(FAILED, kinds, faults[0]) if faults else RunStatus(run.ending, kinds)
 
 
 def joined_kinds(kinds: Iterable[str]) -> str:
@@ -57,11 +60,18 @@ def status_in(row: dict[str, Any]) -> RunStatus:
 def stored_status(scenario: Scenario, entry: dict[str, Any]) -> RunStatus:
     """Read the status from a journal entry. Raises KeyError if the run must be repeated.
 
-    Earlier releases stored no verdicts, and stored a controller fault as a complete run.
+    Earlier releases stored no verdicts, and stored a controller fault or a collapse as a complete
+    run.
     """
     status = status_in(entry)
     if status.verdicts is None and scenario.rig.sources:
         raise KeyError("verdicts")
+    if status.ending == COMPLETE and COLLAPSE_CHECKED not in entry:
+        lean_deg2_s = (entry.get("lean_deg") or 0.0) ** 2 * entry.get("ended_s", 0.0)
+        can_hit_stop = scenario.events and any(board.stops for board in scenario.boards)
+        lost_posture = {VerdictKind.OFF_REFERENCE, VerdictKind.END_STOP}.intersection(status.kinds)
+        if lost_posture or can_hit_stop or lean_deg2_s > LEAN_MAX_DEG2_S:
+            raise KeyError(COLLAPSE_CHECKED)
     return status
 
 

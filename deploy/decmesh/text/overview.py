@@ -17,6 +17,7 @@ from decmesh.metrics.summary import Summary
 from decmesh.metrics.verdicts import RunVerdict, warning_lines
 from decmesh.tabular.percentiles import histogram_percentiles
 from decmesh.text.mcu import mcu_lines
+from plant_server.session.record import FELL
 
 MODES = {"twin": "in-process", "processes": "separate processes"}
 
@@ -27,6 +28,10 @@ def overview(run: Summary, title: str = "Result") -> Table:
     grid.add_column(no_wrap=True, style="bold", min_width=len("Distributed"))
     grid.add_column()
     ending = f"{run['ending']} after {run['ticks']:,} ticks ({run['simulated_s']:g} s simulated)"
+    tick_s = run["simulated_s"] / max(run["ticks"], 1)
+    if collapse := run.get("collapse"):
+        rest = f"the run went on to {run['simulated_s']:g} s" if run["ending"] == FELL else ending
+        ending = f"fell: collapsed at {collapse['tick'] * tick_s:.3f} s; {rest}"
     grid.add_row(title, Text(ending))
     for warning in warning_lines(RunVerdict(**entry) for entry in run["verdicts"]):
         grid.add_row("Warning", Text(warning), style="yellow")
@@ -36,7 +41,6 @@ def overview(run: Summary, title: str = "Result") -> Table:
         grid.add_row(label, Text(line))
     for label, line in _consensus_rows(run):
         grid.add_row(label, line)
-    tick_s = run["simulated_s"] / max(run["ticks"], 1)
     for line in plug_lines(run.get("plugs", []), tick_s):
         grid.add_row("Plug", Text(line))
     for line in heal_lines(run.get("heals", []) if run["consensus"] else [], tick_s):

@@ -2,7 +2,7 @@
 
     cost                candidate
     below FELL          does not fall: time-weighted mean deviation in degrees, times any penalties
-    FELL to 2 FELL      falls, diverges or has a controller fault; later is better
+    FELL to 2 FELL      falls, collapses, diverges or has a controller fault; later is better
     UNSTABLE and above  is linearly unstable and is not simulated; slower growth is better
 
 The deviation is |controlled variable - reference| + RATE_S |joint rate|, summed over the joints.
@@ -114,8 +114,11 @@ def run_cost(run: Trajectory, penalty: float = 1.0) -> float:
     """Return the cost of a simulated run; `penalty` multiplies it if the body stands."""
     if (fall_cost := _fall_cost(run)) is not None:
         return fall_cost
+    analysis = RunAnalysis(run)
+    if analysis.collapse:
+        return _cost_of_fall(run, analysis.collapse.tick)
     penalty += PENALTY * max(0.0, _sole_share(run) - SOLE_SHARE)
-    penalty += PENALTY * any(posture_verdicts(RunAnalysis(run)))
+    penalty += PENALTY * any(posture_verdicts(analysis))
     cost = penalty * _deviation_deg(run)
     return min(cost, FELL) if isfinite(cost) else FELL
 
@@ -125,7 +128,11 @@ def _fall_cost(run: Trajectory) -> float | None:
     faults = [tick for tick, event in run.events if isinstance(event, BoardFault)]
     if run.ending == COMPLETE and not faults:
         return None
-    return FELL * (2.0 - max(0, min([run.ticks, *faults])) / run.scenario.run.ticks)
+    return _cost_of_fall(run, min([run.ticks, *faults]))
+
+
+def _cost_of_fall(run: Trajectory, tick: int) -> float:
+    return FELL * (2.0 - max(0, tick) / run.scenario.run.ticks)
 
 
 def nominal_growth_per_s(loop: ClosedLoop) -> float:

@@ -195,8 +195,8 @@ def _labelled(lines: Mapping[str, tuple[str, ...]]) -> tuple[str, ...]:
 
 def _problems(run: Trajectory, warnings: Sequence[RunVerdict]) -> Iterator[str]:
     """Yield the warnings that depend on gains, and add a joint to those about the whole body."""
-    for kind, message, _ in warnings:
-        if kind in (VerdictKind.FALL, VerdictKind.GROWING_SWAY) and run.ticks:
+    for kind, message, joint in warnings:
+        if kind in (VerdictKind.FALL, VerdictKind.GROWING_SWAY) and run.ticks and joint is None:
             yield f"{message}; {_origin(run)}"
         elif kind in (VerdictKind.SOLE_EXCEEDED, VerdictKind.FOOT_SLIP):
             yield f"under {run.joints[0]}, {message}"

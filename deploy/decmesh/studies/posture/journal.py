@@ -15,7 +15,7 @@ from decmesh.studies.posture.raised_cosine import StepResult
 from decmesh.studies.posture.run import AngleResult, PostureCase, PostureResult, measure
 from decmesh.studies.posture.step_response import StepResponse
 from decmesh.studies.posture.sway import Sway
-from decmesh.studies.run_status import stored_status
+from decmesh.studies.run_status import COLLAPSE_CHECKED, stored_status
 from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment, journal_key
 
@@ -25,7 +25,7 @@ PERIODIC_FIELDS = ("cycles", "ending", "ended_s", "path_mm_s", "state_sha256")
 def _encode_periodic(result: PostureResult) -> Entry:
     angles = {name: _encode_angle(angle) for name, angle in result.angles.items()}
     fields = {name: getattr(result, name) for name in PERIODIC_FIELDS}
-    return {"angles": angles, **fields, **result.status._asdict()}
+    return {"angles": angles, **fields, **result.status._asdict(), COLLAPSE_CHECKED: True}
 
 
 def _decode_periodic(case: PostureCase, entry: Entry) -> PostureResult:
@@ -50,6 +50,7 @@ def _decode_angle(entry: Entry) -> AngleResult:
 def _encode_step(result: StepResult) -> Entry:
     return {
         **result.status._asdict(),
+        COLLAPSE_CHECKED: True,
         "curves": [curve.tolist() for curve in (result.times_s, result.support, result.output)],
         "response": result.response,
         "state_sha256": result.state_sha256,

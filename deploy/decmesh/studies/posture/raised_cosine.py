@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.indices import SAMPLES_PER_S
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, simulated
@@ -111,7 +112,7 @@ def analyse_run(case: PostureCase, run: Trajectory) -> StepResult:
     if motion.size < 0.0:
         support, output = -support, -output
     times_s = np.arange(len(output), dtype=np.float64) * (stride * run.tick_s)
-    status = case_status(case, run)
+    status = case_status(case, RunAnalysis(run))
     responds = status.ending == COMPLETE and output[-1] > RESPONSE_MIN * abs(motion.size)
     response = step_response(times_s, output) if responds else None
     return StepResult(

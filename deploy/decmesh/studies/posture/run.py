@@ -154,9 +154,9 @@ def measure(case: PostureCase) -> PostureResult:
     return analyse_run(case, simulated(case.resolved))
 
 
-def case_status(case: PostureCase, run: Trajectory) -> RunStatus:
+def case_status(case: PostureCase, run: RunAnalysis) -> RunStatus:
     """Return a run's status. The passive body is saturated by design, having no usable torque."""
-    status = status_of(RunAnalysis(run))
+    status = status_of(run)
     return status.without({VerdictKind.SATURATION}) if case.body == PASSIVE else status
 
 
@@ -166,7 +166,8 @@ def analyse_run(case: PostureCase, run: Trajectory) -> PostureResult:
     cycles = min(
         periodic.cycle.repeats, (run.ticks - periodic.first_tick) // periodic.ticks_per_cycle
     )
-    status = case_status(case, run)
+    analysis = RunAnalysis(run)
+    status = case_status(case, analysis)
     is_measurable = status.ending == COMPLETE and cycles >= CYCLES_MIN
     angles, path = _analyse_angles(run, periodic, cycles) if is_measurable else ({}, None)
     return PostureResult(
@@ -174,7 +175,7 @@ def analyse_run(case: PostureCase, run: Trajectory) -> PostureResult:
         periodic,
         max(0, cycles - 1),
         status.ending,
-        run.ticks * run.tick_s,
+        analysis.ended_s,
         angles,
         path,
         run.state_sha256,

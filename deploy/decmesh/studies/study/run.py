@@ -25,7 +25,7 @@ from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.load import load
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.tables import SEED_LIMIT
-from decmesh.studies.run_status import FAILED, stored_status
+from decmesh.studies.run_status import COLLAPSE_CHECKED, FAILED, stored_status
 from decmesh.studies.study.design import Point, cell_of
 from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.studies.study.requirements import (
@@ -180,12 +180,14 @@ class Study:
 def _encode(row: Row) -> Entry | None:
     if row["ending"] == FAILED:
         return None
-    return row if row.keys().isdisjoint(FURTHER) else {**row, BASELINE: "fault-free"}
+    entry = {**row, COLLAPSE_CHECKED: True}
+    return entry if row.keys().isdisjoint(FURTHER) else {**entry, BASELINE: "fault-free"}
 
 
 def _decode(task: StudyTask, entry: Entry) -> Row:
+    status = stored_status(task.scenario, entry)
     outdated = BASELINE not in entry and first_baseline_differs(task.scenario)
-    dropped = (BASELINE, *(FURTHER if outdated else ()))
+    dropped = (BASELINE, COLLAPSE_CHECKED, *(FURTHER if outdated else ()))
     entry = {name: value for name, value in entry.items() if name not in dropped}
     latency = set(LATENCY_MEASURES).intersection(task.measured)
     latency |= {COVERED_BY[name] for name in latency if name in COVERED_BY}
@@ -193,7 +195,6 @@ def _decode(task: StudyTask, entry: Entry) -> Row:
         raise KeyError(missing)
     if task.optimising and "fell" not in entry:  # Its release did not detect a collapsed posture.
         raise KeyError("fell")
-    status = stored_status(task.scenario, entry)
     if status.ending in (FELL, DIVERGED):  # Earlier releases stored settling times for these.
         entry = entry | {name: None for name in entry if name.endswith(SETTLING_TIMES)}
     row = entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
