@@ -13,10 +13,11 @@ from queue import SimpleQueue
 
 import zenoh
 
+from plant_server.process.collapse_check import collapse_line, temporary_spool
 from plant_server.process.network import PlantNetwork
 from plant_server.process.runtime import PlantOptions, assemble
 from plant_server.process.zenoh_config import with_custom_config
-from plant_server.session.record import COMPLETE, Outcome, last_line
+from plant_server.session.record import COMPLETE, FELL, Outcome, last_line
 from plant_server.session.step_check import check_steps
 from plant_server.session.termination import BoardLosses, exit_code
 from plant_server.spool.facts import facts
@@ -96,6 +97,16 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
     if options.spool is not None and (problem := create_spool_folder(options.spool)):
         _log(problem)
         return ExitCode.NO_OUTPUT
+    registration = _registration(scenario, options)
+    if options.spool is not None or options.progress:
+        return _serve(scenario, options, registration)
+    with temporary_spool(scenario) as spool:
+        return _serve(scenario, options._replace(spool=spool), registration)
+
+
+def _serve(
+    scenario: Scenario, options: PlantOptions, registration: AbstractContextManager[None]
+) -> int:
     rig = rig_of(scenario)
     allow_descriptors(DESCRIPTORS_MIN + rig.boards + SPARE_SESSIONS_PLANT)
     if not rig.datagram:
@@ -112,7 +123,7 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
         listens_on = rig.address(0).listens_on
         print(f"plant: {listen_problem(listens_on, rig.base_port, str(error))}", file=sys.stderr)
         return ExitCode.NO_NETWORK
-    with session, _registration(scenario, options):
+    with session, registration:
         try:
             with restarted_when_stuck():
                 network = PlantNetwork(
@@ -161,7 +172,11 @@ def _report(
 ) -> ExitCode:
     """Print the outcome of the run, except the parts a launcher prints; return the exit code."""
     tick_s = scenario.run.tick_s
-    if outcome.ending != COMPLETE:
+    needs_check = outcome.ending == COMPLETE and not options.progress
+    collapse = collapse_line(options.spool, _log) if needs_check else ""
+    if collapse:
+        _log(f"fell: {collapse}")
+    elif outcome.ending != COMPLETE:
         _log(last_line(outcome, tick_s))
     elif not options.progress:
         rate = outcome.tick / outcome.wall_s
@@ -169,7 +184,7 @@ def _report(
     if not options.progress:
         for line in lost.lines(tick_s):
             _log(line)
-    return exit_code(outcome.ending, lost)
+    return exit_code(FELL if collapse else outcome.ending, lost)
 
 
 def _arguments() -> argparse.Namespace:

@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
+from decmesh.api.collapse_watch import CollapseWatch
 from decmesh.api.in_process_run import InProcessRun
 from decmesh.api.result import Result
 from decmesh.api.scenario import Changes, EditableScenario, resolve
@@ -110,6 +111,7 @@ class Robot:
         self._facts = facts("twin", self.scenario)
         while self._plant.tick < 0:
             self._advance(-self._plant.tick)
+        self._collapse_watch = CollapseWatch(self.angles_rad)
 
     @property
     def joints(self) -> list[str]:
@@ -128,13 +130,18 @@ class Robot:
 
     @property
     def over(self) -> bool:
-        """Whether the run has reached its duration or the body has fallen."""
+        """Whether the run has reached its duration, or a fall or divergence has ended it."""
         return self._plant.over
 
     @property
     def fallen(self) -> bool:
-        """Whether the body has fallen or the simulation has diverged."""
-        return self._plant.body.ended
+        """Whether the body has fallen or collapsed, or the simulation has diverged.
+
+        A collapse does not end the run.
+        """
+        return self._plant.body.ended or self._collapse_watch.collapsed(
+            self.time_s, self.angles_rad, lambda: self._result().fell, final=self.over
+        )
 
     @property
     def angles_rad(self) -> Floats:
@@ -260,7 +267,8 @@ class Robot:
         """
         try:
             event_table = _EVENT_ADAPTER.validate_python({"do": what, "at_s": 0.0, **event})
-            self._schedule(commands(event_table, self.scenario.link_faults, self._event_context))
+            number = self._plant.link_stack.new_number()
+            self._schedule(commands(event_table, self._event_context, number))
         except ValidationError as error:
             issues = [(*issue["loc"][1:], issue["msg"]) for issue in error.errors()]
             raise EventError("; ".join(": ".join(map(str, issue)) for issue in issues)) from error
@@ -277,8 +285,12 @@ class Robot:
 
     def result(self) -> Result:
         """Return the result so far. Its data is available only after the first `step`."""
-        outcome = self._plant.outcome(self._elapsed_s, None if self.over else STOPPED)
         self._collect_reports(final=True)
+        return self._result()
+
+    def _result(self) -> Result:
+        """Return the result without flushing the boards' reports, which changes the recording."""
+        outcome = self._plant.outcome(self._elapsed_s, None if self.over else STOPPED)
         spool = Spool(
             self.scenario,
             self._facts,

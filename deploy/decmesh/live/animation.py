@@ -125,7 +125,10 @@ class Film:
         )
         axes.plot(*zip(*sole_m, strict=True), color=INK, linewidth=4.0)
         for segment, board in zip(robot.segments, robot.boards, strict=True):
-            axes.plot(*zip(segment.start_m, segment.end_m, strict=True), color="0.6", linewidth=7.0)
+            hangs = segment.end_m[1] < segment.start_m[1]  # It can then lie over its parent.
+            colour, width = ("0.1", 4.0) if hangs else ("0.6", 7.0)
+            x_m, y_m = zip(segment.start_m, segment.end_m, strict=True)
+            axes.plot(x_m, y_m, color=colour, linewidth=width)
             _draw_board(axes, segment.start_m, board, size=13.0)
         axes.plot(*robot.com_m, "o", color="white", markeredgecolor=INK, markersize=5.0, zorder=5)
         notes = "".join(f", {note}" for note in robot.notes)

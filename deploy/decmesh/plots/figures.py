@@ -225,6 +225,7 @@ def _frame(motions: Sequence[Motion]) -> Frame:
     ground_m = np.array([[x_m, y_m] for x_m in FOOT_M for y_m in (-0.04, 0.0)])
     bodies_m = [ground_m, *(motion.joints_m.reshape(-1, 2) for motion in motions)]
     bodies_m += [motion.soles_m.reshape(-1, 2) for motion in motions if motion.soles_m is not None]
+    bodies_m += [_upright_trunk_m(motion.trajectory) for motion in motions]
     return Frame(
         start_s,
         end_s,
@@ -235,6 +236,12 @@ def _frame(motions: Sequence[Motion]) -> Frame:
         AsinhNorm(TIME_TICKS_S[0], vmin=0.0, vmax=end_s - start_s),
         max(label_rows(motion.faults) for motion in motions),
     )
+
+
+def _upright_trunk_m(run: Trajectory) -> Floats:
+    """Return the top of the upright trunk, (1, 2), so that a collapsed body is not enlarged."""
+    boards, top = run.scenario.boards, run.scenario.structure.trunk + 1
+    return joint_positions_m(boards, np.zeros((1, len(boards))))[:, top]
 
 
 def _window(points_m: Sequence[Floats], width_in: float, span_min_m: float) -> Window:

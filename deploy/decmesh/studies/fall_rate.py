@@ -6,7 +6,7 @@ CONFIDENCE = 0.95
 HEADING = "fall rate %\n(95 % CI)"
 LEFT_OUT, FALLEN = "*", "†"
 """Marks for a value that leaves runs out, and for one that includes runs that fell."""
-FALLEN_LEGEND = f"{FALLEN} includes runs that fell, measured only up to the fall."
+FALLEN_LEGEND = f"{FALLEN} includes runs that fell; a fall ends the run, unless it is a collapse."
 SURVIVORS_LEGEND = f"{LEFT_OUT} leaves out the runs that fell or failed; they have no response."
 
 

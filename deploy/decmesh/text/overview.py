@@ -27,12 +27,8 @@ def overview(run: Summary, title: str = "Result") -> Table:
     grid = Table.grid(padding=(0, 2, 0, 0))
     grid.add_column(no_wrap=True, style="bold", min_width=len("Distributed"))
     grid.add_column()
-    ending = f"{run['ending']} after {run['ticks']:,} ticks ({run['simulated_s']:g} s simulated)"
     tick_s = run["simulated_s"] / max(run["ticks"], 1)
-    if collapse := run.get("collapse"):
-        rest = f"the run went on to {run['simulated_s']:g} s" if run["ending"] == FELL else ending
-        ending = f"fell: collapsed at {collapse['tick'] * tick_s:.3f} s; {rest}"
-    grid.add_row(title, Text(ending))
+    grid.add_row(title, Text(_ending_text(run, tick_s)))
     for warning in warning_lines(RunVerdict(**entry) for entry in run["verdicts"]):
         grid.add_row("Warning", Text(warning), style="yellow")
     for entry in run.get("requirements", []):
@@ -52,6 +48,14 @@ def overview(run: Summary, title: str = "Result") -> Table:
     if run["ticks_per_s"] is not None:
         grid.add_row("Speed", f"{run['ticks_per_s']:,.0f} ticks/s, {MODES[run['mode']]}")
     return grid
+
+
+def _ending_text(run: Summary, tick_s: float) -> str:
+    ending = f"{run['ending']} after {run['ticks']:,} ticks ({run['simulated_s']:g} s simulated)"
+    if (collapse := run.get("collapse")) is None:
+        return ending
+    rest = f"the run continued to {run['simulated_s']:g} s" if run["ending"] == FELL else ending
+    return f"fell: collapsed at {collapse['tick'] * tick_s:.3f} s; {rest}"
 
 
 def _failsafe_rows(run: Summary) -> Iterator[tuple[str, str]]:

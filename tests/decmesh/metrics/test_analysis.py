@@ -57,11 +57,11 @@ def test_report_computes_each_result_once():
 @pytest.mark.parametrize(
     ("name", "needed"),
     [
-        ("fell", set()),
+        ("fell", {"samples", "controlled_variables", "first_collapse"}),
         ("energy_j", {"energy"}),
         ("agreed", {"epochs", "count_elections"}),
         ("leader_p99_ms", {"epochs", "time_to_leader", "leader_summary"}),
-        ("TS_rise_s", {"samples", "controlled_variables", "all_indices"}),
+        ("TS_rise_s", {"samples", "controlled_variables", "first_collapse", "all_indices"}),
     ],
 )
 def test_measure_computes_only_its_inputs(name, needed):

@@ -37,6 +37,19 @@ function spread(points, distance) {
   return placed;
 }
 
+/** Return the height of the upright body up to its first branch, whatever its posture. */
+function trunkHeightM(view) {
+  const distance = ([x, y], [a, b]) => Math.hypot(x - a, y - b);
+  const segments = view.segments.filter((_, i) => view.boards[i]?.status !== "socket");
+  let heightM = 0;
+  for (let line = [0]; line.length === 1; ) {
+    const [{ start_m: start, end_m: end }, below] = [segments[line[0]], line[0]];
+    heightM += distance(start, end);
+    line = segments.flatMap((segment, i) => (i > below && distance(segment.start_m, end) < 1e-6 ? [i] : []));
+  }
+  return heightM;
+}
+
 /** Return a curve whose middle lies `offset` pixels to the right of the straight line. */
 function arc([x, y], [a, b], offset) {
   const scale = (2 * offset) / (Math.hypot(a - x, b - y) || 1);
@@ -62,7 +75,7 @@ export class Drawing {
     this.svg = svg;
     this.layers = Object.fromEntries(LAYERS.map((name) => [name, create(svg, "g")]));
     this.shapes = new Map();
-    this.heightM = 0; // The greatest height so far, so that a crouch does not zoom in.
+    this.heightM = 0; // The upright or greatest height, so that a crouch or collapse does not zoom in.
   }
 
   /** Create or update a shape. Reusing the element keeps it clickable and focused while it moves. */
@@ -110,7 +123,7 @@ export class Drawing {
   fit(view, points) {
     const { width, height } = this.svg.getBoundingClientRect();
     const [xs, ys] = [0, 1].map((axis) => points.map((point) => point[axis]));
-    this.heightM = Math.max(this.heightM, ...ys, 0.01);
+    this.heightM = Math.max(this.heightM || trunkHeightM(view), ...ys, 0.01);
     const [left, right] = [Math.min(...xs, -0.14 * this.heightM), Math.max(...xs, 0.2 * this.heightM)];
     const bottom = Math.min(...ys, 0);
     this.width = width;
@@ -140,7 +153,9 @@ export class Drawing {
   drawSegments(view) {
     for (const { name, start_m: start, end_m: end } of view.segments) {
       const [[x1, y1], [x2, y2]] = [this.project(start), this.project(end)];
-      const attributes = { x1, y1, x2, y2, class: "segment", "stroke-width": 1.5 * this.radius, "data-segment": name };
+      const hangs = end[1] < start[1]; // It can then lie over the segment that carries it.
+      const look = { class: hangs ? "segment hanging" : "segment", "stroke-width": (hangs ? 0.9 : 1.5) * this.radius };
+      const attributes = { x1, y1, x2, y2, ...look, "data-segment": name };
       setTitle(this.shape("segments", "line", `segment ${name}`, attributes), name);
     }
   }

@@ -50,7 +50,7 @@ NO_VALUE = "_nolegend_"
 """Label of the crosses that stand for points without a value."""
 MARKS = {
     LEFT_OUT: "leaves runs out",
-    FALLEN: "includes a fall, measured up to it",
+    FALLEN: "includes a fall",
     LOWER_BOUND: "lower bound",
 }
 

@@ -1,6 +1,6 @@
 """Statistics of the runs of a study that share their parameter values.
 
-A run that fell counts with its values up to the fall. A run that failed or diverged has no valid
+A run that fell counts with its values up to its end. A run that failed or diverged has no valid
 values. Every statistic states how many runs it leaves out.
 """
 
