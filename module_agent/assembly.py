@@ -9,6 +9,7 @@ from functools import partial
 from typing import Protocol
 
 from module_agent.backend import build_in_c
+from module_agent.custom.board_modules import one_board
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.board import Board, Parts
 from module_agent.firmware.config import BoardConfig, Source
@@ -157,7 +158,11 @@ def _build_parts(
         config, ends, view, run_id=run_id, incarnation=incarnation, translator=translator
     )
     steady = config.clock == STEADY
-    servo, plain = _build_servo(config, custom, incarnation)
+    with one_board():
+        servo, plain = _build_servo(config, custom, incarnation)
+        election = _build_election(
+            config, custom, incarnation, always_buffers=translator is not None
+        )
     clock = Clock(config.clock, seed=config.seed, board=config.index, tick_s=config.tick_s)
     return Parts(
         receivers=ends,
@@ -171,9 +176,7 @@ def _build_parts(
         view=view,
         writer=writer,
         servo=servo,
-        election=_build_election(
-            config, custom, incarnation, always_buffers=translator is not None
-        ),
+        election=election,
         missed_deadline=None if steady else MissedDeadline(clock, config.election),
         support=estimated_support(servo, config),
         supervisor=Supervisor(config, view, plain)

@@ -2,23 +2,23 @@
 
 1. The executed bytes are those whose hash is in the scenario, so boards that were started with
    different files cannot join the same run.
-2. A file is executed once per board, so boards share no state even within one process. A class
-   object that the caller supplies is used unchanged.
+2. A file and the user's modules that it imports are executed anew for each board, so boards and
+   runs share no state even within one process (`board_modules`). A class object that the caller
+   supplies is used unchanged.
 3. A call that returns yields a finite torque or a valid vote. Any failure becomes a `FaultError`,
    which affects only the calling board.
 """
 
-import sys
 import traceback
 from collections.abc import Mapping
-from functools import cache
+from functools import cache, partial
 from hashlib import sha256
-from importlib.machinery import SourceFileLoader
 from importlib.util import module_from_spec, spec_from_loader
 from pathlib import Path, PurePath
 from types import TracebackType
-from typing import Any, NoReturn
+from typing import Any
 
+from module_agent.custom.board_modules import BoardModules, SourceOnlyLoader, board_modules
 from module_agent.custom.validation import valid_torque, valid_vote
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import FaultError, Round, ServoInput, Vote
@@ -28,7 +28,7 @@ from protocol.robot.states import FaultCode
 
 IN_MEMORY = "__memory__"
 """Module name and path of a class that has no file, such as one defined in a notebook."""
-_SANDBOX_FILES = (__file__, valid_vote.__code__.co_filename)
+_SANDBOX_FILES = (__file__, valid_vote.__code__.co_filename, board_modules.__code__.co_filename)
 FAILURES = (Exception, SystemExit)
 """Exceptions that put only the board into the fault state. All others end the process."""
 
@@ -45,11 +45,13 @@ def summary(error: BaseException) -> list[str]:
     details = traceback.TracebackException(type(error), error, _custom_frames(error.__traceback__))
     *_, message = details.format_exception_only()
     lines = [message.strip()]
+    calls = list(reversed(details.stack))
     if isinstance(error, SyntaxError):
+        calls = [call for call in calls if not _is_loader(call.filename)]
         lines.append(f"{PurePath(error.filename or '').name}:{error.lineno}")
     lines += (
         f"{PurePath(call.filename).name}:{call.lineno} in {call.name}: {call.line}"
-        for call in reversed(details.stack)
+        for call in calls
     )
     return lines
 
@@ -67,9 +69,14 @@ class _Sandboxed:
         self._fault_code = fault_code
         self._fault: FaultError | None = None
         self._instance: Any = None
+        self._modules: BoardModules | None = None
         try:
-            cls = source if isinstance(source, type) else load(source)
-            self._instance = cls(config, **params)
+            if isinstance(source, type):
+                self._instance = source(config, **params)
+            else:
+                self._modules = board_modules()
+                cls = load(source, self._modules)
+                self._instance = self._modules.call(partial(cls, config, **params))
         except FAILURES as error:
             self._fault = fault(fault_code, error)
 
@@ -77,7 +84,10 @@ class _Sandboxed:
         if self._fault is not None:
             raise self._fault
         try:
-            return getattr(self._instance, method)(argument)
+            function = getattr(self._instance, method)
+            if self._modules is None:
+                return function(argument)
+            return self._modules.call(function, argument)
         except FAILURES as error:
             raise fault(self._fault_code, error) from error
 
@@ -125,7 +135,7 @@ def check(config: BoardConfig) -> None:
             read(source)
 
 
-def load(source: Source) -> Any:
+def load(source: Source, modules: BoardModules | None = None) -> Any:
     """Execute a file and return its class. Raises `ScenarioError` or the file's own exception."""
     module_name, _, class_name = source.reference.partition(":")
     read(source)
@@ -133,11 +143,10 @@ def load(source: Source) -> Any:
     spec = spec_from_loader(module_name, loader)
     assert spec is not None
     module = module_from_spec(spec)
-    root = str(Path(source.path).parents[module_name.count(".")])
-    if root not in sys.path:
-        sys.path.append(root)  # The file may import modules from its own folder.
-    sys.modules.setdefault(module_name, module)
-    loader.exec_module(module)
+    modules = modules or BoardModules()
+    modules.add_root(Path(source.path).parents[module_name.count(".")], module_name)
+    modules.call(modules.register, module_name, module)
+    modules.call(loader.exec_module, module)
     cls = getattr(module, class_name, None)
     if not isinstance(cls, type):
         raise ScenarioError(f"{source.path} has no class {class_name}")
@@ -164,25 +173,25 @@ def read(source: Source) -> bytes:
     return content
 
 
-class _Loader(SourceFileLoader):
+class _Loader(SourceOnlyLoader):
     """A loader that compiles exactly the verified bytes and ignores cached bytecode."""
 
     def __init__(self, module_name: str, source: Source) -> None:
         super().__init__(module_name, source.path)
         self.source = source
 
-    def path_stats(self, _path: str) -> NoReturn:
-        raise OSError  # Bytecode is then neither read nor written.
-
-    def get_data(self, _path: str | bytes) -> bytes:
-        return read(self.source)
+    def get_data(self, path: str) -> bytes:
+        return read(self.source) if path == self.source.path else super().get_data(path)
 
 
 def _custom_frames(trace: TracebackType | None) -> TracebackType | None:
     """Skip the leading frames that belong to the sandbox or the import system."""
     while trace is not None:
-        name = trace.tb_frame.f_code.co_filename
-        if name not in _SANDBOX_FILES and not name.startswith("<frozen importlib"):
+        if not _is_loader(trace.tb_frame.f_code.co_filename):
             return trace
         trace = trace.tb_next
     return None
+
+
+def _is_loader(file: str) -> bool:
+    return file in _SANDBOX_FILES or file.startswith("<frozen importlib")

@@ -1,10 +1,13 @@
-"""The command line that runs a decmesh module in a child process."""
+"""The Python interpreter: the command line of a child process, and the import state of this one."""
 
 import sys
 from pathlib import Path
+from threading import RLock
 
 PACKAGES = ("protocol", "module_agent", "plant_server", "decmesh")
 ROOT = Path(__file__).resolve().parents[2]
+IMPORT_STATE_LOCK = RLock()
+"""Held while `sys.modules` and `sys.path` are a board's, as robots may run in several threads."""
 
 
 def module_command(module: str, *arguments: str) -> list[str]:

@@ -109,7 +109,10 @@ def _standing_deg(run: RunMetrics) -> float | None:
 
 def _astray_deg(run: RunMetrics) -> float:
     """Compare a run with its fault-free counterpart, for as long as both last."""
-    baseline_rad = _orientations_rad(canonical(without_faults(run.trajectory.scenario)))
+    scenario = run.trajectory.scenario
+    # A scenario does not identify the modules and data that its custom code reads.
+    simulate = _orientations_rad.__wrapped__ if scenario.rig.sources else _orientations_rad
+    baseline_rad = simulate(canonical(without_faults(scenario)))
     actual_rad = run.samples.orientations_rad
     common = min(len(baseline_rad), len(actual_rad))
     return _rms_of_largest_deg(actual_rad[:common] - baseline_rad[:common])

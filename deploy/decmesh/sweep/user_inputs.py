@@ -50,18 +50,18 @@ def changed(inputs: Inputs, folder: Path) -> list[str]:
 def observed(folder: Path) -> Iterator[Inputs]:
     """Yield a table that holds, after the block, the inputs of custom code in this process.
 
-    A module is imported once and may keep the data that it read, so the inputs of earlier blocks
+    A library is imported once and may keep the data that it read, so the inputs of earlier blocks
     count as well.
     """
     observer, inputs = _observer(), Inputs()
-    observer.unload_if_changed()
+    observer.forget_if_changed()
     loaded_before = set(sys.modules)
     observer.active = True
     try:
         yield inputs
     finally:
         observer.active = False
-    observer.add_modules(sys.modules.keys() - loaded_before)
+    observer.add_libraries(sys.modules.keys() - loaded_before)
     inputs |= {
         os.path.relpath(path, folder): fingerprint for path, fingerprint in observer.files.items()
     }
@@ -75,34 +75,27 @@ class _Observer:
         self.active = False
         self.files: dict[Path, str] = {}
         self.libraries = set(PRELOADED)
-        self._modules: set[str] = set()
         sys.addaudithook(self._audit)
 
-    def add_modules(self, names: set[str]) -> None:
-        """Add imported modules; one that was loaded from its bytecode cache opened no source."""
+    def add_libraries(self, names: set[str]) -> None:
+        """Add the libraries of imported modules. The user's modules are seen as they are read."""
         for name in names:
             file = getattr(sys.modules[name], "__file__", None)
-            if not isinstance(file, str):
-                continue
-            if self._add(Path(file)):
-                self._modules.add(name)
-            else:
+            if isinstance(file, str) and not self._add(Path(file)):
                 self.libraries.update(_distributions().get(name.partition(".")[0], ()))
         self.libraries.discard("decmesh")
 
-    def unload_if_changed(self) -> None:
-        """Make a long-lived worker, as on a cluster, import edited modules again."""
+    def forget_if_changed(self) -> None:
+        """Make a long-lived worker, as on a cluster, hash edited files again."""
         if any(_file_fingerprint(path) != fingerprint for path, fingerprint in self.files.items()):
-            for name in self._modules:
-                sys.modules.pop(name, None)
-            self._modules.clear()
             self.files.clear()
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if not (self.active and event == "open"):
+        if not (self.active and event in ("open", "import")):
             return
-        file, _mode, flags = arguments
-        if isinstance(file, int) or flags & (os.O_WRONLY | os.O_RDWR):
+        # An import has a file only if it loads an extension module, which Python does not open.
+        file, flags = (arguments[0], arguments[2]) if event == "open" else (arguments[1], 0)
+        if file is None or isinstance(file, int) or flags & (os.O_WRONLY | os.O_RDWR):
             return
         self.active = False  # Hashing opens the file too.
         try:

@@ -1,0 +1,192 @@
+"""A board's private copies of the user's modules, as if the board were a new process.
+
+1. The user's modules are executed again for each incarnation of each board. They are compiled from
+   their source, because cached bytecode misses an edit within the same second.
+2. They are in `sys.modules` only while that board's code runs, and the caller's copies are hidden
+   for as long. Imports inside functions, `importlib` and `pickle` therefore find the board's copy.
+3. `sys.path` is private too, so the folder of one project cannot supply a module to the next.
+4. Python, installed libraries and decmesh are shared, and are never executed again.
+"""
+
+import os
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from functools import lru_cache
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Any, NamedTuple, TypeVar
+
+from module_agent.custom.user_code import is_installed, is_user_code, locations_of
+from protocol.process.interpreter import IMPORT_STATE_LOCK
+
+T = TypeVar("T")
+
+_BOARD: "ContextVar[list[BoardModules] | None]" = ContextVar("board", default=None)
+
+
+class SourceOnlyLoader(SourceFileLoader):
+    """A loader that neither reads nor writes cached bytecode."""
+
+    def get_code(self, fullname: str) -> CodeType:
+        """Compile the file's present content."""
+        path = self.get_filename(fullname)
+        return _compiled(self.get_data(path), path)
+
+
+@lru_cache(maxsize=256)
+def _compiled(content: bytes, path: str) -> CodeType:
+    return compile(content, path, "exec", dont_inherit=True)
+
+
+class _Scan(NamedTuple):
+    """A copy of `sys.modules`, and the names of the user's modules in it."""
+
+    modules: dict[str, ModuleType]
+    user_names: list[str]
+
+
+_SCANS: dict[frozenset[Path], _Scan] = {}
+"""The latest scan of the caller's modules, for each set of named packages."""
+
+
+class BoardModules:
+    """The user's modules of one board. While `call` runs, it is also a finder of modules."""
+
+    def __init__(self) -> None:
+        self._modules: dict[str, ModuleType] = {}
+        self._names: set[str] = set()
+        self._packages: frozenset[Path] = frozenset()
+        self._path, self._fallback = _search_path()
+
+    def add_root(self, root: Path, module_name: str) -> None:
+        """Prepare for a module that a scenario names, which may import from the folder `root`."""
+        if str(root) not in self._path:
+            self._path.append(str(root))
+        package = root / module_name.partition(".")[0]
+        if is_installed(str(package)):
+            self._packages |= {package}
+        with IMPORT_STATE_LOCK:
+            if self._scan().modules != sys.modules:
+                del _SCANS[self._packages]
+
+    def register(self, name: str, module: ModuleType) -> None:
+        """Within `call`, make a module importable, unless its name is taken."""
+        if sys.modules.setdefault(name, module) is module:
+            self._names.add(name)
+
+    def call(self, function: Callable[..., T], *arguments: Any) -> T:
+        """Call a function with this board's modules and search path in place."""
+        with IMPORT_STATE_LOCK:
+            modules, path, scan = sys.modules, sys.path, self._scan()
+            hidden = {
+                name: modules[name] for name in (*scan.user_names, *self._names) if name in modules
+            }
+            search_path = self._path + self._fallback
+            size = len(modules) - len(hidden) + len(self._modules)
+            try:
+                for name in hidden:
+                    del modules[name]
+                modules.update(self._modules)
+                sys.path = search_path.copy()
+                sys.meta_path.insert(0, self)
+                try:
+                    return function(*arguments)
+                finally:
+                    if len(modules) != size:
+                        self._adopt_modules(scan)
+                    if sys.path != search_path:
+                        self._adopt_path(search_path, path)
+            finally:
+                try:
+                    self._restore(hidden, path)
+                except BaseException:  # A signal must not leave the caller without its modules.
+                    self._restore(hidden, path)
+                    raise
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        """Find a module with the other finders; if it is the user's, load it from its source."""
+        for finder in sys.meta_path:
+            if isinstance(finder, BoardModules) or not hasattr(finder, "find_spec"):
+                continue
+            if (spec := finder.find_spec(name, path, target)) is None:
+                continue
+            file = spec.origin if spec.has_location else None
+            locations = [file] if file else spec.submodule_search_locations or ()
+            if is_user_code(name, locations, self._packages):
+                self._names.add(name)
+                if file and type(spec.loader) is SourceFileLoader:
+                    spec.loader = SourceOnlyLoader(name, file)
+            return spec
+        return None
+
+    def _scan(self) -> _Scan:
+        scan = _SCANS.get(self._packages)
+        if scan is None or len(scan.modules) != len(sys.modules):
+            modules = sys.modules.copy()
+            scan = _SCANS[self._packages] = _Scan(modules, list(filter(self._is_users, modules)))
+        return scan
+
+    def _is_users(self, name: str) -> bool:
+        return is_user_code(name, locations_of(sys.modules.get(name)), self._packages)
+
+    def _adopt_modules(self, before: _Scan) -> None:
+        """Keep the user's new modules, including those that were loaded without a finder."""
+        new = sys.modules.keys() - before.modules.keys()
+        self._names.update(filter(self._is_users, (*new, *before.user_names)))
+        self._modules = {name: sys.modules[name] for name in self._names if name in sys.modules}
+
+    def _adopt_path(self, before: list[str], callers: list[str]) -> None:
+        """Keep a changed search path. An entry that a shared library added is shared too."""
+        added = (entry for entry in sys.path if entry not in before and entry not in callers)
+        callers.extend([entry for entry in added if is_installed(str(entry))])
+        self._path, self._fallback = sys.path, []
+
+    def _restore(self, hidden: dict[str, ModuleType], path: list[str]) -> None:
+        for name in self._names:
+            sys.modules.pop(name, None)
+        sys.modules.update(hidden)
+        sys.path = path
+        if self in sys.meta_path:
+            sys.meta_path.remove(self)
+
+
+@contextmanager
+def one_board() -> Iterator[None]:
+    """Let the custom classes that are loaded in the context share their modules."""
+    token = _BOARD.set([])
+    try:
+        yield
+    finally:
+        _BOARD.reset(token)
+
+
+def board_modules() -> BoardModules:
+    """Return the modules of the board that is being built; outside `one_board`, new ones."""
+    shared = _BOARD.get()
+    if shared is None:
+        return BoardModules()
+    if not shared:
+        shared.append(BoardModules())
+    return shared[0]
+
+
+def _search_path() -> tuple[list[str], list[str]]:
+    """Return the folders to search before and after those of the named modules.
+
+    The working directory and the script's folder come last, whichever of them Python has put on
+    `sys.path`. A board process and an in-process run then find the same files.
+    """
+    last = []
+    with suppress(OSError):  # The working directory may have been deleted.
+        last.append(str(Path.cwd()))
+        script = getattr(sys.modules.get("__main__"), "__file__", None)
+        if script and (folder := str(Path(script).resolve().parent)) in sys.path:
+            last.append(folder)
+    requested = os.environ.get("PYTHONPATH", "").split(os.pathsep)
+    first = [entry for entry in sys.path if entry and (entry in requested or entry not in last)]
+    return first, last
