@@ -8,7 +8,8 @@ from module_agent.firmware.firmware import Actuation
 from module_agent.firmware.load_reporter import LoadReporter, MemoryUse
 from module_agent.firmware.overrun import OverrunRule
 from module_agent.mcu.board import EmulatedBoard
-from module_agent.mcu.build import CompileError, buffer_sizes, cached_firmware
+from module_agent.mcu.build import buffer_sizes, cached_firmware
+from module_agent.mcu.compiler import CompileError
 from module_agent.mcu.cores import McuError, require_extra
 from module_agent.mcu.image import FirmwareImage, load_image, load_verified_image
 from protocol.robot.scenario import ScenarioError

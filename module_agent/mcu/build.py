@@ -1,27 +1,20 @@
 """Cross-compile the firmware with arm-none-eabi-gcc.
 
 The compiler sees only relative paths, so the same sources, options and toolchain give the same
-bytes in any folder. An ELF appears under its name only when it is complete, so several processes
-may build it at once.
+bytes in any folder.
 """
 
-import hashlib
-import os
 import shutil
-import subprocess
-import tempfile
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping
 from pathlib import Path
 
 from module_agent.firmware.config import BoardConfig
+from module_agent.mcu.cache import cached_build
+from module_agent.mcu.compiler import INSTALL, Compilation
 from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError
 from protocol.robot.structure import NEIGHBOURS_MAX
 
 COMPILER = "arm-none-eabi-gcc"
-INSTALL = "on Debian: apt install gcc-arm-none-eabi libnewlib-arm-none-eabi"
-CACHE = "DECMESH_CACHE"
-"""Environment variable: the cache folder, instead of ~/.cache/decmesh."""
 
 ROOT = Path(__file__).parents[2]
 """The folder that contains decmesh's packages, in a checkout or an installation."""
@@ -61,14 +54,6 @@ DEFAULT_OPTIONS = {
 HISTORY_SAMPLES = 121
 """Samples that a board stores in addition to its lumped delay."""
 MAILBOX_BYTES_PER_LINK = 1536
-
-
-class CompileError(McuError):
-    """The compiler failed. The message is its first error, and `output` is all that it printed."""
-
-    def __init__(self, message: str, output: str = "") -> None:
-        super().__init__(message)
-        self.output = output
 
 
 def buffer_sizes(*configs: BoardConfig) -> dict[str, int]:
@@ -148,37 +133,7 @@ def cached_firmware(core: CoreName, options: Mapping[str, int] | None = None) ->
 
     `options` are preprocessor definitions, usually `buffer_sizes(config)`. Raises `McuError`.
     """
-    sources = ((ROOT / file).read_bytes() for file in source_files())
-    inputs = [_arguments(ROOT, core, options or {}), *sources]
-    return cached_build(
-        f"{core}.elf", find_compiler(), inputs, lambda elf: build_firmware(elf, core, options)
-    )
-
-
-def cached_build(
-    name: str, compiler: str, inputs: Iterable[object], build: Callable[[Path], object]
-) -> Path:
-    """Return the cached file for these inputs, and let `build` write it if it is absent.
-
-    The file's name is `name` with a hash of the compiler and the inputs. Raises `McuError`.
-    """
-    program = Path(compiler).resolve()
-    installed = program.stat()
-    key = hashlib.sha256()
-    for part in (program, installed.st_size, installed.st_mtime_ns, *inputs):
-        key.update(
-            hashlib.sha256(part if isinstance(part, bytes) else ascii(part).encode()).digest()
-        )
-    file = _cache_folder().absolute() / "firmware" / name
-    file = file.with_stem(f"{file.stem}-{key.hexdigest()[:20]}")
-    if not os.path.isfile(file):  # noqa: PTH113 - Path.is_file raises if access is denied.
-        try:
-            with _unfinished(file) as output:
-                build(output)
-        except OSError as error:
-            line = f"cannot write to {file.parent}: {error.strerror}; set {CACHE} to another folder"
-            raise McuError(line) from None
-    return file
+    return cached_build(f"{core}.elf", firmware_compilation(core, options))
 
 
 def build_firmware(
@@ -188,61 +143,22 @@ def build_firmware(
 
     Raises `McuError`, or OSError if `elf` cannot be written.
     """
-    root = root.resolve()
-    arguments = [*_arguments(root, core, options or {}), f"-ffile-prefix-map={root}=."]
-    return run_compiler([find_compiler(), *arguments], elf, root, core)
+    return firmware_compilation(core, options, root=root).build(elf)
 
 
-def run_compiler(command: Sequence[str], file: Path, folder: Path, target: str) -> str:
-    """Run a compiler in `folder` to make `file`, and return its warnings.
-
-    Raises `CompileError`, or OSError if `file` cannot be written.
-    """
-    with _unfinished(file) as output:
-        result = subprocess.run(
-            [*command, "-o", output],
-            cwd=folder,
-            env={**os.environ, "LC_ALL": "C", "PWD": str(folder.resolve())},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            check=False,
-        )
-        if result.returncode != 0:
-            message = f"cannot build for {target}: {_first_error(result.stderr)}"
-            raise CompileError(message, result.stderr)
-    return result.stderr
-
-
-@contextmanager
-def _unfinished(file: Path) -> Iterator[Path]:
-    """Yield a unique temporary name whose file replaces `file` on success."""
-    file.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=file.parent.resolve(), prefix=".build-") as scratch:
-        output = Path(scratch) / "output"
-        yield output
-        output.replace(file)
-
-
-def _arguments(root: Path, core: CoreName, options: Mapping[str, int]) -> list[str]:
-    options = {**DEFAULT_OPTIONS, **options}
-    definitions = [f"-D{name}={value}" for name, value in sorted(options.items())]
-    stack = f"-Wl,--defsym=STACK_BYTES={options['STACK_BYTES']}"
-    sources = [f"./{file.as_posix()}" for file in source_files(root) if file.suffix == ".c"]
+def firmware_compilation(
+    core: CoreName, options: Mapping[str, int] | None = None, *, root: Path = ROOT
+) -> Compilation:
+    """Return the command that builds the sources under `root`. Raises `McuError`."""
+    root, options = root.resolve(), {**DEFAULT_OPTIONS, **(options or {})}
     script = (_board_folder(root) / LINKER_SCRIPT).relative_to(root).as_posix()
-    return [*CORE_FLAGS[core], stack, f"-T{script}", *FLAGS, *definitions, *sources, "-lm"]
-
-
-def _first_error(output: str) -> str:
-    if "nano.specs" in output or "nosys.specs" in output:
-        return f"the toolchain has no newlib; {INSTALL}"
-    lines = output.splitlines() or ["the compiler failed"]
-    marks = ("error:", "Error:", "undefined reference", "overflowed", "multiple definition")
-    return next((line for line in lines if any(mark in line for mark in marks)), lines[-1])
-
-
-def _cache_folder() -> Path:
-    if chosen := os.environ.get(CACHE):
-        return Path(chosen)
-    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "decmesh"
+    flags = (
+        *CORE_FLAGS[core],
+        f"-Wl,--defsym=STACK_BYTES={options['STACK_BYTES']}",
+        f"-T{script}",
+        *FLAGS,
+        *(f"-D{name}={value}" for name, value in sorted(options.items())),
+        f"-ffile-prefix-map={root}=.",
+    )
+    units = tuple(f"./{file.as_posix()}" for file in source_files(root) if file.suffix == ".c")
+    return Compilation((find_compiler(),), flags, units, ("-lm",), root, core)

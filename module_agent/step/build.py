@@ -1,15 +1,19 @@
 """Compile the sources of a step board for the host or for a chip, on demand and into the cache."""
 
+import hashlib
 import os
 import re
 import shlex
 import shutil
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 
-from module_agent.mcu.build import ROOT, cached_build, find_compiler, run_compiler
+from module_agent.mcu.build import ROOT, find_compiler
+from module_agent.mcu.cache import cached_build, preprocessed
+from module_agent.mcu.compiler import HOST, Compilation
 from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError
+from module_agent.mcu.file_states import file_state
 from module_agent.step.sources import Sources, read_sources
 from protocol.process.streams import one_line
 
@@ -21,6 +25,8 @@ PORT_SCRIPT = SUPPORT / "port/chip.ld"
 RUNNER = SUPPORT / "runner.c"
 COMPILER_WARNING = re.compile(r"\S.*:\d+: warning: ")
 WARNINGS_SHOWN = 10
+SHARED_DIGITS = 16
+"""A source's hash ends like `Sources.sha256`, so that a search needs no compiler to rule it out."""
 FLAGS = (
     "-std=gnu11",
     "-O2",
@@ -49,77 +55,96 @@ CHIP_FLAGS = (
 )
 
 
-def cached_library(source: Path, sha256: str) -> Path:
-    """Return the host library of the source that has this hash. Raises `McuError`."""
-    compiler = _host_compiler()
+def step_compilation(
+    sources: Sources, core: CoreName | None, options: Mapping[str, int] | None = None
+) -> Compilation:
+    """Return the command that builds a host library, or firmware if there is a `core`.
 
-    def build(output: Path, sources: Sources) -> str:
-        command = [*compiler, *FLAGS, *LIBRARY_FLAGS, *_units(sources), "-lm"]
-        return run_compiler(command, output, sources.folder, "the host")
+    Firmware gets the port unless it has its own. `options` are macros. Raises `McuError`.
+    """
+    options, units = options or {}, _units(sources)
+    macros = [f"-D{name}={value}" for name, value in sorted(options.items())]
+    if core is None:
+        compiler, flags = _host_compiler(), [*FLAGS, *LIBRARY_FLAGS, *macros]
+    else:
+        compiler, flags = (find_compiler(),), [*CORE_FLAGS[core], *FLAGS, *CHIP_FLAGS, *macros]
+        if "STACK_BYTES" in options:
+            flags.append(f"-Wl,--defsym=STACK_BYTES={options['STACK_BYTES']}")
+        if sources.linker_script is None:
+            flags.append(f"-T{PORT_SCRIPT}")
+            units = [*map(str, PORT_SOURCES), *units]
+        else:
+            flags.append(f"-T./{sources.linker_script}")
+    return Compilation(compiler, tuple(flags), tuple(units), ("-lm",), sources.folder, core or HOST)
 
-    inputs = [compiler, FLAGS, LIBRARY_FLAGS, *map(Path.read_bytes, HEADERS), source, sha256]
-    return cached_build("board.so", compiler[0], inputs, _verified(build, source, sha256))
+
+def source_sha256(sources: Sources, core: CoreName | None) -> str:
+    """Return the hash of a source in the scenario. It covers all of the user's headers.
+
+    Without additional headers, it is `sources.sha256`. Raises `McuError`.
+    """
+    headers = additional_headers(sources, core)
+    if not headers:
+        return sources.sha256
+    digest = hashlib.sha256("".join([sources.sha256, *headers.values()]).encode()).hexdigest()
+    return digest[:-SHARED_DIGITS] + sources.sha256[-SHARED_DIGITS:]
+
+
+def additional_headers(sources: Sources, core: CoreName | None) -> dict[str, str]:
+    """Return the hashes of the user's files that the compiler reads beyond `sources.hashed`.
+
+    They are in the order of inclusion. There are none if the source cannot be compiled, which the
+    build reports. Raises `McuError`.
+    """
+    try:
+        compilation = step_compilation(sources, core)
+    except McuError:
+        return {}
+    found = preprocessed(compilation)
+    known = (*(sources.folder / name for name in sources.hashed), *HEADERS, *PORT_SOURCES)
+    covered = set(map(os.path.realpath, known))
+    files = dict.fromkeys(map(os.path.realpath, found.user_files if found else ()))
+    states = {file: file_state(file) for file in files if file not in covered}
+    # A template has copies of decmesh's headers, which the port reads.
+    built_in = {state.sha256 for header in HEADERS if (state := file_state(str(header)))}
+    return {
+        file: state.sha256
+        for file, state in states.items()
+        if state is not None and state.sha256 not in built_in
+    }
+
+
+def cached_step_build(source: Path, sha256: str, core: CoreName | None) -> Path:
+    """Return the host library or firmware of a source, which must have this hash.
+
+    Raises `McuError`.
+    """
+
+    def verified() -> tuple[Sources, str]:
+        sources = read_sources(source)
+        current = source_sha256(sources, core)
+        # Earlier releases stored the hash without additional headers.
+        if sha256 not in (current, sources.sha256):
+            raise McuError(f"{source} has changed since the scenario was loaded; start a new run")
+        return sources, current
+
+    before = verified()
+    name = "board.so" if core is None else f"{core}.elf"
+    file = cached_build(name, step_compilation(before[0], core), _print_warnings)
+    if verified() != before:
+        raise McuError(f"{source} has changed during its build; start a new run")
+    return file
 
 
 def cached_runner() -> Path:
     """Return the program that runs a host library. Raises `McuError`."""
-    compiler = _host_compiler()
-    command = [*compiler, *FLAGS, RUNNER.name, "-ldl"]
-    inputs = [command, *map(Path.read_bytes, (RUNNER, *HEADERS))]
-    return cached_build(
-        "runner", compiler[0], inputs, lambda out: run_compiler(command, out, SUPPORT, "the host")
-    )
-
-
-def cached_elf(source: Path, sha256: str, core: CoreName) -> Path:
-    """Return the firmware of the source that has this hash. Raises `McuError`."""
-    support = map(Path.read_bytes, (*HEADERS, *PORT_SOURCES, PORT_SCRIPT))
-    inputs = [FLAGS, CHIP_FLAGS, *support, source, sha256]
-    build = _verified(lambda output, sources: build_elf(output, sources, core), source, sha256)
-    return cached_build(f"{core}.elf", find_compiler(), inputs, build)
-
-
-def build_elf(
-    elf: Path, sources: Sources, core: CoreName, options: Mapping[str, int] | None = None
-) -> str:
-    """Compile sources, with the port unless they have their own, and return the warnings.
-
-    `options` are macros. Raises `McuError`, or OSError if `elf` cannot be written.
-    """
-    options = options or {}
-    command = [find_compiler(), *CORE_FLAGS[core], *FLAGS, *CHIP_FLAGS]
-    command += [f"-D{name}={value}" for name, value in sorted(options.items())]
-    if "STACK_BYTES" in options:
-        command.append(f"-Wl,--defsym=STACK_BYTES={options['STACK_BYTES']}")
-    if sources.linker_script is None:
-        command += [f"-T{PORT_SCRIPT}", *map(str, PORT_SOURCES)]
-    else:
-        command.append(f"-T./{sources.linker_script}")
-    return run_compiler([*command, *_units(sources), "-lm"], elf, sources.folder, core)
+    compilation = Compilation(_host_compiler(), FLAGS, (RUNNER.name,), ("-ldl",), SUPPORT, HOST)
+    return cached_build("runner", compilation)
 
 
 def _units(sources: Sources) -> list[str]:
     """Return the files as arguments that the compiler cannot mistake for options."""
     return [f"./{name}" if name.startswith(("-", "@")) else name for name in sources.units]
-
-
-def _verified(
-    build: Callable[[Path, Sources], str], source: Path, sha256: str
-) -> Callable[[Path], None]:
-    """Wrap a build, so that it fails if the source does not have its hash before and after."""
-
-    def unchanged() -> Sources:
-        sources = read_sources(source)
-        if sources.sha256 != sha256:
-            raise McuError(f"{source} has changed since the scenario was loaded; start a new run")
-        return sources
-
-    def verified_build(output: Path) -> None:
-        messages = build(output, unchanged())
-        unchanged()
-        _print_warnings(messages)
-
-    return verified_build
 
 
 def _print_warnings(messages: str) -> None:
@@ -130,7 +155,7 @@ def _print_warnings(messages: str) -> None:
     sys.stderr.writelines(f"{one_line(line)}\n" for line in warnings)
 
 
-def _host_compiler() -> list[str]:
+def _host_compiler() -> tuple[str, ...]:
     """Return the command of the host's C compiler, which the variable CC can name."""
     try:
         name, *arguments = shlex.split(os.environ.get("CC", "")) or ["cc"]
@@ -142,4 +167,4 @@ def _host_compiler() -> list[str]:
             f"a host library needs the C compiler {name}, which is not in PATH; install one (on"
             " Debian: apt install gcc libc6-dev), or name it in the variable CC"
         )
-    return [str(Path(compiler).absolute()), *arguments]
+    return (str(Path(compiler).absolute()), *arguments)

@@ -7,9 +7,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.mcu.cores import ELF_MAGIC, McuError, require_extra
+from module_agent.mcu.cores import CORE_FLAGS, ELF_MAGIC, McuError, require_extra
 from module_agent.mcu.image import load_image, load_verified_image
-from module_agent.step.build import cached_elf, cached_library
+from module_agent.step.build import SHARED_DIGITS, cached_step_build, source_sha256
 from module_agent.step.chip_engine import ChipEngine
 from module_agent.step.engine import StepEngine
 from module_agent.step.host_library import HostLibrary
@@ -17,10 +17,20 @@ from module_agent.step.sources import read_sources
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.step import StepSpec
 
+_started: dict[tuple[int, str, str], Path] = {}
+"""The file with which each board of this process has started, by run, joint and source."""
+
 
 def build_engine(config: BoardConfig, run_id: int, incarnation: int) -> StepEngine:
-    """Start one incarnation of a step board's code. Raises `ScenarioError`."""
-    file, mcu = firmware_file(config), config.mcu
+    """Start one incarnation of a step board's code. Raises `ScenarioError`.
+
+    Like a real board, one that is plugged in again still has the code with which it started.
+    """
+    assert config.step is not None
+    board = run_id, config.joint, config.step.path
+    if incarnation <= 1 or board not in _started:
+        _started[board] = firmware_file(config)
+    file, mcu = _started[board], config.mcu
     with _as_scenario_error(config):
         if mcu is None:
             return HostLibrary(config, file)
@@ -37,17 +47,19 @@ def firmware_file(config: BoardConfig) -> Path:
     spec, path = config.step.spec, Path(config.step.path).absolute()
     with _as_scenario_error(config):
         if config.mcu is None:
-            return cached_library(path, spec.sha256)
+            return cached_step_build(path, spec.sha256, None)
         require_extra()
-        return path if spec.kind == "elf" else cached_elf(path, spec.sha256, config.mcu.core)
+        if spec.kind == "elf":
+            return path
+        return cached_step_build(path, spec.sha256, config.mcu.core)
 
 
 def find_firmware(folder: Path, spec: StepSpec) -> Path | None:
     """Return the source or ELF file in or below `folder` that has the hash of `spec`."""
-    sha256_of = _elf_sha256 if spec.kind == "elf" else _source_sha256
+    has_hash = _is_elf_with if spec.kind == "elf" else _is_source_with
     for path in _paths_below(folder):
         with suppress(McuError, OSError):
-            if sha256_of(path) == spec.sha256:
+            if has_hash(path, spec.sha256):
                 return path
     return None
 
@@ -59,18 +71,23 @@ def _paths_below(root: Path) -> Iterator[Path]:
         yield from (Path(folder, name) for name in (*sorted(files), *subfolders))
 
 
-def _source_sha256(path: Path) -> str:
-    return read_sources(path).sha256
+def _is_source_with(path: Path, sha256: str) -> bool:
+    sources = read_sources(path)
+    if sources.sha256 == sha256:
+        return True
+    if sources.sha256[-SHARED_DIGITS:] != sha256[-SHARED_DIGITS:]:
+        return False
+    return any(source_sha256(sources, core) == sha256 for core in (None, *CORE_FLAGS))
 
 
-def _elf_sha256(path: Path) -> str | None:
+def _is_elf_with(path: Path, sha256: str) -> bool:
     if not path.is_file():
-        return None
+        return False
     with path.open("rb") as file:
         if file.read(len(ELF_MAGIC)) != ELF_MAGIC:
-            return None
+            return False
         file.seek(0)
-        return hashlib.file_digest(file, "sha256").hexdigest()
+        return hashlib.file_digest(file, "sha256").hexdigest() == sha256
 
 
 @contextmanager

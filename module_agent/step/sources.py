@@ -1,7 +1,8 @@
 """The C sources of a step board, and the hash that identifies them in the scenario.
 
 A source is one C file, or a folder with several. The hash covers these files and every local file
-that they include, but not their location.
+that they include by name, but not their location. It needs no compiler; `build.source_sha256` adds
+the headers that only a compiler can find.
 """
 
 import hashlib
@@ -27,6 +28,8 @@ class Sources(NamedTuple):
     linker_script: str | None
     """With a linker script, the folder is complete firmware and needs no port."""
     sha256: str
+    hashed: tuple[str, ...]
+    """The files that `sha256` covers."""
 
 
 def read_sources(source: Path) -> Sources:
@@ -39,7 +42,7 @@ def read_sources(source: Path) -> Sources:
     digest = hashlib.sha256()
     for name in sorted(files):
         digest.update(os.fsencode(name) + b"\0" + files[name])
-    return Sources(folder, units, script, digest.hexdigest())
+    return Sources(folder, units, script, digest.hexdigest(), tuple(files))
 
 
 def _inputs(source: Path) -> tuple[Path, tuple[str, ...], str | None]:

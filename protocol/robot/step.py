@@ -1,12 +1,15 @@
 """The firmware of a step board: custom C code with its own CAN protocol (`decmesh.h`)."""
 
 from collections.abc import Iterator, Mapping
+from struct import pack, unpack
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
 STEP_PARAMS_MAX = 16
 STEP_PARAM_NAME_MAX = 31
+EXACT_INTEGER_MAX = 2**24
+"""Up to this magnitude, a `float` holds every integer."""
 
 
 class StepSpec(Struct, frozen=True, forbid_unknown_fields=True):
@@ -14,7 +17,7 @@ class StepSpec(Struct, frozen=True, forbid_unknown_fields=True):
 
     kind: Literal["source", "elf"]
     sha256: Annotated[str, Meta(pattern=r"^[0-9a-f]{64}\Z")]
-    """Hash of the ELF file, or of the C sources and the local files that they include."""
+    """Hash of the ELF file, or of the C sources and the user's files that they include."""
 
 
 def step_param_problems(params: Mapping[str, object]) -> Iterator[str]:
@@ -26,3 +29,17 @@ def step_param_problems(params: Mapping[str, object]) -> Iterator[str]:
             yield f"the name {name} is too long; use at most {STEP_PARAM_NAME_MAX} characters"
         if not isinstance(value, int | float):
             yield f"{name} = {value!r:.40} cannot be passed to a step board; use a number"
+
+
+def rounded_param_problems(params: Mapping[str, object]) -> Iterator[str]:
+    """Yield an error for each integer that `decmesh_param` would return with another value.
+
+    This applies to new runs only, because earlier recordings may contain such a parameter.
+    """
+    for name, value in params.items():
+        if isinstance(value, int) and (arrives := int(unpack("f", pack("f", value))[0])) != value:
+            yield (
+                f"{name} = {value} would arrive as {arrives}, because a step board's parameters are"
+                f" 32-bit floats; split it into parts of at most {EXACT_INTEGER_MAX}, or write"
+                f" {value}.0 to accept the rounding"
+            )

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 from rich.table import Table
@@ -18,9 +18,12 @@ from decmesh.failure import FailedError, writing
 from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError, require_extra
 from protocol.process.exit_codes import ExitCode
 
+if TYPE_CHECKING:
+    from module_agent.mcu.compiler import Compilation
+
 DEFINITION = re.compile(r"([A-Za-z_]\w*)=(-?\d{1,18})", re.ASCII)
-Build = Callable[[Path, CoreName], str]
-"""Compiles an ELF file for a core, and returns the warnings."""
+Build = Callable[[CoreName], "Compilation"]
+"""Returns the compiler command for a core."""
 FolderArgument = Annotated[
     Path | None,
     typer.Argument(
@@ -81,6 +84,8 @@ def firmware(
             raise typer.BadParameter(message, param_hint="--scenario" if scenario else "--set")
         else:
             build = _step_build(folder, template, options, optional=core is None)
+        if build is not None and folder is not None:
+            _report_skipped(folder, [build(name) for name in cores])
         built = [_build(build, name, out_folder) for name in cores if build is not None]
     except McuError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from None
@@ -112,7 +117,7 @@ def _mailbox_build(folder: Path | None, options: dict[str, int]) -> Build:
     if folder is not None and not build.has_sources(folder):
         _create(folder, build.export_sources, build.LINKER_SCRIPT)
         log(f"Copied the firmware sources to {folder}")
-    return partial(build.build_firmware, options=options, root=folder or build.ROOT)
+    return partial(build.firmware_compilation, options=options, root=folder or build.ROOT)
 
 
 def _step_build(
@@ -123,7 +128,7 @@ def _step_build(
     A template does not need the Arm toolchain. If it is missing, an `optional` build is None.
     """
     from module_agent.mcu.build import find_compiler
-    from module_agent.step.build import build_elf
+    from module_agent.step.build import step_compilation
     from module_agent.step.sources import read_sources
 
     if folder is None:
@@ -140,8 +145,7 @@ def _step_build(
             raise
         log(f"No ELF file was built, which only a run on chips needs: {error}")
         return None
-    sources = read_sources(folder)
-    return lambda elf, core: build_elf(elf, sources, core, options)
+    return partial(step_compilation, read_sources(folder), options=options)
 
 
 def _provide_template(folder: Path, template: str) -> None:
@@ -194,14 +198,25 @@ def _create(folder: Path, write: Callable[[Path], None], missing: str) -> None:
             raise McuError(f"{folder} exists and has no {missing}; name a new folder")
 
 
+def _report_skipped(folder: Path, compilations: "list[Compilation]") -> None:
+    from module_agent.mcu.build import BOARD_SOURCES
+    from module_agent.step.skipped import skipped_files, skipped_note
+
+    if (folder / BOARD_SOURCES).is_dir():  # A checkout of decmesh also has code for the host.
+        return
+    names = {name for compilation in compilations for name in skipped_files(folder, compilation)}
+    if names:
+        log(skipped_note(folder, sorted(names), limit=None))
+
+
 def _build(build: Build, core: CoreName, folder: Path) -> dict[str, Any]:
-    from module_agent.mcu.build import CompileError
+    from module_agent.mcu.compiler import CompileError
     from module_agent.mcu.image import load_image
 
     elf = folder / f"{core}.elf"
     try:
         with writing(folder, "--out"):
-            sys.stderr.write(build(elf, core))
+            sys.stderr.write(build(core).build(elf))
     except CompileError as error:
         sys.stderr.write(error.output)
         raise

@@ -8,7 +8,7 @@ import typer
 from decmesh.cli.requirements import required
 from decmesh.cli.terminal import JsonOption, SetOption, log, out, print_json, print_table
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
-from decmesh.launch.emulation import check_emulation, check_first_ticks
+from decmesh.launch.emulation import check_emulation, check_first_ticks, firmware_notes
 from decmesh.launch.folders import RUNS
 from decmesh.launch.rigs import remote_boards
 from decmesh.scenario.stimulus_notes import stimulus_notes
@@ -102,7 +102,7 @@ def check(
     try:
         loaded = required(load(scenario, settings or [], may_import), None, recorded=False)
         if not (resolved or no_import):
-            check_emulation(loaded)
+            check_emulation(loaded, print_notes=False)
             check_first_ticks(loaded)
     except ScenarioError as error:
         if not as_json:
@@ -137,6 +137,7 @@ def _print_report(
         warnings.append(f"{joint} has host {host}: {problem}")
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
+    warnings += firmware_notes(scenario)
     robot, forecast = fixed_robot(bus.without_bus(scenario)), bus.bus_forecast(scenario)
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)

@@ -1,17 +1,68 @@
-"""Prepares the firmware of emulated boards and step boards. Loading a scenario builds nothing."""
+"""Prepares the firmware of emulated boards and step boards."""
 
 import hashlib
+import sys
+from collections.abc import Iterator
+from pathlib import Path
 
 from protocol.robot.scenario import Scenario, ScenarioError, run_id
+from protocol.robot.step import rounded_param_problems
+
+_printed: set[tuple[str, object]] = set()
+"""The notes that this process has printed, with their sources. A study checks many scenarios."""
 
 
-def check_emulation(scenario: Scenario) -> None:
+def check_emulation(scenario: Scenario, *, print_notes: bool = True) -> None:
     """Build, validate and boot each such board's firmware. Raises `ScenarioError`."""
+    if problems := list(_problems(scenario)):
+        raise ScenarioError("\n".join(problems))
+    # The notes come first, because a skipped file can be the cause of a linker error.
+    for note in firmware_notes(scenario) if print_notes else ():
+        if (key := (note, tuple(board.step for board in scenario.boards))) not in _printed:
+            _printed.add(key)
+            print(note, file=sys.stderr)
     for board in scenario.built_in if scenario.has_step_boards else sorted(scenario.emulated):
         from module_agent.assembly import build_board  # noqa: PLC0415 - keeps other commands fast
         from module_agent.firmware.config import board_config  # noqa: PLC0415 - as above
 
         build_board(board_config(scenario, scenario.joints[board]), run_id(scenario.digest), 1)
+
+
+def firmware_notes(scenario: Scenario) -> list[str]:
+    """Return warnings about source files that are not compiled, or not in the digest."""
+    boards = {
+        (
+            scenario.rig.firmware[board.joint],
+            board.step.sha256,
+            board.mcu.core if board.mcu else None,
+        )
+        for board in scenario.boards
+        if board.step is not None and board.step.kind == "source"
+    }
+    if not boards:
+        return []
+    from module_agent.step.notes import source_notes  # noqa: PLC0415 - as above
+
+    return sorted(
+        {note for path, sha256, core in boards for note in source_notes(Path(path), sha256, core)}
+    )
+
+
+def _problems(scenario: Scenario) -> Iterator[str]:
+    """Yield the errors that prevent a new run of a scenario that was resolved earlier."""
+    for board in scenario.boards:
+        key = f"board.{board.joint}"
+        if board.step is not None:
+            yield from (f"{key}.params: {line}" for line in rounded_param_problems(board.params))
+        if board.mcu is not None and board.mcu.elf_sha256 is not None:
+            from module_agent.mcu.file_states import file_state  # noqa: PLC0415 - as above
+
+            path = scenario.rig.firmware[board.joint]
+            if (state := file_state(path)) is not None and state.sha256 != board.mcu.elf_sha256:
+                yield (
+                    f"{key}.mcu.elf: {path} has changed since the scenario was loaded; start the"
+                    " run again"
+                )
 
 
 def check_first_ticks(scenario: Scenario) -> None:

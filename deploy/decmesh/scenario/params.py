@@ -24,6 +24,11 @@ def checked_params(table: dict[str, Any]) -> Params:
                 f"{name} must be a finite number, a boolean, a string or a list of numbers"
                 f" (got {value!r:.40})"
             )
+        if numbers is value and (rounded := [n for n in numbers if float(n) != n]):
+            raise ValueError(
+                f"{name} contains {rounded[0]}, which a list would round because it holds floats;"
+                " give that integer a parameter of its own"
+            )
     return {
         name: tuple(map(float, value)) if isinstance(value, list | tuple) else value
         for name, value in table.items()

@@ -10,7 +10,7 @@ from module_agent.mcu.cores import ELF_MAGIC, McuError
 from module_agent.mcu.mailbox import MAILBOX_SYMBOL
 from module_agent.step.sources import read_sources
 from protocol.robot.scenario import ConflictError
-from protocol.robot.step import StepSpec
+from protocol.robot.step import StepSpec, rounded_param_problems
 
 SYMBOL_TABLE, MAILBOX_NAME = b".symtab\0", f"{MAILBOX_SYMBOL}\0".encode()
 
@@ -32,11 +32,21 @@ def firmware_path(board: BoardTable) -> str | None:
 
 def step_spec(board: BoardTable) -> StepSpec | None:
     """Identify the firmware of a step board that has no conflicts; None for any other board."""
+    spec = _identified(board)
+    if spec is not None and (problem := next(rounded_param_problems(board.params), None)):
+        raise ConflictError(f"board.{board.joint}.params: {problem}")
+    return spec
+
+
+def _identified(board: BoardTable) -> StepSpec | None:
     if (path := firmware_path(board)) is None:
         return None
     if _elf(board) is None:
+        from module_agent.step.build import source_sha256  # noqa: PLC0415 - keeps other robots fast
+
         try:
-            return StepSpec("source", read_sources(Path(path)).sha256)
+            core = board.mcu.core if board.mcu else None
+            return StepSpec("source", source_sha256(read_sources(Path(path)), core))
         except McuError as error:  # An editor may be replacing the file.
             raise ConflictError(f"board.{board.joint}.source: {error}") from None
     elf = Path(path).read_bytes()

@@ -6,6 +6,7 @@ import shutil
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from zlib import crc32
 
 import pytest
 
@@ -19,10 +20,8 @@ from module_agent.mcu.build import (
     ROOT,
     buffer_sizes,
     build_firmware,
-    cached_build,
     cached_firmware,
     export_sources,
-    find_compiler,
     source_files,
 )
 from module_agent.mcu.image import load_image
@@ -86,8 +85,11 @@ def crashing_firmware():
             board.write_text(re.sub(function, added, board.read_text(encoding="utf-8")))
             build_firmware(elf, "cortex-m4f", root=Path(folder))
 
-    sources = [(ROOT / file).read_bytes() for file in source_files()]
-    return cached_build("crashing.elf", find_compiler(), [added, *sources], build)
+    original = cached_firmware("cortex-m4f")
+    elf = original.with_name(f"crashing-{crc32(added.encode()):x}-{original.name}")
+    if not elf.exists():
+        build(elf)
+    return elf
 
 
 def export_with_main(folder, source):

@@ -8,13 +8,13 @@ from fnmatch import fnmatch
 import pytest
 
 from module_agent.mcu.build import (
-    CACHE,
     COMPILER,
     ROOT,
     build_firmware,
     cached_firmware,
     source_files,
 )
+from module_agent.mcu.cache import CACHE
 from module_agent.mcu.cores import MCU_REQUIREMENTS, McuError
 from tests.module_agent.mcu.firmware import copy_sources, export_with_main
 

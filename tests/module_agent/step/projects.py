@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from module_agent.mcu.build import CACHE
+from module_agent.mcu.cache import CACHE
 from module_agent.step.templates import write_template
 
 needs_compiler = pytest.mark.skipif(not shutil.which("cc"), reason="needs a C compiler")
