@@ -1,21 +1,23 @@
 """Fault injection for sensors.
 
-Rule 1: a fault starts in the tick of its command and ends when it expires or is replaced. It is
+Rule 1: a fault starts in the tick of its command and ends when it expires or is cleared. It is
         applied to the readings, so a board can detect it only from their values.
 Rule 2: random values are drawn from seed, board and tick, so a run with faults can be replayed.
+Rule 3: overlapping faults each follow the true readings, and `SensorStack` selects one result.
 
 The fault kinds follow PX4's failure injection. Readings from before a fault are not kept, so a
 delayed sensor repeats its first value until the delay has passed, and lags from then on.
 """
 
 from collections import deque
-from collections.abc import MutableSequence, Sequence
+from collections.abc import Iterator, MutableSequence, Sequence
+from itertools import islice
 from typing import NamedTuple, assert_never
 
 from protocol.robot.events import SensorFault
 from protocol.robot.random_hash import GARBAGE, INTERMITTENT, RandomStream
+from protocol.robot.sensor_stack import SensorStack
 from protocol.robot.sensors import (
-    ALL,
     FAULTS,
     FULL_SCALES,
     READING_INDICES,
@@ -64,45 +66,44 @@ class SensorFaults:
     def __init__(
         self, has: Sequence[SensorName], random: RandomStream, *, every_ticks: int = 1
     ) -> None:
-        self._has = has
         self._random = random
         self._every_ticks = every_ticks
-        self._faults: dict[SensorName, ActiveFault] = {}
+        self.stack = SensorStack[ActiveFault](has)
 
     def apply_command(self, tick: int, command: SensorFault) -> None:
         """Start or clear a fault in a tick. A duration of 0 ticks makes it permanent."""
-        kind, amount, sensor = command.fault, command.amount, command.sensor
-        for name in self._has if sensor == ALL else (sensor,):
-            self._faults.pop(name, None)
-            if kind != "ok":
-                history = self._readings_in(amount) + 1 if kind == "delayed" else 1
-                until_tick = tick + command.ticks if command.ticks else None
-                self._faults[name] = ActiveFault(
-                    kind, amount, tick, until_tick, deque(maxlen=history)
-                )
+        kind, amount = command.fault, command.amount
+        history = self._readings_in(amount) + 1 if kind == "delayed" else 1
+        until_tick = tick + command.ticks if command.ticks else None
+        self.stack.apply(
+            tick,
+            command,
+            lambda: ActiveFault(kind, amount, tick, until_tick, deque(maxlen=history)),
+        )
 
     def active(self, tick: int) -> dict[SensorName, FaultKind]:
-        """Return the kind of fault of each sensor that is faulty in a tick."""
-        self._expire(tick)
-        return {name: fault.kind for name, fault in self._faults.items()}
+        """Return the kind of fault that applies to each sensor that is faulty in a tick."""
+        return {name: faults[-1].kind for name, faults in self.stack.active(tick).items()}
 
     def apply(self, tick: int, readings: Readings) -> Readings:
         """Return the readings with the faults applied. Call this once per sample."""
-        self._expire(tick)
         faulty = list(readings)
-        for name, fault in self._faults.items():
+        for name, faults in self.stack.active(tick).items():
             indices = READING_INDICES[name]
             values = tuple(readings[index] for index in indices)
-            for index, value in zip(
-                indices, self._faulty_values(tick, fault, indices, values), strict=True
-            ):
+            results = [self._faulty_values(tick, fault, indices, values) for fault in faults]
+            for index, value in zip(indices, results[-1], strict=True):
                 faulty[index] = value
         return Readings(*faulty)
 
+    def _faults(self) -> Iterator[tuple[SensorName, ActiveFault]]:
+        for name, faults in self.stack.contents().items():
+            yield from ((name, fault) for fault in faults)
+
     def export_state(self, memory: MutableSequence[float]) -> list[ReadingFault]:
-        """Return the fault of each faulty reading, and append its earlier values to `memory`."""
+        """Return the faults of each reading in order; append their earlier values to `memory`."""
         rows = []
-        for name, fault in self._faults.items():
+        for name, fault in self._faults():
             capacity, filled = fault.memory.maxlen or 1, len(fault.memory)
             for place, reading in enumerate(READING_INDICES[name]):
                 row = ReadingFault(
@@ -124,26 +125,18 @@ class SensorFaults:
 
     def import_state(self, rows: Sequence[ReadingFault], memory: Sequence[float]) -> None:
         """Continue from exported faults that the native tick loop has advanced."""
-        histories = {}
-        for row in rows:
-            ring = memory[row.memory_start : row.memory_start + row.filled]
-            histories[row.reading] = [*ring[row.oldest :], *ring[: row.oldest]]
-        for name, fault in self._faults.items():
+        remaining = iter(rows)
+        for name, fault in self._faults():
+            histories = []
+            for row in islice(remaining, len(READING_INDICES[name])):
+                ring = memory[row.memory_start : row.memory_start + row.filled]
+                histories.append([*ring[row.oldest :], *ring[: row.oldest]])
             fault.memory.clear()
-            fault.memory.extend(zip(*(histories[i] for i in READING_INDICES[name]), strict=True))
+            fault.memory.extend(zip(*histories, strict=True))
 
     def _readings_in(self, ticks: float) -> int:
         """Convert ticks to a number of readings, at least 1."""
         return max(1, int(ticks) // self._every_ticks)
-
-    def _expire(self, tick: int) -> None:
-        expired = [
-            name
-            for name, fault in self._faults.items()
-            if fault.until_tick is not None and fault.until_tick <= tick
-        ]
-        for name in expired:
-            del self._faults[name]
 
     def _faulty_values(
         self, tick: int, fault: ActiveFault, indices: tuple[int, ...], values: Values

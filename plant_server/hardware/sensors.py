@@ -313,6 +313,11 @@ class Sensors:
         if instruments is not None and instruments.differentiator is not None:
             instruments.differentiator.restart()
 
+    def stacked(self, tick: int, command: SensorFault) -> SensorFault:
+        """Return the form in which a new command is executed; see `SensorStack.stacked`."""
+        faults = self._faults.get(command.board)
+        return command if faults is None else faults.stack.stacked(tick, command)
+
     def apply_command(self, tick: int, command: SensorFault) -> None:
         """Start or clear a sensor fault. It belongs to the joint and outlasts its board."""
         board = command.board

@@ -108,10 +108,9 @@ class PlantRuntime:
             self.boards.announce_end(STOPPED, STOP_TIMEOUT_S)
             raise
         self.boards.event_log.start(time.monotonic())
-        cut_short, timed_faults = None, self.boards.control.timed_faults
+        cut_short = None
         try:
             while not self.plant.over:
-                timed_faults.before_tick()
                 self.loop.step()
         except StoppedError:
             cut_short = STOPPED

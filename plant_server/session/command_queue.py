@@ -11,11 +11,13 @@ the process starts. The initial boards of a run have no start-up time.
 from bisect import bisect, insort
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
+from operator import attrgetter
 from typing import NamedTuple
 
 from plant_server.session.config import PlantConfig
 from protocol.robot.clocks import Clock
 from protocol.robot.events import LinkCommand, Plug, Plugging, Ready, Scheduled, boards_of
+from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import Attach
 
 
@@ -25,12 +27,21 @@ class Entry(NamedTuple):
     tick: int
     number: int
     command: Scheduled
+    derived: bool = False
+    """Whether the link stack has produced this command, which is then executed as it is."""
+
+
+_ORDER = attrgetter("tick", "number")
 
 
 class CommandQueue:
     """The pending commands, in order of execution."""
 
-    def __init__(self, scheduled: list[tuple[int, Scheduled]]) -> None:
+    def __init__(
+        self, scheduled: list[tuple[int, Scheduled]], link_stack: LinkStack | None = None
+    ) -> None:
+        """With a stack, each link action is replaced by the stack's commands when it is due."""
+        self._link_stack = link_stack
         self._entries: list[Entry] = []
         self._number = 0
         for tick, command in scheduled:
@@ -44,7 +55,7 @@ class CommandQueue:
     def add(self, tick: int, command: Scheduled) -> Entry:
         """Schedule a command for a tick."""
         entry = Entry(tick, self._number, command)
-        insort(self._entries, entry)
+        insort(self._entries, entry, key=_ORDER)
         self._number += 1
         return entry
 
@@ -83,7 +94,7 @@ class CommandQueue:
     def order_with(self, tick: int, command: Scheduled) -> list[Scheduled]:
         """Return all pending commands in order, as if `command` were added for `tick`."""
         added = Entry(tick, self._number, command)
-        return [entry.command for entry in sorted([*self._entries, added])]
+        return [entry.command for entry in sorted([*self._entries, added], key=_ORDER)]
 
     def expects_plug(self, board: int) -> bool:
         """Return whether a scheduled command will plug a board in, so that it must wait."""
@@ -122,14 +133,25 @@ class CommandQueue:
         """
         if not self._entries or self._entries[0].tick > tick:
             return None
+        while (place := self._due_place(tick, busy)) is not None:
+            entry, stack = self._entries.pop(place), self._link_stack
+            if entry.derived or stack is None or not isinstance(entry.command, LinkCommand):
+                return entry.command
+            self._entries[place:place] = [
+                entry._replace(command=command, derived=True)
+                for command in stack.apply(entry.command)
+            ]
+        return None
+
+    def _due_place(self, tick: int, busy: Collection[int]) -> int | None:
         blocked: set[int] = set()
-        for place, (due_tick, _, command) in enumerate(self._entries):
+        for place, (due_tick, _, command, _) in enumerate(self._entries):
             if due_tick > tick:
                 break
             if isinstance(command, Plugging | Attach) and command.board in busy:
                 blocked.add(command.board)
             elif isinstance(command, LinkCommand) or blocked.isdisjoint(boards_of(command)):
-                return self._entries.pop(place).command
+                return place
         return None
 
 

@@ -8,8 +8,9 @@ from msgspec.structs import replace
 from plant_server.body.body import Spring
 from plant_server.body.stops import Stops
 from plant_server.bus.links import BusLayout, bus_layout
+from plant_server.session.link_actions import link_actions
 from protocol.robot.cadence import Cadence, cadence_of
-from protocol.robot.events import Command, LinkParameters
+from protocol.robot.events import Command, LinkChange, LinkParameters
 from protocol.robot.hardware import (
     ClockSpec,
     FootSpec,
@@ -54,7 +55,7 @@ class PlantConfig(NamedTuple):
     initial_link_faults: dict[tuple[int, int], LinkParameters]
     """Initial parameters of the imperfect links, by (sender, receiver)."""
     events: tuple[tuple[int, Command], ...]
-    """The scenario's commands and their ticks."""
+    """The scenario's commands and their ticks. Those for links are actions of a `LinkStack`."""
     run: RunSettings
     warm_up_ticks: int
     structure: Structure
@@ -86,6 +87,8 @@ class PlantConfig(NamedTuple):
     """Whether the joint of a board that has shut down or failed is undriven (S17)."""
     frame_limits: FrameLimits | None = None
     """The limits of user frames; None without step boards."""
+    initial_link_actions: tuple[LinkChange, ...] = ()
+    """The faults that give `initial_link_faults`."""
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
@@ -96,6 +99,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
     election = scenario.election
     reach = election.air.reach if election.air else 1
     hops = ElectionHops(election.rounds, reach, PHASES if election.has_quorum else 1)
+    initial_link_actions, events = link_actions(scenario)
     return PlantConfig(
         joints=tuple(scenario.joints),
         segment_names=scenario.link_names,
@@ -105,7 +109,8 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         references_rad=tuple(board.reference_rad for board in boards),
         unattended=tuple(board.unattended for board in boards),
         initial_link_faults=scenario.initial_link_faults,
-        events=tuple((event.tick, event.command) for event in scenario.events),
+        initial_link_actions=initial_link_actions,
+        events=events,
         run=run,
         warm_up_ticks=warm_up_ticks + (cadence.settle_ticks if cadence else 0),
         structure=scenario.structure,

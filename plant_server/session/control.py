@@ -66,7 +66,6 @@ class Control:
         self.driver = driver
         self.watch = watch
         self.timed_faults = TimedFaults(driver.plant)
-        """The runtime calls its `before_tick`."""
         self.stop_requested = False
         """A client has asked to end the run; the runtime does so after sending the reply."""
         self.ended = False
@@ -113,23 +112,29 @@ class Control:
                 return {"tick": self.driver.plant.tick}
             if tag == TIMED:
                 return self._schedule_timed(msgspec.convert(values, TimedOrder))
-            return self._schedule(command_of(values))
+            return self._schedule(self._checked(values))
         except (ValueError, TypeError) as error:
             return {"refused": str(error)}
 
+    def _checked(self, values: Any) -> Command:
+        """Decode a command for this robot. Raises `EventError`."""
+        command = command_of(values)
+        check_event(command, self.watch.joints, self.driver.plant.roster.adjacency)
+        return command
+
     def _schedule_timed(self, order: TimedOrder) -> dict[str, Any]:
-        command = command_of(order.command)
+        command = self._checked(order.command)
         if not isinstance(command, LinkChange | Unplug):
             raise EventError(f"{order.command[0]} cannot be timed; expected link or unplug")
-        reply = self._schedule(command, order.ticks)
-        tick = reply["tick"]
-        self.timed_faults.limit(command, tick, order.ticks)
-        return {**reply, "until_tick": tick + order.ticks}
+        start, end = self.timed_faults.actions(command)
+        reply = self._schedule(start, order.ticks)
+        until_tick = reply["tick"] + order.ticks
+        self.timed_faults.schedule_end(end, until_tick)
+        return {**reply, "until_tick": until_tick}
 
     def _schedule(self, command: Command, ticks: int | None = None) -> dict[str, Any]:
         """Queue a command for the next tick. Raises `EventError`."""
         watch, plant = self.watch, self.driver.plant
-        check_event(command, watch.joints, plant.roster.adjacency)
         deferred = self.timed_faults.deferred_start(ticks)
         tick = plant.tick + 1 if deferred is None else deferred
         reply: dict[str, Any] = {"tick": schedule(plant, watch, command, tick)}

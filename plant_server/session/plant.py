@@ -69,6 +69,7 @@ from protocol.robot.events import (
     encode_board_command,
 )
 from protocol.robot.hardware import Segment
+from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import PLACEHOLDER, Attach, Module, ModuleError, ModuleRejection
 from protocol.wire.frames import (
     FRAME_BYTES_MAX,
@@ -123,7 +124,8 @@ class Plant:
             config.segment_specs,
         )
         self.bus = None if config.bus is None else bus_of(config.bus)
-        self.command_queue = CommandQueue(list(config.events))
+        self.link_stack = LinkStack(config.adjacency, config.initial_link_actions)
+        self.command_queue = CommandQueue(list(config.events), self.link_stack)
         self.start_up = StartUp(config, self.command_queue)
         self.rejected: Counter[Reason] = Counter()
         self.telemetry = Telemetry(self.size)
@@ -157,6 +159,8 @@ class Plant:
         """
         self.next_command_tick = self.tick + 1
         command = self.command_queue.due(self.tick, busy)
+        if isinstance(command, SensorFault):
+            command = self.sensors.stacked(self.tick, command)
         return None if command is None else self.apply_command(command)
 
     def apply_command(self, command: Scheduled) -> Plugging | None:

@@ -214,6 +214,14 @@ class SensorFault(_Array, frozen=True, tag="sensor"):
             raise EventError(problem)
 
 
+class StackedSensorFault(SensorFault, frozen=True, tag="stacked_sensor"):
+    """A sensor fault after whose end the earlier faults apply again. The plant derives it."""
+
+
+class ProtectedSensorFault(SensorFault, frozen=True, tag="protected_sensor"):
+    """Command that starts a sensor fault that no other command clears or overrides."""
+
+
 class Unplug(_Array, frozen=True, tag="unplug"):
     """Command that removes a board."""
 
@@ -323,6 +331,8 @@ Command = (
     | Disturbance
     | SupportCommand
     | SensorFault
+    | StackedSensorFault
+    | ProtectedSensorFault
     | BodyCommand
     | Plugging
     | Attach

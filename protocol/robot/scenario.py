@@ -245,8 +245,8 @@ def digest_input(scenario: Scenario) -> bytes:
     return canonical_json(tables)
 
 
-def check(scenario: Scenario) -> None:
-    """Raise `ScenarioError` unless a scenario can be serialised and decoded again."""
+def check(scenario: Scenario) -> Scenario:
+    """Return a scenario as a process reads it from its file. Raises `ScenarioError`."""
     try:
         encoded = canonical(scenario)
     except ValueError as error:
@@ -256,7 +256,7 @@ def check(scenario: Scenario) -> None:
             f"the resolved scenario has {len(encoded):,} bytes, above the limit of"
             f" {SCENARIO_BYTES_MAX >> 20} MiB; use fewer stimulus rows, events or params"
         )
-    decode(encoded)
+    return decode(encoded)
 
 
 _decoder = msgspec.json.Decoder(Scenario)

@@ -27,6 +27,7 @@ from protocol.robot.hardware import (
     Ticks,
     UnattendedJoint,
 )
+from protocol.robot.link_stack import LinkSchedule
 from protocol.robot.mcu import McuSpec
 from protocol.robot.sensors import SensorName, SensorSpec, sensors_of
 from protocol.robot.step import StepSpec
@@ -178,6 +179,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """Path of each custom ELF file or C source on this machine, by joint."""
     requirements: Annotated[Requirements, ADDED] = ()
     """Limits on the run's measures. Only the analysis reads them."""
+    link_schedule: Annotated[LinkSchedule | None, ADDED] = None
+    """The origin of the link events, with which faults that are added during a run stack."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -4,8 +4,10 @@ Link faults are derived from the recorded commands, and board states and absence
 torque frames. Only the initial conditions are taken from the scenario.
 """
 
+from collections import deque
 from collections.abc import Callable, Iterator
 from enum import StrEnum
+from functools import partial
 from math import ceil, degrees
 from typing import NamedTuple
 
@@ -43,7 +45,8 @@ from protocol.robot.events import (
 )
 from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.scenario import Scenario
-from protocol.robot.sensors import ALL, OK
+from protocol.robot.sensor_stack import SensorStack
+from protocol.robot.sensors import ALL
 from protocol.robot.states import FAIL_OPERATIONAL, State
 from protocol.robot.structure import all_pairs
 
@@ -246,22 +249,43 @@ def _state_looks(scenario: Scenario) -> dict[int, tuple[SpanKind, str]]:
 
 
 def sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
-    """Yield injected sensor faults, each until it expired or another command replaced it."""
-    joints = trajectory.scenario.joints
-    faults = [(tick, event) for tick, event in trajectory.events if isinstance(event, SensorFault)]
-    for index, (tick, event) in enumerate(faults):
-        sensor = event.sensor
-        ends = [tick + event.ticks] if event.ticks else []
-        ends += [
-            later_tick
-            for later_tick, later in faults[index + 1 :]
-            if later.board == event.board
-            and (sensor == later.sensor or ALL in (sensor, later.sensor))
-        ]
-        if event.fault != OK:
-            label = f"{'all sensors' if sensor == ALL else sensor} {event.fault}"
-            end = min([*ends, trajectory.end_tick])
-            yield Span(sensor_lane(joints[event.board]), max(tick, 0), end, SpanKind.FAULTS, label)
+    """Yield the injected sensor faults, each for the times in which it applied."""
+    by_board: dict[int, list[tuple[int, SensorFault]]] = {}
+    for tick, event in trajectory.events:
+        if isinstance(event, SensorFault):
+            by_board.setdefault(event.board, []).append((tick, event))
+    spans = (span for commands in by_board.values() for span in _sensor_spans(trajectory, commands))
+    yield from sorted(spans, key=lambda span: span.first_tick)
+
+
+def _sensor_spans(
+    trajectory: Trajectory, commands: list[tuple[int, SensorFault]]
+) -> Iterator[Span]:
+    """Yield the spans of one board's commands."""
+    board = trajectory.scenario.boards[commands[0][1].board]
+    lane, stack = sensor_lane(board.joint), SensorStack[int](board.sensor_names)
+    ends = (tick + command.ticks for tick, command in commands)
+    changes = {tick for tick in (*dict(commands), *ends) if tick < trajectory.end_tick}
+    pending, since = deque(enumerate(commands)), dict[tuple[int, str], int]()
+    for tick in (*sorted(changes), trajectory.end_tick):
+        while pending and pending[0][1][0] <= tick:
+            index, (start_tick, command) = pending.popleft()
+            stack.apply(start_tick, command, partial(int, index))
+        applying: dict[int, list[str]] = {}
+        for sensor, indices in stack.active(tick).items() if tick < trajectory.end_tick else ():
+            applying.setdefault(indices[-1], []).append(sensor)
+        current = {
+            (index, _sensor_label(commands[index][1], sensors, len(board.sensor_names)))
+            for index, sensors in applying.items()
+        }
+        for key in sorted(since.keys() - current):
+            yield Span(lane, max(since.pop(key), 0), tick, SpanKind.FAULTS, key[1])
+        since |= dict.fromkeys(current - since.keys(), tick)
+
+
+def _sensor_label(command: SensorFault, sensors: list[str], count: int) -> str:
+    all_sensors = command.sensor == ALL and len(sensors) == count
+    return f"{'all sensors' if all_sensors else ', '.join(sorted(sensors))} {command.fault}"
 
 
 def _failures(trajectory: Trajectory, board: int) -> Iterator[tuple[int, str]]:

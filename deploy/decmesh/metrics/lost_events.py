@@ -18,6 +18,7 @@ from protocol.robot.events import (
     LinkChange,
     MidwayDeparture,
     Plug,
+    SensorFault,
     Unplug,
 )
 from protocol.robot.modules import Attach, ModuleRejection
@@ -107,7 +108,8 @@ def _expected_effects(command: Event) -> Iterator[Event]:
 
 def _target(event: Event) -> tuple[type, int | None]:
     """Return the kind of an event and its board or segment; unlike its values, these are exact."""
-    return type(event), getattr(event, "board", getattr(event, "link", None))
+    kind = SensorFault if isinstance(event, SensorFault) else type(event)  # It may be stacked.
+    return kind, getattr(event, "board", getattr(event, "link", None))
 
 
 def _matched(

@@ -21,7 +21,7 @@ from decmesh.scenario.event_tables import (
     EventContext,
     InitialLinkFaultTable,
     commands,
-    initial_link_faults,
+    initial_link_change,
 )
 from decmesh.scenario.mcu_table import mcu_conflicts
 from decmesh.scenario.module_file import read_module
@@ -248,14 +248,14 @@ def _event_conflicts(tree: dict[str, Any], context: EventContext) -> Iterator[st
     for i, entry in enumerate(links if _is_list(links) else []):
         with suppress(ValidationError):  # Validation errors are reported elsewhere.
             try:
-                initial_link_faults(InitialLinkFaultTable.model_validate(entry), context)
+                initial_link_change(InitialLinkFaultTable.model_validate(entry), context)
             except ResolutionError as error:
                 yield f"link.{i}.{error}"
     scheduled: list[tuple[int, int, Command]] = []
     for i, entry in enumerate(events if _is_list(events) else []):
         with suppress(ValidationError):
             try:
-                event_commands = commands(_EVENT.validate_python(entry), [], context)
+                event_commands = commands(_EVENT.validate_python(entry), context)
             except ResolutionError as error:
                 yield f"event.{i}.{error}"
             else:

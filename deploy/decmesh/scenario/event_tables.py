@@ -25,12 +25,12 @@ from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
 from protocol.robot.body_changes import Load, Swap, segment_values
-from protocol.robot.events import DELAY_TICKS_MAX, PERFECT, Command, EventError, Pairs
+from protocol.robot.events import DELAY_TICKS_MAX, Command, EventError, Pairs
 from protocol.robot.hardware import Segment
+from protocol.robot.link_stack import PERMANENT, FaultStart, timed_fault
 from protocol.robot.modules import Attach, ModuleError
-from protocol.robot.scenario import LinkFaults
-from protocol.robot.sensors import ALL, Faultable, FaultKind
-from protocol.robot.structure import Adjacency, all_pairs
+from protocol.robot.sensors import ALL, OK, Faultable, FaultKind
+from protocol.robot.structure import Adjacency
 
 Seconds = Annotated[float, Field(ge=0, le=100_000)]
 Probability = Annotated[float, Field(ge=0, le=1)]
@@ -74,6 +74,8 @@ class InitialLinkFaultTable(LinkFaultTable):
     """The link's two joints, e.g. knee-hip, or all."""
     one_way: bool = False
     """Affect only frames sent from the first joint to the second."""
+    protected: bool = False
+    """Whether the fault lasts despite `heal` and other faults."""
 
 
 class EventTable(BaseModel):
@@ -95,6 +97,8 @@ class CutTable(EventTable):
     """Affect only frames sent from the first joint to the second."""
     duration_s: Seconds | None = None
     """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `heal` and other faults."""
 
 
 class HealTable(EventTable):
@@ -117,6 +121,8 @@ class LinkFaultEventTable(EventTable, LinkFaultTable):
     """Affect only frames sent from the first joint to the second."""
     duration_s: Seconds | None = None
     """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `heal` and other faults."""
 
 
 class PushTable(EventTable):
@@ -232,6 +238,8 @@ class SensorFaultTable(EventTable, FaultAmounts):
     """Fault to inject; ok clears the fault."""
     duration_s: Seconds | None = None
     """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `ok` and other faults."""
 
 
 class ResolvedCommandTable(EventTable):
@@ -328,30 +336,29 @@ def link_parameters(table: LinkFaultTable, context: EventContext) -> dict[str, f
     return parameters
 
 
-def initial_link_faults(table: InitialLinkFaultTable, context: EventContext) -> list[LinkFaults]:
-    """Resolve a `[[link]]` table to the faults of each directed link."""
+def initial_link_change(
+    table: InitialLinkFaultTable, context: EventContext
+) -> tuple[Pairs, events.LinkChange | None]:
+    """Resolve a `[[link]]` table to its links and its fault, if it sets any parameter."""
     pairs = directed_pairs(table.link, context.joints, context.adjacency, one_way=table.one_way)
-    return [
-        LinkFaults(*pair, link_parameters(table, context))
-        for pair in pairs or all_pairs(context.adjacency)
-    ]
+    if not (changes := link_parameters(table, context)):
+        return pairs, None
+    return pairs, _permanent(events.LinkChange(pairs, changes), protected=table.protected)
 
 
-def merged_links(
-    tables: Sequence[InitialLinkFaultTable], context: EventContext
-) -> list[LinkFaults]:
-    """Resolve all `[[link]]` tables to one entry per directed link. Later tables take priority."""
-    faults: dict[tuple[int, int], dict[str, float]] = {}
-    for table in tables:
-        for link in initial_link_faults(table, context):
-            faults.setdefault((link.sender, link.receiver), {}).update(link.changes)
-    return [LinkFaults(*pair, parameters) for pair, parameters in sorted(faults.items())]
+def _permanent(change: events.LinkChange, *, protected: bool) -> events.LinkChange:
+    if protected:
+        return FaultStart(change.pairs, change.changes, PERMANENT, protected=True)
+    return change
 
 
 def commands(
-    event: "AnyEvent", initial_faults: Sequence[LinkFaults], context: EventContext
+    event: "AnyEvent", context: EventContext, number: int = 1
 ) -> list[tuple[int, Command]]:
-    """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`."""
+    """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`.
+
+    A link fault gives actions for a `LinkStack`, in which `number` identifies it.
+    """
     tick = require_whole_ticks(event.at_s * 1e3, context.tick_ms, "at_s")
     if tick >= context.ticks:
         raise ResolutionError(
@@ -359,25 +366,27 @@ def commands(
             " increase run.duration_s"
         )
     if isinstance(event, CutTable | LinkFaultEventTable):
-        scheduled = _link_commands(event, tick, initial_faults, context)
-    else:
-        scheduled = [(tick, _command(event, context))]
-        if isinstance(event, PlugTable) and event.link is not None:
-            board = _index(event.joint, context.joints, "joint")
-            scheduled.insert(
-                0, (tick, Swap(board, *segment_values(segment_of(event.link, context.arithmetic))))
-            )
-        if isinstance(event, PlugTable) and event.duration_s is not None:
-            end = tick + require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
-            if end < context.ticks:
-                scheduled.append((end, events.Plug(_index(event.joint, context.joints, "joint"))))
-    try:
-        for _, command in scheduled:
-            events.check_event(command, list(context.joints), context.adjacency)
-    except EventError as error:
-        key = "command" if isinstance(event, ResolvedCommandTable) else "do"
-        raise ResolutionError(f"{key}: {error}") from error
+        return _link_actions(event, tick, context, number)
+    scheduled = [(tick, _command(event, context))]
+    if isinstance(event, PlugTable) and event.link is not None:
+        board = _index(event.joint, context.joints, "joint")
+        scheduled.insert(
+            0, (tick, Swap(board, *segment_values(segment_of(event.link, context.arithmetic))))
+        )
+    if isinstance(event, PlugTable) and event.duration_s is not None:
+        end = tick + require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
+        if end < context.ticks:
+            scheduled.append((end, events.Plug(_index(event.joint, context.joints, "joint"))))
+    for _, command in scheduled:
+        _check(command, context, "command" if isinstance(event, ResolvedCommandTable) else "do")
     return scheduled
+
+
+def _check(command: Command, context: EventContext, key: str) -> None:
+    try:
+        events.check_event(command, list(context.joints), context.adjacency)
+    except EventError as error:
+        raise ResolutionError(f"{key}: {error}") from error
 
 
 SingleCommandTable = (
@@ -504,32 +513,18 @@ def _rad(degrees: float | None) -> float | None:
     return None if degrees is None else math.radians(degrees)
 
 
-def _link_commands(
-    event: CutTable | LinkFaultEventTable,
-    tick: int,
-    initial_faults: Sequence[LinkFaults],
-    context: EventContext,
+def _link_actions(
+    event: CutTable | LinkFaultEventTable, tick: int, context: EventContext, number: int
 ) -> list[tuple[int, Command]]:
-    """Return a link change and, if it has a duration, the commands that restore the links.
-
-    The restored values are those of the scenario's `[[link]]` tables.
-    """
+    """Return the start of a link fault and, if it has a duration, its end."""
     pairs = directed_pairs(event.link, context.joints, context.adjacency, one_way=event.one_way)
-    new_values = {"cut": 1.0} if isinstance(event, CutTable) else link_parameters(event, context)
-    scheduled: list[tuple[int, Command]] = [(tick, events.LinkChange(pairs, new_values))]
+    values = {"cut": 1.0} if isinstance(event, CutTable) else link_parameters(event, context)
+    _check(change := events.LinkChange(pairs, values), context, "do")
     if event.duration_s is None:
-        return scheduled
-    end = tick + require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
-    initial = {(link.sender, link.receiver): link.changes for link in initial_faults}
-    restored: dict[tuple[float, ...], list[tuple[int, int]]] = {}
-    for pair in pairs or all_pairs(context.adjacency):
-        old = initial.get(pair, {})
-        values = tuple(old.get(name, getattr(PERFECT, name)) for name in new_values)
-        restored.setdefault(values, []).append(pair)
-    return scheduled + [
-        (end, events.LinkChange(tuple(pairs), dict(zip(new_values, values, strict=True))))
-        for values, pairs in restored.items()
-    ]
+        return [(tick, _permanent(change, protected=event.protected))]
+    ticks = require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
+    start, end = timed_fault(change, number, protected=event.protected)
+    return [(tick, start), (tick + ticks, end)]
 
 
 def _sensor_fault(event: SensorFaultTable, context: EventContext) -> events.SensorFault:
@@ -543,7 +538,10 @@ def _sensor_fault(event: SensorFaultTable, context: EventContext) -> events.Sens
     ticks = 0
     if event.duration_s is not None:
         ticks = max(1, _duration_ticks(event.duration_s, context))
-    return events.SensorFault(board, event.sensor, event.fault, amount, ticks)
+    if event.protected and event.fault == OK:
+        raise ResolutionError("protected: ok is not a fault; remove the key")
+    kind = events.ProtectedSensorFault if event.protected else events.SensorFault
+    return kind(board, event.sensor, event.fault, amount, ticks)
 
 
 def _duration_ticks(duration_s: float, context: EventContext) -> int:

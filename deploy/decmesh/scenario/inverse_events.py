@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import assert_never
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import asdict, astuple, replace
 from pydantic import TypeAdapter
 
 from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
@@ -17,9 +17,11 @@ from decmesh.scenario.fault_amount import amount_of
 from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.units import Table, duration, in_degrees, in_ms
+from plant_server.session.link_actions import initial_link_changes
 from protocol.robot import events
 from protocol.robot.body_changes import Load, Swap
-from protocol.robot.events import Command, LinkChange, LinkCommand
+from protocol.robot.events import Command, LinkChange, LinkCommand, LinkParameters
+from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import Attach, decode_module
 from protocol.robot.scenario import Scenario
 from protocol.robot.stimuli import Stimulus
@@ -30,7 +32,9 @@ _EVENT: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": Tru
 
 
 def normalised(command: Command, scenario: Scenario) -> Command:
-    """List a command's links in one order, so that commands with the same effect are equal."""
+    """Return the form of a command in which those with the same effect are equal."""
+    if isinstance(command, events.StackedSensorFault):  # The plant derives it again.
+        return events.SensorFault(*astuple(command))
     if not isinstance(command, LinkCommand):
         return command
     return replace(
@@ -64,17 +68,27 @@ def event_tables(
 def _end_indices(schedule: Sequence[TimedCommand], scenario: Scenario) -> dict[int, int]:
     """Map each link change or unplug to the command that ends it, if that has its own tick.
 
-    This is the next change of the same link parameters, or the next plug of the same joint.
+    This is the next plug of the same joint, or the next command for the same links if it restores
+    the values that the change has replaced.
     """
     per_tick = Counter(tick for tick, _ in schedule)
     ends, latest = {}, dict[object, int]()
+    links = {
+        pair: scenario.initial_link_parameters(*pair) for pair in all_pairs(scenario.adjacency)
+    }
+    undo: dict[int, dict[tuple[int, int], LinkParameters]] = {}
+    """The parameters before each link change that no later command has touched."""
     for index, (tick, command) in enumerate(schedule):
         change = normalised(command, scenario)
-        if isinstance(change, LinkChange):
-            subject = change.pairs, frozenset(change.changes)
-            if subject in latest and per_tick[tick] == 1:
-                ends[latest[subject]] = index
-            latest[subject] = index
+        if isinstance(change, LinkCommand):
+            before = {pair: links[pair] for pair in change.pairs}
+            after = {pair: events.parameters_after(change, link) for pair, link in before.items()}
+            links |= after
+            for start in [start for start in undo if undo[start].keys() & after.keys()]:
+                if undo.pop(start) == after and per_tick[tick] == 1:
+                    ends[start] = index
+            if isinstance(change, LinkChange) and index not in ends.values():
+                undo[index] = before
         elif isinstance(command, events.Plugging | Attach):
             start = latest.pop(command.board, None)
             if isinstance(command, events.Unplug):
@@ -88,9 +102,15 @@ def _resolves_to(
     table: Table, expected: list[TimedCommand], scenario: Scenario, context: EventContext
 ) -> bool:
     try:
-        actual = commands(_EVENT.validate_python(table), scenario.link_faults, context)
+        actions = commands(_EVENT.validate_python(table), context)
     except ValueError:
         return False
+    stack = LinkStack(scenario.adjacency, initial_link_changes(scenario))
+    actual = [
+        (tick, command)
+        for tick, action in actions
+        for command in (stack.apply(action) if isinstance(action, LinkCommand) else [action])
+    ]
     actual_commands, expected_commands = (
         [(tick, normalised(command, scenario)) for tick, command in entries]
         for entries in (actual, expected)
@@ -145,6 +165,8 @@ def _board_event_keys(
             return {"do": "reference", "reference_deg": in_degrees(reference_rad)}
         case events.SensorFault(_, sensor, fault, amount, ticks):
             table: Table = {"do": "sensor", "sensor": sensor, "fault": fault}
+            if isinstance(command, events.ProtectedSensorFault):
+                table["protected"] = True
             if parameter := amount_of(fault):
                 table[parameter.key] = duration(amount, tick_ms) if parameter.in_ms else amount
             return table | ({"duration_s": duration(ticks, tick_ms / 1e3)} if ticks else {})

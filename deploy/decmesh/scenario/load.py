@@ -29,8 +29,9 @@ from decmesh.scenario.board_tables import (
 )
 from decmesh.scenario.bus_table import resolve_bus
 from decmesh.scenario.conflicts import event_context, find_conflicts
-from decmesh.scenario.event_tables import EventContext, commands, merged_links
+from decmesh.scenario.event_tables import EventContext
 from decmesh.scenario.failsafe_table import check_failsafe
+from decmesh.scenario.link_events import resolve_events
 from decmesh.scenario.mcu_table import mcu_spec
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.parents import structure_from
@@ -74,7 +75,6 @@ from protocol.robot.scenario import (
     RunSettings,
     Scenario,
     ScenarioError,
-    ScenarioEvent,
     Security,
     check,
 )
@@ -182,7 +182,7 @@ def _validate_and_resolve(
         )
         raise ScenarioError(line) from error
     try:
-        check(scenario)
+        scenario = check(scenario)  # Every mode then records the same types and key order.
         _check_radio_range(scenario)
         check_failsafe(scenario)
         check_engine(scenario.run)
@@ -235,8 +235,7 @@ def _resolve(
     context = event_context(
         table.run, table.board, folders, reach=table.election.reach, sockets=len(table.socket)
     )
-    link_faults = merged_links(table.link, context)
-    events = [entry for event in table.event for entry in commands(event, link_faults, context)]
+    link_faults, events, link_schedule = resolve_events(table.link, table.event, context)
     realtime, periods = _realtime(table)
     boards = [
         _board(board, table, period, sources, None if parent == i - 1 else parent)
@@ -266,10 +265,11 @@ def _resolve(
             sources=_module_paths(sources),
             commands={board.joint: tuple(board.command) for board in table.board if board.command},
             firmware={board.joint: path for board in table.board if (path := firmware_path(board))},
+            link_schedule=link_schedule,
         ),
         election=_election(table, sources, realtime.ticks_per_round if realtime else 1),
-        link_faults=tuple(link_faults),
-        events=tuple(ScenarioEvent(*entry) for entry in sorted(events, key=lambda entry: entry[0])),
+        link_faults=link_faults,
+        events=events,
         boards=tuple(boards),
         link_names=tuple(board.link.name for board in table.board),
         realtime=realtime,

@@ -118,10 +118,12 @@ def test_random_commands_are_reproduced_bit_for_bit(seed, tmp_path):
         for _ in range(rng.choice([0] * 12 + [1, 1, 4])):
             command = random_command(rng, twin.scenario)
             with suppress(ValueError):  # The plant rejects commands without an effect.
-                tick = schedule(plant, watch, command, plant.tick + 1)
+                end = None
                 if isinstance(command, events.LinkChange | events.Unplug) and rng.random() < 0.6:
-                    timed.limit(command, tick, rng.randint(5, 30))
-        timed.before_tick()
+                    command, end = timed.actions(command)
+                tick = schedule(plant, watch, command, plant.tick + 1)
+                if end is not None:
+                    timed.schedule_end(end, tick + rng.randint(5, 30))
         robot.step()
     saved = saved_from(robot, tmp_path)
     assert len(tomllib.loads(saved.text)["event"]) > 10

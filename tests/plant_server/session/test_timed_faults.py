@@ -35,7 +35,6 @@ def losses(orders, ticks=9, starts=None):
     """Send each order one tick before its key; return the loss on UP and DOWN from tick 1 on."""
     control, rates = make_control(), []
     for tick in range(ticks + 1):
-        control.timed_faults.before_tick()
         open_tick(control.driver)
         if tick + 1 in orders:
             assert send(control, orders[tick + 1])["tick"] == (starts or {}).get(tick + 1, tick + 1)

@@ -17,8 +17,6 @@ static double recall(reading_fault_t *fault, double *memory, double value, bool 
 
 double faulty_reading(reading_fault_t *fault, double *memory, random_stream_t random,
                       double value) {
-  if (random.tick >= fault->until_tick)
-    return value;
   int64_t elapsed_ticks = random.tick - fault->since_tick;
   switch (fault->kind) {
   case OFF:

@@ -10,5 +10,5 @@ typedef struct { /* `ReadingFault` */
   int64_t memory_start, capacity, filled, oldest;
 } reading_fault_t;
 
-/* Return a reading with its fault applied. Call this once per sample. */
+/* Return a reading with an active fault applied. Call this once per sample. */
 double faulty_reading(reading_fault_t *fault, double *memory, random_stream_t random, double value);

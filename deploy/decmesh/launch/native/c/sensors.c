@@ -76,9 +76,13 @@ readings_t sensors_read(sensors_t *sensors, simulated_body_t *body, int board, i
     double normal = random_normal(random, noise->purpose, sensors->portable);
     readings.at[noise->reading] += noise->deviation * normal;
   }
+  /* Each fault follows the intact reading, and the last one that has not expired applies. */
+  const indexed_readings_t intact = readings;
   for (int64_t i = own->fault_start; i < own->fault_stop; i++) {
-    double *reading = &readings.at[sensors->faults[i].reading];
-    *reading = faulty_reading(&sensors->faults[i], sensors->fault_memory, random, *reading);
+    reading_fault_t *fault = &sensors->faults[i];
+    if (tick < fault->until_tick)
+      readings.at[fault->reading] =
+          faulty_reading(fault, sensors->fault_memory, random, intact.at[fault->reading]);
   }
   if (own->differentiates)
     readings.named.joint_rad_s = differentiate(sensors, own, tick, readings.named.joint_rad);

@@ -1,0 +1,59 @@
+"""The link faults and events of a resolved scenario, with overlapping faults stacked (S33)."""
+
+from collections.abc import Sequence
+from operator import itemgetter
+from typing import NamedTuple
+
+from decmesh.scenario.event_tables import (
+    AnyEvent,
+    EventContext,
+    InitialLinkFaultTable,
+    commands,
+    initial_link_change,
+)
+from protocol.robot.events import LinkCommand
+from protocol.robot.link_stack import FaultStart, LinkSchedule, LinkStack
+from protocol.robot.scenario import LinkFaults, ScenarioEvent
+from protocol.robot.structure import all_pairs
+
+
+class ResolvedEvents(NamedTuple):
+    """The values of a scenario that its `[[link]]` and `[[event]]` tables give."""
+
+    link_faults: tuple[LinkFaults, ...]
+    events: tuple[ScenarioEvent, ...]
+    link_schedule: LinkSchedule | None
+    """None if no link fault is timed or protected."""
+
+
+def resolve_events(
+    links: Sequence[InitialLinkFaultTable], tables: Sequence[AnyEvent], context: EventContext
+) -> ResolvedEvents:
+    """Resolve validated tables. Later `[[link]]` tables take priority."""
+    initial, names = [], dict[tuple[int, int], dict[str, float]]()
+    for link in links:
+        pairs, change = initial_link_change(link, context)
+        initial += [change] if change else []
+        for pair in pairs or all_pairs(context.adjacency):
+            names.setdefault(pair, {}).update(change.changes if change else {})
+    stack = LinkStack(context.adjacency, initial)
+    link_faults = tuple(
+        LinkFaults(*pair, {name: getattr(stack.parameters(pair), name) for name in names[pair]})
+        for pair in sorted(names)
+    )
+    scheduled = sorted(
+        (entry for i, table in enumerate(tables, 1) for entry in commands(table, context, i)),
+        key=itemgetter(0),
+    )
+    events = tuple(
+        ScenarioEvent(tick, command)
+        for tick, action in scheduled
+        for command in (stack.apply(action) if isinstance(action, LinkCommand) else [action])
+    )
+    actions = tuple((tick, action) for tick, action in scheduled if isinstance(action, LinkCommand))
+    stacks = any(
+        isinstance(action, FaultStart) for action in (*initial, *(action for _, action in actions))
+    )
+    return ResolvedEvents(
+        link_faults, events, LinkSchedule(tuple(initial), actions) if stacks else None
+    )

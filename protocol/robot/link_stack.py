@@ -1,0 +1,149 @@
+"""Overlapping link faults (S33). Scenario events, `Robot.do` and control clients all use this.
+
+Rule 1: for each parameter of each directed link, the latest fault that is still active applies.
+        A permanent change is such a fault too, and so are a scenario's initial values.
+Rule 2: a heal clears all of these.
+Rule 3: a protected fault is a lower bound. No other fault makes it milder, and no heal clears it.
+
+The stack turns each action into the plain commands that give the links their new values. Only these
+are executed and recorded, so boards, replay and analysis need no stack.
+"""
+
+from collections.abc import Iterable, Mapping
+from typing import Annotated, NamedTuple
+
+from msgspec import Meta, Struct
+
+from protocol.robot.events import PERFECT, LinkChange, LinkCommand, LinkParameters, LinkRepair
+from protocol.robot.structure import Adjacency, all_pairs
+
+Pair = tuple[int, int]
+Values = dict[Pair, dict[str, float]]
+PERMANENT = 0
+"""The number of a fault that has no end."""
+
+
+class FaultStart(LinkChange, frozen=True, tag="start"):
+    """The start of a fault that is timed or protected."""
+
+    number: int
+    protected: bool
+
+
+class FaultEnd(LinkChange, frozen=True, tag="end"):
+    """The end of the fault with this number. It repeats that fault's links and parameters."""
+
+    number: int
+
+
+LinkAction = LinkChange | LinkRepair | FaultStart | FaultEnd
+
+
+class LinkSchedule(Struct, frozen=True, forbid_unknown_fields=True):
+    """The actions from which a scenario's link faults and link events were derived."""
+
+    initial: tuple[LinkChange | FaultStart, ...] = ()
+    events: tuple[tuple[Annotated[int, Meta(ge=0)], LinkAction], ...] = ()
+    """Each action with its tick, in order."""
+
+
+def timed_fault(
+    change: LinkChange, number: int, *, protected: bool = False
+) -> tuple[FaultStart, FaultEnd]:
+    """Return the actions that start and end a fault. Its number must be unique and not 0."""
+    pairs, changes = change.pairs, change.changes
+    return FaultStart(pairs, changes, number, protected), FaultEnd(pairs, changes, number)
+
+
+class _Layer(NamedTuple):
+    number: int
+    value: float
+    protected: bool
+
+
+class LinkStack:
+    """The active faults of all directed links."""
+
+    def __init__(self, adjacency: Adjacency, initial: Iterable[LinkChange] = ()) -> None:
+        self._pairs = tuple(all_pairs(adjacency))
+        self._layers: dict[tuple[Pair, str], list[_Layer]] = {}
+        """By link and parameter, the oldest first."""
+        self._latest_number = PERMANENT
+        for change in initial:
+            self._add(change)
+        self._initial = {pair: self.parameters(pair) for pair in self._pairs}
+
+    def new_number(self) -> int:
+        """Return a number for a fault that is added during a run. A scenario's are positive."""
+        self._latest_number -= 1
+        return self._latest_number
+
+    def parameters(self, pair: Pair) -> LinkParameters:
+        """Return the current parameters of a directed link."""
+        return LinkParameters(*(self._value(pair, name) for name in PERFECT._fields))
+
+    def apply(self, action: LinkCommand) -> list[LinkCommand]:
+        """Apply an action; return its commands, one for each distinct set of new values."""
+        pairs = action.pairs or self._pairs
+        if isinstance(action, LinkRepair):
+            self._remove(pairs, PERFECT._fields, None)
+            values = self._values(pairs, PERFECT._fields)
+            cleared = all(link == PERFECT._asdict() for link in values.values())
+            return [action] if cleared else _changes(values)
+        if isinstance(action, FaultEnd):
+            before = self._values(pairs, action.changes)
+            self._remove(pairs, action.changes, action.number)
+            values = self._values(pairs, action.changes)
+            return _changes(
+                {p: v for p, v in values.items() if self._needs_command(p, v, before[p])}
+            )
+        self._add(action)
+        values = self._values(pairs, action.changes)
+        unaltered = all(link == action.changes for link in values.values())
+        return [LinkChange(action.pairs, action.changes)] if unaltered else _changes(values)
+
+    def _needs_command(
+        self, pair: Pair, values: dict[str, float], before: dict[str, float]
+    ) -> bool:
+        """A return to the initial values always gets a command, which stored digests include."""
+        initial = self._initial[pair]
+        return values != before or all(getattr(initial, name) == values[name] for name in values)
+
+    def _add(self, change: LinkChange) -> None:
+        pairs, number, protected = change.pairs or self._pairs, PERMANENT, False
+        if isinstance(change, FaultStart):
+            number, protected = change.number, change.protected
+        if number == PERMANENT and not protected:  # The earlier faults can never apply again.
+            self._remove(pairs, change.changes, None)
+        for pair in pairs:
+            for name, value in change.changes.items():
+                layer = _Layer(number, float(value), protected)
+                self._layers.setdefault((pair, name), []).append(layer)
+
+    def _remove(self, pairs: Iterable[Pair], names: Iterable[str], number: int | None) -> None:
+        """Remove one fault or, without a number, all that are not protected."""
+        for pair in pairs:
+            for name in names:
+                if layers := self._layers.get((pair, name)):
+                    layers[:] = [
+                        layer
+                        for layer in layers
+                        if (layer.protected if number is None else layer.number != number)
+                    ]
+
+    def _values(self, pairs: Iterable[Pair], names: Iterable[str]) -> Values:
+        return {pair: {name: self._value(pair, name) for name in names} for pair in pairs}
+
+    def _value(self, pair: Pair, name: str) -> float:
+        layers = self._layers.get((pair, name), ())
+        latest = [layer.value for layer in layers if not layer.protected][-1:]
+        values = [*latest, *(layer.value for layer in layers if layer.protected)]
+        most_severe = min if name == "burst_end" else max
+        return most_severe(values, default=getattr(PERFECT, name))
+
+
+def _changes(values: Mapping[Pair, dict[str, float]]) -> list[LinkCommand]:
+    links: dict[tuple[tuple[str, float], ...], list[Pair]] = {}
+    for pair, changes in values.items():
+        links.setdefault(tuple(changes.items()), []).append(pair)
+    return [LinkChange(tuple(pairs), dict(changes)) for changes, pairs in links.items()]
