@@ -92,10 +92,12 @@ def file_state(path: str) -> FileState | None:
 
 
 def _is_unchanged(path: str, recorded: FileState | None) -> bool:
-    if recorded is not None and recorded.status is not None and recorded.status == _status(path):
+    if recorded is None:
+        return not os.access(path, os.R_OK) or file_state(path) is None
+    if recorded.status is not None and recorded.status == _status(path):
         return True
     current = file_state(path)
-    return (current and current.sha256) == (recorded and recorded.sha256)
+    return current is not None and current.sha256 == recorded.sha256
 
 
 def _status(path: str) -> Status | None:

@@ -74,25 +74,24 @@ def _include_path(report: str) -> list[str]:
     return [*listed, *_IGNORED.findall(report)]
 
 
-def _system_folders(compilation: Compilation) -> list[Path]:
-    """Return the include folders that `-nostdinc` removes.
+def _system_folders(compilation: Compilation) -> tuple[str, ...]:
+    """Return the include folders that `-nostdinc` removes, each with a final slash.
 
     The others are the user's, whether they come from an option, a variable or a wrapper script.
     """
 
-    def folders(*flags: str) -> Counter[Path]:
+    def folders(*flags: str) -> Counter[str]:
         report = compilation.run([_QUIET, *flags, "-E", "-v", "-xc", os.devnull]).stderr
         names = _include_path(os.fsdecode(report))
-        return Counter(Path(os.path.realpath(compilation.path(name))) for name in names)
+        return Counter(f"{os.path.realpath(compilation.path(name))}/" for name in names)
 
-    return list(folders() - folders("-nostdinc"))
+    return tuple(folders() - folders("-nostdinc"))
 
 
-def _is_inside(file: str, folders: Sequence[Path]) -> bool:
+def _is_inside(file: str, folders: tuple[str, ...]) -> bool:
     """Return whether a file, or the link through which it was reached, is in one of the folders."""
-    path = Path(file)
-    places = (path.parent.resolve(), path.resolve())
-    return any(place.is_relative_to(folder) for place in places for folder in folders)
+    places = (file, file.rpartition("/")[0])
+    return any(f"{os.path.realpath(place)}/".startswith(folders) for place in places)
 
 
 def _contents(files: Iterable[str]) -> Iterator[bytes]:
@@ -115,7 +114,7 @@ def _searched(
     folders: Sequence[str],
 ) -> Iterator[str]:
     """Yield each path at which a header could be found. A name comes with its opening delimiter."""
-    beside = {compilation.path("."), *(str(Path(file).parent) for file in files)}
+    beside = {compilation.path("."), *(file.rpartition("/")[0] for file in files)}
     for delimiter, written in names:
         name = os.fsdecode(written)
         if name.startswith("/"):

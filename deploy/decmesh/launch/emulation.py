@@ -5,6 +5,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from protocol.robot.mcu import CoreName
 from protocol.robot.scenario import Scenario, ScenarioError, run_id
 from protocol.robot.step import rounded_param_problems
 
@@ -30,22 +31,12 @@ def check_emulation(scenario: Scenario, *, print_notes: bool = True) -> None:
 
 def firmware_notes(scenario: Scenario) -> list[str]:
     """Return warnings about source files that are not compiled, or not in the digest."""
-    boards = {
-        (
-            scenario.rig.firmware[board.joint],
-            board.step.sha256,
-            board.mcu.core if board.mcu else None,
-        )
-        for board in scenario.boards
-        if board.step is not None and board.step.kind == "source"
-    }
-    if not boards:
+    builds = dict.fromkeys(_source_builds(scenario).values())
+    if not builds:
         return []
     from module_agent.step.notes import source_notes  # noqa: PLC0415 - as above
 
-    return sorted(
-        {note for path, sha256, core in boards for note in source_notes(Path(path), sha256, core)}
-    )
+    return list(dict.fromkeys(note for build in builds for note in source_notes(*build)))
 
 
 def _problems(scenario: Scenario) -> Iterator[str]:
@@ -104,6 +95,20 @@ def _step_firmware_hashes(scenario: Scenario) -> list[str]:
     from module_agent.firmware.config import board_config  # noqa: PLC0415 - as above
     from module_agent.step.engines import firmware_file  # noqa: PLC0415 - as above
 
-    built = (board for board in scenario.boards if board.step and board.step.kind == "source")
-    files = (firmware_file(board_config(scenario, board.joint)) for board in built)
-    return [hashlib.sha256(file.read_bytes()).hexdigest() for file in files]
+    builds = _source_builds(scenario)
+    joints = {build: joint for joint, build in builds.items()}
+    files = {build: firmware_file(board_config(scenario, joint)) for build, joint in joints.items()}
+    return [hashlib.sha256(files[build].read_bytes()).hexdigest() for build in builds.values()]
+
+
+def _source_builds(scenario: Scenario) -> dict[str, tuple[Path, str, CoreName | None]]:
+    """Return the source, its hash and the core of each step board that decmesh builds, by joint."""
+    return {
+        board.joint: (
+            Path(scenario.rig.firmware[board.joint]),
+            board.step.sha256,
+            board.mcu.core if board.mcu else None,
+        )
+        for board in scenario.boards
+        if board.step is not None and board.step.kind == "source"
+    }

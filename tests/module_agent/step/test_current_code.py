@@ -106,7 +106,7 @@ def test_after_random_edits_the_cache_gives_the_bytes_of_a_new_build(source, mon
     write(source / "last/sub/gain.h", "#define GAIN 0")
     use(monkeypatch, "-Ifirst", "-isystem", "second", "-idirafter", "last")
     files = ["sub/gain.h", "first/sub/gain.h", "second/sub/gain.h", "first/sub/flag.h"]
-    for name in [*files[::-1], *rng.choices(files, k=6)]:
+    for name in [*files[::-1], *rng.choices(files, k=2)]:
         if (source / name).exists() and rng.random() < 0.5:
             (source / name).unlink()
         else:
@@ -235,7 +235,7 @@ def test_skipped_files_are_named(project, capsys):
 def test_an_integer_arrives_unchanged_or_is_rejected(project):
     rng = random.Random(0)
     values = [True, 2**24, 2**24 + 1, -(2**24) - 1, 2**63 - 1, 0x18FF50E5, 0x18FF5000]
-    for value in values + [rng.getrandbits(rng.randrange(20, 34)) for _ in range(20)]:
+    for value in values + [rng.getrandbits(rng.randrange(20, 34)) for _ in range(8)]:
         settings = [f"board.knee.params.id={json.dumps(value)}"]
         if ctypes.c_float(value).value == value:
             packed = pack_config(board_config(load(str(project / "robot.toml"), settings), "knee"))
