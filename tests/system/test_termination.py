@@ -235,3 +235,12 @@ def test_a_process_that_only_waits_can_be_stopped(make_rig: Callable[..., Rig]) 
         process.send_signal(signal.SIGINT)
         assert process.wait(TIMEOUT_S) == ExitCode.STOPPED
     eventually(rig.ports_are_free)
+
+
+def test_a_plant_started_by_hand_reports_a_collapse(make_rig: Callable[..., Rig]) -> None:
+    rig = make_rig("run.duration_s=0.7", "board.hip.servo.torque_limit_nm=1")
+    plant = rig.plant()
+    for joint in rig.scenario.joints:
+        rig.board(joint)
+    assert plant.wait(TIMEOUT_S) == ExitCode.FELL
+    assert "collapsed" in output_of(plant)

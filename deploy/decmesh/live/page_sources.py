@@ -5,6 +5,7 @@ from threading import Event
 from typing import Any
 
 from decmesh.failure import FailedError
+from decmesh.live.live_collapse import LiveCollapse
 from decmesh.live.live_timeline import LiveTimeline, local_spool
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import recorded_routes
@@ -49,7 +50,9 @@ class LiveSource:
         self.name = name
         self.robot = robot
         self.apply_command = interpreter
-        self.routes = {**STALE_ROUTES, **LiveTimeline(local_spool(robot.client.rig)).routes}
+        spool = local_spool(robot.client.rig)
+        self.routes = {**STALE_ROUTES, **LiveTimeline(spool).routes}
+        self._collapse = LiveCollapse(spool)
         self.displayed = Event()
         """Set once a page has displayed the robot."""
 
@@ -66,6 +69,7 @@ class LiveSource:
         """Return the points and events that the page does not have yet."""
         points, events = query.get("points", 0), query.get("events", 0)
         update = self.robot.wait_for_update(points, events, UPDATE_TIMEOUT_S)
+        update["robots"][0].notes[:0] = self._collapse.notes(self.robot.status)
         if points:  # The page has drawn its first update.
             self.displayed.set()
         return update
