@@ -50,7 +50,7 @@ LAYERS = (
     ("scenario", "scenarios"),
     ("tabular",),
     ("atomic_file", "children", "extras", "progress"),
-    ("controller", "failure", "packages"),
+    ("controller", "failure", "packages", "stale_junit"),
 )
 """The parts of `decmesh`, from the top. A part imports only from lower layers."""
 EMULATOR = {"unicorn", "elftools"}

@@ -6,6 +6,7 @@ import sys
 from typing import NoReturn
 
 from decmesh.packages import exit_if_shadowed
+from decmesh.stale_junit import remove_stale_junit
 
 YOUNG_OBJECTS_MAX = 50_000
 """Allocations between two garbage collections. Libraries and recordings are long-lived objects."""
@@ -15,6 +16,7 @@ IMPORTED_OBJECTS_MAX = 200_000
 
 def main() -> NoReturn:
     """Run the command line. A shadowed package or missing library is reported in one line."""
+    remove_stale_junit(sys.argv[1:])
     exit_if_shadowed()
     from protocol.process.os_errors import run_main  # noqa: PLC0415 - only after the check
 

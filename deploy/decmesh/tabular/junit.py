@@ -6,6 +6,8 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 from xml.etree import ElementTree as ET
 
+from decmesh.atomic_file import atomic_file
+
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 """Characters that XML 1.0 forbids even as references. ElementTree writes them unchecked."""
 
@@ -29,12 +31,13 @@ def checked_case(group: str, name: str, problem: str) -> JunitCase:
 
 
 def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
-    """Write one test suite. Raises OSError."""
+    """Write one test suite, valid for the xUnit schema of Jenkins. Raises OSError."""
     outcomes = [case.outcome for case in cases]
     counts = {
         "name": _xml_text(name),
         "tests": str(len(cases)),
         "failures": str(outcomes.count("failure")),
+        "errors": "0",
         "skipped": str(outcomes.count("skipped")),
     }
     suite = ET.Element("testsuite", counts)
@@ -46,7 +49,9 @@ def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
             reason.text = _xml_text(case.details) or None
         elif case.message:
             ET.SubElement(element, "system-out").text = _xml_text(case.message)
-    ET.ElementTree(suite).write(path, encoding="utf-8", xml_declaration=True)
+    is_device = path.exists() and not path.is_file()
+    with path.open("wb") if is_device else atomic_file(path.resolve()) as file:
+        ET.ElementTree(suite).write(file, encoding="utf-8", xml_declaration=True)
 
 
 def _xml_text(text: str) -> str:
