@@ -27,7 +27,7 @@ PASSED = [JunitCase("paper", "complete", "passed")]
 def test_an_earlier_file_does_not_survive_an_error(argv, tmp_path):
     write_cases(PASSED, file := tmp_path / "result.xml", name="earlier")
     assert decmesh(*argv, "--junit", file, cwd=tmp_path).returncode == 2
-    assert not file.exists()
+    assert not file.exists() or "<failure" in file.read_text()  # A study lists its invalid runs.
 
 
 def test_only_results_are_removed(tmp_path):
