@@ -172,6 +172,8 @@ def _fastest_mode(
         response = chain.accelerations_rad_s2(angles_rad, zeros, torques)
         previous, quotient = quotient, ordered_sum(map(mul, response, torques)) / scale
         largest = max(map(abs, response))
+        if not largest:  # The resistance is so weak that its effect underflows.
+            break
         shape = [part / largest for part in response]
         if quotient - previous <= TOLERANCE * quotient:
             break

@@ -9,11 +9,12 @@ Rule 3: an undriven motor switches off at once. Its torque is 0, and it restarts
 """
 
 from collections.abc import Collection, Sequence
-from math import copysign, fabs, floor, inf, isfinite
+from math import copysign, fabs, inf, isfinite
 from typing import NamedTuple
 
 from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.foot import Foot, SoleState
+from plant_server.hardware.quantise import quantise
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.hardware import IDEAL, FootSpec, MotorSpec
 
@@ -63,7 +64,7 @@ class Motor:
     def torque_nm(self, command_nm: float) -> float:
         """Advance by one tick and return the mean torque."""
         if self._step_nm:
-            command_nm = self._step_nm * floor(command_nm / self._step_nm + 0.5)
+            command_nm = quantise(command_nm, self._step_nm)
         change_max_nm = self._change_nm_max
         if change_max_nm is not None:
             command_nm = min(

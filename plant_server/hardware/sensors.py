@@ -13,11 +13,12 @@ Rule 3: the sensors are read once per tick, or once per board period in realtime
 
 from array import array
 from collections.abc import Collection, Sequence
-from math import floor, isfinite, sqrt
+from math import isfinite, sqrt
 from typing import Final, NamedTuple
 
 from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.accelerometer import specific_force_m_s2
+from plant_server.hardware.quantise import quantise
 from plant_server.hardware.sensor_faults import ReadingFault, SensorFaults
 from protocol.arithmetic.functions import LIBM, Arithmetic
 from protocol.robot.clocks import Clock
@@ -201,7 +202,7 @@ class Instruments:
         joint_rad = truth.joint_rad - age_s * truth.joint_rad_s + spec.encoder_offset_rad
         step = spec.encoder_step_rad
         if step and isfinite(joint_rad):
-            joint_rad = step * floor(joint_rad / step + 0.5)
+            joint_rad = quantise(joint_rad, step)
         readings = truth._replace(joint_rad=joint_rad)
         if IMU in self._has:
             readings = readings._replace(

@@ -37,7 +37,10 @@ class Arithmetic:
 
 def _libm_square(x: float) -> float:
     """Square with `pow`, which can differ from x * x in the last bit."""
-    return x**2
+    try:
+        return x**2
+    except OverflowError:
+        return math.inf  # As in C, and in portable arithmetic.
 
 
 def _libm_fourth_root(x: float) -> float:

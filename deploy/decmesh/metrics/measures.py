@@ -124,7 +124,11 @@ def _orientations_rad(written: bytes) -> Floats:
 
 
 def _state_fraction(state: State) -> Formula:
-    return lambda run: float(np.mean(run.trajectory.state == state.value))
+    def fraction(run: RunMetrics) -> float | None:
+        states = run.trajectory.state
+        return float(np.mean(states == state.value)) if states.size else None
+
+    return fraction
 
 
 def _election_fraction(count: Callable[[Elections], int]) -> Formula:

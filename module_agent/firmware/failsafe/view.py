@@ -148,6 +148,10 @@ class ReconstructingView(BodyView):
         self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
         super()._complete_sample(tick, link, above, forces)
+        if tick in self._pending:
+            # A new module has completed a sample that still waits for the board below. The C board
+            # keeps both in one slot, so it counts this segment twice; recordings depend on that.
+            self._pending[tick] = link, self._complete[tick].supported
         if tick == self._newest_complete_tick:
             self._shape_rad = link.rad
 

@@ -18,7 +18,7 @@ def random_scenario(seed: int) -> Scenario:
     rng, errors = Random(seed), []
     for _ in range(ATTEMPTS):
         try:
-            return resolved(WrittenScenario(Path(f"random-{seed}.toml"), _tables(rng), []))
+            return resolved(WrittenScenario(Path(f"random-{seed}.toml"), random_tables(rng), []))
         except ScenarioError as error:
             errors.append(str(error))
     raise AssertionError("\n".join(errors))
@@ -33,7 +33,8 @@ def _ms(rng: Random, low: int, high: int) -> float:
     return rng.randint(low, high) / 1000
 
 
-def _tables(rng: Random) -> Table:
+def random_tables(rng: Random) -> Table:
+    """Return the tables of a scenario, which may be invalid."""
     boards = _boards(rng)
     run = {
         "duration_s": TICKS / 1000,
