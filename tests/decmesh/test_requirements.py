@@ -127,6 +127,29 @@ def test_a_stored_run_gives_the_values_of_a_new_one_or_is_repeated(fault):
             assert not name.endswith("_max_ms")
 
 
+@pytest.mark.parametrize(
+    ("settings", "value"),
+    [
+        ([], 0.0),
+        (['event=[{at_s=0.06, do="cut", link="knee-hip", duration_s=0.03}]'], 12.0),
+        (['event=[{at_s=0.06, do="cut", link="knee-hip", duration_s=0.139}]'], None),
+        (["link.loss=1", 'event=[{at_s=0.0, do="unplug", joint="hip", duration_s=0.01}]'], None),
+        (["election.enabled=false"], None),
+    ],
+)
+def test_a_recovery_time_is_met_without_a_heal_and_violated_without_a_recovery(settings, value):
+    short = ["run.duration_s=0.2", "election.period_s=0.05", 'require=["recovery_ms <= 150"]']
+    scenario = load("paper", [*short, *settings])
+    (result,) = RunAnalysis(simulated(scenario)).requirements
+    assert (result.value, result.met) == (value, value is not None)
+    task = StudyTask(0, scenario, further=False)
+    entry = json.loads(json.dumps(SCENARIO_RUNS.encode(run_task(task))))
+    assert row_results(scenario.requirements, SCENARIO_RUNS.decode(task, entry)) == [result]
+    if not value:  # An earlier release stored None in both cases, so its run must be repeated.
+        with pytest.raises(KeyError):
+            SCENARIO_RUNS.decode(task, entry | {RANKED_VALUES: {}})
+
+
 def test_a_violation_costs_more_than_any_solution_and_grows_with_its_distance():
     def cost_at(lean_deg):
         row = {"ending": "complete", "chatter_nm": 0, "energy_j": 9.0, "lean_deg": lean_deg}

@@ -1,7 +1,8 @@
 """Judge a run against requirements on its measures.
 
 Leaving failures out must not help to meet a requirement. An undefined value violates it, and in a
-percentile over elections, each election without a result ranks as infinite.
+percentile over elections, each election without a result ranks as infinite. A run without a heal
+or plug has nothing to recover from, so its recovery time is 0.
 """
 
 from collections import Counter
@@ -36,6 +37,8 @@ RANKED = {
     for rank in ("p50", "p99", "max")
 }
 """The family and rank of each measure in which a requirement ranks failures as infinite."""
+RECOVERY = "recovery_ms"
+"""The only measure that exists only after a fault."""
 
 
 class RequirementResult(NamedTuple):
@@ -119,6 +122,8 @@ def required_value(run: RunMetrics, name: str) -> float | None:
             return None if run.trajectory.start_tick else measure(run, name)
         except ScenarioError:  # This machine cannot simulate the recorded scenario.
             return None
+    if name == RECOVERY and _has_nothing_to_recover_from(run):
+        return 0.0
     if name not in RANKED:
         return measure(run, name)
     family, rank = RANKED[name]
@@ -164,6 +169,12 @@ def junit_cases(group: str, results: Iterable[RequirementResult]) -> list[JunitC
         JunitCase(group, result.requirement, "passed" if result.met else "failure", result.message)
         for result in results
     ]
+
+
+def _has_nothing_to_recover_from(run: RunMetrics) -> bool:
+    """Return whether a run with elections has neither a heal nor a plug."""
+    has_elections = run.trajectory.scenario.election.enabled
+    return has_elections and not run.heals and all(plug.rejected for plug in run.plugs)
 
 
 def _ranked_samples_ms(run: RunMetrics, family: str) -> Counter[float]:

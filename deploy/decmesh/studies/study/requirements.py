@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from decmesh.metrics.measures import COVERED_BY
 from decmesh.metrics.requirements import (
     RANKED,
+    RECOVERY,
     RequirementResult,
     judged,
     required_value,
@@ -44,13 +45,18 @@ class RequirementTally(NamedTuple):
 
 
 def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | None]:
-    """Return the percentiles that change when failures rank as infinite. None is infinite."""
+    """Return the values that requirements see in place of the measures.
+
+    In a percentile, None is infinite. An undefined recovery time is always included, so that a row
+    without it can be recognised as one of an earlier release.
+    """
     values = {name: required_value(run, name) for name in RANKED}
-    return {
+    changed = {
         name: None if isinf(value) else value
         for name, value in values.items()
         if value is not None and value != row[name]
     }
+    return changed | ({RECOVERY: required_value(run, RECOVERY)} if row[RECOVERY] is None else {})
 
 
 def row_results(texts: Iterable[str], row: dict[str, Any]) -> list[RequirementResult]:
@@ -128,6 +134,8 @@ def _tally(results: Sequence[RequirementResult]) -> RequirementTally:
 
 def _stored_value(row: dict[str, Any], name: str) -> float | None:
     value: float | None = row[name]
+    if name == RECOVERY and value is None:
+        value = row[RANKED_VALUES][name]
     if name not in RANKED:
         return value
     if RANKED_VALUES not in row:
