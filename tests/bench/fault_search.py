@@ -37,7 +37,7 @@ def _figures(*, guided: bool) -> Figures:
     source = read_scenario("paper")
     source.tree["run"]["duration_s"] = DURATION_S
     subject = Subject(source, LONGEST_S)
-    subject.extended_ticks = subject.ticks  # An exceeded sole shows at once.
+    subject.extends = False  # An exceeded sole shows at once.
     space = PlanSpace(
         outage_targets(subject.scenario),
         StartTimes(subject.ticks, _run(subject, Plan()).motion, []),

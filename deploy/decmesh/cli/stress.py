@@ -144,6 +144,7 @@ def stress(
     overrides = [*(settings or []), *([] if seed is None else [f"run.seed={seed}"])]
     options = StressOptions(runs, frozenset(allow or ()), longest, only, faults, push, random)
     test = StressTest(_edited_scenario(scenario, overrides, require), options)
+    _protect_input(test, junit)
     result = _run(test, out_folder, scheduler)
     files: list[Path] = []
     try:
@@ -176,6 +177,14 @@ def _edited_scenario(
     for note in stimulus_notes(resolved(source, settings, lambda _source: False)):
         log(note)
     return source
+
+
+def _protect_input(test: "StressTest", junit: Path | None) -> None:
+    from decmesh.tolerance.finding_folder import with_bases
+
+    if junit and test.subject.file and junit.resolve() in with_bases(test.subject.file):
+        line = f"{junit} is a file of the scenario; choose another file"
+        raise typer.BadParameter(line, param_hint="--junit")
 
 
 def _run(test: "StressTest", out_folder: Path | None, scheduler: str | None) -> "StressResult":

@@ -7,6 +7,8 @@ from protocol.robot.scenario import BoardSettings, Scenario
 from protocol.robot.sensors import FaultKind, SensorName
 
 Kind = Literal["cut", "one-way", "unplug", "sensor", "loss", "delay", "push"]
+Length = Literal["own", "extended", "follow-up"]
+"""The durations of a run, in increasing order. The first is that of the scenario."""
 
 
 class Target(NamedTuple):
@@ -18,7 +20,7 @@ class Target(NamedTuple):
     boards: tuple[int, ...] = ()
     """The boards that must be present when the fault begins."""
     sensor_faults: tuple[FaultKind, ...] = ()
-    """For a sensor, the fault types that its board can detect."""
+    """For a sensor, the fault types to test. The first one covers the whole scenario."""
 
 
 class Fault(NamedTuple):
@@ -44,10 +46,12 @@ class Plan(NamedTuple):
     """Loss probability of every link, for the whole run."""
     seed_offset: int = 0
     """Added to the scenario's seed."""
-    extended: bool = False
-    """Use the extended duration even without a late fault."""
-    follow_up: bool = False
-    """Use the still longer duration of a follow-up."""
+    length: Length = "own"
+
+    @property
+    def is_fault_free(self) -> bool:
+        """Whether the plan adds no fault."""
+        return not self.faults and self.loss is None
 
     @property
     def first_tick(self) -> int | None:
@@ -55,13 +59,17 @@ class Plan(NamedTuple):
         return min((fault.start_tick for fault in self.faults), default=None)
 
 
-def outage_targets(scenario: Scenario) -> list[Target]:
-    """List the rows of the tolerance table. A socket counts if a module is scheduled for it."""
-    joints = scenario.joints
+def used_boards(scenario: Scenario) -> list[int]:
+    """List the boards of a run. A socket counts if a module is scheduled for it."""
     modules = {
         event.command.board for event in scenario.events if isinstance(event.command, Attach)
     }
-    boards = sorted({*scenario.built_in, *modules})
+    return sorted({*scenario.built_in, *modules})
+
+
+def outage_targets(scenario: Scenario) -> list[Target]:
+    """List the rows of the tolerance table."""
+    joints, boards = scenario.joints, used_boards(scenario)
     arcs = [(a, b) for a in boards for b in scenario.adjacency[a] if b in boards]
     return [
         *(Target("cut", f"{joints[a]}-{joints[b]}", (a, b)) for a, b in arcs if a < b),
@@ -71,19 +79,19 @@ def outage_targets(scenario: Scenario) -> list[Target]:
             Target("sensor", f"{joints[board]}.{sensor}", (board,), faults)
             for board in boards
             for sensor in scenario.boards[board].sensor_names
-            if (faults := detectable_faults(scenario.boards[board], sensor))
+            if (faults := searched_faults(scenario.boards[board], sensor))
         ),
     ]
 
 
-def detectable_faults(board: BoardSettings, sensor: SensorName) -> tuple[FaultKind, ...]:
-    """Return the fault types of a sensor that the board's plausibility checks can detect."""
+def searched_faults(board: BoardSettings, sensor: SensorName) -> tuple[FaultKind, ...]:
+    """Return the fault types of a sensor that its board can detect, and a stuck encoder."""
     match sensor:
         case "torque" | "foot":
             return ()
         case "encoder" if board.sensors.differentiates:
-            # No independent rate contradicts an angle that stands still.
-            return ("off", "garbage", "intermittent")
+            # No independent rate contradicts an angle that stands still, so the board acts on it.
+            return ("stuck", "off", "garbage", "intermittent")
         case "imu":
             # A delayed angle agrees with its equally delayed rate.
             return ("off", "stuck", "garbage", "slow", "intermittent")
@@ -105,11 +113,12 @@ def seconds(ticks: float, tick_s: float) -> float:
 
 
 def event_table(fault: Fault, tick_s: float) -> dict[str, Any]:
-    """Return the `[[event]]` table of a fault."""
+    """Return the `[[event]]` table of a fault. No `heal` or `ok` of the scenario can end it."""
     return {
         "at_s": seconds(fault.start_tick, tick_s),
         **_action(fault, tick_s),
         "duration_s": seconds(fault.ticks, tick_s),
+        **({} if fault.target.kind in ("unplug", "push") else {"protected": True}),
     }
 
 

@@ -1,12 +1,11 @@
 """The results of the searches as tables, with a scenario file for every failure."""
 
-from pathlib import Path
+from collections.abc import Callable
 
-from decmesh.atomic_file import atomic_text
-from decmesh.failure import writing
 from decmesh.studies.fall_rate import clopper_pearson
 from decmesh.tolerance.combinations import CombinationSearch
 from decmesh.tolerance.faults import Plan, describe, seconds
+from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.loss import RUNS_TO_CONFIRM, LossSearch
 from decmesh.tolerance.options import StressOptions
 from decmesh.tolerance.outages import OutageSearch
@@ -14,36 +13,27 @@ from decmesh.tolerance.results import Finding, LossResult, Outage, SearchResult,
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome
 
-FOLDER = "findings"
-HEADER = "# Written by decmesh stress."
-
 
 class Findings:
-    """The folder `findings` of a stress test. Raises `FailedError` if writing fails."""
+    """The findings of a stress test. Raises `FailedError` if writing fails."""
 
-    def __init__(self, subject: Subject, folder: Path) -> None:
-        """Remove the findings of an earlier test in the same folder, which may no longer hold."""
-        self._subject = subject
-        self._folder = folder / FOLDER
-        with writing(self._folder):
-            for file in self._folder.glob("*.toml"):
-                if file.read_bytes().startswith(HEADER.encode()):
-                    file.unlink()
+    def __init__(
+        self, subject: Subject, folder: FindingFolder, shown: Callable[[Plan, Outcome], Outcome]
+    ) -> None:
+        """`shown` selects the run of a failing plan that its file is to reproduce."""
+        self._subject, self._folder, self._shown = subject, folder, shown
 
     def save(self, name: str, plan: Plan, outcome: Outcome) -> Finding:
         """Write the scenario of a failing plan."""
+        outcome = self._shown(plan, outcome)
         faults = [describe(fault, self._subject.tick_s) for fault in plan.faults]
         if plan.loss is not None:
             faults.append(f"{100 * plan.loss:g} % loss on every link")
         kinds = list(dict.fromkeys(problem.kind for problem in outcome.problems))
         added = "; ".join(faults) or "nothing"
-        comment = f"{HEADER}\n# Added: {added}\n# Fails with: {', '.join(kinds)}\n"
-        text = self._subject.file_text(plan._replace(follow_up=outcome.followed_up), self._folder)
-        file = self._folder / f"{name}.toml"
-        with writing(file):
-            self._folder.mkdir(exist_ok=True)
-            with atomic_text(file) as output:
-                output.write(comment + text)
+        comment = f"# Added: {added}\n# Fails with: {', '.join(kinds)}\n"
+        text = self._subject.file_text(plan._replace(length=outcome.length), self._folder.path)
+        file = self._folder.write(name, comment + text)
         return Finding(file, faults, kinds, [problem.message for problem in outcome.problems])
 
     def table(self, searches: list[OutageSearch]) -> list[ToleranceRow]:
@@ -54,7 +44,12 @@ class Findings:
     def _row(self, search: OutageSearch) -> ToleranceRow:
         tick_s, target, outcomes = self._subject.tick_s, search.target, search.budget.outcomes
         outages = [
-            Outage(seconds(fault.start_tick, tick_s), seconds(fault.ticks, tick_s), outcome.failed)
+            Outage(
+                seconds(fault.start_tick, tick_s),
+                seconds(fault.ticks, tick_s),
+                outcome.failed,
+                fault.value if isinstance(fault.value, str) else None,
+            )
             for plan, outcome in outcomes.items()
             for fault in plan.faults
         ]
@@ -88,7 +83,9 @@ class Findings:
         """Return the loss curve, with a failure at the lowest rate that had one."""
         plan = min(search.budget.failures, key=lambda plan: plan.loss or 0.0, default=None)
         finding = plan and self.save("loss", plan, search.budget.outcomes[plan])
-        return LossResult(search.tolerated, RUNS_TO_CONFIRM, search.curve, finding)
+        return LossResult(
+            search.tolerated, RUNS_TO_CONFIRM, search.curve, finding, search.unrecovered
+        )
 
     def combinations(self, search: CombinationSearch, options: StressOptions) -> SearchResult:
         """Return the failing combinations."""

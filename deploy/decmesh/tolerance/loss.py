@@ -59,6 +59,12 @@ class LossSearch:
         )
         return max(confirmed, default=None)
 
+    @property
+    def unrecovered(self) -> int:
+        """The runs at the tolerated rate that ended away from the fault-free motion."""
+        rate, outcomes = self.tolerated, self.budget.outcomes
+        return sum(outcome.undecided for plan, outcome in outcomes.items() if plan.loss == rate)
+
     def run(self) -> Search[None]:
         """Measure the curve, then confirm the highest rate that the budget allows."""
         # Three tenths of the runs leave enough for a second rate if the first one fails late.

@@ -8,6 +8,7 @@ steer the search, in four stages:
    and then refined in fault type, duration and start.
 3. The other failures are tried just below the shortest duration so far, and then halved too.
 4. The remaining runs probe shorter outages, preferably at times that no passed outage has covered.
+   Fault types that have had no run come first.
 
 Each new shortest failure is refined as in stage 2.
 """
@@ -17,9 +18,12 @@ from itertools import cycle
 from math import ceil
 from random import Random
 
+import numpy as np
+
 from decmesh.tolerance.budget import Budget, Search
 from decmesh.tolerance.faults import Fault, Plan, Target
 from decmesh.tolerance.start_times import StartTimes
+from protocol.robot.sensors import FaultKind
 
 OVERLAP = 0.25
 """Share of the longest duration. Any time span this long lies within one outage of stage 1."""
@@ -59,14 +63,13 @@ class OutageSearch:
     @property
     def coverage(self) -> float:
         """The share of the scenario's ticks that lay within at least one tested outage."""
-        covered, reached = 0, 0
-        for start, end in sorted(
-            (plan.faults[0].start_tick, min(plan.faults[0].end_tick, self._times.ticks))
-            for plan in self.budget.outcomes
-        ):
-            covered += max(end - max(start, reached), 0)
-            reached = max(reached, end)
-        return covered / self._times.ticks
+        ticks, tested = self._times.ticks, np.zeros(self._times.ticks, bool)
+        for plan in self.budget.outcomes:
+            start_tick = plan.faults[0].start_tick
+            while start_tick - 1 in self._times.busy_ticks:  # No outage could have started there.
+                start_tick -= 1
+            tested[start_tick : plan.faults[0].end_tick] = True
+        return int(tested.sum()) / ticks
 
     def run(self) -> Search[None]:
         """Search until the budget is spent or an outage of one tick has failed."""
@@ -83,7 +86,8 @@ class OutageSearch:
                 yield from self._refine()
                 if self.shortest and self.shortest.ticks == 1:
                     break
-                yield from self._failing([self._probe() for _ in range(PROBES)])
+                untested = self._untested_types()
+                yield from self._failing(map(self._probe, (untested + [None] * PROBES)[:PROBES]))
 
     def _failing(self, faults: Iterable[Fault]) -> Search[list[Fault]]:
         plans = yield from self.budget.failing(Plan((fault,)) for fault in faults)
@@ -94,12 +98,12 @@ class OutageSearch:
         ticks, longest = self._times.ticks, self._longest_ticks
         tiles = min(ceil(ticks / ceil(longest * (1.0 - OVERLAP))), count_max)
         faults = [
-            Fault(self.target, ticks * tile // tiles, longest, self._types[0])
+            Fault(self.target, self._times.free(ticks * tile // tiles), longest, self._types[0])
             for tile in range(tiles)
         ]
         events = self._times.event_ticks
         starts = [
-            *events[:: ceil(len(events) / EXTRA_STARTS) or 1],
+            *map(self._times.free, events[:: ceil(len(events) / EXTRA_STARTS) or 1]),
             *(self._next_start() for _ in range(EXTRA_STARTS)),
         ]
         for start, fault_type in zip(starts, cycle(self._types[1:] or self._types), strict=False):
@@ -177,12 +181,19 @@ class OutageSearch:
                     fault = shorter
                 step //= 2
 
-    def _probe(self) -> Fault:
-        """Draw an outage that would be the shortest failure. Half are as long as possible."""
+    def _untested_types(self) -> list[FaultKind | None]:
+        tested = {plan.faults[0].value for plan in self.budget.outcomes}
+        return [kind for kind in self.target.sensor_faults if kind not in tested]
+
+    def _probe(self, untested_type: FaultKind | None) -> Fault:
+        """Draw an outage that would be the shortest failure.
+
+        Half are as long as possible, and so is the first one of each fault type.
+        """
         ticks = self.shortest.ticks - 1 if self.shortest else self._longest_ticks
-        if self._random.getrandbits(1):
+        if untested_type is None and self._random.getrandbits(1):
             ticks = round(ticks ** self._random.uniform(0.4, 1.0))
-        fault_type = self._random.choice(self._types)
+        fault_type = untested_type or self._random.choice(self._types)
         choices = [
             Fault(self.target, self._next_start(), ticks, fault_type) for _ in range(CHOICES)
         ]

@@ -35,6 +35,7 @@ def stress_page(result: StressResult) -> Page:
                 ("outages", "Tested outages", _outages(result)),
                 ("loss", "Loss", _loss(result.loss) if result.loss else ()),
                 ("combinations", "Combinations", _combinations(result)),
+                ("untested", "Not tested", _untested(result)),
                 ("findings", "Running a finding", _command(result)),
             )
             if (blocks := list(part))
@@ -43,8 +44,8 @@ def stress_page(result: StressResult) -> Page:
         title=f"Stress test of {result.scenario}",
         subtitle=(
             f"Faults were added to a scenario of {result_text.duration(result.duration_s)}. A"
-            " run fails if it ends early, violates a requirement or has a warning that is not"
-            " allowed."
+            " run fails if the body falls, a requirement is violated, or it has a warning that is"
+            " not allowed."
         ),
         sections=sections,
         warnings=result.notes,
@@ -61,7 +62,8 @@ def _opening(result: StressResult) -> Opening:
         return Opening("", "failure", verdict, origin, baseline.messages, headlines)
     if result.has_findings:
         return Opening("", "caution", "Failures found", f"in {runs}", (), headlines)
-    if result.notes or any(row.coverage < 1.0 for row in result.tolerance):
+    unreached = any(entry.reason == "not-reached" for entry in result.untested)
+    if result.notes or unreached or any(row.coverage < 1.0 for row in result.tolerance):
         origin = f"in {runs}, but the search is incomplete"
         return Opening("", "caution", "No failure found", origin, (), headlines)
     if result.search and not result.search.plans:
@@ -81,7 +83,9 @@ def _headlines(result: StressResult) -> Iterator[Headline]:
         if loss.tolerated is None:
             yield Headline("Tolerated loss", "unknown", "no rate confirmed")
         else:
-            yield Headline("Tolerated loss", result_text.percent(loss.tolerated), "on every link")
+            runs = result_text.counted(loss.unrecovered, "run")
+            scope = f"but {runs} did not recover" if loss.unrecovered else "on every link"
+            yield Headline("Tolerated loss", result_text.percent(loss.tolerated), scope)
     if search := result.search:
         method = "guided search" if search.interval is None else "random sample"
         yield Headline("Failing plans", f"{search.failures:,} of {search.plans:,}", method)
@@ -205,6 +209,17 @@ def _combination_table(search: SearchResult) -> PageTable:
 def _event_rows(finding: Finding) -> Iterator[tuple[str, str, str]]:
     for number, fault in enumerate(finding.faults):
         yield finding.scenario.name, fault, "" if number else result_text.failure_kinds(finding)
+
+
+def _untested(result: StressResult) -> Iterator[Block]:
+    if groups := result_text.untested_groups(result):
+        yield PageTable(
+            result_text.UNTESTED,
+            "No run had these faults, so the results do not cover them.",
+            ("Targets", "Fault types", "Reason"),
+            [(", ".join(targets), faults, reason) for targets, faults, reason in groups],
+            text_columns=frozenset({0, 1, 2}),
+        )
 
 
 def _command(result: StressResult) -> Iterator[Block]:

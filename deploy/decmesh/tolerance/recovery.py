@@ -1,8 +1,9 @@
 """Whether a run has returned to the fault-free motion, and its early end if it has.
 
-Most outages leave no trace, and the rest of such a run would repeat the fault-free one. A run ends
-early only after its last event, and only if its future follows from its motion: requirements cover
-the whole run, and custom code or firmware can hide state.
+Most outages leave no trace, and a longer run would repeat the fault-free one. A recovery counts
+only after the last event, when the fault-free robot has no large movement left to make, and if the
+future follows from the motion: requirements cover the whole run, and custom code or firmware can
+hide state.
 """
 
 from itertools import starmap
@@ -24,6 +25,8 @@ INTERVAL_S, MATCHES = 0.125, 8
 """A run has recovered if this many consecutive checkpoints match, which takes a second."""
 ANGLE_RAD, RATE_RAD_S = radians(1.5), radians(15.0)
 """The largest differences that match. Another order of elections causes nearly as much."""
+REMAINING_RAD = radians(5.0)
+"""The fault-free robot has done its task when no joint will move further than this."""
 FINAL_KINDS = (VerdictKind.SOLE_EXCEEDED, VerdictKind.FOOT_SLIP, VerdictKind.FAILED_ELECTIONS)
 """Warnings that the rest of a run cannot take back. Any other makes the run continue."""
 
@@ -45,13 +48,20 @@ def deviates(run: Trajectory, expected: Checkpoints) -> bool:
     return not all(starmap(_matches, pairs[-MATCHES:]))
 
 
+def has_recovered(analysis: RunAnalysis, end_tick: int, expected: Checkpoints) -> bool:
+    """Return whether a run whose added faults end at `end_tick` has recovered by its end."""
+    run = analysis.trajectory
+    last = run.end_tick // _interval_ticks(run.scenario)
+    quiet = _first_checkpoint(run.scenario, end_tick, expected) + MATCHES - 1 <= last
+    return quiet and not deviates(run, expected) and _is_settled(analysis)
+
+
 def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints) -> RunAnalysis:
     """Run a scenario whose added faults end at `end_tick`. An early end is `CUT_OFF`."""
     simulation, interval = Simulation(scenario), _interval_ticks(scenario)
     plant = simulation.plant
-    quiet_tick = max(end_tick, *(event.tick for event in scenario.events))
     matches = 0
-    for number in range(quiet_tick // interval + 1, len(expected)):
+    for number in range(_first_checkpoint(scenario, end_tick, expected), len(expected)):
         simulation.run_until(number * interval)
         if plant.over:
             break
@@ -66,6 +76,14 @@ def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints
                 return analysis
     simulation.run_until(scenario.run.ticks)
     return RunAnalysis(simulation.trajectory(plant.outcome(0.0)))
+
+
+def _first_checkpoint(scenario: Scenario, end_tick: int, expected: Checkpoints) -> int:
+    """Return the number of the first checkpoint that counts towards a recovery."""
+    quiet_tick = max([end_tick, *(event.tick for event in scenario.events)])
+    angles_rad = np.array(expected)[:, : len(expected[0]) // 2]
+    moving = np.flatnonzero(np.abs(angles_rad - angles_rad[-1]).max(axis=1) > REMAINING_RAD)
+    return max(quiet_tick // _interval_ticks(scenario), int(moving.max(initial=0))) + 1
 
 
 def _interval_ticks(scenario: Scenario) -> int:

@@ -10,6 +10,11 @@ from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressR
 
 LOSS_HEADER = ("loss", "runs", "failed", "95 % interval")
 ONE_WAY = "A one-way cut names the sender first."
+UNTESTED = "Fault types that were not tested"
+UNTESTED_BECAUSE = {
+    "not-reached": "not reached within the budget",
+    "not-searched": "not part of this search",
+}
 LIVE = "Add --live to watch it in a browser."
 
 
@@ -84,10 +89,24 @@ def loss_result(loss: LossResult) -> str:
     if loss.tolerated is None:
         return f"Tolerated loss: no rate confirmed. At a confirmed rate, {claim}."
     highest = ", the highest rate tested" if loss.tolerated == RATES[-1] else ""
-    return (
+    text = (
         f"Tolerated loss: {percent(loss.tolerated)} on every link{highest}. At this rate, {claim}"
         f" (no failure in {counted(loss.runs_to_confirm, 'run')})."
     )
+    if loss.unrecovered:
+        text += (
+            f" However, {loss.unrecovered:,} of these ended away from the fault-free motion;"
+            " a requirement on astray_deg limits that."
+        )
+    return text
+
+
+def untested_groups(result: StressResult) -> list[tuple[list[str], str, str]]:
+    """Return the targets that share their untested fault types, those types, and the reason."""
+    groups: dict[tuple[str, str], list[str]] = {}
+    for target, faults, reason in sorted(result.untested, key=lambda entry: entry.reason):
+        groups.setdefault((", ".join(faults), UNTESTED_BECAUSE[reason]), []).append(target)
+    return [(targets, *text) for text, targets in groups.items()]
 
 
 def loss_cells(point: LossPoint) -> tuple[str, ...]:

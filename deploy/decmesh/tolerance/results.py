@@ -1,7 +1,8 @@
 """The results of `decmesh stress`. `as_json` gives the output of `--json`."""
 
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from decmesh.tabular.json_types import to_json_types
 from decmesh.tolerance.loss import LossPoint
@@ -28,6 +29,8 @@ class Outage(NamedTuple):
     start_s: float
     duration_s: float
     failed: bool
+    sensor_fault: str | None = None
+    """Its fault type, for a sensor."""
 
 
 class ToleranceRow(NamedTuple):
@@ -69,6 +72,8 @@ class LossResult(NamedTuple):
     """Runs, failures and the 95 % interval of the failure probability at each rate."""
     finding: Finding | None
     """A failure at the lowest rate that had one."""
+    unrecovered: int = 0
+    """The runs at the tolerated rate that passed, but ended away from the fault-free motion."""
 
 
 class SearchResult(NamedTuple):
@@ -88,6 +93,17 @@ class SearchResult(NamedTuple):
     """The least margin of a plan that passed: 1 minus the share of a limit that it used."""
     findings: list[Finding]
     """The smallest failure of each set of targets."""
+
+
+class Untested(NamedTuple):
+    """Fault types that no run applied to a part of the robot."""
+
+    target: str
+    """A sensor such as `hip.imu`, `links` or `boards`."""
+    faults: list[str]
+    """The fault types, e.g. `stuck` or `jitter`."""
+    reason: Literal["not-reached", "not-searched"]
+    """The search ended before it tried them, or it does not include them."""
 
 
 class StressResult(NamedTuple):
@@ -113,6 +129,8 @@ class StressResult(NamedTuple):
     """The failing combinations."""
     notes: list[str]
     """Limitations of this test, one line each."""
+    untested: Sequence[Untested] = ()
+    """The fault types that were not tested. Empty if `baseline` is set, as then none was."""
 
     @property
     def has_findings(self) -> bool:

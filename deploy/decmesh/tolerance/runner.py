@@ -1,14 +1,19 @@
 """The runs of a stress test: the fault-free ones, and those of the plans that a search requests.
 
-A run that has neither failed nor recovered by its end could still fail, as sway can grow slowly.
-It is therefore repeated with a longer duration, and this follow-up gives the plan's outcome.
+A plan runs for up to three durations, and the first failure is its outcome:
+
+1. The scenario's own duration, exactly as in `decmesh run`, so that no longer run can dilute it.
+2. The extended duration, if a fault is too late to show its effect and the run has not recovered.
+3. The follow-up, if the run has neither failed nor returned to the fault-free motion, as sway can
+   grow slowly.
+
+A longer run is not blamed for a problem that the fault-free run of the same duration has too.
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from functools import cached_property
 
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.faults import Plan, seconds
+from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
 from decmesh.tolerance.result_text import counted
 from decmesh.tolerance.subject import Subject
@@ -26,37 +31,52 @@ class PlanRunner:
         allowed: Iterable[str],
         on_run: Callable[[], object],
     ) -> None:
-        """`on_run` is called for each finished run of the budget, which excludes follow-ups."""
+        """`on_run` is called for each finished run of the budget, which excludes longer runs."""
         self._subject, self._sweep, self._allowed, self._on_run = subject, sweep, allowed, on_run
-        self._expected: Checkpoints = ()
-        self._extension_failure: str | None = None
-        """How the fault-free scenario fails when it is extended, if it does."""
+        self._fault_free: dict[Length, Outcome] = {}
         self._unrecovered = 0
+        self.plans: list[Plan] = []
+        """The plans with faults that have been run."""
 
     def run_fault_free(self) -> Outcome:
         """Return the outcome of the scenario itself, which later runs are compared with."""
-        baseline, extended = self._run([Plan(), Plan(extended=True)], (), self._on_run)
-        if extended.failed and not baseline.failed:
-            self._stop_extending(extended)
-        self._expected = (baseline if extended.failed else extended).checkpoints
+        baseline, extended = self._run([Plan(), Plan(length="extended")], (), self._on_run)
+        self._fault_free = {"own": baseline, "extended": extended}
+        self._subject.extends = extended.complete
         return baseline
 
     def run(self, plans: list[Plan]) -> list[Outcome]:
         """Return the outcome of each plan."""
-        outcomes = dict(zip(plans, self._run(plans, self._expected, self._on_run), strict=True))
+        self.plans += plans
+        expected = self._fault_free["extended" if self._subject.extends else "own"].checkpoints
+        outcomes = dict(zip(plans, self._run(plans, expected, self._on_run), strict=True))
+        late = [
+            plan
+            for plan, outcome in outcomes.items()
+            if self._subject.is_late(plan) and not (outcome.failed or outcome.recovered)
+        ]
+        outcomes |= self._lengthened(late, "extended", outcomes)
         undecided = [plan for plan in outcomes if outcomes[plan].undecided]
-        if undecided and self._can_follow_up():
-            outcomes.update(zip(undecided, self._follow_up(undecided), strict=True))
+        outcomes |= self._lengthened(undecided, "follow-up", outcomes)
         self._unrecovered += sum(outcomes[plan].undecided for plan in undecided)
         return [outcomes[plan] for plan in plans]
 
+    def with_late_effects(self, plan: Plan, outcome: Outcome) -> Outcome:
+        """Return the extended run of a late failure if it falls or shows the same problems.
+
+        As a regression test, that run also reveals a repair that only postpones the failure.
+        """
+        if outcome.length != "own" or not outcome.complete or not self._subject.is_late(plan):
+            return outcome
+        longer = self._lengthened([plan], "extended", {plan: outcome}).get(plan, outcome)
+        undiluted = not outcome.beyond(longer).problems and not self._fault_free["extended"].failed
+        return longer if undiluted or not longer.complete else outcome
+
     def notes(self) -> Iterator[str]:
         """Yield the reasons why a late failure may have been missed."""
-        if self._extension_failure is not None:
-            yield (
-                f"Without faults, the scenario {self._extension_failure}. Runs therefore end with"
-                " the scenario, and a fall after a late fault can be missed."
-            )
+        for length, outcome in self._fault_free.items():
+            if outcome.failed:
+                yield self._fault_free_note(length, outcome)
         if self._unrecovered:
             yield (
                 f"{counted(self._unrecovered, 'run')} passed without returning to the fault-free"
@@ -64,33 +84,51 @@ class PlanRunner:
                 " deviation fail, add a requirement."
             )
 
-    def _can_follow_up(self) -> bool:
-        """Return whether the scenario passes without faults for the duration of a follow-up."""
-        return self._extension_failure is None and not self._fault_free_follow_up.failed
+    def _fault_free_note(self, length: Length, outcome: Outcome) -> str:
+        duration_s = seconds(self._subject.ticks_of(length), self._subject.tick_s)
+        messages = "; ".join(problem.message for problem in outcome.problems)
+        effect = (
+            "Runs of that duration are judged only by their other problems."
+            if outcome.complete
+            else "No run is lengthened that far, so a late fall can be missed."
+        )
+        return (
+            f"Without faults, the scenario fails when it runs on to {duration_s:g} s ({messages})."
+            f" {effect}"
+        )
 
-    @cached_property
-    def _fault_free_follow_up(self) -> Outcome:
-        return self._run([Plan(follow_up=True)], ())[0]
-
-    def _follow_up(self, plans: list[Plan]) -> list[Outcome]:
-        longer = [plan._replace(follow_up=True) for plan in plans]
-        outcomes = self._run(longer, self._fault_free_follow_up.checkpoints)
-        return [outcome._replace(followed_up=True) for outcome in outcomes]
+    def _lengthened(
+        self, plans: list[Plan], length: Length, shorter: dict[Plan, Outcome]
+    ) -> dict[Plan, Outcome]:
+        """Return the outcomes of longer runs; none if the body falls by then without faults."""
+        if not (plans and self._subject.extends):
+            return {}
+        if length not in self._fault_free:
+            (self._fault_free[length],) = self._run([Plan(length=length)], ())
+        if not (fault_free := self._fault_free[length]).complete:
+            return {}
+        outcomes = self._run(
+            [plan._replace(length=length) for plan in plans], fault_free.checkpoints
+        )
+        return {
+            plan: outcome.beyond(fault_free)._replace(load=max(outcome.load, shorter[plan].load))
+            for plan, outcome in zip(plans, outcomes, strict=True)
+        }
 
     def _run(
         self, plans: list[Plan], expected: Checkpoints, on_run: Callable[[], object] = lambda: None
     ) -> list[Outcome]:
-        trials = (Trial(self._subject.scenario_of(plan), plan, expected) for plan in plans)
+        subject = self._subject
+        trials = (
+            Trial(
+                subject.scenario_of(plan),
+                plan,
+                expected,
+                None if plan.length == "own" else subject.ticks,
+            )
+            for plan in plans
+        )
         outcomes = self._sweep.run(trials, lambda _trial, _outcome: on_run())
         if not self._sweep.complete:
             raise StoppedError
         return [outcome.without(self._allowed) for outcome in outcomes]
-
-    def _stop_extending(self, outcome: Outcome) -> None:
-        """Keep all runs at the scenario's duration."""
-        subject = self._subject
-        extended_s = seconds(subject.extended_ticks, subject.tick_s)
-        subject.extended_ticks = subject.ticks
-        self._extension_failure = (
-            f"fails when it runs on to {extended_s:g} s ({outcome.problems[0].message})"
-        )

@@ -1,6 +1,6 @@
 """The distribution of start times: the whole scenario, more densely at motion and events."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 import numpy as np
 
@@ -12,8 +12,16 @@ AFTER_EVENT_BINS = 4
 class StartTimes:
     """Start ticks for the faults of one scenario."""
 
-    def __init__(self, ticks: int, motion: Sequence[float], event_ticks: Sequence[int]) -> None:
+    def __init__(
+        self,
+        ticks: int,
+        motion: Sequence[float],
+        event_ticks: Sequence[int],
+        busy_ticks: Collection[int] = (),
+    ) -> None:
         """Weigh `ticks` by the joint speed in equal parts of the run, and by its events."""
+        self.busy_ticks = busy_ticks
+        """The ticks in which no fault can start, because the plant executes another command."""
         self.ticks = ticks
         self.event_ticks = sorted({tick for tick in event_ticks if tick < ticks})
         speeds = np.array(motion or [0.0])
@@ -30,4 +38,10 @@ class StartTimes:
     def quantile(self, fraction: float) -> int:
         """Return the tick before which this fraction of the start times lies."""
         edges = np.linspace(0, self.ticks, len(self._cumulative))
-        return min(int(np.interp(fraction, self._cumulative, edges)), self.ticks - 1)
+        return self.free(min(int(np.interp(fraction, self._cumulative, edges)), self.ticks - 1))
+
+    def free(self, tick: int) -> int:
+        """Return the first tick from `tick` on in which a fault can start."""
+        while tick in self.busy_ticks:
+            tick += 1
+        return tick

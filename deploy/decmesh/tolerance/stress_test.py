@@ -10,6 +10,7 @@ from decmesh.tolerance.budget import Budget, drive, together
 from decmesh.tolerance.combinations import CombinationSearch
 from decmesh.tolerance.faults import Plan, outage_targets, push_target, seconds
 from decmesh.tolerance.finding_files import Findings
+from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.loss import RATES, LossSearch
 from decmesh.tolerance.options import StressOptions, divide_runs
 from decmesh.tolerance.outages import OutageSearch
@@ -19,6 +20,7 @@ from decmesh.tolerance.runner import PlanRunner
 from decmesh.tolerance.start_times import StartTimes
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
+from decmesh.tolerance.untested import untested_faults
 from protocol.robot.scenario import ScenarioError, lockstep_overrides
 
 PUSH_S = 0.1
@@ -67,7 +69,8 @@ class StressTest:
 
         runner = PlanRunner(subject, sweep, self.options.allow, count_run)
         baseline = runner.run_fault_free()
-        findings = Findings(subject, sweep.folder)
+        folder = FindingFolder(sweep.folder, subject.file)
+        findings = Findings(subject, folder, runner.with_late_effects)
         result = StressResult(
             scenario=self.scenario.name,
             folder=sweep.folder,
@@ -79,11 +82,12 @@ class StressTest:
             loss=None,
             search=None,
             notes=[],
+            untested=[],
         )
         if baseline.failed:
             return result._replace(baseline=findings.save("no-fault", Plan(), baseline))
         event_ticks = [event.tick for event in self.scenario.events]
-        times = StartTimes(subject.ticks, baseline.motion, event_ticks)
+        times = StartTimes(subject.ticks, baseline.motion, event_ticks, subject.busy_ticks)
         if self.options.combines:
             search = self._search_combinations(times, runner.run)
             result = result._replace(search=findings.combinations(search, self.options))
@@ -92,7 +96,11 @@ class StressTest:
             result = result._replace(
                 tolerance=findings.table(outages), loss=findings.loss(loss) if loss else None
             )
-        return result._replace(runs=self.runs, notes=[*runner.notes(), *_budget_notes(result)])
+        return result._replace(
+            runs=self.runs,
+            notes=[*runner.notes(), *_budget_notes(result), *folder.notes()],
+            untested=untested_faults(self.scenario, self.options, runner.plans),
+        )
 
     def _search_limits(
         self, times: StartTimes, run_plans: Runner

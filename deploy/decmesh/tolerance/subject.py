@@ -4,17 +4,19 @@ A plan edits the scenario's tables, as a user would. The same tables give both t
 and the file of a finding, so the file shows the same failure.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from copy import deepcopy
 from math import ceil
 from pathlib import Path
 from typing import Any
 
+from decmesh.metrics.requirements import RECOVERY
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.requirements import parse_requirement
 from decmesh.scenario.tables import SEED_LIMIT
 from decmesh.scenario.writing import scenario_text
-from decmesh.tolerance.faults import Fault, Plan, event_table, seconds
+from decmesh.tolerance.faults import Fault, Length, Plan, event_table, seconds
 from protocol.robot.events import Plug, Unplug
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Scenario
@@ -38,16 +40,38 @@ class Subject:
         self.ticks = self.scenario.run.ticks
         self.longest_ticks = max(1, round(longest_s / self.tick_s))
         self._tail_ticks = ceil(TAIL_S / self.tick_s)
-        self.extended_ticks = self.ticks + self.longest_ticks + self._tail_ticks
-        """The duration of a run with a late fault. Both durations are checked without faults."""
+        self.extends = True
+        """Whether runs may be longer than the scenario, which needs a body that stands so long."""
+        self._event_ticks = [event.tick for event in self.scenario.events]
+        self.busy_ticks = frozenset(_execution_ticks(self._event_ticks))
+        """The ticks in which the plant executes the scenario's own commands."""
+
+    @property
+    def file(self) -> Path | None:
+        """The scenario's file, if it has one."""
+        return self._source.path if self._source.path.is_file() else None
+
+    def ticks_of(self, length: Length) -> int:
+        """Return the duration of a run."""
+        if length == "own":
+            return self.ticks
+        extended_ticks = self.ticks + self.longest_ticks + self._tail_ticks
+        return extended_ticks + (ceil(FOLLOW_UP_S / self.tick_s) if length == "follow-up" else 0)
+
+    def is_late(self, plan: Plan) -> bool:
+        """Return whether the scenario ends too soon after an outage, or after the onset of loss."""
+        last_tick = max((fault.end_tick for fault in plan.faults), default=0)
+        return not plan.is_fault_free and last_tick + self._tail_ticks > self.ticks
 
     def permits(self, plan: Plan) -> bool:
-        """Return whether all faults lie within the run and find their boards present."""
-        return all(
+        """Return whether all faults lie within the run and would act as the plan specifies."""
+        return not self._overflows_queue(plan) and all(
             0 <= fault.start_tick < self.ticks
+            and fault.start_tick not in self.busy_ticks
             and fault.ticks > 0
-            and self._busy_until(fault) < self.extended_ticks
+            and self._busy_until(fault) < self._last_tick
             and not self._meets_absence(fault, plan)
+            and not self._cuts_recovery_short(fault)
             for fault in plan.faults
         )
 
@@ -57,27 +81,50 @@ class Subject:
 
     def file_text(self, plan: Plan, folder: Path) -> str:
         """Return the scenario file of a plan, to be saved in `folder`."""
-        base = self._source.path if self._source.path.is_file() else None
-        return scenario_text(self._tables(plan), base, folder)
+        return scenario_text(self._tables(plan), self.file, folder)
 
     def _tables(self, plan: Plan) -> dict[str, Any]:
         tables = deepcopy(self._source.tree)
-        if (ticks := self._ticks(plan)) > self.ticks:
+        if (ticks := self.ticks_of(plan.length)) > self.ticks:
             tables.setdefault("run", {})["duration_s"] = seconds(ticks, self.tick_s)
         if plan.seed_offset:
             seed = (self.scenario.run.seed + plan.seed_offset) % SEED_LIMIT
             tables.setdefault("run", {})["seed"] = seed
         if plan.loss is not None:
-            tables.setdefault("link", []).append({"link": "all", "loss": plan.loss})
+            loss = {"link": "all", "loss": plan.loss, "protected": True}
+            tables.setdefault("link", []).append(loss)
         for fault in sorted(plan.faults, key=lambda fault: fault.start_tick):
             tables.setdefault("event", []).append(event_table(fault, self.tick_s))
         return tables
 
-    def _ticks(self, plan: Plan) -> int:
-        if plan.follow_up:
-            return self.extended_ticks + ceil(FOLLOW_UP_S / self.tick_s)
-        late = any(fault.end_tick + self._tail_ticks > self.ticks for fault in plan.faults)
-        return self.extended_ticks if late or plan.extended else self.ticks
+    @property
+    def _last_tick(self) -> int:
+        return self.ticks_of("extended" if self.extends else "own")
+
+    def _overflows_queue(self, plan: Plan) -> bool:
+        """Return whether the added commands would push one beyond the scenario's end."""
+        added = [fault.start_tick for fault in plan.faults]
+        added += [fault.end_tick for fault in plan.faults if _ends_with_command(fault)]
+        own, both = (
+            sum(tick >= self.ticks for tick in _execution_ticks(t for t in due if t < self.ticks))
+            for due in (self._event_ticks, self._event_ticks + added)
+        )
+        return both > own
+
+    def _cuts_recovery_short(self, fault: Fault) -> bool:
+        """Return whether the scenario would end before a required recovery can be measured.
+
+        Such a run violates the requirement whatever the robot does. The first election after a
+        fault can still fail, so there must be time for two.
+        """
+        election = self.scenario.election
+        measures = (parse_requirement(text).measure for text in self.scenario.requirements)
+        decided_tick = self._busy_until(fault) + 2 * election.period_ticks + election.rounds
+        return (
+            _ends_with_command(fault)
+            and fault.end_tick < self.ticks <= decided_tick
+            and RECOVERY in measures
+        )
 
     def _meets_absence(self, fault: Fault, plan: Plan) -> bool:
         """Return whether a fault would hit an absent board, or unplug one twice."""
@@ -85,6 +132,11 @@ class Subject:
         end_tick = self._busy_until(fault) if unplugs else fault.start_tick
         absences = [span for board in fault.target.boards for span in self._absences(board)]
         if unplugs:
+            absences += [  # Even a redundant plug in the scenario would end the outage.
+                (event.tick, event.tick)
+                for event in self.scenario.events
+                if isinstance(event.command, Plug) and event.command.board in fault.target.boards
+            ]
             absences += [
                 (other.start_tick, self._busy_until(other))
                 for other in plan.faults
@@ -105,7 +157,7 @@ class Subject:
                 yield since, event.tick + self._start_up_ticks(board)
                 since = None
         if since is not None:
-            yield since, self.extended_ticks
+            yield since, self._last_tick
 
     def _busy_until(self, fault: Fault) -> int:
         """Return the tick by which a fault has ended and a replugged board has started."""
@@ -116,3 +168,15 @@ class Subject:
     def _start_up_ticks(self, board: int) -> int:
         clock = self.scenario.boards[board].clock
         return clock.start_up_ticks + clock.start_up_jitter_ticks + QUEUE_TICKS
+
+
+def _ends_with_command(fault: Fault) -> bool:
+    """Return whether a heal or a plug ends a fault. The others contain their duration."""
+    return fault.target.kind not in ("sensor", "push")
+
+
+def _execution_ticks(due_ticks: Iterable[int]) -> Iterator[int]:
+    """Yield the tick in which each command is executed, at one command per tick (S15)."""
+    tick = -1
+    for due_tick in sorted(due_ticks):
+        yield (tick := max(tick + 1, due_tick))

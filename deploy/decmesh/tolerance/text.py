@@ -11,6 +11,8 @@ from decmesh.tolerance.results import LossResult, SearchResult, StressResult, To
 
 KINDS_WIDTH = 24
 """Characters for the kinds of a failure. Further kinds are only counted; the page has them all."""
+TARGETS_SHOWN = 6
+"""Targets that are named in a line of untested fault types. The page has them all."""
 Part = Table | Text | str
 """A table, a heading or a line."""
 
@@ -26,6 +28,7 @@ def stress_output(result: StressResult) -> Iterator[Part]:
         result_text.table_notes(result),
         _loss(result.loss) if result.loss else (),
         _search(result.search, result.longest_s) if result.search else (),
+        _untested(result),
         (f"Note: {note}" for note in result.notes),
         _command(result),
     ]
@@ -98,6 +101,16 @@ def _search(search: SearchResult, longest_s: float) -> Iterator[Part]:
         yield f"{finding.scenario.name}: {result_text.failure_kinds(finding)}"
         for fault in finding.faults:
             yield f"  {fault}"
+
+
+def _untested(result: StressResult) -> Iterator[Part]:
+    previous = None
+    for targets, faults, reason in result_text.untested_groups(result):
+        if reason != previous:
+            yield _heading(f"{result_text.UNTESTED} ({reason})")
+        previous, more = reason, len(targets) - TARGETS_SHOWN
+        names = ", ".join(targets[:TARGETS_SHOWN]) + (f" and {more} more" if more > 0 else "")
+        yield f"  {names}: {faults}"
 
 
 def _command(result: StressResult) -> Iterator[Part]:

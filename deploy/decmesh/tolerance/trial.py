@@ -7,17 +7,19 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.requirements import violations
 from decmesh.metrics.verdicts import VerdictKind
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment, journal_key
 from decmesh.tabular.columns import Floats
-from decmesh.tolerance.faults import Plan
+from decmesh.tolerance.faults import Length, Plan
 from decmesh.tolerance.recovery import (
     Checkpoints,
     can_end_early,
     checkpoints,
     deviates,
+    has_recovered,
     run_until_recovered,
 )
 from plant_server.session.record import COMPLETE, CUT_OFF
@@ -26,6 +28,8 @@ from protocol.robot.sole import plausible_sole
 
 REQUIREMENT, ERROR = "requirement", "error"
 """Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
+RULES = 2
+"""Part of each journal key. Increase it when a stored outcome could differ from a new one."""
 MOTION_BINS = 200
 LOAD_MAX = 1e3
 EDGE = 0.999
@@ -39,7 +43,9 @@ class Trial(NamedTuple):
     plan: Plan
     """The changes that the scenario already contains."""
     expected: Checkpoints = ()
-    """The fault-free motion. If it is given, the run can end when it has returned to that."""
+    """The fault-free motion, with which the run is compared."""
+    own_ticks: int | None = None
+    """For a lengthened run, the scenario's own duration. After it, a recovered run can end."""
 
 
 class Problem(NamedTuple):
@@ -47,12 +53,15 @@ class Problem(NamedTuple):
 
     kind: str
     message: str
+    subject: str | None = None
+    """The joint of a warning, or the text of a requirement."""
 
 
 class Outcome(NamedTuple):
     """The result of a trial."""
 
     complete: bool
+    """Whether the run neither ended early nor collapsed."""
     problems: tuple[Problem, ...]
     load: float = 0.0
     """The largest share of a limit that the run used, from its first fault on; 1 is the limit.
@@ -67,8 +76,10 @@ class Outcome(NamedTuple):
     """In a fault-free run, samples of its state."""
     deviates: bool = False
     """Whether a run with faults ended away from the fault-free motion."""
-    followed_up: bool = False
-    """Whether this is the outcome of a longer run than the plan specifies."""
+    recovered: bool = False
+    """Whether it has returned to that motion for good, so that a longer run would add nothing."""
+    length: Length = "own"
+    """The duration of the run that gave this outcome."""
 
     @property
     def failed(self) -> bool:
@@ -81,24 +92,34 @@ class Outcome(NamedTuple):
         return self.deviates and not self.failed
 
     def without(self, allowed: Iterable[str]) -> Self:
-        """Drop failed elections and, unless the run ended early, the allowed warnings."""
+        """Drop failed elections and, if the run is complete, the allowed warnings."""
         dropped = {VerdictKind.FAILED_ELECTIONS, *(allowed if self.complete else ())}
         problems = (problem for problem in self.problems if problem.kind not in dropped)
+        return self._replace(problems=tuple(problems))
+
+    def beyond(self, other: Self) -> Self:
+        """If the run is complete, drop the problems that another run has too."""
+        known = {(kind, subject) for kind, _, subject in other.problems if self.complete}
+        problems = (new for new in self.problems if (new.kind, new.subject) not in known)
         return self._replace(problems=tuple(problems))
 
 
 def run_trial(trial: Trial) -> Outcome:
     """Run a scenario in-process and evaluate it."""
+    plan = trial.plan
     try:
         analysis = _simulate(trial)
-        problems = [Problem(verdict.kind, verdict.message) for verdict in analysis.verdicts]
+        problems = [Problem(each.kind, each.message, each.joint) for each in analysis.verdicts]
         requirements = analysis.requirements
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
-        return _crash(f"{type(error).__name__}: {error}")
-    problems += [Problem(REQUIREMENT, result.message) for result in requirements if not result.met]
-    run, first_tick = analysis.trajectory, trial.plan.first_tick or 0
-    complete = run.ending in (COMPLETE, CUT_OFF)
-    is_fault_free = not trial.plan.faults and trial.plan.loss is None
+        return _crash(trial, f"{type(error).__name__}: {error}")
+    problems += [
+        Problem(REQUIREMENT, result.message, result.requirement)
+        for result in violations(requirements)
+    ]
+    run, first_tick = analysis.trajectory, plan.first_tick or 0
+    fell = any(problem.kind == VerdictKind.FALL for problem in problems)
+    complete = run.ending in (COMPLETE, CUT_OFF) and not fell
     sole_load = _sole_load(analysis)[first_tick:]
     shares = [
         result.value / result.limit
@@ -106,22 +127,32 @@ def run_trial(trial: Trial) -> Outcome:
         if result.operator in ("<", "<=") and result.limit > 0.0 and result.value is not None
     ]
     overloads = (first_tick + np.flatnonzero(sole_load >= EDGE)[:1]).tolist()
+    end_tick = _recovery_start(trial)
     return Outcome(
         complete,
         tuple(problems),
         load=min(max([float(sole_load.max(initial=0.0)), *shares]), LOAD_MAX),
         onset_tick=next(iter(overloads), None if complete else run.end_tick),
-        motion=_motion(run) if is_fault_free else (),
-        checkpoints=checkpoints(run) if is_fault_free and complete else (),
-        deviates=bool(trial.plan.faults) and deviates(run, trial.expected),
+        motion=_motion(run) if plan.is_fault_free else (),
+        checkpoints=checkpoints(run) if plan.is_fault_free and complete else (),
+        deviates=not plan.is_fault_free and deviates(run, trial.expected),
+        recovered=end_tick is not None and has_recovered(analysis, end_tick, trial.expected),
+        length=plan.length,
     )
 
 
+def _recovery_start(trial: Trial) -> int | None:
+    """Return the end of the added faults; None if a recovery cannot decide the run."""
+    plan = trial.plan
+    if trial.expected and plan.faults and plan.loss is None and can_end_early(trial.scenario):
+        return max(fault.end_tick for fault in plan.faults)
+    return None
+
+
 def _simulate(trial: Trial) -> RunAnalysis:
-    if not (trial.expected and trial.plan.faults and can_end_early(trial.scenario)):
+    if trial.own_ticks is None or (end_tick := _recovery_start(trial)) is None:
         return RunAnalysis(simulated(trial.scenario))
-    end_tick = max(fault.end_tick for fault in trial.plan.faults)
-    return run_until_recovered(trial.scenario, end_tick, trial.expected)
+    return run_until_recovered(trial.scenario, max(end_tick, trial.own_ticks), trial.expected)
 
 
 def _sole_load(analysis: RunAnalysis) -> Floats:
@@ -139,13 +170,15 @@ def _motion(run: Trajectory) -> tuple[float, ...]:
     return tuple(float(f"{part.mean():.3g}") for part in parts)
 
 
-def _crash(text: str) -> Outcome:
-    return Outcome(complete=False, problems=(Problem(ERROR, " ".join(text.split())),))
+def _crash(trial: Trial, text: str) -> Outcome:
+    problem = Problem(ERROR, " ".join(text.split()))
+    return Outcome(complete=False, problems=(problem,), length=trial.plan.length)
 
 
 def _key(trial: Trial) -> str:
-    inputs = [trial.plan.first_tick, list(trial.scenario.requirements), bool(trial.expected)]
-    return journal_key(trial.scenario, stress=inputs)
+    scenario, plan = trial.scenario, trial.plan
+    comparison = [plan.first_tick, plan.length, len(trial.expected), trial.own_ticks]
+    return journal_key(scenario, stress=[RULES, list(scenario.requirements), *comparison])
 
 
 def _encode(outcome: Outcome) -> Entry | None:
@@ -166,5 +199,5 @@ TRIALS = Experiment[Trial, Outcome](
     key=_key,
     encode=_encode,
     decode=_decode,
-    lost=lambda _trial, error: _crash(str(error)),
+    lost=lambda trial, error: _crash(trial, str(error)),
 )

@@ -84,3 +84,9 @@ def test_findings_exit_with_0_or_23_and_a_second_call_resumes(tmp_path: Path) ->
     assert set(finding["kinds"]) <= {
         entry["kind"] for entry in json.loads(shown.stdout)["verdicts"]
     }
+
+
+def test_the_scenario_is_not_replaced_by_the_junit_file(tmp_path: Path) -> None:
+    (file := tmp_path / "robot.toml").write_text('extends = "paper"\n', encoding="utf-8")
+    done = decmesh("stress", file.name, "--junit", file.name, cwd=tmp_path)
+    assert (done.returncode, file.read_text("utf-8")) == (ExitCode.BAD_INPUT, 'extends = "paper"\n')

@@ -1,10 +1,25 @@
 """Run the searches on formulas in place of robots."""
 
 from decmesh.tolerance.budget import drive
-from decmesh.tolerance.trial import Outcome, Problem
+from decmesh.tolerance.trial import TRIALS, Outcome, Problem
 
 PASSED = Outcome(complete=True, problems=())
 FAILED = Outcome(complete=False, problems=(Problem("fall", "the body fell"),))
+
+
+class Pool:
+    """Runs trials in this process, and is interrupted after a given number."""
+
+    def __init__(self, runs_max=10_000):
+        self.runs, self._runs_max = 0, runs_max
+
+    def run_tasks(self, tasks, on_result, _on_lost):
+        for task in tasks:
+            if self.runs == self._runs_max:
+                return [], False
+            self.runs += 1
+            on_result(TRIALS.work(task))
+        return [], True
 
 
 def run_on(search, model):

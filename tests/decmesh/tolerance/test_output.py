@@ -14,7 +14,7 @@ from decmesh.progress import PlainConsole
 from decmesh.tolerance import charts, result_text
 from decmesh.tolerance.junit import junit_cases
 from decmesh.tolerance.page import stress_page
-from decmesh.tolerance.results import SearchResult, StressResult
+from decmesh.tolerance.results import SearchResult, StressResult, Untested
 from decmesh.tolerance.text import stress_output
 from tests.decmesh.tolerance.examples import (
     FELL,
@@ -76,6 +76,21 @@ def test_the_tolerated_loss_comes_with_its_meaning_and_its_curve() -> None:
     assert re.search(r"loss: 20 %.*less than 5 % probability.*95 % confidence.*107 runs", text)
     assert re.search(r"50 % +8 +3 +8\.5 to 75\.6 %", text)
     assert "no rate confirmed" in printed(result(loss=loss(None)))
+
+
+def test_a_tolerated_loss_names_its_runs_that_did_not_recover() -> None:
+    assert "12 of these" in printed(result(loss=loss()._replace(unrecovered=12)))
+
+
+def test_terminal_page_and_json_list_the_untested_fault_types() -> None:
+    untested = [Untested(f"{joint}.imu", ["stuck", "slow"], "not-reached") for joint in "ab"]
+    stress = result(untested=untested)
+    assert "a.imu, b.imu: stuck, slow" in printed(stress)
+    page = stress_page(stress)
+    assert "stuck, slow" in page.html()
+    assert page.openings[0].severity == "caution"
+    entry = {"target": "a.imu", "faults": ["stuck", "slow"], "reason": "not-reached"}
+    assert stress.as_json()["untested"][0] == entry
 
 
 def test_intervals_are_rounded_outwards() -> None:

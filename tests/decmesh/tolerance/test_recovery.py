@@ -46,6 +46,13 @@ def test_a_run_that_stays_off_the_fault_free_motion_continues():
     assert (run.ending, run.ticks) == ("complete", 2500)
 
 
+@pytest.mark.slow
+def test_a_run_does_not_end_while_the_fault_free_robot_has_yet_to_move():
+    scenario, expected = load("paper", [*UPRIGHT, f"event=[{CUT}]"]), fault_free()
+    moved = tuple(value + 0.5 for value in expected[-1])
+    assert run_until_recovered(scenario, 200, (*expected[:-1], moved)).trajectory.ticks == 2500
+
+
 def test_requirements_and_custom_code_need_whole_runs():
     scenarios = load("paper"), load("paper", ['require=["fell == 0"]']), load("computed-torque")
     assert [*map(can_end_early, scenarios)] == [True, False, False]

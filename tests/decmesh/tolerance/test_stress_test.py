@@ -11,12 +11,14 @@ from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance import subject
+from decmesh.tolerance import subject, trial
 from decmesh.tolerance.options import StressOptions, divide_runs
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trial import TRIALS, Outcome, Problem
 from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import ScenarioError
+from protocol.robot.sensors import FAULTS
+from tests.decmesh.tolerance.models import Pool
 
 POLE = """
 controller = "servo:Servo"
@@ -64,21 +66,6 @@ class BiasedOnly(Biased):
     CRASH_TICK = None
 """
 BIASED = {"longest_s": 0.05, "runs": 14, "allow": frozenset({"sole-exceeded"})}
-
-
-class Pool:
-    """Runs trials in this process, and is interrupted after a given number."""
-
-    def __init__(self, runs_max=10_000):
-        self.runs, self._runs_max = 0, runs_max
-
-    def run_tasks(self, tasks, on_result, _on_lost):
-        for task in tasks:
-            if self.runs == self._runs_max:
-                return [], False
-            self.runs += 1
-            on_result(TRIALS.work(task))
-        return [], True
 
 
 @pytest.fixture
@@ -133,11 +120,11 @@ def test_runs_that_never_recover_are_counted(stress):
 
 @pytest.mark.slow
 def test_a_resumed_test_repeats_no_run_and_gives_the_same_result(stress):
-    whole = stress(runs=14, out="whole")
+    whole = stress(runs=14, out="whole", pool=(whole_pool := Pool()))
     with pytest.raises(StoppedError):
         stress(runs=14, pool=Pool(runs_max=9))
     resumed = stress(runs=14, pool=(pool := Pool()))
-    assert pool.runs == whole.runs - 9
+    assert pool.runs == whole_pool.runs - 9
     assert [row.outages for row in resumed.tolerance] == [row.outages for row in whole.tolerance]
 
 
@@ -170,10 +157,39 @@ def test_a_scenario_that_fails_without_faults_is_not_searched(stress):
 
 
 @pytest.mark.slow
-def test_runs_are_not_extended_if_that_alone_fails(stress):
+def test_a_requirement_that_only_the_extension_violates_fails_no_run(stress):
     result = stress('require=["ended_s <= 0.31"]', runs=10, longest_s=0.05)
     assert not result.has_findings
     assert "0.45 s" in result.notes[0]
+
+
+@pytest.mark.slow
+def test_such_a_requirement_hides_no_late_failure(stress):
+    result = stress("controller=servo:Biased", 'require=["ended_s <= 0.31"]', **BIASED)
+    assert result.tolerance[0].kinds == ["controller-fault"]
+
+
+@pytest.mark.slow
+def test_a_small_budget_names_the_fault_types_that_it_did_not_reach(stress):
+    result = stress(runs=14, longest_s=0.05)
+    for row in (row for row in result.tolerance if row.fault == "sensor"):
+        tested = {outage.sensor_fault for outage in row.outages}
+        missing = [
+            f for entry in result.untested if entry.target == row.target for f in entry.faults
+        ]
+        assert sorted([*tested, *missing]) == sorted(set(FAULTS) - {"ok"})
+    assert ("ankle.imu", ["delayed"], "not-searched") in result.untested
+    assert "not-reached" in {entry.reason for entry in result.untested}
+    larger = stress(runs=42, longest_s=0.01)
+    assert {entry.reason for entry in larger.untested} == {"not-searched"}
+
+
+@pytest.mark.slow
+def test_outcomes_under_other_rules_are_not_reused(stress, monkeypatch):
+    stress(runs=6, pool=(first := Pool()))
+    monkeypatch.setattr(trial, "RULES", trial.RULES + 1)
+    stress(runs=6, pool=(second := Pool()))
+    assert first.runs == second.runs
 
 
 def test_realtime_is_rejected_by_name(stress):

@@ -58,14 +58,67 @@ def test_a_board_is_not_unplugged_twice_at_once():
 
 def test_a_run_with_a_late_fault_is_extended():
     subject, cut = subject_of("paper"), Target("cut", "knee-hip", (1, 2))
-    scenarios = (subject.scenario_of(Plan((Fault(cut, tick, 1000),))) for tick in (0, 9999))
-    assert [scenario.run.ticks for scenario in scenarios] == [10_000, 15_000]
+    plans = [Plan((Fault(cut, tick, 1000),)) for tick in (0, 9999)]
+    assert [*map(subject.is_late, plans)] == [False, True]
+    assert subject.scenario_of(plans[1]._replace(length="extended")).run.ticks == 15_000
+
+
+def test_loss_is_extended_in_a_short_scenario():
+    subjects = subject_of("paper", "run.duration_s=2"), subject_of("paper")
+    assert [subject.is_late(Plan(loss=0.5)) for subject in subjects] == [True, False]
+
+
+def test_no_outage_is_shortened_or_lost_in_the_command_queue():
+    push = '{at_s=%g, do="push", segment="trunk", force_n=1.0}'
+    events = ", ".join(push % at_s for at_s in (0.1, 0.1, 0.1, 0.998, 0.998))
+    subject = subject_of("paper", "run.duration_s=1", f"event=[{events}]")
+    cut = Target("cut", "knee-hip", (1, 2))
+
+    def permits(start_tick, ticks):
+        return subject.permits(Plan((Fault(cut, start_tick, ticks),)))
+
+    assert [permits(tick, 50) for tick in (99, 100, 102, 103)] == [True, False, False, True]
+    assert [permits(900, ticks) for ticks in (97, 98, 100)] == [True, False, True]
+
+
+def test_no_plug_of_the_scenario_ends_an_outage():
+    subject = subject_of("paper", 'event=[{at_s=0.5, do="plug", joint="knee"}]')
+    plans = (Plan((Fault(Target("unplug", "knee", (1,)), 100, ticks),)) for ticks in (100, 1000))
+    assert [*map(subject.permits, plans)] == [True, False]
+
+
+def test_no_outage_ends_too_late_to_measure_a_required_recovery():
+    subject = subject_of("paper", "run.duration_s=1", 'require=["recovery_ms <= 150"]')
+    plans = (Plan((Fault(Target("cut", "knee-hip"), 500, ticks),)) for ticks in (100, 499, 500))
+    assert [*map(subject.permits, plans)] == [True, False, True]
+
+
+@pytest.mark.parametrize("kind", ["cut", "sensor", "loss"])
+def test_the_scenario_cannot_clear_an_added_fault(tmp_path, kind):
+    clear = (
+        '{at_s=0.02, do="heal"}, {at_s=0.03, do="sensor", joint="hip", sensor="all", fault="ok"}'
+    )
+    plan = {
+        "cut": Plan((Fault(Target("cut", "knee-hip"), 10, 150),)),
+        "sensor": Plan((Fault(Target("sensor", "hip.imu"), 10, 150, "off"),)),
+        "loss": Plan(loss=0.9),
+    }[kind]
+    plain = subject_of("paper", "run.duration_s=0.2")
+    healing = subject_of("paper", "run.duration_s=0.2", f"event=[{clear}]")
+    (file := tmp_path / "finding.toml").write_text(healing.file_text(plan, tmp_path), "utf-8")
+    scenarios = load(str(file)), plain.scenario_of(plan), plain.scenario
+    saved, faulty, fault_free = (simulated(scenario).state_sha256 for scenario in scenarios)
+    assert saved == faulty != fault_free
+
+
+def test_a_stuck_encoder_is_tested_first_if_the_board_cannot_detect_it():
+    targets = targets_of(load("hardware"))
+    assert targets["sensor", "knee.encoder"].sensor_faults[0] == "stuck"
 
 
 @pytest.mark.parametrize("tick_ms", [0.5, 1])
 def test_the_file_of_a_plan_gives_the_same_run(tmp_path, tick_ms):
     subject = subject_of("lossy", "run.duration_s=0.1", f"run.tick_ms={tick_ms}")
-    subject.extended_ticks = subject.ticks
     targets = targets_of(subject.scenario)
     link = targets["cut", "knee-hip"]
     faults = (

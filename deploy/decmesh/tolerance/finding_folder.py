@@ -1,0 +1,85 @@
+"""The folder `findings`, in which a test replaces only files that are verifiably its own.
+
+The first line of a finding has a checksum of its name and its other lines. A file without a valid
+checksum may contain the user's work: it was edited, renamed, or written by a release without
+checksums. Such files stay, and so do the scenario under test and all files that they extend.
+"""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from hashlib import sha256
+from itertools import chain, count
+from os.path import lexists
+from pathlib import Path
+
+from decmesh.atomic_file import atomic_text
+from decmesh.failure import writing
+from decmesh.scenario.reading import EXTENDS_MAX, find, read_toml
+from protocol.robot.scenario import ScenarioError
+
+FOLDER = "findings"
+HEADER = "# Written by decmesh stress."
+NAMES_SHOWN = 3
+
+
+class FindingFolder:
+    """The finding files of one output folder. Raises `FailedError` if writing fails."""
+
+    def __init__(self, out: Path, scenario_file: Path | None) -> None:
+        """Remove the unchanged findings of an earlier test, which may no longer hold."""
+        self.path = out / FOLDER
+        with writing(self.path):
+            files = sorted(self.path.glob("*.toml"))
+            roots = [file for file in files if not _is_unchanged(file)]
+            roots += [scenario_file] if scenario_file else []
+            needed = {file for root in roots for file in with_bases(root)}
+            self._kept = [file for file in files if file.resolve() in needed]
+            for file in set(files) - set(self._kept):
+                file.unlink()
+
+    def write(self, name: str, text: str) -> Path:
+        """Save a finding. If a kept file has its name, it gets a number, as in `loss.2.toml`."""
+        names = chain([name], (f"{name}.{number}" for number in count(2)))
+        files = (self.path / f"{stem}.toml" for stem in names)
+        file = next(file for file in files if not lexists(file))
+        with writing(file):
+            self.path.mkdir(exist_ok=True)
+            with atomic_text(file) as output:
+                output.write(f"{_first_line(file, text.encode())}\n{text}")
+        return file
+
+    def notes(self) -> Iterator[str]:
+        """Yield a line if the folder has files that are no findings of this test."""
+        if self._kept:
+            names = ", ".join(file.name for file in self._kept[:NAMES_SHOWN])
+            more = len(self._kept) - NAMES_SHOWN
+            yield (
+                f"{self.path} also has files that are not results of this test. They were kept"
+                f" because they are in use or may have been edited: {names}"
+                f"{f' and {more} more' if more > 0 else ''}."
+            )
+
+
+def with_bases(file: Path) -> set[Path]:
+    """Return the resolved paths of a scenario file and, as far as it is readable, of its bases."""
+    files = {file.resolve()}
+    with suppress(ScenarioError, OSError, ValueError):
+        for _ in range(EXTENDS_MAX):
+            if not isinstance(name := read_toml(file).get("extends"), str):
+                break
+            base = find(name, beside=file.parent)
+            file = Path(name) if base.samefile(file) else base
+            files.add(file.resolve())
+    return files
+
+
+def _first_line(file: Path, rest: bytes) -> str:
+    checksum = sha256(b"%b\n%b" % (file.name.encode(errors="replace"), rest)).hexdigest()[:16]
+    return f"{HEADER} Another test replaces it unless it is edited. Checksum: {checksum}"
+
+
+def _is_unchanged(file: Path) -> bool:
+    if file.is_symlink() or not file.is_file():
+        return False
+    first_line, _, rest = file.read_bytes().partition(b"\n")
+    return first_line == _first_line(file, rest).encode()
