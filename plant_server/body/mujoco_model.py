@@ -99,7 +99,9 @@ class MujocoModel:
         """Return a bound on the eigenvalues that springs and dampers cause without contact."""
         model, mobility = self._model, self._mobility
         damping, stiffness = model.dof_damping * mobility, model.jnt_stiffness * mobility
-        return float(damping.sum() + np.sqrt(stiffness.sum()))
+        rate_per_s = float(damping.sum() + np.sqrt(np.abs(stiffness.sum())))
+        # A singular model has no bound. Its first step diverges, whatever its length.
+        return rate_per_s if np.isfinite(rate_per_s) else 0.0
 
     def step(self, time_s: float, steps: int) -> None:
         """Integrate over a time in equal steps of the classical Runge-Kutta method."""
