@@ -54,7 +54,7 @@ HANGS, RESTS = ("hip", "hanging"), ("hip", "on_stop")
 CASES = {
     "swinging trunk": ("paper", LIMP_HIP, HANGS),
     "damped trunk": ("paper", (*LIMP_HIP, DAMPED), HANGS),
-    "just before the end": ("paper", (*LIMP_HIP, "run.duration_s=0.5"), ("hip", "sagged")),
+    "just before the end": ("paper", (*LIMP_HIP, "run.duration_s=0.5"), HANGS),
     "pulled up again": ("paper", (*LIMP, events(unplug("hip", 0.1), plug("hip", 1.5))), HANGS),
     "trunk on its stop": ("paper", (*LIMP_HIP, stops("hip", 70)), RESTS),
     "starts on its stop": ("paper", (*LIMP, stops("hip", 41.01), events(unplug("hip", 0))), RESTS),

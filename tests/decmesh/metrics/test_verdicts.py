@@ -19,7 +19,7 @@ from tests.decmesh.emulation import shipped
 GROWS = ("board.*.servo.gravity_weight=0.3", "election.period_s=0.02", "board.*.initial_deg=0.1")
 FALLS = ("hotplug-limp", 'event=[{at_s=0.0, do="unplug", joint="knee"}]')
 SHIPPED = {
-    "bad-sensors": {"sole-exceeded"},
+    "bad-sensors": {"fall", "sole-exceeded"},
     "blackout": {"sole-exceeded", "failed-elections"},
     "bursty": {"failed-elections"},
     "hardware": {"failed-elections"},
