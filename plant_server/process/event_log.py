@@ -3,11 +3,14 @@
 from collections.abc import Callable, Sequence
 
 from protocol.robot.event_text import EventFormatter
-from protocol.robot.events import Admission, Event
+from protocol.robot.events import Admission, EnergyLoss, Event, FreshTorque, StaleTorque, Tipping
 
 BURST_LINES = 30
 LINES_PER_S = 10.0
 """The sustained limit, by the wall clock."""
+Recurring = StaleTorque | FreshTorque | Tipping | EnergyLoss
+"""Events that can occur in every tick. They leave `RESERVED_LINES` of the burst to the others."""
+RESERVED_LINES = 15
 
 
 class EventLog:
@@ -37,7 +40,8 @@ class EventLog:
         self._tick, self._seen = tick, len(events)
         for event in events[seen:]:
             is_initial_board = tick < 0 and isinstance(event, Admission)
-            if not is_initial_board and self._may_print(tick, now_s):
+            reserved = RESERVED_LINES if isinstance(event, Recurring) else 0
+            if not is_initial_board and self._may_print(tick, now_s, reserved):
                 self._print(tick, self._formatter.event(event))
 
     def flush(self) -> None:
@@ -47,11 +51,11 @@ class EventLog:
             events = f"{omitted:,} event{'s' if omitted > 1 else ''}"
             self._print(self._omitted_tick, f"{events} not shown; the recording has all")
 
-    def _may_print(self, tick: int, now_s: float) -> bool:
+    def _may_print(self, tick: int, now_s: float, reserved: int = 0) -> bool:
         """Take a line from the allowance. After an omission, wait for a second's allowance."""
         refill = (now_s - self._refilled_s) * LINES_PER_S
         self._allowance, self._refilled_s = min(self._allowance + refill, BURST_LINES), now_s
-        if self._allowance < (LINES_PER_S if self._omitted else 1.0):
+        if self._allowance - reserved < (LINES_PER_S if self._omitted else 1.0):
             self._omitted, self._omitted_tick = self._omitted + 1, tick
             return False
         self._allowance -= 2.0 if self._omitted else 1.0

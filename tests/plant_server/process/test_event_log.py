@@ -5,7 +5,7 @@ import re
 from decmesh.scenario.load import load
 from plant_server.process.event_log import BURST_LINES, LINES_PER_S, EventLog
 from protocol.robot.event_text import EventFormatter
-from protocol.robot.events import Admission, Departure, Push, Unplug
+from protocol.robot.events import Admission, Departure, Push, StaleTorque, Unplug
 
 
 def started_log(*settings):
@@ -42,3 +42,11 @@ def test_a_flood_is_limited_and_every_omitted_event_is_counted():
     omitted = re.findall(r"([\d,]+) events? not shown", "\n".join(lines))
     assert BURST_LINES < len(lines) <= BURST_LINES + LINES_PER_S * wall_s + 1
     assert len(lines) - len(omitted) + sum(int(n.replace(",", "")) for n in omitted) == events
+
+
+def test_recurring_events_do_not_hide_a_command():
+    log, lines = started_log()
+    for tick in range(1000):
+        log.show(tick, [StaleTorque(0)], 100.0)
+    log.show(1000, [Unplug(2)], 100.0)
+    assert lines[-1].endswith("hip: unplug requested")
