@@ -147,7 +147,9 @@ class Sweep(Generic[Case, Result]):
         def finish(done: FinishedCase[Result]) -> None:
             number, result, inputs = done
             case, key = running.pop(number)
-            if (entry := self._experiment.encode(result)) is not None:
+            entry = self._experiment.encode(result)
+            # The key changes if firmware was edited while the case waited or ran.
+            if entry is not None and self._experiment.key(case) == key:
                 self._journal.write(key, entry if inputs is None else {**entry, INPUTS: inputs})
             results[number] = result
             on_result(case, result)
