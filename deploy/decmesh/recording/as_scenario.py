@@ -124,8 +124,8 @@ def _needs(scenario: Scenario) -> Iterator[str]:
     for joint, argv in scenario.rig.commands.items():
         yield one_line(f"running the file starts {' '.join(argv)!r} for {joint}; check its paths")
     users: dict[str, list[str]] = {}
-    for joint, firmware in scenario.rig.firmware.items():
-        users.setdefault(firmware, []).append(joint)
+    for joint in filter(scenario.rig.firmware.__contains__, scenario.joints):
+        users.setdefault(scenario.rig.firmware[joint], []).append(joint)
     for firmware, joints in users.items():
         need = "needs" if len(joints) == 1 else "need"
         yield one_line(
