@@ -83,6 +83,11 @@ def output_of(process: Process) -> str:
     return path.read_text()
 
 
+def is_progress(line: str) -> bool:
+    """Return whether a line of standard error names processes or a wait for them."""
+    return line.startswith("started ") or "waiting for" in line or " waits for " in line
+
+
 def has_started(plant: Process) -> bool:
     """Return whether a plant with `--progress` has reported a tick, so all boards have joined."""
     return any(line[0].isdigit() for line in output_of(plant).splitlines() if line)

@@ -18,7 +18,7 @@ from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
 from tests.module_agent.custom_parts import SERVO
 from tests.recorded import read_run
-from tests.system.rig import SLOWLY, TIMEOUT_S, Rig, eventually, output_of, status_of
+from tests.system.rig import SLOWLY, TIMEOUT_S, Rig, eventually, is_progress, output_of, status_of
 
 SHORT = "run.duration_s=0.4"
 
@@ -236,7 +236,7 @@ def test_controller_that_tampers_with_its_process_does_not_affect_the_run(
         "scenario.json",
         "summary.json",
     ]
-    (line,) = result.stderr.splitlines()
+    (line,) = (line for line in result.stderr.splitlines() if not is_progress(line))
     name, pid = line.split()[0], int(line.partition(" (sleep)")[0].split()[-1])
     assert line.startswith(f"{name} ")
     assert f"{pid} (sleep)" in line
