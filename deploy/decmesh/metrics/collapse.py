@@ -144,7 +144,7 @@ def _relevant_samples(joints: SampledJoints, board: int) -> Iterator[_Sample]:
         far = error_rad > FAR_RAD
         poses = np.zeros(len(far), np.int64)
         if far.any():
-            poses[far] = _poses(joints, board, part._make(column[far] for column in part))
+            poses[far] = _poses(joints, board, JointSamples._make(column[far] for column in part))
         keep = far | np.concatenate([[True], far[:-1] | (np.diff(part.reference_rad) != 0.0)])
         columns = part.rows, part.activity, part.reference_rad, error_rad, poses
         yield from map(_Sample, *(column[keep].tolist() for column in columns))
