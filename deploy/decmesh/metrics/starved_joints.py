@@ -10,7 +10,7 @@ These rules apply:
 3. The timer pauses while another board takes its turn, so the limit grows with the robot. Between
    two turns of the waiting board, each other board may be enabled for one epoch.
 4. A board that is far from its own reference may be enabled for longer: for `SUSTAINED_S` plus two
-   epochs, and for as long again whenever it makes progress.
+   epochs, and for as long again whenever it makes progress or gets a new reference.
 """
 
 from collections import Counter
@@ -54,6 +54,7 @@ class _Turn(NamedTuple):
 
     board: int
     error_rad: float
+    reference_rad: float
     needed: bool
     """Whether it was far from its reference within the last epoch."""
 
@@ -78,7 +79,8 @@ def starved_joints(joints: SampledJoints) -> Iterator[StarvedJoint]:
             if error_rad > FAR_RAD:
                 far_until[board] = number + 1 + epoch
             if enabled[board]:
-                turns.append(_Turn(board, error_rad, number < far_until[board]))
+                needed = number < far_until[board]
+                turns.append(_Turn(board, error_rad, references_rad[board], needed))
         for board, timer in timers.items():
             timer.observe(time_s, errors_rad[board], references_rad[board], enabled=enabled[board])
             if deprived[board]:
@@ -164,10 +166,10 @@ class _Timer:
             self._count += not sum(map(self._entitled, turns))
 
     def _entitled(self, turn: _Turn) -> bool:
-        board = turn.board
+        board, task = turn.board, (turn.board, turn.reference_rad)
         if turn.needed:
-            if FAR_RAD < turn.error_rad <= PROGRESS * self._best_rad.get(board, inf):
-                self._best_rad[board], self._long_turns[board] = turn.error_rad, 0
+            if FAR_RAD < turn.error_rad <= PROGRESS * self._best_rad.get(task, inf):
+                self._best_rad[task], self._long_turns[board] = turn.error_rad, 0
             self._long_turns[board] += 1
             if self._long_turns[board] <= _SUSTAINED + 2 * self._epoch:
                 return True
@@ -179,4 +181,4 @@ class _Timer:
         self._count = self._enabled = 0
         self._short_turns: Counter[int] = Counter()
         self._long_turns: Counter[int] = Counter()
-        self._best_rad: dict[int, float] = {}
+        self._best_rad: dict[tuple[int, float], float] = {}
