@@ -113,7 +113,8 @@ class _FailedElections:
             )
             affected = candidates[during]
             if suspect.pairs:
-                affected = affected & self._members[during][:, suspect.pairs].all(2).any(1)
+                senders, receivers = self._members[during][:, suspect.pairs].transpose(2, 0, 1)
+                affected = affected & (senders & receivers).any(axis=1)
             if 0 < (count := int(affected.sum())) <= self._elections_max(suspect):
                 self.counts[fault] += count
                 self.unexplained[during] &= ~affected

@@ -72,7 +72,7 @@ def _end_indices(schedule: Sequence[TimedCommand], scenario: Scenario) -> dict[i
     the values that the change has replaced.
     """
     per_tick = Counter(tick for tick, _ in schedule)
-    ends, latest = {}, dict[object, int]()
+    ends, latest = {}, dict[int, int]()
     links = {
         pair: scenario.initial_link_parameters(*pair) for pair in all_pairs(scenario.adjacency)
     }
@@ -90,11 +90,11 @@ def _end_indices(schedule: Sequence[TimedCommand], scenario: Scenario) -> dict[i
             if isinstance(change, LinkChange) and index not in ends.values():
                 undo[index] = before
         elif isinstance(command, events.Plugging | Attach):
-            start = latest.pop(command.board, None)
+            unplug = latest.pop(command.board, None)
             if isinstance(command, events.Unplug):
                 latest[command.board] = index
-            elif start is not None and per_tick[tick] == 1:
-                ends[start] = index
+            elif unplug is not None and per_tick[tick] == 1:
+                ends[unplug] = index
     return ends
 
 
