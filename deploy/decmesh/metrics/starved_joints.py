@@ -72,8 +72,8 @@ def starved_joints(joints: SampledJoints) -> Iterator[StarvedJoint]:
     if not timers:
         return
     far_until = [0] * len(run.joints)
-    for number, (time_s, *columns) in enumerate(_samples(joints)):
-        errors_rad, references_rad, enabled, deprived = columns
+    for number, sample in enumerate(_samples(joints)):
+        time_s, errors_rad, references_rad, enabled, deprived = sample
         turns = []
         for board, error_rad in enumerate(errors_rad):
             if error_rad > FAR_RAD:
@@ -130,7 +130,11 @@ class _Timer:
         self._epoch = epoch
         self._reference_rad = 0.0
         self._until_s: float | None = None
-        self._restart(0.0, 0.0)
+        self._from_s = self._start_rad = self._closest_rad = 0.0
+        self._count = self._enabled = 0
+        self._short_turns: Counter[int] = Counter()
+        self._long_turns: Counter[int] = Counter()
+        self._best_rad: dict[tuple[int, float], float] = {}
 
     @property
     def expired(self) -> bool:
@@ -179,6 +183,4 @@ class _Timer:
     def _restart(self, time_s: float, error_rad: float) -> None:
         self._from_s, self._start_rad, self._closest_rad = time_s, error_rad, error_rad
         self._count = self._enabled = 0
-        self._short_turns: Counter[int] = Counter()
-        self._long_turns: Counter[int] = Counter()
-        self._best_rad: dict[tuple[int, float], float] = {}
+        self._short_turns, self._long_turns, self._best_rad = Counter(), Counter(), {}
