@@ -355,6 +355,8 @@ def tag_of(kind: "Event | type[Event]") -> str:
 
 EVENTS: dict[str, type[Event]] = {tag_of(kind): kind for kind in get_args(Event)}
 COMMANDS: dict[str, type[Event]] = {tag_of(kind): kind for kind in get_args(Command)}
+_DERIVED = tag_of(StackedSensorFault)
+"""The tag that only the plant uses, and that error messages therefore do not suggest."""
 _PARAMETERS = LinkParameters.__annotations__
 _INDEX_FIELDS = {
     kind: [
@@ -502,7 +504,8 @@ def _error_message(text: str, values: Any, kinds: dict[str, type[Event]]) -> str
     if not isinstance(tag, str):
         return f"invalid event {str(values)[:40]}; expected [kind, ...]"
     if tag not in kinds:
-        return f"unknown kind {tag[:40]!r}; expected one of {', '.join(kinds)}"
+        expected = ", ".join(kind for kind in kinds if kind != _DERIVED)
+        return f"unknown kind {tag[:40]!r}; expected one of {expected}"
     if match["place"] is None:
         return f"{tag}: {_reason(text)}"
     field = kinds[tag].__struct_fields__[int(match["place"]) - 1]

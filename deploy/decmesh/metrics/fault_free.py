@@ -14,7 +14,8 @@ from protocol.robot.sensors import noises
 def without_faults(scenario: Scenario) -> Scenario:
     """Remove link faults, sensor faults and board outages. The seed and the hardware stay."""
     kept = tuple(event for event in scenario.events if not _is_fault(event.command, scenario))
-    return replace(scenario, link_faults=(), events=kept)
+    rig = replace(scenario.rig, link_schedule=None)
+    return replace(scenario, rig=rig, link_faults=(), events=kept)
 
 
 def first_baseline_differs(scenario: Scenario) -> bool:

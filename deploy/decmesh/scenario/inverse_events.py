@@ -84,10 +84,11 @@ def _end_indices(schedule: Sequence[TimedCommand], scenario: Scenario) -> dict[i
             before = {pair: links[pair] for pair in change.pairs}
             after = {pair: events.parameters_after(change, link) for pair, link in before.items()}
             links |= after
-            for start in [start for start in undo if undo[start].keys() & after.keys()]:
-                if undo.pop(start) == after and per_tick[tick] == 1:
-                    ends[start] = index
-            if isinstance(change, LinkChange) and index not in ends.values():
+            touched = {i: undo.pop(i) for i in list(undo) if undo[i].keys() & after.keys()}
+            undone = [i for i, links_before in touched.items() if links_before == after]
+            if undone and per_tick[tick] == 1:
+                ends[undone[0]] = index
+            elif isinstance(change, LinkChange):
                 undo[index] = before
         elif isinstance(command, events.Plugging | Attach):
             unplug = latest.pop(command.board, None)

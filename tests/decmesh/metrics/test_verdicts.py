@@ -31,6 +31,7 @@ SHIPPED = {
     "short-foot": {"sole-exceeded"},
     "storm": {"failed-elections"},
     "tilt-and-push": {"sole-exceeded"},
+    "tour": {"failed-elections"},
 }
 
 

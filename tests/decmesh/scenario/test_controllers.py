@@ -300,7 +300,7 @@ def test_a_controller_fault_appears_in_the_events_and_the_summary(folder: Path) 
     events = [(tick, event) for tick, event in run.events if isinstance(event, BoardFault)]
     assert events == [(123, BoardFault(1, FaultCode.CONTROLLER_RAISED, f"{error}\n{location}"))]
     result = RunAnalysis(run).summary
-    assert result["ending"] == "complete"
+    assert (run.ending, result["ending"]) == ("complete", "fell"), "the limp knee is folding"
     assert result["faults"] == [
         {"joint": "knee", "tick": 123, "code": 1, "text": f"{error}\n{location}"}
     ]
