@@ -293,20 +293,23 @@ def test_a_full_disk_is_logged_on_close_if_no_chunk_was_written(
 
 
 class SlowDisk:
-    """A replacement for `os.fsync` that blocks until it is released."""
+    """A replacement for `os.fsync` that blocks the files of a folder until it is released."""
 
-    def __init__(self) -> None:
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
         self.reached = threading.Event()
         self.done = threading.Event()
 
-    def __call__(self, _file: int) -> None:
-        self.reached.set()
-        assert self.done.wait(30.0)
+    def __call__(self, file: int) -> None:
+        """The writer of an earlier test may still be finishing its own file."""
+        if any(os.path.samestat(os.fstat(file), path.stat()) for path in self.folder.iterdir()):
+            self.reached.set()
+            assert self.done.wait(30.0)
 
 
 @pytest.fixture
-def slow_disk(monkeypatch: pytest.MonkeyPatch) -> Iterator[SlowDisk]:
-    disk = SlowDisk()
+def slow_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SlowDisk]:
+    disk = SlowDisk(tmp_path)
     monkeypatch.setattr(os, "fsync", disk)
     monkeypatch.setattr(spool, "CHUNK_BYTES", 400)
     yield disk
