@@ -211,6 +211,15 @@ class _Timer:
             self._undriven = activity > Activity.WAITING
 
 
+def undriven_rows(run: Trajectory, board: int) -> range:
+    """Return the last rows of a run, in which a joint was neither driven nor braked."""
+    for block in reversed(list(blocks(run.ticks))):
+        rows = np.arange(block.start, block.stop)
+        if len(driven := rows[_activity(run, board, rows) != Activity.UNDRIVEN]):
+            return range(int(driven[-1]) + 1, run.ticks)
+    return range(run.ticks)
+
+
 def _activity(run: Trajectory, board: int, rows: Integers) -> Integers:
     braked = run.scenario.boards[board].unattended.how == "braked"
     by_state = _activities(braked=braked, fail_operational=run.scenario.failsafe.operational)

@@ -20,6 +20,7 @@ from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_ev
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.starved_joints import starvation_line, starved_joints
+from decmesh.metrics.undriven import folding_joints, safe_boards
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
@@ -47,6 +48,9 @@ class VerdictKind(StrEnum):
     """A board exited or timed out without being unplugged."""
     CONTROLLER_FAULT = "controller-fault"
     """A controller or election rule raised an exception or returned an invalid value."""
+    SAFE_STATE = "safe-state"
+    """A board stayed in the state `safe` for 0.5 s, or for the last 0.15 s of the run, although
+    none of its sensors had a fault, no link was cut and no board was missing."""
     OFF_REFERENCE = "off-reference"
     """A controlled variable stayed more than 15° from its reference for 2 s, or had collapsed
     when the run ended. A board that holds is judged against its held value."""
@@ -169,7 +173,15 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
     if run.ending in (FELL, DIVERGED):
         return
     joints = SampledJoints(run, metrics.samples, metrics.variables)
-    for joint, from_s, until_s, error_deg, undriven in lost_postures(joints):
+    lost = list(lost_postures(joints))
+    for joint, from_s, turned_deg in folding_joints(run):
+        if all(posture.joint != joint for posture in lost):
+            message = (
+                f"{joint} had turned by {turned_deg:.0f}° without drive since {from_s:.2f} s,"
+                " and was still giving way at the end; increase run.duration_s"
+            )
+            yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
+    for joint, from_s, until_s, error_deg, undriven in lost:
         until = "the end" if until_s is None else f"{until_s:.2f} s"
         message = (
             f"{joint} was up to {error_deg:.0f}° off its reference from {from_s:.2f} s to {until}"
@@ -187,6 +199,16 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
             yield RunVerdict(kind.value, message, stay.joint)
     for starved in starved_joints(joints):
         yield RunVerdict(VerdictKind.STARVED_JOINT.value, starvation_line(starved), starved.joint)
+
+
+def _safe_boards(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    for joint, from_s, until_s in safe_boards(metrics.trajectory):
+        until = "the end" if until_s is None else f"{until_s:.2f} s"
+        message = (
+            f"{joint} rejected its readings and did not drive from {from_s:.2f} s to {until},"
+            " although no injected fault was active"
+        )
+        yield RunVerdict(VerdictKind.SAFE_STATE.value, message, joint)
 
 
 def _deaths(metrics: RunMetrics) -> Iterator[RunVerdict]:
@@ -369,6 +391,7 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _deaths,
     _silent_links,
     _faults,
+    _safe_boards,
     _overruns,
     _early_frames,
     _bus,

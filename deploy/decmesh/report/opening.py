@@ -15,6 +15,7 @@ ENDINGS = {FELL: "Fell", DIVERGED: "Diverged"}
 FAILURES = {
     VerdictKind.BOARD_DEATH: "A board died",
     VerdictKind.CONTROLLER_FAULT: "A controller failed",
+    VerdictKind.SAFE_STATE: "A board stopped driving",
     VerdictKind.OFF_REFERENCE: "The posture was lost",
     VerdictKind.SATURATION: "A motor stayed saturated",
     VerdictKind.END_STOP: "A joint stayed on its end stop",

@@ -1,0 +1,40 @@
+"""Warnings about joints without drive that neither a fault nor a fall reveals."""
+
+import pytest
+
+import decmesh
+
+WIDE_FOOT = {"board.0.foot.ahead_m": 0.5, "board.0.foot.behind_m": 0.5}
+
+
+def verdicts(duration_s, events, **settings):
+    changes = {"run.duration_s": duration_s, "event": events, **WIDE_FOOT, **settings}
+    return {(v.kind, v.joint) for v in decmesh.run("paper", set=changes).verdicts}
+
+
+def test_a_board_that_rejects_a_working_sensor_is_reported():
+    """On its end stop the hip's angle stands still, so the board takes its encoder for stuck."""
+    bow = [{"at_s": 1.0, "do": "reference", "joint": "hip", "reference_deg": 47.0}]
+    assert ("safe-state", "hip") in verdicts(3.0, bow, **{"board.hip.stops.high_deg": 55.0})
+    assert verdicts(3.0, bow) == set()
+
+
+@pytest.mark.parametrize("duration", [{}, {"duration_s": 0.7}], ids=["permanent", "timed"])
+def test_the_safe_state_of_an_injected_fault_is_not_reported(duration):
+    fault = {"at_s": 0.1, "do": "sensor", "joint": "hip", "sensor": "all", "fault": "off"}
+    upright = {"board.*.initial_deg": 0.0}
+    assert verdicts(1.5, [fault | duration], **upright) <= {("failed-elections", None)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("joint", ["ankle", "knee", "hip"])
+def test_no_run_passes_that_ends_in_the_middle_of_a_fall(joint):
+    """The robot falls if the run goes on, and the raw joint angle shows when that has begun."""
+    events = [{"at_s": 0.2, "do": "unplug", "joint": joint}]
+    whole = decmesh.run("paper", set={"run.duration_s": 4.0, "event": events, **WIDE_FOOT})
+    assert whole.fell
+    angles_rad = whole.ticks.angles_rad[:, whole.scenario.joints.index(joint)]
+    first = int((abs(angles_rad - angles_rad[200])[200:] > 0.3).argmax()) + 200
+    for ticks in range(first, min(whole.ticks.ticks, first + 600), 40):
+        kinds = {kind for kind, _ in verdicts(ticks / 1000, events)}
+        assert kinds & {"fall", "off-reference"}, ticks
