@@ -87,7 +87,7 @@ class BoardProcesses:
         self._awaiting_admission: set[int] = set()
         network.events.sample_key = self._is_awaited
 
-    def begin_tick(self, busy: Collection[int] = ()) -> Plugging | None:
+    def begin(self, busy: Collection[int] = ()) -> Plugging | None:
         """Call `Plant.begin`, and print its command before the plant waits for any process."""
         plant = self.driver.plant
         command = plant.begin(busy)

@@ -80,7 +80,7 @@ class PlantLockstepLoop:
     def _between_ticks(self) -> None:
         """Apply the command that is due, and admit or remove boards, between two ticks."""
         plant, boards = self.lockstep.plant, self.boards
-        match boards.begin_tick():
+        match boards.begin():
             case None:
                 pass
             case Unplug(board) if plant.roster.present(board):

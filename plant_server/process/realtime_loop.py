@@ -70,7 +70,7 @@ class PlantRealtimeLoop:
     def _between_ticks(self) -> None:
         """Apply the command that is due and admit boards, without waiting for any process."""
         plant, boards = self.driver.plant, self.boards
-        match boards.begin_tick(self._busy() if boards.plugs.waited_for else ()):
+        match boards.begin(self._busy() if boards.plugs.waited_for else ()):
             case Unplug(board) if plant.roster.present(board):
                 self._replugged.discard(board)
                 boards.kill(board)

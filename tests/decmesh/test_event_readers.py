@@ -41,7 +41,7 @@ from tests.decmesh.recordings import run
 from tests.protocol.events_drawn import events_of_kind
 
 REJECTIONS = {
-    "sensor": " has no ",
+    **dict.fromkeys(("sensor", "stacked_sensor", "protected_sensor"), " has no "),
     "load": "invalid segment|cannot remove|too fast for",
     "swap": "too fast for",
     "attach": "is not a socket",

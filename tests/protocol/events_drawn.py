@@ -105,18 +105,21 @@ def events_of_kind(kind: type[Event], boards: int = BOARDS_MAX) -> st.SearchStra
         strategies["changes"] = st.fixed_dictionaries({}, optional=PARAMETERS).filter(bool)
     if kind is Attach:
         strategies["module"] = MODULES
-    if kind is SensorFault:
-        return st.sampled_from(sensors.FAULTS).flatmap(lambda fault: _sensor_fault(fault, boards))
+    if issubclass(kind, SensorFault):
+        faults = st.sampled_from(sensors.FAULTS)
+        return faults.flatmap(lambda fault: _sensor_fault(kind, fault, boards))
     return st.builds(kind, **strategies)
 
 
-def _sensor_fault(fault: sensors.FaultKind, boards: int) -> st.SearchStrategy[SensorFault]:
+def _sensor_fault(
+    kind: type[SensorFault], fault: sensors.FaultKind, boards: int
+) -> st.SearchStrategy[SensorFault]:
     fields = annotated_fields(SensorFault)
     amounts = [
         amount for amount in (0.0, 0.25, 1.0, 30.0) if sensors.amount_problem(fault, amount) is None
     ]
     return st.builds(
-        SensorFault,
+        kind,
         values_of_type(fields["board"], boards),
         values_of_type(fields["sensor"]),
         st.just(fault),

@@ -10,7 +10,8 @@ from tests.commands import decmesh
 
 pytestmark = pytest.mark.slow
 
-SHORT = ("--set", "run.duration_s=0.3")
+SHORT = ("--set", "run.duration_s=0.15")
+"""Too short for a hip without torque to collapse."""
 RAISING_SERVO = """
 class Servo:
     def __init__(self, config):
