@@ -150,6 +150,7 @@ def test_sensor_fault_lasts_until_it_expires_or_is_replaced() -> None:
         ("knee sensors", 100, 150, "encoder stuck"),
         ("ankle sensors", 200, 300, "encoder off"),
         ("ankle sensors", 300, 400, "all sensors garbage"),
+        ("ankle sensors", 400, 500, "foot, gyroscope, torque garbage"),
         ("hip sensors", 450, 500, "imu slow"),
     ]
 

@@ -129,7 +129,9 @@ STEPS = [(tick, ReferenceChange(2, 0.01 * (tick % 1000 > 0))) for tick in range(
     ],
 )
 def test_a_holding_board_is_checked_against_its_held_value(trunk_deg, enabled, events, lost):
-    assert warnings_of(with_trunk(trunk_deg, enabled, events)) == ({OFF} if lost else set())
+    run = with_trunk(trunk_deg, enabled, events)
+    starved = {("starved-joint", "hip")} if run.enabled[:, 2].mean() < 0.2 else set()
+    assert warnings_of(run) == ({OFF} if lost else set()) | starved
 
 
 @pytest.mark.slow
