@@ -131,16 +131,20 @@ class _FailedElections:
 
     def cause_text(self) -> str:
         """List the faults that explain the most elections, in chronological order."""
-        counts, run = self.counts, self._run
+        counts = self.counts
         if list(counts.values()) == [len(self.rows)]:
-            return f"caused by {next(iter(counts)).describe(run)}"
+            return f"caused by {self._name(next(iter(counts)))}"
         shown = sorted(counts.most_common(CAUSES_MAX))
-        parts = [f"{count:,} by {fault.describe(run)}" for fault, count in shown]
+        parts = [f"{count:,} by {self._name(fault)}" for fault, count in shown]
         if others := len(counts) - len(shown):
-            parts.append(f"others by {others:,} more fault{'s' if others > 1 else ''}")
+            parts.append(f"others by {others:,} more")
         if counts.total() > (~self.unexplained).sum():
-            parts.append("some by several of these")
+            parts.append("some by several")
         return ", ".join(parts).replace(" by ", " caused by ", 1)
+
+    def _name(self, fault: Fault) -> str:
+        is_constant = fault.first_tick == 0 and fault.end_tick >= self._run.end_tick
+        return fault.name if is_constant else fault.describe(self._run)
 
 
 def _only(names: tuple[str, ...]) -> LinkFilter:
@@ -151,11 +155,12 @@ def _only(names: tuple[str, ...]) -> LinkFilter:
 
 
 def _link_faults(run: Trajectory, names: tuple[str, ...]) -> Iterator[_Suspect]:
-    """Yield the faults of some link parameters."""
+    """Yield the faults of some link parameters. One with several values is named by its kind."""
     for span, pairs, parameters in faulty_links(run, _only(names)):
         loss = loss_rate(parameters) if names is LOSSES else None
         if loss != 0.0:
-            yield _Suspect(Fault.of(span), pairs=pairs, loss=loss)
+            label = span.label if ", " not in span.label else "delay" if loss is None else "loss"
+            yield _Suspect(Fault.of(span._replace(label=label)), pairs=pairs, loss=loss)
 
 
 def _relays(run: Trajectory, absences: Iterable[_Suspect]) -> Iterator[_Suspect]:
@@ -202,7 +207,7 @@ def _settings_fix(scenario: Scenario) -> str:
     """Return the advice of `check` for elections that fail even if no frame is lost."""
     if not has_built_in_rounds(scenario) or not (fix := round_advice(scenario).fix):
         return ""
-    return f"the election settings do not suit these links, use {set_options(fix)}"
+    return f"these links need {set_options(fix)}"
 
 
 def _unexplained_text(scenario: Scenario, count: int | None) -> str:

@@ -22,7 +22,7 @@ def event(at_s, do, duration_s, **keys):
 
 
 def test_a_constant_loss_is_named():
-    assert warning(**{"link.loss": 0.2}).endswith("caused by all links: loss 0.2 (from the start)")
+    assert warning(**{"link.loss": 0.2}).endswith("caused by all links: loss 0.2")
 
 
 def test_a_cut_takes_its_elections_from_the_loss():
@@ -73,7 +73,7 @@ def test_a_negligible_loss_does_not_hide_the_settings():
     settings = {"election.rounds": 2, "election.range": 1, "link.loss": 1e-6}
     message = warning("wireless", **settings)
     assert "loss" not in message
-    assert "use --set election.rounds=" in message
+    assert "need --set election.rounds=" in message
 
 
 def test_an_overloaded_bus_is_named_and_not_a_delay_on_it():
