@@ -21,6 +21,8 @@ from tests.recorded import read_run
 from tests.system.rig import SLOWLY, TIMEOUT_S, Rig, eventually, is_progress, output_of, status_of
 
 SHORT = "run.duration_s=0.4"
+UPRIGHT = "board.*.initial_deg=0.01"
+"""From the bow, a knee without a working servo would collapse within the short run."""
 
 
 def scenario_with_servo(folder: Path, body: str, lines: str = "") -> str:
@@ -35,7 +37,9 @@ def test_report_and_export_do_not_need_the_controller_file(tmp_path: Path) -> No
     """Reading a recording runs no user code, so the controller's file need not exist."""
     file = scenario_with_servo(tmp_path, "return 1.0")
     folder = tmp_path / "run"
-    result = decmesh("run", file, "--set", SHORT, "--twin", "--json", "--out", str(folder))
+    result = decmesh(
+        "run", file, "--set", SHORT, "--set", UPRIGHT, "--twin", "--json", "--out", str(folder)
+    )
     assert result.returncode == ExitCode.OK, result.stderr
     (tmp_path / "my_servo.py").unlink()
     for argv in (["report"], ["export", "--to", "npz"]):
@@ -54,7 +58,9 @@ def test_processes_and_twin_have_identical_motion_and_faults(tmp_path: Path) -> 
     (tmp_path / "hysteresis.py").write_bytes(
         Path("deploy/decmesh/scenarios/hysteresis.py").read_bytes()
     )
-    result = decmesh("run", file, "--set", SHORT, "--json", "--out", str(tmp_path / "run"))
+    result = decmesh(
+        "run", file, "--set", SHORT, "--set", UPRIGHT, "--json", "--out", str(tmp_path / "run")
+    )
     assert result.returncode == ExitCode.FAULTED, result.stderr
     summary = json.loads(result.stdout)
     (fault,) = summary["faults"]
@@ -63,7 +69,7 @@ def test_processes_and_twin_have_identical_motion_and_faults(tmp_path: Path) -> 
     assert result.stderr.count("Traceback") == 1
     run = read_run(tmp_path / "run")
     assert run is not None
-    scenario = load(file, [SHORT])
+    scenario = load(file, [SHORT, UPRIGHT])
     twin = trajectory(scenario, *run_twin(scenario))
     assert run.events == twin.events
     assert run.state_sha256 == twin.state_sha256
@@ -251,7 +257,7 @@ def test_boards_that_kill_themselves_are_recorded_as_deaths(tmp_path: Path) -> N
     file = scenario_with_servo(tmp_path, DIES).replace("mine.toml", "all.toml")
     Path(file).write_text('extends = "paper"\ncontroller = "my_servo:Mine"\n')
     folder = tmp_path / "run"
-    result = decmesh("run", file, "--set", SHORT, "--json", "--out", str(folder))
+    result = decmesh("run", file, "--set", SHORT, "--set", UPRIGHT, "--json", "--out", str(folder))
     assert result.returncode == ExitCode.PEER_LOST
     summary = json.loads(result.stdout)
     assert (summary["ending"], summary["ticks"], summary["faults"]) == ("complete", 400, [])
