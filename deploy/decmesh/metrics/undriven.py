@@ -15,10 +15,11 @@ from decmesh.metrics.faults import outages
 from decmesh.metrics.lost_posture import FAR_RAD, undriven_rows
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_spans
+from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
 from protocol.robot.states import State
 
 SAFE_S = 0.5
-"""A board recovers from the safe state well within this time after its sensors do."""
+"""The limit for a safe state, beyond the time that the recovery from a fault takes."""
 FINAL_SAFE_S = 0.15
 """The limit for a safe state in which the run ends."""
 FOLDING_RAD_S = radians(10.0)
@@ -45,7 +46,7 @@ def safe_boards(run: Trajectory) -> Iterator[SafeBoard]:
     """Yield the boards that stayed safe without a sensor fault, a cut or a missing board."""
     for board, joint in enumerate(run.joints):
         stays = matching_spans(run.state[:, board], State.SAFE)
-        faults = _fault_ticks(run, joint) if stays else []
+        faults = _fault_ticks(run, board) if stays else []
         for first, end in ((run.start_tick + first, run.start_tick + end) for first, end in stays):
             is_final = end == run.end_tick
             explained = max((stop for start, stop in faults if start < end), default=first)
@@ -54,14 +55,19 @@ def safe_boards(run: Trajectory) -> Iterator[SafeBoard]:
                 break
 
 
-def _fault_ticks(run: Trajectory, joint: str) -> Sequence[tuple[int, int]]:
-    """Return the first tick and the end of each fault that can deprive a board of its readings."""
+def _fault_ticks(run: Trajectory, board: int) -> Sequence[tuple[int, int]]:
+    """Return the ticks of each fault that can deprive a board of readings, with its recovery."""
+    settings = run.scenario.boards[board]
+    readings = HOLD_TICKS_MAX + RECOVERY_TICKS
+    recovery_ticks = readings * (settings.ticks_per_period or 1) + settings.lumped_delay_ticks
     spans = [
         span
         for span in commanded_spans(run)
-        if span.kind is SpanKind.CUT or span.lane == sensor_lane(joint)
+        if span.kind is SpanKind.CUT or span.lane == sensor_lane(settings.joint)
     ]
-    return [(fault.first_tick, fault.end_tick) for fault in (*spans, *outages(run))]
+    return [
+        (fault.first_tick, fault.end_tick + recovery_ticks) for fault in (*spans, *outages(run))
+    ]
 
 
 def folding_joints(run: Trajectory) -> Iterator[FoldingJoint]:

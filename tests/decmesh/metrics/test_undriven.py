@@ -38,3 +38,10 @@ def test_no_run_passes_that_ends_in_the_middle_of_a_fall(joint):
     for ticks in range(first, min(whole.ticks.ticks, first + 600), 40):
         kinds = {kind for kind, _ in verdicts(ticks / 1000, events)}
         assert kinds & {"fall", "off-reference"}, ticks
+
+
+@pytest.mark.parametrize("settings", [{"run.tick_ms": 5.0}, {"board.hip.lumped_delay_ms": 200.0}])
+def test_a_run_may_end_while_a_board_recovers_from_a_fault(settings):
+    fault = {"at_s": 0.1, "do": "sensor", "joint": "hip", "fault": "off", "duration_s": 0.1}
+    found = verdicts(0.44, [fault], **{"board.*.initial_deg": 0.0, **settings})
+    assert ("safe-state", "hip") not in found
