@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from decmesh.metrics.collapse import load_bearing
 from decmesh.metrics.event_timeline import SpanKind, commanded_spans, sensor_lane
-from decmesh.metrics.faults import outages
+from decmesh.metrics.faults import Fault, outages
 from decmesh.metrics.lost_posture import FAR_RAD, undriven_rows
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_spans
@@ -60,14 +60,13 @@ def _fault_ticks(run: Trajectory, board: int) -> Sequence[tuple[int, int]]:
     settings = run.scenario.boards[board]
     readings = HOLD_TICKS_MAX + RECOVERY_TICKS
     recovery_ticks = readings * (settings.ticks_per_period or 1) + settings.lumped_delay_ticks
-    spans = [
-        span
+    faults = [
+        Fault.of(span)
         for span in commanded_spans(run)
         if span.kind is SpanKind.CUT or span.lane == sensor_lane(settings.joint)
     ]
-    return [
-        (fault.first_tick, fault.end_tick + recovery_ticks) for fault in (*spans, *outages(run))
-    ]
+    faults += outages(run)
+    return [(fault.first_tick, fault.end_tick + recovery_ticks) for fault in faults]
 
 
 def folding_joints(run: Trajectory) -> Iterator[FoldingJoint]:
