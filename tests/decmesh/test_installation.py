@@ -62,7 +62,9 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (wheel,) = folder.glob("decmesh-*.whl")
     programs = _empty_environment(folder / "env")
     pip = (sys.executable, "-m", "pip", "--python", programs / "python", "install", "--quiet")
-    output(*pip, "--no-index", "--no-deps", "--no-compile", wheel, folder=folder)
+    # The shared libraries include this checkout's own installation, which has the same version.
+    options = "--no-index", "--no-deps", "--no-compile", "--ignore-installed"
+    output(*pip, *options, wheel, folder=folder)
     return programs
 
 
