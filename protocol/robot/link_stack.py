@@ -14,7 +14,14 @@ from typing import Annotated, NamedTuple
 
 from msgspec import Meta, Struct
 
-from protocol.robot.events import PERFECT, LinkChange, LinkCommand, LinkParameters, LinkRepair
+from protocol.robot.events import (
+    PERFECT,
+    Command,
+    LinkChange,
+    LinkCommand,
+    LinkParameters,
+    LinkRepair,
+)
 from protocol.robot.structure import Adjacency, all_pairs
 
 Pair = tuple[int, int]
@@ -101,6 +108,14 @@ class LinkStack:
         values = self._values(pairs, action.changes)
         unaltered = all(link == action.changes for link in values.values())
         return [LinkChange(action.pairs, action.changes)] if unaltered else _changes(values)
+
+    def expand(self, scheduled: Iterable[tuple[int, Command]]) -> list[tuple[int, Command]]:
+        """Apply the link actions of a schedule in order, and replace each by its commands."""
+        return [
+            (tick, command)
+            for tick, action in scheduled
+            for command in (self.apply(action) if isinstance(action, LinkCommand) else [action])
+        ]
 
     def _needs_command(
         self, pair: Pair, values: dict[str, float], before: dict[str, float]

@@ -106,12 +106,7 @@ def _resolves_to(
         actions = commands(_EVENT.validate_python(table), context)
     except ValueError:
         return False
-    stack = LinkStack(scenario.adjacency, initial_link_changes(scenario))
-    actual = [
-        (tick, command)
-        for tick, action in actions
-        for command in (stack.apply(action) if isinstance(action, LinkCommand) else [action])
-    ]
+    actual = LinkStack(scenario.adjacency, initial_link_changes(scenario)).expand(actions)
     actual_commands, expected_commands = (
         [(tick, normalised(command, scenario)) for tick, command in entries]
         for entries in (actual, expected)

@@ -45,11 +45,7 @@ def resolve_events(
         (entry for i, table in enumerate(tables, 1) for entry in commands(table, context, i)),
         key=itemgetter(0),
     )
-    events = tuple(
-        ScenarioEvent(tick, command)
-        for tick, action in scheduled
-        for command in (stack.apply(action) if isinstance(action, LinkCommand) else [action])
-    )
+    events = tuple(ScenarioEvent(*entry) for entry in stack.expand(scheduled))
     actions = tuple((tick, action) for tick, action in scheduled if isinstance(action, LinkCommand))
     stacks = any(
         isinstance(action, FaultStart) for action in (*initial, *(action for _, action in actions))
