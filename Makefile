@@ -15,7 +15,7 @@ PYTHON ?= python3
 BIN := .venv/bin
 CORES := $(shell getconf _NPROCESSORS_ONLN)
 # Work stealing keeps adjacent tests, which share cached runs, on one worker.
-PYTEST := $(BIN)/pytest --dist worksteal -n $(CORES)
+PYTEST := $(BIN)/pytest --dist worksteal -n $(CORES) $(TEST_OPTIONS)
 # Most modules of the libraries are never imported, so Python compiles each on its first use.
 INSTALL := $(BIN)/pip install --quiet --disable-pip-version-check --no-compile
 export PYTHONDONTWRITEBYTECODE :=
