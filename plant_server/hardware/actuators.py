@@ -6,19 +6,23 @@ Rule 1: a non-finite torque is never applied. The last valid command is held for
         `hold_ticks`, and then the torque is 0.
 Rule 2: an ideal motor is not simulated: it applies the command, within its limit.
 Rule 3: an undriven motor switches off at once. Its torque is 0, and it restarts from 0.
+Rule 4: an injected fault (`motor_faults`) acts after the torque limit and before the foot limit.
 """
 
 from collections.abc import Collection, Sequence
 from math import copysign, fabs, inf, isfinite
-from typing import NamedTuple
+from typing import NamedTuple, get_args
 
 from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.foot import Foot, SoleState
+from plant_server.hardware.motor_faults import ActiveMotorFault, MotorFaults
 from plant_server.hardware.quantise import quantise
 from protocol.arithmetic.functions import LIBM, Arithmetic
+from protocol.robot.events import MotorFault, MotorFaultKind
 from protocol.robot.hardware import IDEAL, FootSpec, MotorSpec
 
 SAFE_TORQUE_NM = 0.0
+UNPOWERED_FAULTS = ("off", "jammed")
 
 
 class MotorState(NamedTuple):
@@ -28,6 +32,10 @@ class MotorState(NamedTuple):
     hold_ticks: int
     command_nm: float
     invalid_ticks: int
+    applied_nm: float
+    fault: int = 0
+    """Index into `MotorFaultKind`."""
+    fault_nm: float = 0.0
     saturated: int = 0
     """Saturated commands since the export."""
     modelled: bool = False
@@ -79,9 +87,9 @@ class Motor:
         self._reached_nm += self._end_share * error_nm
         return mean_nm
 
-    def stop(self) -> None:
-        """Switch the motor off, which resets its torque to 0."""
-        self._slewed_nm = self._reached_nm = 0.0
+    def force(self, torque_nm: float) -> None:
+        """Set the torque at once, e.g. to 0 when the motor is switched off."""
+        self._slewed_nm = self._reached_nm = torque_nm
 
     def export_state(self, ideal: MotorState) -> MotorState:
         """Add this model to the state of an ideal motor."""
@@ -121,6 +129,8 @@ class Actuators:
         self._tick_s, self._arithmetic = tick_s, arithmetic
         self._commands_nm = [0.0] * len(limits_nm)
         self._invalid_ticks = [0] * len(limits_nm)
+        self._applied_nm = [0.0] * len(limits_nm)
+        self.faults = MotorFaults()
         specs = motor_specs or (IDEAL,) * len(limits_nm)
         self._hold_ticks = [spec.hold_ticks for spec in specs]
         self._motors = {
@@ -158,26 +168,54 @@ class Actuators:
         self._commands_nm[joint] = 0.0
         self._invalid_ticks[joint] = 0
 
+    def apply_command(self, tick: int, command: MotorFault) -> None:
+        """Start or clear a motor fault. It acts after the next `faults.update`."""
+        limit_nm, applied_nm = self._limits_nm[command.board], self._applied_nm[command.board]
+        self.faults.apply_command(tick, command, limit_nm=limit_nm, applied_nm=applied_nm)
+
     def torques_nm(self, body: SimulatedBody, undriven: Collection[int]) -> list[float]:
         """Advance by one tick and return the applied torques; 0 for `undriven` joints."""
-        torques = self._commands_nm.copy()
+        torques, faults = self._commands_nm.copy(), self.faults.applying
+        if faults:
+            undriven = {*undriven, *(i for i in faults if faults[i].kind in UNPOWERED_FAULTS)}
+            for joint in faults.keys() - undriven:
+                torques[joint] = self._faulty_torque_nm(joint, faults[joint])
         for joint in undriven:
             torques[joint] = 0.0
         for joint, motor in self._motors.items():
-            if joint not in undriven:
+            if joint in undriven:
+                motor.force(0.0)
+            elif joint not in faults:
                 torques[joint] = motor.torque_nm(torques[joint])
-            else:
-                motor.stop()
         if self._foot is not None:
             driven = 0 not in undriven
             torques[0] = self._foot.limit_torque(torques[0], body) if driven else self._foot.idle()
             self.tipping = self._foot.tipping
+        self._applied_nm = torques
         return torques
+
+    def _faulty_torque_nm(self, joint: int, fault: ActiveMotorFault) -> float:
+        """Advance a weak or stuck motor by one tick."""
+        motor, torque_nm = self._motors.get(joint), fault.torque_nm
+        if fault.kind == "weak":
+            limit_nm = fault.torque_nm
+            torque_nm = min(max(self._commands_nm[joint], -limit_nm), limit_nm)
+            if motor is not None:
+                torque_nm = motor.torque_nm(torque_nm)
+            if fabs(torque_nm) <= limit_nm:
+                return torque_nm
+            torque_nm = copysign(limit_nm, torque_nm)  # The lag must not delay the fault.
+        if motor is not None:
+            motor.force(torque_nm)
+        return torque_nm
 
     def export_state(self) -> tuple[list[MotorState], SoleState]:
         """Return the state of each joint's motor, and that of the foot."""
         columns = self._limits_nm, self._hold_ticks, self._commands_nm, self._invalid_ticks
-        motors = list(map(MotorState, *columns))
+        motors = list(map(MotorState, *columns, self._applied_nm))
+        for joint, (kind, fault_nm) in self.faults.applying.items():
+            fault = get_args(MotorFaultKind).index(kind)
+            motors[joint] = motors[joint]._replace(fault=fault, fault_nm=fault_nm)
         for joint, motor in self._motors.items():
             motors[joint] = motor.export_state(motors[joint])
         return motors, SoleState() if self._foot is None else self._foot.export_state()
@@ -186,6 +224,7 @@ class Actuators:
         """Continue from exported states that the native tick loop has advanced."""
         self._commands_nm = [state.command_nm for state in motors]
         self._invalid_ticks = [state.invalid_ticks for state in motors]
+        self._applied_nm = [state.applied_nm for state in motors]
         self.saturated += sum(state.saturated for state in motors)
         for joint, motor in self._motors.items():
             motor.import_state(motors[joint])

@@ -30,6 +30,7 @@ from protocol.robot.events import (
     EventError,
     LinkChange,
     LinkCommand,
+    MotorFault,
     Plug,
     Plugging,
     ReferenceChange,
@@ -188,7 +189,7 @@ def schedule(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> in
 def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> None:
     queued = QueuedState(plant, watch.plugs, tick)
     _check_sockets(plant, command, queued)
-    if isinstance(command, LinkCommand | Disturbance | SupportCommand | Attach):
+    if isinstance(command, LinkCommand | Disturbance | SupportCommand | MotorFault | Attach):
         return
     if isinstance(command, BodyCommand):
         _check_bodies(plant, plant.command_queue.order_with(tick, command))

@@ -56,6 +56,7 @@ from protocol.robot.events import (
     Event,
     LinkCommand,
     MidwayDeparture,
+    MotorFault,
     Plug,
     Plugging,
     Ready,
@@ -182,6 +183,9 @@ class Plant:
             self.roster.set_reference(command)
         elif isinstance(command, SensorFault):
             self.sensors.apply_command(self.tick, command)
+        elif isinstance(command, MotorFault):
+            if not self.sockets.is_empty(command.board):  # Its module may have been detached.
+                self.actuators.apply_command(self.tick, command)
         else:
             return self._plug(command)
         return None
@@ -332,6 +336,9 @@ class Plant:
         undriven = self._undriven_joints.undriven_since
         if undriven or self._departed or self.config.fail_operational:
             self.update_joint_modes(answers)
+        if tick >= actuators.faults.next_change_tick:
+            actuators.faults.update(tick)
+            self.events += self._undriven_joints.set_jammed(actuators.faults.jammed)
         if tick < 0:
             applied = [0.0] * self.size
         else:
@@ -502,6 +509,7 @@ class Sockets:
         if self.modules.pop(board, None) is not None:
             self._set_segment(board, PLACEHOLDER)
             self._undriven_joints.vacate(board)
+            self._plant.actuators.faults.remove_motor(board)
             self._plant.roster.install(board, PLACEHOLDER, 0.0)
 
     def _plan(self) -> SocketPlan:

@@ -1,6 +1,9 @@
-"""Tracks the joints that no board drives, and sets them limp, braked or passive (S17)."""
+"""Tracks the joints that no board drives, and sets them limp, braked or passive (S17).
 
-from collections.abc import Iterator, Sequence
+A jammed joint is locked in every mode. When the jam ends, the mode that is then current applies.
+"""
+
+from collections.abc import Iterator, Sequence, Set
 
 from plant_server.body.interface import SimulatedBody
 from plant_server.session.config import PlantConfig
@@ -31,10 +34,15 @@ class UndrivenJoints:
         self.undriven_since: dict[int, int] = {}
         """The tick since which each of these joints has been undriven."""
         self._empty: set[int] = set()
+        self._locked_sockets: set[int] = set()
+        """Sockets that are empty, or whose module has had no board yet."""
+        self._jammed: set[int] = set()
 
     def vacate(self, socket: int) -> None:
         """Lock an empty socket in line with its parent segment."""
         self._empty.add(socket)
+        self._locked_sockets.add(socket)
+        self._jammed.discard(socket)
         self.undriven_since[socket] = 0
         self.body.lock_straight(socket)
 
@@ -46,7 +54,20 @@ class UndrivenJoints:
     def drive(self, board: int) -> None:
         """Let a joint's board drive it."""
         self.undriven_since.pop(board, None)
-        self.body.release(board)
+        self._locked_sockets.discard(board)
+        if board not in self._jammed:
+            self.body.release(board)
+
+    def set_jammed(self, joints: Set[int]) -> list[EnergyLoss]:
+        """Lock exactly these joints by a fault; return the energy that each new jam dissipates."""
+        ended, started = self._jammed - joints, joints - self._jammed
+        self._jammed = set(joints)
+        for joint in sorted(ended - self._locked_sockets):
+            if joint in self.undriven_since:
+                self._set_unattended(joint)
+            else:
+                self.body.release(joint)
+        return [EnergyLoss(joint, self.body.brake(joint)) for joint in sorted(started)]
 
     def drive_if_ready(self, board: int, frame: TorqueFrame | None) -> None:
         """Let a board drive its joint once its torque frame shows that it is ready."""
@@ -81,6 +102,10 @@ class UndrivenJoints:
         if self.config.fail_operational and board in self.undriven_since:
             return None  # A passive joint keeps its rest angle.
         self.undriven_since.setdefault(board, tick)
+        self._locked_sockets.discard(board)
+        return None if board in self._jammed else self._set_unattended(board)
+
+    def _set_unattended(self, board: int) -> EnergyLoss | None:
         match self.config.unattended[board]:
             case UnattendedJoint(how="braked"):
                 return EnergyLoss(board, self.body.brake(board))

@@ -25,6 +25,7 @@ from protocol.robot.events import (
     LinkParameters,
     LinkRepair,
     MidwayDeparture,
+    MotorFault,
     Pairs,
     Plug,
     Plugging,
@@ -67,6 +68,8 @@ BoardEvent = (
     | ModuleRejection
 )
 """Events that concern one board, except commands."""
+JointCommand = ReferenceChange | SensorFault | MotorFault | Plugging | Attach
+"""Commands that concern one joint."""
 FIXED_TEXTS: dict[type[BoardEvent], str] = {
     Ready: "start-up complete",
     BasicBoard: f"its board {BASIC_BOARD_NOTE}",
@@ -119,7 +122,7 @@ class EventFormatter:
             return f"the support begins to {self.support_motion(event)}"
         if isinstance(event, FrameWaived | Sides | Tipping):
             return self._robot_text(event)
-        if isinstance(event, ReferenceChange | SensorFault | Plugging | Attach):
+        if isinstance(event, JointCommand):
             return f"{self.joints[event.board]}: {self._command_text(event)}"
         return f"{self.joints[event.board]}: {_board_text(event)}"
 
@@ -186,13 +189,16 @@ class EventFormatter:
             case _:
                 assert_never(event)
 
-    def _command_text(self, event: ReferenceChange | SensorFault | Plugging | Attach) -> str:
+    def _command_text(self, event: JointCommand) -> str:
         match event:
             case ReferenceChange(_, reference_rad):
                 return f"reference {math.degrees(reference_rad):g}°"
             case SensorFault(_, sensor, fault, _, ticks):
                 status = "restored" if fault == OK else fault + self._during(ticks)
                 return f"{'all sensors are' if sensor == ALL else f'sensor {sensor} is'} {status}"
+            case MotorFault(_, fault, _, ticks):
+                status = describe_motor_fault(event) + self._during(ticks)
+                return f"motor is {'restored' if fault == OK else status}"
             case Unplug():
                 return "unplug requested"
             case Plug():
@@ -244,6 +250,13 @@ def describe_link_faults(faults: dict[str, float], tick_s: float) -> str:
     ]
     cleared = [name.removesuffix("_ticks").replace("_", " ") for name in faults]
     return ", ".join(faulty) or f"{', '.join(cleared)} cleared"
+
+
+def describe_motor_fault(command: MotorFault) -> str:
+    """Name a motor fault, with its size."""
+    if command.fault == "weak":
+        return f"weak ({100.0 * command.share:g} % of its torque limit)"
+    return command.fault
 
 
 def describe_election(epoch: int, elected: Sequence[str]) -> str:

@@ -41,7 +41,7 @@ FORCE_N_MAX = 1e4
 TILT_RAD_MAX = 0.7
 TRANSLATION_M_MAX = 10.0
 DURATION_TICKS_MAX = 10**7
-"""Maximum duration of a push or a sensor fault."""
+"""Maximum duration of a push, a sensor fault or a motor fault."""
 
 
 class EventError(ValueError):
@@ -222,6 +222,35 @@ class ProtectedSensorFault(SensorFault, frozen=True, tag="protected_sensor"):
     """Command that starts a sensor fault that no other command clears or overrides."""
 
 
+MotorFaultKind = Literal["ok", "off", "weak", "stuck", "jammed"]
+"""Failure modes. In order, a motor applies: the command; no torque; at most a share of its torque
+limit; its last torque; no torque, and its joint is locked.
+"""
+
+
+class MotorFault(_Array, frozen=True, tag="motor"):
+    """Command that starts or ends a motor fault. The joint's board keeps running."""
+
+    board: Board
+    fault: Annotated[MotorFaultKind, Meta(description="failure mode; ok ends the fault")]
+    share: Annotated[
+        float, Meta(ge=0.0, le=1.0, description="share of the torque limit for weak, otherwise 0")
+    ]
+    ticks: Annotated[
+        int, Meta(ge=0, le=DURATION_TICKS_MAX, description="duration; 0: permanent", extra=TICKS)
+    ]
+    protected: Annotated[
+        bool, Meta(description="whether the fault lasts despite ok and other faults")
+    ] = False
+
+    def __post_init__(self) -> None:
+        """Raise `EventError` if a field does not apply to this fault."""
+        if self.share != 0.0 and self.fault != "weak":
+            raise EventError(f"{self.fault} takes no share")
+        if self.protected and self.fault == sensors.OK:
+            raise EventError("ok is not a fault, so it cannot be protected")
+
+
 class Unplug(_Array, frozen=True, tag="unplug"):
     """Command that removes a board."""
 
@@ -333,6 +362,7 @@ Command = (
     | SensorFault
     | StackedSensorFault
     | ProtectedSensorFault
+    | MotorFault
     | BodyCommand
     | Plugging
     | Attach

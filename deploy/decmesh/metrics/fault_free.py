@@ -12,7 +12,7 @@ from protocol.robot.sensors import noises
 
 
 def without_faults(scenario: Scenario) -> Scenario:
-    """Remove link faults, sensor faults and board outages. The seed and the hardware stay."""
+    """Remove link, sensor and motor faults and board outages. The seed and the hardware stay."""
     kept = tuple(event for event in scenario.events if not _is_fault(event.command, scenario))
     rig = replace(scenario.rig, link_schedule=None)
     return replace(scenario, rig=rig, link_faults=(), events=kept)
@@ -38,7 +38,7 @@ def _may_be_noisy(board: BoardSettings) -> bool:
 
 def _is_fault(command: events.Command, scenario: Scenario) -> bool:
     match command:
-        case events.LinkChange() | events.LinkRepair() | events.SensorFault():
+        case events.LinkChange() | events.LinkRepair() | events.SensorFault() | events.MotorFault():
             return True
         case events.Unplug() | events.Plug():
             # In a socket, these detach and attach a module, which changes the body.

@@ -18,6 +18,7 @@ from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from decmesh.scenario.fault_amount import WEAK_SHARE
 from decmesh.scenario.segment_tables import SegmentSpecTable, segment_of
 from decmesh.scenario.sensor_faults import FaultAmounts, fault_amount
 from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, resolve_stimulus
@@ -242,6 +243,22 @@ class SensorFaultTable(EventTable, FaultAmounts):
     """Whether the fault lasts despite `ok` and other faults."""
 
 
+class MotorFaultTable(EventTable):
+    """Inject or clear a motor fault. The joint's board keeps running."""
+
+    do: Literal["motor"]
+    joint: str
+    """Joint of the affected motor."""
+    fault: events.MotorFaultKind
+    """off: no torque; weak: a lower limit; stuck: the last torque; jammed: locked; ok: clear."""
+    share: Probability | None = None
+    """For "weak": the share of `servo.torque_limit_nm` that remains. Default: 0.5."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `ok` and other faults."""
+
+
 class ResolvedCommandTable(EventTable):
     """Apply a command exactly as recorded. `decmesh save` uses it where no other event is exact."""
 
@@ -260,6 +277,7 @@ AnyEvent = Annotated[
     | WrenchTable
     | ReferenceTable
     | SensorFaultTable
+    | MotorFaultTable
     | LoadTable
     | PlugTable
     | ResolvedCommandTable,
@@ -397,6 +415,7 @@ SingleCommandTable = (
     | TranslationTable
     | ReferenceTable
     | SensorFaultTable
+    | MotorFaultTable
     | LoadTable
     | PlugTable
     | ResolvedCommandTable
@@ -425,6 +444,8 @@ def _command(event: SingleCommandTable, context: EventContext) -> Command:
             command = events.ReferenceChange(_index(event.joint, context.joints, "joint"), rad)
         case SensorFaultTable():
             command = _sensor_fault(event, context)
+        case MotorFaultTable():
+            command = _motor_fault(event, context)
         case LoadTable():
             command = _load(event, context)
         case PlugTable():
@@ -535,13 +556,26 @@ def _sensor_fault(event: SensorFaultTable, context: EventContext) -> events.Sens
             f" {', '.join(context.sensors[board])}"
         )
     amount = fault_amount(event.fault, event, tick_ms=context.tick_ms)
-    ticks = 0
-    if event.duration_s is not None:
-        ticks = max(1, _duration_ticks(event.duration_s, context))
-    if event.protected and event.fault == OK:
-        raise ResolutionError("protected: ok is not a fault; remove the key")
+    ticks = _fault_ticks(event, context)
     kind = events.ProtectedSensorFault if event.protected else events.SensorFault
     return kind(board, event.sensor, event.fault, amount, ticks)
+
+
+def _motor_fault(event: MotorFaultTable, context: EventContext) -> events.MotorFault:
+    board, share = _index(event.joint, context.joints, "joint"), 0.0
+    if event.fault == "weak":
+        share = WEAK_SHARE if event.share is None else float(event.share)
+    elif event.share is not None:
+        raise ResolutionError(f"share: does not apply to the fault {event.fault!r}; remove the key")
+    ticks = _fault_ticks(event, context)
+    return events.MotorFault(board, event.fault, share, ticks, event.protected)
+
+
+def _fault_ticks(event: SensorFaultTable | MotorFaultTable, context: EventContext) -> int:
+    """Check how long a fault lasts, and return its duration; 0 if it is permanent."""
+    if event.protected and event.fault == OK:
+        raise ResolutionError("protected: ok is not a fault; remove the key")
+    return 0 if event.duration_s is None else max(1, _duration_ticks(event.duration_s, context))
 
 
 def _duration_ticks(duration_s: float, context: EventContext) -> int:

@@ -1,8 +1,11 @@
-"""The parameter that each kind of sensor fault takes: its key and its default."""
+"""The parameter that each kind of fault takes: its key and its default."""
 
 from typing import NamedTuple, assert_never
 
 from protocol.robot.sensors import FaultKind
+
+WEAK_SHARE = 0.5
+"""The default share of the torque limit that a weak motor keeps."""
 
 
 class Amount(NamedTuple):

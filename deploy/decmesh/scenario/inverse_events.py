@@ -20,6 +20,7 @@ from decmesh.scenario.units import Table, duration, in_degrees, in_ms
 from plant_server.session.link_actions import initial_link_changes
 from protocol.robot import events
 from protocol.robot.body_changes import Load, Swap
+from protocol.robot.event_text import JointCommand
 from protocol.robot.events import Command, LinkChange, LinkCommand, LinkParameters
 from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import Attach, decode_module
@@ -153,9 +154,7 @@ def _segment_event_keys(command: events.Disturbance | Load | Swap, tick_s: float
             assert_never(command)
 
 
-def _board_event_keys(
-    command: events.ReferenceChange | events.SensorFault | events.Plugging | Attach, tick_ms: float
-) -> Table:
+def _board_event_keys(command: JointCommand, tick_ms: float) -> Table:
     match command:
         case events.ReferenceChange(_, reference_rad):
             return {"do": "reference", "reference_deg": in_degrees(reference_rad)}
@@ -165,6 +164,11 @@ def _board_event_keys(
                 table["protected"] = True
             if parameter := amount_of(fault):
                 table[parameter.key] = duration(amount, tick_ms) if parameter.in_ms else amount
+            return table | ({"duration_s": duration(ticks, tick_ms / 1e3)} if ticks else {})
+        case events.MotorFault(_, fault, share, ticks, protected):
+            table = {"do": "motor", "fault": fault} | ({"share": share} if fault == "weak" else {})
+            if protected:
+                table["protected"] = True
             return table | ({"duration_s": duration(ticks, tick_ms / 1e3)} if ticks else {})
         case events.Plug() | events.Unplug():
             return {"do": events.tag_of(command)}

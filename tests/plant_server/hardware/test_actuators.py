@@ -89,7 +89,7 @@ def test_a_stopped_motor_restarts_from_zero() -> None:
     model = motor(torque_rate_nm_s=1000.0, lag_s=0.01)
     for _ in range(100):
         model.torque_nm(50.0)
-    model.stop()
+    model.force(0.0)
     again, fresh = model.torque_nm(50.0), motor(torque_rate_nm_s=1000.0, lag_s=0.01).torque_nm(50.0)
     assert again == fresh
 

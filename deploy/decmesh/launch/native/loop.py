@@ -4,8 +4,9 @@
     record = twin.tick()                one tick in Python, if that returned None
 
 The Python objects own the state: each call copies it to C and back, so the two can alternate
-freely. Python runs the ticks in which a command is executed or sent to a board, or a board is
-admitted. It also brakes and releases joints, which interrupts a tick but does not end a block.
+freely. Python runs the ticks in which a command is executed or sent to a board, a board is
+admitted or a motor fault ends. It also brakes and releases joints, which interrupts a tick but does
+not end a block.
 The counters and rounds in the plant's `telemetry` omit the native ticks. Only the plant process
 reads them, and it does not use this loop.
 """
@@ -74,6 +75,7 @@ class NativeLoop:
     def run(self, ticks_max: int, detail: Detail = Detail.NUMBERS) -> Block | None:
         """Run at most so many ticks; return None if the run is over or Python must run a tick."""
         plant = self._plant
+        ticks_max = int(min(ticks_max, plant.actuators.faults.next_change_tick - plant.tick))
         if not self._usable or ticks_max <= 0 or plant.over or not plant.roster.is_quiet:
             return None
         if not all(map(self._can_step, self._twin.boards)):

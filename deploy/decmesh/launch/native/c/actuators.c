@@ -2,6 +2,8 @@
 
 #include "quantise.h"
 
+enum { OK, OFF, WEAK, STUCK, JAMMED }; /* `MotorFaultKind` */
+
 /* Python's `min(max(value, low), high)`. `fmin` and `fmax` differ for NaN and zeros. */
 static double clamp(double value, double low, double high) {
   double raised = low > value ? low : value;
@@ -20,12 +22,9 @@ void motor_command(motor_t *motor, double torque_nm) {
   motor->command_nm = saturates ? copysign(motor->limit_nm, torque_nm) : torque_nm;
 }
 
-double motor_torque_nm(motor_t *motor, bool driven) {
-  if (!driven) {
-    motor->slewed_nm = motor->reached_nm = 0.0;
-    return 0.0;
-  }
-  double command_nm = motor->command_nm, change_nm = motor->change_nm_max;
+/* `Motor.torque_nm` */
+static double follow(motor_t *motor, double command_nm) {
+  double change_nm = motor->change_nm_max;
   if (!motor->modelled)
     return command_nm;
   if (motor->step_nm != 0.0)
@@ -40,6 +39,29 @@ double motor_torque_nm(motor_t *motor, bool driven) {
   double mean_nm = motor->reached_nm + motor->mean_share * error_nm;
   motor->reached_nm += motor->end_share * error_nm;
   return mean_nm;
+}
+
+/* `Motor.force` */
+static double force(motor_t *motor, double torque_nm) {
+  if (motor->modelled)
+    motor->slewed_nm = motor->reached_nm = torque_nm;
+  return torque_nm;
+}
+
+bool motor_is_powered(const motor_t *motor, bool driven) {
+  return driven && motor->fault != OFF && motor->fault != JAMMED;
+}
+
+double motor_torque_nm(motor_t *motor, bool driven) {
+  if (!motor_is_powered(motor, driven))
+    return force(motor, 0.0);
+  if (motor->fault == OK)
+    return follow(motor, motor->command_nm);
+  if (motor->fault == STUCK)
+    return force(motor, motor->fault_nm);
+  double limit_nm = motor->fault_nm;
+  double torque_nm = follow(motor, clamp(motor->command_nm, -limit_nm, limit_nm));
+  return fabs(torque_nm) <= limit_nm ? torque_nm : force(motor, copysign(limit_nm, torque_nm));
 }
 
 double sole_limit_nm(sole_t *sole, const simulated_body_t *body, double motor_nm, bool driven) {

@@ -7,7 +7,11 @@ typedef struct { /* `MotorState` */
   double limit_nm;
   int64_t hold_ticks;
   double command_nm;
-  int64_t invalid_ticks, saturated, modelled;
+  int64_t invalid_ticks;
+  double applied_nm;
+  int64_t fault;
+  double fault_nm;
+  int64_t saturated, modelled;
   double step_nm, change_nm_max, end_share, mean_share, slewed_nm, reached_nm;
 } motor_t;
 
@@ -19,6 +23,8 @@ typedef struct { /* `SoleState` */
 
 /* Set a joint's torque command, saturated. A non-finite one is not applied. */
 void motor_command(motor_t *motor, double torque_nm);
+/* Return whether a motor can apply torque: its joint is driven, and it is not off or jammed. */
+bool motor_is_powered(const motor_t *motor, bool driven);
 /* Advance by one tick and return the mean torque. */
 double motor_torque_nm(motor_t *motor, bool driven);
 /* Return the ankle motor's torque within the foot's limit, and update `tipping`. */

@@ -44,7 +44,10 @@ static void apply_torques(loop_t *loop, double *applied_nm) {
   progress_t *progress = loop->progress;
   for (int i = 0; i < loop->size; i++)
     applied_nm[i] = motor_torque_nm(&loop->motors[i], loop->joints[i].driven);
-  applied_nm[0] = sole_limit_nm(loop->sole, loop->body, applied_nm[0], loop->joints[0].driven);
+  bool powered = motor_is_powered(&loop->motors[0], loop->joints[0].driven);
+  applied_nm[0] = sole_limit_nm(loop->sole, loop->body, applied_nm[0], powered);
+  for (int i = 0; i < loop->size; i++)
+    loop->motors[i].applied_nm = applied_nm[i];
   bool tipping = loop->sole->tipping || loop->body->status->tipping;
   if (tipping != progress->tipping)
     log_event(loop, (event_t){progress->tick, TIPPING_EVENT, tipping});
