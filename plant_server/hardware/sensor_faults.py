@@ -4,8 +4,11 @@ Rule 1: a fault starts in the tick of its command and ends when it expires or is
         applied to the readings, so a board can detect it only from their values.
 Rule 2: random values are drawn from seed, board and tick, so a run with faults can be replayed.
 Rule 3: overlapping faults each follow the true readings, and `SensorStack` selects one result.
+Rule 4: an offset or a drift shifts one reading of its sensor. A drifting IMU also reports the drift
+        in its rate, because its angle is the integral of that rate. An encoder's shift reaches the
+        joint rate only if that is differentiated: a gyroscope is a separate sensor.
 
-The fault kinds follow PX4's failure injection. Readings from before a fault are not kept, so a
+The other kinds follow PX4's failure injection. Readings from before a fault are not kept, so a
 delayed sensor repeats its first value until the delay has passed, and lags from then on.
 """
 
@@ -21,6 +24,8 @@ from protocol.robot.sensors import (
     FAULTS,
     FULL_SCALES,
     READING_INDICES,
+    SHIFTED_READINGS,
+    SHIFTS,
     FaultKind,
     Readings,
     SensorName,
@@ -28,6 +33,8 @@ from protocol.robot.sensors import (
 
 NAN = float("nan")
 NEVER_TICK = 2**63 - 1
+IMU_RAD_S = Readings._fields.index("imu_rad_s")
+SHIFTED_INDICES = frozenset(map(Readings._fields.index, SHIFTED_READINGS.values()))
 
 Values = tuple[float, ...]
 
@@ -50,6 +57,7 @@ class ReadingFault(NamedTuple):
     kind: int
     """Index into `FAULTS`."""
     amount: float
+    """As in the command, except that a drift is per tick."""
     full_scale: float
     since_tick: int
     until_tick: int
@@ -64,10 +72,15 @@ class SensorFaults:
     """The faults of one board, whose sensors are named in `has` and read `every_ticks`."""
 
     def __init__(
-        self, has: Sequence[SensorName], random: RandomStream, *, every_ticks: int = 1
+        self,
+        has: Sequence[SensorName],
+        random: RandomStream,
+        *,
+        tick_s: float,
+        every_ticks: int = 1,
     ) -> None:
         self._random = random
-        self._every_ticks = every_ticks
+        self._tick_s, self._every_ticks = tick_s, every_ticks
         self.stack = SensorStack[ActiveFault](has)
 
     def apply_command(self, tick: int, command: SensorFault) -> None:
@@ -106,10 +119,11 @@ class SensorFaults:
         for name, fault in self._faults():
             capacity, filled = fault.memory.maxlen or 1, len(fault.memory)
             for place, reading in enumerate(READING_INDICES[name]):
+                kind, amount = self._effect(fault, reading)
                 row = ReadingFault(
                     reading=reading,
-                    kind=FAULTS.index(fault.kind),
-                    amount=fault.amount,
+                    kind=FAULTS.index(kind),
+                    amount=amount,
                     full_scale=FULL_SCALES[reading],
                     since_tick=fault.since_tick,
                     until_tick=NEVER_TICK if fault.until_tick is None else fault.until_tick,
@@ -138,12 +152,28 @@ class SensorFaults:
         """Convert ticks to a number of readings, at least 1."""
         return max(1, int(ticks) // self._every_ticks)
 
+    def _effect(self, fault: ActiveFault, index: int) -> tuple[FaultKind, float]:
+        """Return the kind and the amount of a fault for one of its sensor's readings."""
+        kind, amount = fault.kind, fault.amount
+        if kind not in SHIFTS:
+            return kind, amount
+        if index in SHIFTED_INDICES:
+            return kind, amount * self._tick_s if kind == "drift" else amount
+        return ("offset", amount) if (kind, index) == ("drift", IMU_RAD_S) else ("ok", 0.0)
+
+    def _shifted(self, tick: int, fault: ActiveFault, index: int, value: float) -> float:
+        kind, amount = self._effect(fault, index)
+        if kind == "drift":
+            return value + amount * (tick - fault.since_tick)
+        return value + amount if kind == "offset" else value
+
     def _faulty_values(
         self, tick: int, fault: ActiveFault, indices: tuple[int, ...], values: Values
     ) -> Values:
         match fault.kind:
-            case "ok":
-                return values
+            case "ok" | "offset" | "drift":
+                readings = zip(indices, values, strict=True)
+                return tuple(self._shifted(tick, fault, *reading) for reading in readings)
             case "off":
                 return (NAN,) * len(values)
             case "garbage":
@@ -152,8 +182,8 @@ class SensorFaults:
                 dropped = self._random.uniform(tick, INTERMITTENT) < fault.amount
                 return (NAN,) * len(values) if dropped else values
             case "slow":
-                readings = (tick - fault.since_tick) // self._every_ticks
-                fresh = readings % self._readings_in(fault.amount) == 0
+                count = (tick - fault.since_tick) // self._every_ticks
+                fresh = count % self._readings_in(fault.amount) == 0
             case "stuck":
                 fresh = False
             case "delayed":

@@ -327,6 +327,7 @@ class Sensors:
             self._faults[board] = SensorFaults(
                 [name for name in SENSORS if name in self._has[board]],
                 random,
+                tick_s=self._tick_s,
                 every_ticks=self._ticks_per_period[board],
             )
             self._inexact.add(board)

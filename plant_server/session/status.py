@@ -26,6 +26,7 @@ from protocol.wire.status import (
     FloodStatus,
     FootStatus,
     LinkStatus,
+    MotorFaultStatus,
     RobotStatus,
     RoundStatus,
     SensorFaultStatus,
@@ -72,6 +73,10 @@ def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
             SensorFaultStatus(joint, sensor, fault)
             for board, joint in enumerate(joints)
             for sensor, fault in plant.sensors.faults(board, plant.tick).items()
+        ],
+        motor_faults=[
+            MotorFaultStatus(joints[board], fault.kind)
+            for board, fault in sorted(plant.actuators.faults.applying.items())
         ],
         links=_links(plant, joints),
         floods=[FloodStatus(*flood) for flood in watch.floods.active],

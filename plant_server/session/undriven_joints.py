@@ -3,7 +3,7 @@
 A jammed joint is locked in every mode. When the jam ends, the mode that is then current applies.
 """
 
-from collections.abc import Iterator, Sequence, Set
+from collections.abc import Iterator, Sequence
 
 from plant_server.body.interface import SimulatedBody
 from plant_server.session.config import PlantConfig
@@ -58,7 +58,7 @@ class UndrivenJoints:
         if board not in self._jammed:
             self.body.release(board)
 
-    def set_jammed(self, joints: Set[int]) -> list[EnergyLoss]:
+    def set_jammed(self, joints: set[int]) -> list[EnergyLoss]:
         """Lock exactly these joints by a fault; return the energy that each new jam dissipates."""
         ended, started = self._jammed - joints, joints - self._jammed
         self._jammed = set(joints)

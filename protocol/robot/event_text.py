@@ -45,7 +45,7 @@ from protocol.robot.events import (
 from protocol.robot.failsafe import BASIC_BOARD_NOTE
 from protocol.robot.modules import PLACEHOLDER, Attach, ModuleRejection, decode_module
 from protocol.robot.scenario import Scenario
-from protocol.robot.sensors import ALL, OK
+from protocol.robot.sensors import ALL, OK, SHIFTS
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines, Stimulus
 from protocol.robot.structure import all_pairs
 
@@ -68,6 +68,14 @@ BoardEvent = (
     | ModuleRejection
 )
 """Events that concern one board, except commands."""
+SHIFT_UNITS = {
+    "encoder": ("°", "°/s"),
+    "gyroscope": ("°/s", "°/s²"),
+    "torque": (" N m", " N m/s"),
+    "imu": ("°", "°/s"),
+    "foot": (" m", " m/s"),
+}
+"""The units in which each sensor's offset and drift are shown."""
 JointCommand = ReferenceChange | SensorFault | MotorFault | Plugging | Attach
 """Commands that concern one joint."""
 FIXED_TEXTS: dict[type[BoardEvent], str] = {
@@ -193,12 +201,9 @@ class EventFormatter:
         match event:
             case ReferenceChange(_, reference_rad):
                 return f"reference {math.degrees(reference_rad):g}°"
-            case SensorFault(_, sensor, fault, _, ticks):
-                status = "restored" if fault == OK else fault + self._during(ticks)
-                return f"{'all sensors are' if sensor == ALL else f'sensor {sensor} is'} {status}"
-            case MotorFault(_, fault, _, ticks):
-                status = describe_motor_fault(event) + self._during(ticks)
-                return f"motor is {'restored' if fault == OK else status}"
+            case SensorFault() | MotorFault():
+                duration = "" if event.fault == OK else self._during(event.ticks)
+                return _fault_text(event) + duration
             case Unplug():
                 return "unplug requested"
             case Plug():
@@ -215,6 +220,15 @@ class EventFormatter:
 
     def _links(self, pairs: Pairs) -> str:
         return ", ".join(link_lanes(pairs, self.joints)) if pairs else ALL_LINKS
+
+
+def _fault_text(event: SensorFault | MotorFault) -> str:
+    if isinstance(event, MotorFault):
+        return f"motor is {'restored' if event.fault == OK else describe_motor_fault(event)}"
+    if event.fault in SHIFTS:
+        return f"{event.sensor} {describe_sensor_fault(event)}"
+    subject = "all sensors are" if event.sensor == ALL else f"sensor {event.sensor} is"
+    return f"{subject} {'restored' if event.fault == OK else event.fault}"
 
 
 def _board_text(event: BoardEvent) -> str:
@@ -250,6 +264,15 @@ def describe_link_faults(faults: dict[str, float], tick_s: float) -> str:
     ]
     cleared = [name.removesuffix("_ticks").replace("_", " ") for name in faults]
     return ", ".join(faulty) or f"{', '.join(cleared)} cleared"
+
+
+def describe_sensor_fault(command: SensorFault) -> str:
+    """Name a sensor fault, with the size of an offset or a drift."""
+    if command.fault not in SHIFTS:
+        return command.fault
+    unit = SHIFT_UNITS[command.sensor][SHIFTS.index(command.fault)]
+    size = math.degrees(command.amount) if "°" in unit else command.amount
+    return f"{command.fault} of {size:+g}{unit}"
 
 
 def describe_motor_fault(command: MotorFault) -> str:

@@ -201,7 +201,12 @@ class SensorFault(_Array, frozen=True, tag="sensor"):
     fault: Annotated[sensors.FaultKind, Meta(description="failure mode; ok ends the fault")]
     amount: Annotated[
         float,
-        Meta(description="ticks for slow and delayed, probability for intermittent, otherwise 0"),
+        Meta(
+            description=(
+                "ticks for slow and delayed, probability for intermittent, error in SI units for"
+                " offset and per second for drift, otherwise 0"
+            )
+        ),
     ]
     ticks: Annotated[
         int, Meta(ge=0, le=DURATION_TICKS_MAX, description="duration; 0: permanent", extra=TICKS)
@@ -209,7 +214,7 @@ class SensorFault(_Array, frozen=True, tag="sensor"):
 
     def __post_init__(self) -> None:
         """Raise `EventError` if the amount is invalid for this fault."""
-        problem = sensors.amount_problem(self.fault, self.amount)
+        problem = sensors.amount_problem(self.fault, self.amount, self.sensor)
         if problem is not None:
             raise EventError(problem)
 

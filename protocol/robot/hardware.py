@@ -17,6 +17,8 @@ Angle = Annotated[float, Meta(ge=-6.3, le=6.3)]
 Ticks = Annotated[int, Meta(ge=0, lt=2**31)]
 BOARDS_MAX = 2000
 """Maximum number of boards in a body, and therefore of joints and segments."""
+DEFAULT_TORQUE_LIMIT_NM = 1000.0
+"""The limit of a motor for which the scenario sets none. It is far above that of a real one."""
 GRAVITY_M_S2 = 9.81
 LUMPED_DELAY_TICKS_MAX = 100_000
 """Maximum length of a delay line: 10 s at a tick of 0.1 ms."""

@@ -20,15 +20,27 @@ SensorName = Literal["encoder", "gyroscope", "torque", "imu", "foot"]
 ALL: Final = "all"
 Faultable = Literal[SensorName, "all"]
 """The target of a fault: one sensor, or all sensors of a board."""
-FaultKind = Literal["ok", "off", "stuck", "garbage", "slow", "delayed", "intermittent"]
+FaultKind = Literal[
+    "ok", "off", "stuck", "garbage", "slow", "delayed", "intermittent", "offset", "drift"
+]
 """Failure modes. In order, a sensor reads: correctly; NaN; its last value forever; random values; a
-new value every n ticks; the value of n ticks ago; NaN with a probability per tick.
+new value every n ticks; the value of n ticks ago; NaN with a probability per tick; with a constant
+error; with an error that grows from 0 at a constant rate.
 """
 
 OK: Final = "ok"
 
 SENSORS: tuple[SensorName, ...] = get_args(SensorName)
 FAULTS: tuple[FaultKind, ...] = get_args(FaultKind)
+SHIFTS: tuple[FaultKind, ...] = ("offset", "drift")
+"""The faults that add an error to a sensor's `SHIFTED_READINGS`, in that reading's unit."""
+SHIFTED_READINGS: dict[SensorName, str] = {
+    "encoder": "joint_rad",
+    "gyroscope": "joint_rad_s",
+    "torque": "joint_torque_nm",
+    "imu": "imu_rad",
+    "foot": "foot_cop_m",
+}
 
 
 class Noise(NamedTuple):
@@ -211,7 +223,12 @@ def sensors_of(spec: SensorSpec, *, imu: bool, force_plate: bool) -> tuple[Senso
 AMOUNT_TICKS_MAX = 10_000
 
 
-def amount_problem(fault: FaultKind, amount: float) -> str | None:
+def shift_max(sensor: SensorName) -> float:
+    """Return the largest offset of a sensor, which is also its largest drift per second."""
+    return READINGS[SHIFTED_READINGS[sensor]].full_scale
+
+
+def amount_problem(fault: FaultKind, amount: float, sensor: Faultable = "encoder") -> str | None:
     """Return an error if `amount` is invalid for a fault, otherwise None. NaN is invalid."""
     match fault:
         case "slow" | "delayed":
@@ -220,9 +237,20 @@ def amount_problem(fault: FaultKind, amount: float) -> str | None:
         case "intermittent":
             if not 0 <= amount <= 1:
                 return f"{fault} takes a probability, not {amount:g}"
+        case "offset" | "drift":
+            return _shift_problem(fault, amount, sensor)
         case "ok" | "off" | "stuck" | "garbage":
             if amount != 0:
                 return f"{fault} takes no amount"
         case _:
             assert_never(fault)
     return None
+
+
+def _shift_problem(fault: FaultKind, amount: float, sensor: Faultable) -> str | None:
+    if sensor == ALL:
+        return f"{fault} cannot affect all sensors, because their units differ; name one sensor"
+    if abs(amount) <= shift_max(sensor):
+        return None
+    unit = UNITS[SHIFTED_READINGS[sensor]] + " per second" * (fault == "drift")
+    return f"{fault} of the {sensor} takes at most ±{shift_max(sensor):g} {unit}, not {amount:g}"

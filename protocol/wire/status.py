@@ -76,6 +76,13 @@ class SensorFaultStatus(Struct, frozen=True):
     fault: str
 
 
+class MotorFaultStatus(Struct, frozen=True):
+    """An active motor fault."""
+
+    joint: str
+    fault: str
+
+
 class _DirectedLink(Struct, frozen=True):
     sender: str = field(name="from")
     receiver: str = field(name="to")
@@ -210,6 +217,7 @@ class RobotStatus(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The connected groups of boards; more than one means that the network is partitioned."""
     boards: list[BoardStatus]
     sensor_faults: list[SensorFaultStatus]
+    motor_faults: list[MotorFaultStatus] = []
     links: list[LinkStatus]
     floods: list[FloodStatus] = field(name="storms")
     events: int

@@ -15,6 +15,7 @@ from protocol.robot.events import (
     LinkChange,
     LinkOrder,
     LinkParameters,
+    MotorFault,
     ReferenceOrder,
     SensorFault,
 )
@@ -108,20 +109,28 @@ def events_of_kind(kind: type[Event], boards: int = BOARDS_MAX) -> st.SearchStra
     if issubclass(kind, SensorFault):
         faults = st.sampled_from(sensors.FAULTS)
         return faults.flatmap(lambda fault: _sensor_fault(kind, fault, boards))
+    if kind is MotorFault:
+        return st.fixed_dictionaries(strategies).map(_motor_fault)
     return st.builds(kind, **strategies)
+
+
+def _motor_fault(fields: dict[str, Any]) -> MotorFault:
+    share = fields["share"] if fields["fault"] == "weak" else 0.0
+    protected = fields["protected"] and fields["fault"] != sensors.OK
+    return MotorFault(**fields | {"share": share, "protected": protected})
 
 
 def _sensor_fault(
     kind: type[SensorFault], fault: sensors.FaultKind, boards: int
 ) -> st.SearchStrategy[SensorFault]:
     fields = annotated_fields(SensorFault)
-    amounts = [
-        amount for amount in (0.0, 0.25, 1.0, 30.0) if sensors.amount_problem(fault, amount) is None
-    ]
+    sizes = (0.0, 0.25, -0.1) if fault in sensors.SHIFTS else (0.0, 0.25, 1.0, 30.0)
+    amounts = [amount for amount in sizes if sensors.amount_problem(fault, amount) is None]
+    names = sensors.SENSORS if fault in sensors.SHIFTS else (*sensors.SENSORS, sensors.ALL)
     return st.builds(
         kind,
         values_of_type(fields["board"], boards),
-        values_of_type(fields["sensor"]),
+        st.sampled_from(names),
         st.just(fault),
         st.sampled_from(amounts),
         values_of_type(fields["ticks"]),

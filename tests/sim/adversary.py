@@ -149,6 +149,8 @@ class Adversary:
             amount = float(rng.randint(1, 30))
         elif fault == "intermittent":
             amount = rng.random()
+        elif fault in sensors.SHIFTS:
+            sensor, amount = "encoder" if sensor == sensors.ALL else sensor, rng.uniform(-0.1, 0.1)
         return SensorFault(board, sensor, fault, amount, rng.choice((0, 1, 15, 60)))
 
     def _pairs(self, board: int) -> Pairs:

@@ -31,6 +31,7 @@ SUMMARIES = {
     "push": "Apply a horizontal force at a segment's centre of mass.",
     "reference": "Change a board's reference angle.",
     "sensor": "Inject or clear a sensor fault.",
+    "motor": "Inject or clear a motor fault.",
     "unplug": "Unplug a board by killing its process.",
     "plug": "Plug a new board into a joint that has none, or a module into a free socket.",
     "status": "Show the current tick, the boards, the links and any late boards.",

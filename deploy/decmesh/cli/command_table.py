@@ -33,7 +33,7 @@ SECTIONS = (
     (RECORDINGS, "report", "report"),
     (RECORDINGS, "board_log", "log"),
     (SCENARIOS, "import_robot", "import"),
-    (LIVE, "control.faults", "cut heal loss delay push reference sensor unplug plug status"),
+    (LIVE, "control.faults", "cut heal loss delay push reference sensor motor unplug plug status"),
     (LIVE, "control.cable", "cable-loss"),
     (LIVE, "control.stimuli", "tilt translate wrench"),
     (LIVE, "control.body", "load unload swap"),

@@ -24,8 +24,12 @@ def render_status(status: "RobotStatus") -> Iterator[Table | str]:
     for board in status.boards:
         for line in _board_notes(board):
             yield f"{board.joint}: {line}"
-    for sensor_fault in status.sensor_faults:
-        yield f"{sensor_fault.joint}: {sensor_fault.sensor} is {sensor_fault.fault}"
+    for sensor in status.sensor_faults:
+        state = {"drift": "drifting"}.get(sensor.fault, sensor.fault)
+        yield f"{sensor.joint}: {sensor.sensor} is {state}"
+    for motor in status.motor_faults:
+        applied_nm = status.torques_nm[status.joints.index(motor.joint)]
+        yield f"{motor.joint}: motor is {motor.fault}; it applies {applied_nm:.2f} N m"
     links = Table("link", "faults", "", box=None)
     for link in status.links:
         faults = ", ".join(

@@ -22,10 +22,12 @@ from decmesh.live.view import (
     RoundView,
     SegmentView,
     foot_view,
+    motor_note,
 )
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.event_timeline import link_faults
 from decmesh.metrics.link_counts import missed_share
+from decmesh.metrics.motor_faults import motor_intervals
 from decmesh.plots.decimation import (
     bin_rows,
     min_max,
@@ -207,6 +209,11 @@ class RecordedRun:
             f"{span.label}"
             for span in self.analysis.spans
             if span.lane == f"{joint} sensors" and span.first_tick <= tick < span.end_tick
+        ]
+        notes += [
+            motor_note(command.fault, float(run.asked_nm[row, board]) if state else None)
+            for first_tick, end_tick, command in motor_intervals(run, board)
+            if first_tick <= tick < end_tick
         ]
         return BoardView(
             joint=joint,

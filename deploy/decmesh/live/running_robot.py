@@ -27,6 +27,7 @@ from decmesh.live.view import (
     RoundView,
     SegmentView,
     foot_view,
+    motor_note,
 )
 from plant_server.body.foot_state import FootState
 from protocol.robot.event_text import EventFormatter, ProblemEvent, describe_link_faults
@@ -180,7 +181,7 @@ def status_point(status: RobotStatus, previous: RobotStatus) -> Point:
         status.tick * status.tick_s,
         *[_angle_deg(status, index) for index in plotted_indices(len(status.segments))],
         *[_error_deg(board) for board in boards],
-        *[board.torque_nm for board in boards],
+        *[_torque_nm(status, board) for board in boards],
         *(
             _missed(status.realtime, previous.realtime)
             if status.realtime and previous.realtime
@@ -275,10 +276,22 @@ def _foot(foot: FootStatus, support: SupportStatus) -> FootView:
     )
 
 
+def _torque_nm(status: RobotStatus, board: BoardStatus) -> float | None:
+    """Return a board's commanded torque or, if its motor is faulty, the applied one."""
+    if any(fault.joint == board.joint for fault in status.motor_faults):
+        return status.torques_nm[status.joints.index(board.joint)]
+    return board.torque_nm
+
+
 def _board(status: RobotStatus, board: BoardStatus) -> BoardView:
     joint, election = board.joint, board.election
     notes = [
         f"{fault.sensor} {fault.fault}" for fault in status.sensor_faults if fault.joint == joint
+    ]
+    notes += [
+        motor_note(fault.fault, board.torque_nm)
+        for fault in status.motor_faults
+        if fault.joint == joint
     ]
     if board.fault:
         notes.append(f"fault {board.fault.code}: {FaultCode(board.fault.code).label}")
@@ -292,7 +305,7 @@ def _board(status: RobotStatus, board: BoardStatus) -> BoardView:
         joint=joint,
         state=board.state,
         enabled=board.enabled,
-        torque_nm=board.torque_nm,
+        torque_nm=_torque_nm(status, board),
         controlled_deg=None if board.controlled_rad is None else degrees(board.controlled_rad),
         reference_deg=degrees(board.reference_rad),
         epoch=None if election is None else election.epoch,

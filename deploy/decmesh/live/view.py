@@ -134,3 +134,9 @@ class EventView(Struct, frozen=True):
     """The number of events that the entry stands for."""
     last_tick: int | None = None
     """The tick of the last of them; None for a single event."""
+
+
+def motor_note(fault: str, commanded_nm: float | None) -> str:
+    """Return the note of a board whose motor is faulty. Its torque is then the applied one."""
+    commanded = "" if commanded_nm is None else f" (commanded: {commanded_nm:.1f} N m)"
+    return f"motor {fault}{commanded}"

@@ -11,6 +11,7 @@ from functools import partial
 from math import ceil, degrees
 from typing import NamedTuple
 
+from decmesh.metrics.motor_faults import motor_intervals
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import (
@@ -25,6 +26,8 @@ from protocol.robot.event_text import (
     Pair,
     ProblemEvent,
     describe_link_faults,
+    describe_motor_fault,
+    describe_sensor_fault,
     describe_sides,
     link_lanes,
 )
@@ -122,6 +125,7 @@ def timeline(trajectory: Trajectory) -> list[Span]:
         *_link_spans(trajectory),
         *_board_spans(trajectory),
         *sensor_spans(trajectory),
+        *motor_spans(trajectory),
         *_side_spans(trajectory),
         *_moments_and_pushes(trajectory),
     ]
@@ -135,7 +139,7 @@ def timeline(trajectory: Trajectory) -> list[Span]:
 
 
 def commanded_spans(trajectory: Trajectory) -> list[Span]:
-    """Return the link faults, sensor faults and stimuli, including those before the time range.
+    """Return the injected faults and the stimuli, including those before the time range.
 
     A cut does not interrupt the span of the link's other faults, such as a constant loss.
     """
@@ -143,6 +147,7 @@ def commanded_spans(trajectory: Trajectory) -> list[Span]:
         *_link_spans(trajectory, lambda link: link._replace(cut=PERFECT.cut)),
         *_link_spans(trajectory, lambda link: PERFECT._replace(cut=link.cut)),
         *sensor_spans(trajectory),
+        *motor_spans(trajectory),
         *_moments_and_pushes(trajectory),
     ]
 
@@ -150,6 +155,20 @@ def commanded_spans(trajectory: Trajectory) -> list[Span]:
 def sensor_lane(joint: str) -> str:
     """Return the lane of a board's sensor faults."""
     return f"{joint} sensors"
+
+
+def motor_lane(joint: str) -> str:
+    """Return the lane of a joint's motor faults."""
+    return f"{joint} motor"
+
+
+def motor_spans(trajectory: Trajectory) -> Iterator[Span]:
+    """Yield the injected motor faults, each for the times in which it applied."""
+    for board, joint in enumerate(trajectory.joints):
+        for first, end, command in motor_intervals(trajectory, board):
+            yield Span(
+                motor_lane(joint), first, end, SpanKind.FAULTS, describe_motor_fault(command)
+            )
 
 
 def _in_range(trajectory: Trajectory, tick: int) -> bool:
@@ -285,7 +304,8 @@ def _sensor_spans(
 
 def _sensor_label(command: SensorFault, sensors: list[str], count: int) -> str:
     all_sensors = command.sensor == ALL and len(sensors) == count
-    return f"{'all sensors' if all_sensors else ', '.join(sorted(sensors))} {command.fault}"
+    names = "all sensors" if all_sensors else ", ".join(sorted(sensors))
+    return f"{names} {describe_sensor_fault(command)}"
 
 
 def _failures(trajectory: Trajectory, board: int) -> Iterator[tuple[int, str]]:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple, Self
 
 from decmesh.metrics.collapse import Collapse, describe_collapse
-from decmesh.metrics.event_timeline import Span, SpanKind, commanded_spans
+from decmesh.metrics.event_timeline import Span, SpanKind, commanded_spans, motor_lane, sensor_lane
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import FELL, undriven_clauses
 from protocol.robot.events import Admission, Departure, MidwayDeparture
@@ -20,7 +20,7 @@ DEPARTURES = {"unplugged": "unplugged", "died": "died", "silent": "timed out"}
 
 
 class Fault(NamedTuple):
-    """A link or sensor fault, a board outage, a push or a support motion."""
+    """A link, sensor or motor fault, a board outage, a push or a support motion."""
 
     first_tick: int
     end_tick: int
@@ -76,6 +76,22 @@ def collapse_cause(run: Trajectory, collapse: Collapse) -> str:
     ]
     preceded = f"; preceded by {fault_list(run, recent[::-1], CAUSES_MAX)}" if recent else ""
     return describe_collapse(collapse) + preceded
+
+
+def part_faults(
+    run: Trajectory, joints: Sequence[str], from_s: float, until_s: float | None
+) -> str:
+    """Return a clause that names the motor and sensor faults of some joints in a time, or ""."""
+    lanes = {lane(joint) for joint in joints for lane in (motor_lane, sensor_lane)}
+    until_tick = run.end_tick if until_s is None else until_s / run.tick_s
+    found = [
+        Fault.of(span)
+        for span in commanded_spans(run)
+        if span.lane in lanes
+        and span.first_tick < until_tick
+        and span.end_tick > from_s / run.tick_s
+    ]
+    return f"; during {fault_list(run, found, CAUSES_MAX)}" if found else ""
 
 
 def fault_list(run: Trajectory, listed: Sequence[Fault], limit: int) -> str:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.motor_faults import has_fault
 from decmesh.recording.changing_body import Boards, bodies
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
@@ -33,7 +34,7 @@ class FootMargin(NamedTuple):
 def cop_m(run: Trajectory) -> Floats:
     """Return the centre of pressure in each tick, forward of the ankle, (T,).
 
-    It is NaN while the ankle is undriven, or rests on an end stop, whose torque is not recorded.
+    It is NaN while the ankle is undriven, jammed or on an end stop: that torque is not recorded.
     """
 
     def block_cop_m(block: slice) -> Floats:
@@ -57,6 +58,7 @@ def _cop_m(run: Trajectory) -> Floats:
         torque_nm = torque_nm - armature_kg_m2 * np.diff(run.rates_rad_s[:, 0]) / run.tick_s
     undriven = undriven_states(fail_operational=run.scenario.failsafe.operational)
     driven = ~np.isin(run.state[:, 0], undriven)  # A brake transmits an unrecorded torque.
+    driven &= ~has_fault(run, 0, np.arange(run.ticks), ("jammed",))
     stops = run.scenario.boards[0].stops
     if stops is not None and stops.low_rad is not None:
         driven &= angle_rad > stops.low_rad + STOP_RAD

@@ -26,6 +26,7 @@ from protocol.robot.events import (
     Command,
     Departure,
     MidwayDeparture,
+    MotorFault,
     Push,
     ReferenceChange,
     SensorFault,
@@ -87,7 +88,7 @@ def _stretches(run: Trajectory) -> Iterator[SteadyStretch]:
         time_s = max(tick, 0) * run.tick_s
         if isinstance(event, Change):
             cuts_s.add(time_s)
-        if isinstance(event, Push | SensorFault):
+        if isinstance(event, Push | SensorFault | MotorFault):
             cuts_s.add(time_s + event.ticks * run.tick_s)
         if isinstance(event, Wrench | SupportCommand):
             until_s = time_s + event.stimulus.duration_s

@@ -38,7 +38,7 @@ class AtLimit(NamedTuple):
 
 
 def saturated_joints(joints: SampledJoints) -> Iterator[AtLimit]:
-    """Yield each joint whose commanded torque stayed at its limit."""
+    """Yield each joint whose commanded torque stayed at its limit, which a fault may lower."""
     commanded_nm = joints.run.asked_nm
     for board in range(len(joints.run.joints)):
         flags = [

@@ -12,6 +12,8 @@ rules apply:
    closest approach.
 4. A run that ends `COLLAPSED_RAD` beyond the closest approach has lost its posture, however short
    the run is.
+5. A joint whose motor is off, stuck or jammed holds no value, so its timer does not pause. If the
+   run ends while it is far from its reference, it has lost its posture.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,6 +25,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.metrics.indices import SAMPLES_PER_S, Samples, Variable
+from decmesh.metrics.motor_faults import has_fault, limit_shares
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, Integers, blocks
 from plant_server.session.undriven_joints import undriven_states
@@ -44,6 +47,8 @@ class Activity(IntEnum):
     WAITING = 1
     UNDRIVEN = 2
     BRAKED = 3
+    FAILED = 4
+    """Its motor ignores the commands: it is off, stuck or jammed."""
 
 
 class Setpoint(NamedTuple):
@@ -111,6 +116,8 @@ class SampledJoints:
             held_rad = np.where(
                 activity == Activity.BRAKED, run.angles_rad[rows, board], values_rad
             )
+            failed = has_fault(run, board, rows, ("off", "stuck", "jammed"))
+            activity = np.where(failed, Activity.FAILED.value, activity)
             if run.scenario.election.disabled_holds == "link-orientation":
                 segment_rad = self._samples.orientations_rad[block, board]
                 held_rad = np.where(activity == Activity.WAITING, segment_rad, held_rad)
@@ -120,7 +127,7 @@ class SampledJoints:
                 activity,
                 np.abs(error_rad),
                 reference_rad,
-                limits_nm[current],
+                limits_nm[current] * limit_shares(run, board, rows),
                 held_rad,
                 error_rad,
             )
@@ -170,7 +177,7 @@ class _Timer:
 
     def __init__(self) -> None:
         self.collapsed = False
-        """Whether rule 4 applies if the latest sample is the last."""
+        """Whether rule 4 or 5 applies if the latest sample is the last."""
         self._count = 0
         self._from_s = self._start_rad = self._peak_rad = 0.0
         self._reference_rad, self._closest_rad = 0.0, inf
@@ -197,25 +204,29 @@ class _Timer:
             self._closest_rad += step_rad
         self._closest_rad = min(self._closest_rad, error_rad if error_rad > FAR_RAD else 0.0)
         sag_rad = error_rad - self._closest_rad
+        failed = activity == Activity.FAILED
         if activity != self._activity:
-            accepted = activity != Activity.TRACKING and sag_rad <= SAGGED_RAD
+            accepted = activity != Activity.TRACKING and not failed and sag_rad <= SAGGED_RAD
             self._activity, self._latched_rad = activity, held_rad if accepted else None
         holds = self._latched_rad is not None and abs(held_rad - self._latched_rad) <= FAR_RAD
-        self.collapsed = not holds and sag_rad > COLLAPSED_RAD
+        self.collapsed = (not holds and sag_rad > COLLAPSED_RAD) or (failed and error_rad > FAR_RAD)
         if error_rad <= max(FAR_RAD, PROGRESS * self._start_rad):
             self._count, self._start_rad = 0, 0.0
         if error_rad > FAR_RAD and not holds:
             if not self._count:
                 self._from_s, self._start_rad, self._peak_rad = time_s, error_rad, error_rad
             self._count += 1
-            self._undriven = activity > Activity.WAITING
+            self._undriven = activity in (Activity.UNDRIVEN, Activity.BRAKED)
 
 
 def undriven_rows(run: Trajectory, board: int) -> range:
-    """Return the last rows of a run, in which a joint was neither driven nor braked."""
+    """Return the last rows of a run, in which a joint was neither controlled nor locked."""
     for block in reversed(list(blocks(run.ticks))):
         rows = np.arange(block.start, block.stop)
-        if len(driven := rows[_activity(run, board, rows) != Activity.UNDRIVEN]):
+        activity = _activity(run, board, rows)
+        loose = (activity == Activity.UNDRIVEN) | has_fault(run, board, rows, ("off", "stuck"))
+        locked = (activity == Activity.BRAKED) | has_fault(run, board, rows, ("jammed",))
+        if len(driven := rows[locked | ~loose]):
             return range(int(driven[-1]) + 1, run.ticks)
     return range(run.ticks)
 

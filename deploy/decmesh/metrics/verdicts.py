@@ -13,11 +13,12 @@ import numpy as np
 
 from decmesh.metrics.chatter import chatter_line
 from decmesh.metrics.election_faults import explain_failed_elections
-from decmesh.metrics.faults import collapse_cause, fall_cause
+from decmesh.metrics.faults import collapse_cause, fall_cause, part_faults
 from decmesh.metrics.growing_sway import growing_sway
 from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
+from decmesh.metrics.motor_faults import unreached_limit_lines
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.starved_joints import starvation_line, starved_joints
 from decmesh.metrics.undriven import folding_joints, safe_boards
@@ -53,9 +54,10 @@ class VerdictKind(StrEnum):
     none of its sensors had a fault, no link was cut and no board was missing."""
     OFF_REFERENCE = "off-reference"
     """A controlled variable stayed more than 15° from its reference for 2 s, or had collapsed
-    when the run ended. A board that holds is judged against its held value."""
+    when the run ended. A board that holds is judged against its held value, unless its
+    motor is off, stuck or jammed."""
     SATURATION = "saturation"
-    """A joint's commanded torque stayed at its limit for 2 s."""
+    """A joint's commanded torque stayed at its limit, or that of its weak motor, for 2 s."""
     END_STOP = "end-stop"
     """A joint stayed on an end stop for 2 s, away from its reference."""
     STARVED_JOINT = "starved-joint"
@@ -165,6 +167,8 @@ def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     for line in lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE):
         yield RunVerdict(VerdictKind.LOST_EVENT.value, line)
+    for joint, line in unreached_limit_lines(run):
+        yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
 
 
 def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
@@ -180,12 +184,14 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
                 f"{joint} had turned by {turned_deg:.0f}° without drive since {from_s:.2f} s,"
                 " and was still giving way at the end; increase run.duration_s"
             )
+            message += part_faults(run, [joint], from_s, None)
             yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
     for joint, from_s, until_s, error_deg, undriven in lost:
         until = "the end" if until_s is None else f"{until_s:.2f} s"
         message = (
             f"{joint} was up to {error_deg:.0f}° off its reference from {from_s:.2f} s to {until}"
             f"{', with no board driving it' if undriven else ''}"
+            f"{part_faults(run, [joint], from_s, until_s)}"
         )
         yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
     for kind, where, stays in (
@@ -195,18 +201,23 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
         for stay in stays:
             message = (
                 f"{stay.joint} stayed {where} from {stay.from_s:.2f} s to {stay.until_s:.2f} s"
+                f"{part_faults(run, [stay.joint], stay.from_s, stay.until_s)}"
             )
             yield RunVerdict(kind.value, message, stay.joint)
     for starved in starved_joints(joints):
-        yield RunVerdict(VerdictKind.STARVED_JOINT.value, starvation_line(starved), starved.joint)
+        causes = part_faults(run, run.joints, starved.from_s, starved.until_s)
+        message = starvation_line(starved) + causes
+        yield RunVerdict(VerdictKind.STARVED_JOINT.value, message, starved.joint)
 
 
 def _safe_boards(metrics: RunMetrics) -> Iterator[RunVerdict]:
-    for joint, from_s, until_s in safe_boards(metrics.trajectory):
+    run = metrics.trajectory
+    for joint, from_s, until_s in safe_boards(run):
+        causes = part_faults(run, run.joints, from_s, until_s)
         until = "the end" if until_s is None else f"{until_s:.2f} s"
         message = (
-            f"{joint} rejected its readings and did not drive from {from_s:.2f} s to {until},"
-            " although no injected fault was active"
+            f"{joint} rejected its readings and did not drive from {from_s:.2f} s to {until}"
+            f"{causes or ', although no injected fault was active'}"
         )
         yield RunVerdict(VerdictKind.SAFE_STATE.value, message, joint)
 
@@ -306,6 +317,7 @@ def _sway(metrics: RunMetrics) -> Iterator[RunVerdict]:
         message = (
             f"the sway grew from {growth.from_deg:.3g}° to {growth.until_deg:.3g}° between "
             f"{growth.from_s:g} s and {growth.until_s:g} s"
+            f"{part_faults(run, run.joints, growth.from_s, growth.until_s)}"
         )
         yield RunVerdict(VerdictKind.GROWING_SWAY.value, message)
 

@@ -22,7 +22,7 @@ from decmesh.recording.support_motion import SupportState
 from decmesh.recording.table_files import Column, Table, sparse
 from decmesh.tabular.columns import Integers, blocks
 from plant_server.body.foot_state import FootState
-from protocol.robot.events import LinkParameters, tag_of, values_of
+from protocol.robot.events import LinkParameters, MotorFault, tag_of, values_of
 from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, fields_with_names
 from protocol.robot.states import State
 
@@ -88,6 +88,9 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
     if run.foot is not None:
         for name, values in zip(FootState._fields, run.foot[:-1].T, strict=True):
             yield f"foot_{name}", values
+    if any(isinstance(event, MotorFault) for _, event in recording.trajectory.events):
+        for board, joint in enumerate(run.joints):
+            yield f"{joint}_commanded_nm", run.asked_nm[:, board]
     com_x_m, com_y_m = measure_body(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
     yield "com_x_m", com_x_m
     yield "com_y_m", com_y_m

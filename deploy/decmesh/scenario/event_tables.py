@@ -442,10 +442,8 @@ def _command(event: SingleCommandTable, context: EventContext) -> Command:
         case ReferenceTable():
             rad = math.radians(event.reference_deg)
             command = events.ReferenceChange(_index(event.joint, context.joints, "joint"), rad)
-        case SensorFaultTable():
-            command = _sensor_fault(event, context)
-        case MotorFaultTable():
-            command = _motor_fault(event, context)
+        case SensorFaultTable() | MotorFaultTable():
+            command = _part_fault(event, context)
         case LoadTable():
             command = _load(event, context)
         case PlugTable():
@@ -548,6 +546,12 @@ def _link_actions(
     return [(tick, start), (tick + ticks, end)]
 
 
+def _part_fault(event: SensorFaultTable | MotorFaultTable, context: EventContext) -> Command:
+    if isinstance(event, SensorFaultTable):
+        return _sensor_fault(event, context)
+    return _motor_fault(event, context)
+
+
 def _sensor_fault(event: SensorFaultTable, context: EventContext) -> events.SensorFault:
     board = _index(event.joint, context.joints, "joint")
     if event.sensor not in (*context.sensors[board], ALL):
@@ -555,7 +559,7 @@ def _sensor_fault(event: SensorFaultTable, context: EventContext) -> events.Sens
             f"sensor: {event.joint} has no {event.sensor}; choose from"
             f" {', '.join(context.sensors[board])}"
         )
-    amount = fault_amount(event.fault, event, tick_ms=context.tick_ms)
+    amount = fault_amount(event.fault, event.sensor, event, tick_ms=context.tick_ms)
     ticks = _fault_ticks(event, context)
     kind = events.ProtectedSensorFault if event.protected else events.SensorFault
     return kind(board, event.sensor, event.fault, amount, ticks)

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple, assert_never
 
-from protocol.robot.sensors import FaultKind
+from protocol.robot.sensors import ALL, Faultable, FaultKind, SensorName
 
 WEAK_SHARE = 0.5
 """The default share of the torque limit that a weak motor keeps."""
@@ -19,8 +19,24 @@ class Amount(NamedTuple):
         """Whether the parameter is a time, which is converted to ticks."""
         return self.key.endswith("_ms")
 
+    @property
+    def in_degrees(self) -> bool:
+        """Whether the parameter is in degrees, which are converted to radians."""
+        return "_deg" in self.key
 
-def amount_of(fault: FaultKind) -> Amount | None:
+
+_ANGLE = Amount("offset_deg", 5.0), Amount("drift_deg_s", 1.0)
+_SHIFTS: dict[SensorName, tuple[Amount, Amount]] = {
+    "encoder": _ANGLE,
+    "gyroscope": (Amount("offset_deg_s", 5.0), Amount("drift_deg_s2", 1.0)),
+    "torque": (Amount("offset_nm", 5.0), Amount("drift_nm_s", 1.0)),
+    "imu": _ANGLE,
+    "foot": (Amount("offset_m", 0.02), Amount("drift_m_s", 0.01)),
+}
+"""The parameters of each sensor's offset and drift."""
+
+
+def amount_of(fault: FaultKind, sensor: Faultable = "encoder") -> Amount | None:
     """Return the parameter of a kind of fault, or None if it has none."""
     match fault:
         case "slow":
@@ -29,6 +45,9 @@ def amount_of(fault: FaultKind) -> Amount | None:
             return Amount("delay_ms", 100.0)
         case "intermittent":
             return Amount("probability", 0.5)
+        case "offset" | "drift":
+            offset, drift = _ANGLE if sensor == ALL else _SHIFTS[sensor]
+            return offset if fault == "offset" else drift
         case "ok" | "off" | "stuck" | "garbage":
             return None
         case _:

@@ -162,8 +162,9 @@ def _board_event_keys(command: JointCommand, tick_ms: float) -> Table:
             table: Table = {"do": "sensor", "sensor": sensor, "fault": fault}
             if isinstance(command, events.ProtectedSensorFault):
                 table["protected"] = True
-            if parameter := amount_of(fault):
-                table[parameter.key] = duration(amount, tick_ms) if parameter.in_ms else amount
+            if parameter := amount_of(fault, sensor):
+                size = in_degrees(amount) if parameter.in_degrees else amount
+                table[parameter.key] = duration(amount, tick_ms) if parameter.in_ms else size
             return table | ({"duration_s": duration(ticks, tick_ms / 1e3)} if ticks else {})
         case events.MotorFault(_, fault, share, ticks, protected):
             table = {"do": "motor", "fault": fault} | ({"share": share} if fault == "weak" else {})

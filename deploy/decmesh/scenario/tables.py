@@ -36,7 +36,7 @@ from decmesh.scenario.requirements import merged_requirements, normalised
 from decmesh.scenario.segment_tables import BodyLinkTable
 from decmesh.scenario.strict_table import StrictTable
 from protocol.arithmetic.functions import ArithmeticName
-from protocol.robot.hardware import BOARDS_MAX, ServoGains
+from protocol.robot.hardware import BOARDS_MAX, DEFAULT_TORQUE_LIMIT_NM, ServoGains
 from protocol.robot.scenario import FRICTION_MAX, FRICTION_MIN, SUBSTEPS_MAX, EngineName
 
 SEED_LIMIT = 2**63
@@ -206,7 +206,7 @@ class ServoTable(StrictTable):
     """Gravity compensation gain; multiplies m g h and the angle of the supported centre of mass."""
     load_stiffness_nm_rad: NotNegative | None = None
     """The m g h used for gravity compensation. Default: computed from the neighbours' reports."""
-    torque_limit_nm: Positive = 1000.0
+    torque_limit_nm: Positive = DEFAULT_TORQUE_LIMIT_NM
     """Motor torque limit, with anti-windup by conditional integration."""
     derivative: Literal["controlled-variable", "error"] = "controlled-variable"
     """Signal that the derivative term acts on. "error" causes a spike at each reference step."""

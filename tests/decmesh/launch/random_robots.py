@@ -177,7 +177,8 @@ def _event(rng: Random, boards: list[Table]) -> Table:
         {"do": "load", "mass_kg": 4.0, **segment},
         {"do": "reference", "reference_deg": 3.0, **joint},
         {"do": "unplug", **joint, **lasting},
-        *({"do": "sensor", **joint, **lasting, **_sensor_fault(rng, board)} for _ in range(5)),
+        *({"do": "sensor", **joint, **lasting, **_sensor_fault(rng, board)} for _ in range(6)),
+        *({"do": "motor", **joint, **_motor_fault(rng)} for _ in range(4)),
     ]
     if "parent" in board:
         link = f"{board['parent']}-{board['joint']}"
@@ -189,10 +190,19 @@ def _event(rng: Random, boards: list[Table]) -> Table:
 def _sensor_fault(rng: Random, board: Table) -> Table:
     sensors = ["encoder", "torque", "all"]
     sensors += ["imu"] * board["imu"] + ["foot"] * board["force_plate"]
+    single = [sensor for sensor in sensors if sensor != "all"]
     faults = (
         *({"fault": fault} for fault in ("off", "stuck", "garbage")),
         {"fault": "slow", "period_ms": float(rng.randint(2, 9))},
         {"fault": "delayed", "delay_ms": float(rng.randint(1, 30))},
         {"fault": "intermittent", "probability": 0.3},
+        *({"fault": fault, "sensor": rng.choice(single)} for fault in ("offset", "drift")),
     )
     return {"sensor": rng.choice(sensors), **rng.choice(faults)}
+
+
+def _motor_fault(rng: Random) -> Table:
+    fault: Table = {"fault": rng.choice(("off", "weak", "stuck", "jammed"))}
+    if fault["fault"] == "weak":
+        fault["share"] = rng.choice((0.0, 0.002, 0.05))
+    return fault | ({"duration_s": _ms(rng, 1, 120)} if rng.random() < 0.8 else {})

@@ -29,7 +29,7 @@ from module_agent.assembly import build_board
 from module_agent.backend import BACKEND_VARIABLE
 from plant_server.body.native import NativeBody
 from plant_server.session.record import CUT_OFF, TickRecord
-from protocol.robot.events import SensorFault
+from protocol.robot.events import MotorFault, SensorFault
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import ProtocolError
 from tests import commands
@@ -116,6 +116,7 @@ def compare(seed: int) -> Counter[str]:
     seen[scenario.run.engine] += 1
     scheduled = [event.command for event in scenario.events]
     seen.update(command.fault for command in scheduled if isinstance(command, SensorFault))
+    seen.update(f"motor {each.fault}" for each in scheduled if isinstance(each, MotorFault))
     return seen
 
 
@@ -148,7 +149,8 @@ def test_blocks_equal_the_ticks_of_the_python_plant() -> None:
     assert seen["native ticks"] > 10 * seen["Python ticks"]
     assert set(seen) >= {
         *("complete", "fell", "built-in", "mujoco", "Tipping", "EnergyLoss"),
-        *("off", "stuck", "garbage", "slow", "delayed", "intermittent"),
+        *("off", "stuck", "garbage", "slow", "delayed", "intermittent", "offset", "drift"),
+        *("motor off", "motor weak", "motor stuck", "motor jammed"),
         *("DELIVERED", "DROPPED", "SKIPPED"),
     }
 

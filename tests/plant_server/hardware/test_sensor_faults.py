@@ -27,7 +27,7 @@ def truth(tick: int) -> Readings:
 
 
 def faults(seed: int = 1, board: int = 1, has: tuple[SensorName, ...] = SENSORS) -> SensorFaults:
-    return SensorFaults(has, RandomStream(seed=seed, board=board))
+    return SensorFaults(has, RandomStream(seed=seed, board=board), tick_s=0.001)
 
 
 def faulty_readings(broken: SensorFaults, ticks: range) -> list[Readings]:
@@ -85,7 +85,9 @@ def test_garbage_covers_the_full_scale() -> None:
 
 @pytest.mark.parametrize("kind", FAULTS)
 def test_a_fault_affects_only_its_sensor_and_expires(kind: FaultKind) -> None:
-    amount = {"slow": 5.0, "delayed": 5.0, "intermittent": 1.0}.get(kind, 0.0)
+    amount = {"slow": 5.0, "delayed": 5.0, "intermittent": 1.0, "offset": 0.1, "drift": 0.1}.get(
+        kind, 0.0
+    )
     for name in SENSORS:
         broken = faults()
         broken.apply_command(START, SensorFault(1, name, kind, amount, 40))
@@ -96,6 +98,36 @@ def test_a_fault_affects_only_its_sensor_and_expires(kind: FaultKind) -> None:
             assert broken.active(tick) == ({} if kind == OK or tick >= START + 40 else {name: kind})
             if tick >= START + 40:
                 assert values == truth(tick)
+
+
+@pytest.mark.parametrize("every_ticks", [1, 4])
+@pytest.mark.parametrize(
+    ("sensor", "field"),
+    [
+        ("encoder", "joint_rad"),
+        ("gyroscope", "joint_rad_s"),
+        ("torque", "joint_torque_nm"),
+        ("imu", "imu_rad"),
+        ("foot", "foot_cop_m"),
+    ],
+)
+def test_an_offset_is_a_step_and_a_drift_is_a_ramp(
+    sensor: SensorName, field: str, every_ticks: int
+) -> None:
+    kinds: tuple[FaultKind, ...] = "offset", "drift"
+    for kind in kinds:
+        random = RandomStream(seed=1, board=1)
+        broken = SensorFaults(SENSORS, random, tick_s=0.002, every_ticks=every_ticks)
+        broken.apply_command(START, SensorFault(1, sensor, kind, -0.2, 0))
+        for tick in range(START, START + 40, every_ticks):
+            errors = dict.fromkeys(Readings._fields, 0.0)
+            errors[field] = -0.2 if kind == "offset" else -0.2 * (tick - START) * 0.002
+            if (sensor, kind) == ("imu", "drift"):
+                errors["imu_rad_s"] = -0.2
+            actual = [
+                a - b for a, b in zip(broken.apply(tick, truth(tick)), truth(tick), strict=True)
+            ]
+            assert actual == pytest.approx(list(errors.values()), abs=1e-12)
 
 
 def test_a_new_fault_replaces_the_previous_one() -> None:
@@ -136,7 +168,9 @@ def test_slow_and_delayed_faults_are_independent_of_the_sampling_period(
     ticks = range(100, 300, every)
     kinds: tuple[FaultKind, ...] = "slow", "delayed"
     for kind in kinds:
-        broken = SensorFaults(SENSORS, RandomStream(seed=1, board=1), every_ticks=every)
+        broken = SensorFaults(
+            SENSORS, RandomStream(seed=1, board=1), tick_s=0.001, every_ticks=every
+        )
         broken.apply_command(start, SensorFault(1, "encoder", kind, 20, 0))
         ages = [
             round((truth(tick)[0] - broken.apply(tick, truth(tick))[0]) / 0.001)

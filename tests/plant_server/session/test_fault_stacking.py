@@ -2,7 +2,7 @@
 
 import json
 import random
-from math import inf
+from math import inf, radians
 from typing import NamedTuple
 from zlib import decompress
 
@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 import decmesh
-from decmesh.metrics.event_timeline import sensor_spans
+from decmesh.metrics.event_timeline import motor_spans, sensor_spans
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
@@ -29,7 +29,10 @@ LINKS = {
     "all": [(0, 1), (1, 0), (1, 2), (2, 1)],
 }
 HIP, HIP_SENSORS = 2, ("encoder", "gyroscope", "torque", "imu")
+MOTOR, WEAK_SHARE = "motor", 0.0001
+AMOUNTS = {"delayed": 100.0, "slow": 20.0, "offset": radians(5.0), "drift": radians(1.0)}
 SETTINGS = {"run.duration_s": TICKS / 1000, "board.*.initial_deg": 0.1, "link.loss": 0.01}
+SETTINGS["board.hip.servo.torque_limit_nm"] = 100.0
 
 
 class Fault(NamedTuple):
@@ -47,16 +50,21 @@ def random_faults(rng, *, protected_share=0.0):
     slots, faults = rng.sample(range(SLOT_TICKS, TICKS, SLOT_TICKS), 28), []
     for pair in zip(slots[::2], slots[1::2], strict=True):
         start, end = sorted(pair)
-        if rng.random() < 0.5:
+        if (draw := rng.random()) < 0.35:
             link, name = rng.choice(list(LINKS)), rng.choice(["cut", "loss"])
             value = rng.choice([None, *[1.0 if name == "cut" else rng.randrange(1, 9) / 10] * 5])
             table = {"do": "cut"} if name == "cut" else {"do": "faults", "loss": value}
             table = {**(table if value else {"do": "heal"}), "link": link}
             names = [name] if value else ["cut", "loss"]
             targets = [(pair, name) for pair in LINKS[link] for name in names]
+        elif draw < 0.65:
+            value = rng.choice([None, "off", "weak", "stuck", "jammed"])
+            table, targets = {"do": "motor", "joint": "hip", "fault": value or "ok"}, [MOTOR]
+            table |= {"share": WEAK_SHARE} if value == "weak" else {}
         else:
             sensor = rng.choice(["imu", "encoder", "all"])
-            value = rng.choice([None, "off", "stuck", "garbage", "delayed", "slow"])
+            shifts = [] if sensor == "all" else ["offset", "drift"]
+            value = rng.choice([None, "off", "stuck", "garbage", "delayed", "slow", *shifts])
             table = {"do": "sensor", "joint": "hip", "sensor": sensor, "fault": value or "ok"}
             targets = list(HIP_SENSORS) if sensor == "all" else [sensor]
         if value and rng.random() < 0.7:
@@ -72,17 +80,19 @@ def expected(faults, target, tick, initial):
     active = [f for f in faults if f.start <= tick < f.end and target in f.targets]
     protected = [fault.value for fault in active if "protected" in fault.table]
     latest = [initial, *(fault.value for fault in active if "protected" not in fault.table)][-1]
-    if target in HIP_SENSORS:
+    if target in (*HIP_SENSORS, MOTOR):
         return protected[-1] if protected else latest
     return max([latest or 0.0, *protected])
 
 
 def send(control, fault):
-    """Send the request of `decmesh cut`, `loss`, `heal` or `sensor`, as the live page does too."""
+    """Send the request of `decmesh cut`, `loss`, `heal`, `sensor` or `motor`."""
     table, ticks = fault.table, 0 if fault.end == inf else fault.end - fault.start
     if table["do"] == "sensor":
-        amount = {"delayed": 100.0, "slow": 20.0}.get(fault.value, 0.0)
+        amount = AMOUNTS.get(fault.value, 0.0)
         request = ["sensor", HIP, table["sensor"], table["fault"], amount, ticks]
+    elif table["do"] == "motor":
+        request = ["motor", HIP, table["fault"], table.get("share", 0.0), ticks]
     elif table["do"] == "heal":
         request = ["heal", LINKS[table["link"]]]
     else:
@@ -114,6 +124,8 @@ def step_and_compare(faults, ways):
         robot.step()
         model = {name: expected(faults, name, tick, None) for name in HIP_SENSORS}
         assert plant.sensors.faults(HIP, tick) == {n: kind for n, kind in model.items() if kind}
+        motor = plant.actuators.faults.applying.get(HIP)
+        assert (motor and motor.kind) == expected(faults, MOTOR, tick, None)
         lagging = 0
         for pair, link in plant.roster.links.items():
             cut, loss = (
@@ -167,8 +179,15 @@ def test_stacked_faults_run_natively_replay_and_are_saved(seed, tmp_path):
         labels = [
             span.label for span in sensor_spans(run) if span.first_tick <= tick < span.end_tick
         ]
-        shown = [label.split()[-1] for label in labels if "imu" in label or "all" in label]
+        shown = [
+            label.partition(" of ")[0].split()[-1]
+            for label in labels
+            if "imu" in label or "all" in label
+        ]
         assert shown == [kind for kind in [expected(faults, "imu", tick, None)] if kind]
+        motors = [span for span in motor_spans(run) if span.first_tick <= tick < span.end_tick]
+        shown = [span.label.split()[0] for span in motors]
+        assert shown == [kind for kind in [expected(faults, MOTOR, tick, None)] if kind]
 
 
 def test_a_stuck_sensor_returns_to_its_own_value():

@@ -129,6 +129,8 @@ VALID: list[list[Any]] = [
     ["sensor", 1, "all", "ok", 0, 0],
     ["sensor", 2, "imu", "delayed", 30.0, 0],
     ["sensor", 2, "imu", "intermittent", 0.5, 0],
+    ["sensor", 2, "imu", "drift", -0.01, 0],
+    ["motor", 1, "weak", 0.25, 100, True],
     ["unplug", 0],
     ["plug", 2],
 ]
@@ -186,6 +188,13 @@ INVALID: list[tuple[Any, str]] = [
     ),
     (["sensor", 0, "x" * 400, "off", 0.0, 0], "sensor: invalid enum value 'xxx"),
     (["sensor", 0, "imu", "drunk", 0.0, 0], "invalid enum value 'drunk'; expected one of ok, off"),
+    (["sensor", 0, "all", "offset", 0.1, 0], "offset cannot affect all sensors"),
+    (["sensor", 0, "foot", "drift", 0.4, 0], "at most ±0.3 m per second"),
+    (["motor", 3, "off", 0.0, 0], "unknown board 3"),
+    (["motor", 0, "dead", 0.0, 0], "expected one of ok, off, weak, stuck, jammed"),
+    (["motor", 0, "off", 0.5, 0], "off takes no share"),
+    (["motor", 0, "ok", 0.0, 0, True], "cannot be protected"),
+    *((["motor", 0, "weak", share, 0], "share: expected float") for share in (-0.1, 1.1, nan)),
     (["sensor", 0, "imu", "stuck", 1.0, 0], "stuck takes no amount"),
     (["sensor", 0, "imu", "stuck", nan, 0], "stuck takes no amount"),
     *(

@@ -67,7 +67,7 @@ def test_a_board_has_the_sensors_of_its_equipment() -> None:
 @pytest.mark.parametrize("fault", get_args(FaultKind))
 def test_non_finite_or_negative_fault_amount_is_rejected(fault: FaultKind) -> None:
     assert fault in FAULTS
-    for amount in (nan, inf, -1.0):
+    for amount in (nan, inf, -4.0):
         assert amount_problem(fault, amount) is not None
     good = {"slow": 20.0, "delayed": 1.0, "intermittent": 0.5}
     assert amount_problem(fault, good.get(fault, 0.0)) is None

@@ -12,13 +12,13 @@ from rich.table import Table
 from decmesh.cli.terminal import JsonOption, fraction, out, print_json, print_reply
 from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
-from decmesh.scenario.fault_amount import amount_of
+from decmesh.scenario.fault_amount import WEAK_SHARE, Amount, amount_of
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.process.exit_codes import ExitCode
 from protocol.robot import events
 from protocol.robot.events import DELAY_TICKS_MAX, DURATION_TICKS_MAX, Command
 from protocol.robot.modules import Attach, ModuleError
-from protocol.robot.sensors import FAULTS, Faultable, FaultKind
+from protocol.robot.sensors import FAULTS, SHIFTS, Faultable, FaultKind
 from protocol.wire.control_requests import TimedOrder
 
 if TYPE_CHECKING:
@@ -47,6 +47,9 @@ ForOption = Annotated[
         help="Restore the earlier state after this simulated time, e.g. 500ms. Default: never.",
     ),
 ]
+FaultForOption = Annotated[
+    str | None, typer.Option("--for", help="Duration, e.g. 500ms. Default: until cleared.")
+]
 ModuleOption = Annotated[
     str | None,
     typer.Option(
@@ -69,7 +72,10 @@ QUANTITIES: dict[str, dict[str, float]] = {
 
 def quantity(text: str, kind: str) -> float:
     """Parse a number with a unit, such as 40N, 5ms or 3deg. Raises `typer.BadParameter`."""
-    units = QUANTITIES[kind]
+    return _in_units(text, kind, QUANTITIES[kind])
+
+
+def _in_units(text: str, kind: str, units: dict[str, float]) -> float:
     match = re.fullmatch(rf"([-+]?[0-9]*\.?[0-9]+)({'|'.join(units)})", text.strip())
     if match is None:
         example = f"5{next(iter(units))}"
@@ -79,11 +85,26 @@ def quantity(text: str, kind: str) -> float:
     return float(match[1]) * units[match[2]]
 
 
-AMOUNT_HELP = "Fault parameter: " + ", ".join(
-    f"{taken.key.removesuffix('_ms')} for {fault} (default {taken.default:g}{'ms' * taken.in_ms})"
-    for fault in FAULTS
-    if (taken := amount_of(fault)) is not None
+AMOUNT_HELP = (
+    "Fault parameter: "
+    + ", ".join(
+        f"{taken.key.removesuffix('_ms')} for {fault}"
+        f" (default {taken.default:g}{'ms' * taken.in_ms})"
+        for fault in FAULTS
+        if fault not in SHIFTS and (taken := amount_of(fault)) is not None
+    )
+    + ", error for offset (e.g. 5deg), its growth for drift (e.g. 1deg/s)"
 )
+SHIFT_UNITS: dict[str, dict[str, float]] = {
+    "deg": {"deg": 1.0, "rad": math.degrees(1.0)},
+    "deg_s": {"deg/s": 1.0, "rad/s": math.degrees(1.0)},
+    "deg_s2": {"deg/s2": 1.0, "rad/s2": math.degrees(1.0)},
+    "nm": {"Nm": 1.0},
+    "nm_s": {"Nm/s": 1.0},
+    "m": {"m": 1.0, "cm": 0.01, "mm": 0.001},
+    "m_s": {"m/s": 1.0, "cm/s": 0.01, "mm/s": 0.001},
+}
+"""The units of an offset or a drift, by the suffix of its scenario key."""
 
 
 def cut(
@@ -135,7 +156,7 @@ def loss(
     """
     _change_link(
         link,
-        {"loss": _parse_probability(probability)},
+        {"loss": _parse_fraction(probability, "probability")},
         rig,
         duration,
         one_way=one_way,
@@ -212,9 +233,7 @@ def sensor(
     joint: JointArgument,
     fault: Annotated[FaultKind, typer.Argument(help="Fault to inject; ok clears the fault.")],
     which: Annotated[Faultable, typer.Option("--of", help="Affected sensor.")] = "encoder",
-    duration: Annotated[
-        str | None, typer.Option("--for", help="Duration, e.g. 500ms. Default: until cleared.")
-    ] = None,
+    duration: FaultForOption = None,
     amount: Annotated[str | None, typer.Option(help=AMOUNT_HELP)] = None,
     period: Annotated[str | None, typer.Option(help="Alias of --amount for slow.")] = None,
     delay: Annotated[str | None, typer.Option(help="Alias of --amount for delayed.")] = None,
@@ -232,18 +251,53 @@ def sensor(
 
     for_ms = None if duration is None else quantity(duration, "time") * 1e3
     amount = _aliased_amount(fault, amount, period=period, delay=delay, probability=probability)
-    amounts = _parse_amount(fault, amount)
+    amounts = _parse_amount(fault, which, amount)
 
     def command(status: "RobotStatus") -> Command:
         from decmesh.launch.control_client import joint_index
 
         tick_ms = status.tick_s * 1e3
         try:
-            size = fault_amount(fault, amounts, tick_ms=tick_ms)
+            size = fault_amount(fault, which, amounts, tick_ms=tick_ms)
         except ResolutionError as error:
             raise typer.BadParameter(str(error)) from error
         ticks = 0 if for_ms is None else max(1, round(for_ms / tick_ms))
         return events.SensorFault(joint_index(joint, status), which, fault, size, ticks)
+
+    send_command(command, rig, as_json=as_json)
+
+
+def motor(
+    joint: JointArgument,
+    fault: Annotated[
+        events.MotorFaultKind, typer.Argument(help="Fault to inject; ok clears the fault.")
+    ],
+    share: Annotated[
+        str | None,
+        typer.Option(
+            help=f"For weak: the share of the torque limit that remains. Default: {WEAK_SHARE:.0%}."
+        ),
+    ] = None,
+    duration: FaultForOption = None,
+    rig: RigOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Inject or clear a motor fault.
+
+    off: no torque; weak: lower limit; stuck: last torque; jammed: locked joint.
+
+    Example: decmesh motor knee weak --share 20% --for 500ms
+    """
+    duration_s = None if duration is None else quantity(duration, "time")
+    if share is not None and fault != "weak":
+        raise typer.BadParameter(f"--share does not apply to the fault {fault}; omit it")
+    size = WEAK_SHARE * (fault == "weak") if share is None else _parse_fraction(share, "share")
+
+    def command(status: "RobotStatus") -> Command:
+        from decmesh.launch.control_client import joint_index
+
+        ticks = 0 if duration_s is None else _duration_ticks(duration_s, status.tick_s)
+        return events.MotorFault(joint_index(joint, status), fault, size, ticks)
 
     send_command(command, rig, as_json=as_json)
 
@@ -314,15 +368,15 @@ def status(
             out.print(renderable, highlight=False, markup=False, soft_wrap=True)
 
 
-EVENT_COMMANDS = (cut, heal, loss, delay, push, reference, sensor, unplug, plug)
+EVENT_COMMANDS = (cut, heal, loss, delay, push, reference, sensor, motor, unplug, plug)
 
 
-def _parse_probability(text: str) -> float:
+def _parse_fraction(text: str, name: str) -> float:
     """Parse 0.2 or 20%. Raises `typer.BadParameter`."""
     with suppress(ValueError):
         if 0.0 <= (value := fraction(text)) <= 1.0:
             return value
-    raise typer.BadParameter(f"invalid probability {text!r}; expected 0 to 1, or 0% to 100%")
+    raise typer.BadParameter(f"invalid {name} {text!r}; expected 0 to 1, or 0% to 100%")
 
 
 def _change_link(
@@ -382,15 +436,17 @@ def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None)
     return amount
 
 
-def _parse_amount(fault: FaultKind, text: str | None) -> "FaultAmounts":
+def _parse_amount(fault: FaultKind, which: Faultable, text: str | None) -> "FaultAmounts":
     """Parse `--amount` into the key that this kind of fault uses."""
     from decmesh.scenario.sensor_faults import FaultAmounts
 
     if text is None:
         return FaultAmounts()
-    parameter = amount_of(fault)
+    parameter = amount_of(fault, which)
     if parameter is None:
         raise typer.BadParameter(f"the fault {fault!r} takes no --amount; omit it")
+    if fault in SHIFTS:
+        return _parse_shift(parameter, text, f"{fault} of the {which}")
     try:
         value = quantity(text, "time") * 1e3 if parameter.in_ms else fraction(text)
         return FaultAmounts.model_validate({parameter.key: value})
@@ -401,12 +457,30 @@ def _parse_amount(fault: FaultKind, text: str | None) -> "FaultAmounts":
         ) from error
 
 
+def _parse_shift(parameter: Amount, text: str, kind: str) -> "FaultAmounts":
+    from decmesh.scenario.sensor_faults import FaultAmounts
+
+    units = SHIFT_UNITS[parameter.key.partition("_")[2]]
+    value = _in_units(text, kind, units)
+    try:
+        return FaultAmounts.model_validate({parameter.key: value})
+    except ValueError as error:
+        limit = FaultAmounts.model_json_schema()["properties"][parameter.key]["anyOf"][0]["maximum"]
+        line = f"--amount {text!r} is too large; use at most ±{limit:g}{next(iter(units))}"
+        raise typer.BadParameter(line) from error
+
+
 def _timed(command: Command, duration_s: float, tick_s: float) -> TimedOrder:
-    """Limit a command to a duration, rounded to whole ticks. Raises `typer.BadParameter`."""
+    """Limit a command to a duration. Raises `typer.BadParameter`."""
+    return TimedOrder(_duration_ticks(duration_s, tick_s), events.values_of(command))
+
+
+def _duration_ticks(duration_s: float, tick_s: float) -> int:
+    """Round the value of --for to whole ticks. Raises `typer.BadParameter`."""
     if not 0.0 < duration_s <= DURATION_TICKS_MAX * tick_s:
         line = f"{duration_s:g} s must be above 0 and at most {DURATION_TICKS_MAX * tick_s:g} s"
         raise typer.BadParameter(line, param_hint="--for")
-    return TimedOrder(max(1, round(duration_s / tick_s)), events.values_of(command))
+    return max(1, round(duration_s / tick_s))
 
 
 def send_command(

@@ -6,7 +6,7 @@ To add a channel, define its message here, list its topic in `channels`, and pro
 
 from collections.abc import Container, Iterator
 from dataclasses import replace
-from typing import Annotated, Any, get_args, get_type_hints
+from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
 
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.mcap import topics, viewer_schema
@@ -201,7 +201,10 @@ def _event_fields() -> Iterator[FieldSpec]:
     meanings: dict[str, dict[str, list[str]]] = {}
     for tag, kind in EVENTS.items():
         for name, hint in get_type_hints(kind, include_extras=True).items():
-            types[name], meaning = _NAMED.get(name) or (get_args(hint)[0], meaning_of(hint))
+            plain, meaning = _NAMED.get(name) or (get_args(hint)[0], meaning_of(hint))
+            if get_origin(plain) is Literal and name in types:  # Sensors and motors share `fault`.
+                plain = Literal[types[name], plain]
+            types[name] = plain
             meanings.setdefault(name, {}).setdefault(meaning, []).append(tag)
     for name, uses in meanings.items():
         description = "; ".join(f"{', '.join(tags)}: {meaning}" for meaning, tags in uses.items())

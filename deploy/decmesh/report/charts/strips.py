@@ -15,6 +15,7 @@ from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocato
 
 from decmesh.metrics.event_timeline import Span, SpanKind, absence_label
 from decmesh.metrics.link_counts import missed_share
+from decmesh.metrics.motor_faults import faulty_motors
 from decmesh.plots.decimation import (
     distinct_markers,
     min_max,
@@ -37,7 +38,7 @@ LEFT_IN, RIGHT_IN, TOP_IN, BOTTOM_IN, GAP_IN = 0.98, 0.12, 0.2, 0.36, 0.2
 BOARD_ROW_IN, LINK_ROW_IN, LANE_IN = 0.16, 0.12, 0.17
 ROW_SIZE, TITLE_SIZE = 6.0, 7.0
 ROWS_IN_MIN = 0.3
-W_IN, ROUNDS_IN, SUPPORT_IN = 1.0, 0.62, 0.62
+W_IN, ROUNDS_IN, SUPPORT_IN, MOTOR_IN = 1.0, 0.62, 0.62, 0.62
 MISSED_BIN_S = 0.1
 """The bin width for counting frames in a run without epochs."""
 W_FLOOR_DEG = 1e-3
@@ -75,7 +76,7 @@ def limits(runs: Sequence[Strips]) -> Limits:
 
 
 def strips(run: Strips, shared: Limits) -> Figure:
-    """Draw the strips: enabled boards, w, rounds, packet loss, support motion and events."""
+    """Draw the strips: enabled boards, w, rounds, packet loss, support, motors and events."""
     trajectory = run.recording.trajectory
     boards = trajectory.torques_nm.shape[1]
     lanes = lane_names(run.spans)
@@ -85,6 +86,8 @@ def strips(run: Strips, shared: Limits) -> Figure:
     if run.recording.links:
         heights += [max(ROWS_IN_MIN, LINK_ROW_IN * len(run.recording.links))]
     heights += [SUPPORT_IN] * (trajectory.support is not None)
+    motors = faulty_motors(trajectory)
+    heights += [MOTOR_IN] * len(motors)
     heights += [LANE_IN * len(lanes)] * bool(lanes)
     names = [*_joints(run), *lanes, *map(_link_name(run), run.recording.links)]
     left_in = names_width_in(names, ROW_SIZE, LEFT_IN)
@@ -100,6 +103,8 @@ def strips(run: Strips, shared: Limits) -> Figure:
         _draw_missed(next(rows), run, shared.time_s)
     if trajectory.support is not None:
         _draw_support(next(rows), trajectory.support, trajectory)
+    for board in motors:
+        _draw_motor(next(rows), trajectory, board)
     if lanes:
         axes = next(rows)
         plot_in = WIDTH_IN - left_in - RIGHT_IN
@@ -294,6 +299,24 @@ def _draw_support(axes: Axes, support: Floats, run: Trajectory) -> None:
     ):
         if values.any():
             axes.plot(times_s, values, line, color=INK, linewidth=0.8, label=label)
+    _finish_curves(axes, "Support motion (positive: forward, toes down)")
+
+
+def _draw_motor(axes: Axes, run: Trajectory, board: int) -> None:
+    """Draw the commanded and the applied torque of a faulty motor."""
+    rows, kept_nm = min_max(
+        run.ticks,
+        lambda block: np.column_stack([run.asked_nm[block, board], run.torques_nm[block, board]]),
+    )
+    commanded_s, applied_s = (run.start_tick + rows.T) * run.tick_s
+    colour = board_colour(board, len(run.joints))
+    axes.plot(applied_s, kept_nm[:, 1], color=colour, linewidth=1.2, label="applied")
+    axes.plot(commanded_s, kept_nm[:, 0], "--", color=INK, linewidth=0.7, label="commanded")
+    _finish_curves(axes, f"Motor torque of {run.joints[board]} (N m)")
+
+
+def _finish_curves(axes: Axes, title: str) -> None:
+    """Add the grid, the legend and the title of a strip with up to two curves."""
     axes.yaxis.set_major_locator(MaxNLocator(3))
     axes.tick_params(axis="y", labelsize=6.0)
     axes.grid(visible=True, axis="y", color=PALE, linewidth=0.4)
@@ -307,7 +330,7 @@ def _draw_support(axes: Axes, support: Floats, run: Trajectory) -> None:
             borderaxespad=0.1,
             fontsize=ROW_SIZE,
         )
-    _title(axes, "Support motion (positive: forward, toes down)")
+    _title(axes, title)
 
 
 def _tick_s(run: Strips) -> float:

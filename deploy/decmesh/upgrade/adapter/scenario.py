@@ -9,7 +9,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from protocol.robot.canonical_json import canonical_json
+from protocol.robot.events import SensorFault
 from protocol.robot.scenario import Scenario, ScenarioError, digest_input
+from protocol.robot.sensors import SHIFTS
 from protocol.wire.wiring import Rig
 
 _KEYS = {
@@ -42,7 +44,9 @@ def check_supported(scenario: Scenario) -> None:
     values = json.loads(digest_input(scenario))
     kinds = (event.command.__struct_config__.tag for event in scenario.events)
     events = (f"the event {kind}" for kind in kinds if kind not in _EVENTS)
-    for feature in (*events, *_later_keys(values, "", "")):
+    faults = (event.command for event in scenario.events if isinstance(event.command, SensorFault))
+    shifts = (f"the sensor fault {each.fault}" for each in faults if each.fault in SHIFTS)
+    for feature in (*events, *shifts, *_later_keys(values, "", "")):
         table, _, key = feature.rpartition(".")
         if key in ("heard", "load_stiffness_nm_rad"):
             raise ScenarioError(

@@ -1,6 +1,6 @@
 #include "sensor_faults.h"
 
-enum { OK, OFF, STUCK, GARBAGE, SLOW, DELAYED, INTERMITTENT }; /* `FaultKind` */
+enum { OK, OFF, STUCK, GARBAGE, SLOW, DELAYED, INTERMITTENT, OFFSET, DRIFT }; /* `FaultKind` */
 
 /* Store the value if it is fresh or the first, and return the oldest one in the ring. */
 static double recall(reading_fault_t *fault, double *memory, double value, bool fresh) {
@@ -31,6 +31,10 @@ double faulty_reading(reading_fault_t *fault, double *memory, random_stream_t ra
     return recall(fault, memory, value, false);
   case DELAYED:
     return recall(fault, memory, value, true);
+  case OFFSET:
+    return value + fault->amount;
+  case DRIFT:
+    return value + fault->amount * (double)elapsed_ticks;
   default:
     return value;
   }

@@ -1,0 +1,66 @@
+"""Runs with motor faults get the right warnings, and these name the fault."""
+
+import numpy as np
+import pytest
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.foot_margin import cop_m
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+
+
+def analysis(event, duration_s, *settings, name="paper"):
+    overrides = [f"run.duration_s={duration_s}", f"event=[{{{event}}}]", *settings]
+    return RunAnalysis(simulated(load(name, overrides)))
+
+
+def warnings(*arguments):
+    return {(each.kind, each.joint): each.message for each in analysis(*arguments).verdicts}
+
+
+@pytest.mark.parametrize("duration_s", [0.5, 5.0])
+def test_a_jammed_joint_far_from_its_reference_is_reported(duration_s):
+    found = warnings("at_s=0.0, do='motor', joint='hip', fault='jammed'", duration_s)
+    assert "hip motor: jammed" in found["off-reference", "hip"]
+    assert ("starved-joint", "hip") not in found
+
+
+def test_a_jam_is_reported_although_the_board_is_absent_or_not_enabled():
+    jam = "at_s=0.0, do='motor', joint='hip', fault='jammed'}, {at_s=0.1, do='unplug', joint='hip'"
+    assert ("off-reference", "hip") in warnings(jam, 3.0)
+
+
+def test_a_jam_near_the_reference_is_harmless():
+    assert not warnings("at_s=5.0, do='motor', joint='knee', fault='jammed'", 8.0)
+
+
+@pytest.mark.parametrize("fault", ["off", "stuck"])
+def test_a_fall_names_the_motor(fault):
+    found = analysis(f"at_s=0.2, do='motor', joint='ankle', fault='{fault}'", 10.0).verdicts[0]
+    assert found.kind == "fall"
+    assert f"ankle motor: {fault} (from 0.2 s)" in found.message
+
+
+def test_a_weak_motor_saturates_at_its_share():
+    weak = "at_s=0.0, do='motor', joint='hip', fault='weak', share=0.001"
+    found = warnings(weak, 2.5, "run.fallen_below=0.01")
+    assert "hip motor: weak (0.1 % of its torque limit)" in found["saturation", "hip"]
+
+
+def test_a_weak_motor_without_a_real_limit_is_a_lost_event():
+    weak = "at_s=0.0, do='motor', joint='hip', fault='weak'"
+    assert "board.hip.servo.torque_limit_nm" in warnings(weak, 0.5)["lost-event", "hip"]
+    assert ("lost-event", "hip") not in warnings(weak, 0.5, "board.hip.servo.torque_limit_nm=500.0")
+
+
+def test_a_large_offset_is_reported_by_the_true_angle():
+    found = warnings(
+        "at_s=3.0, do='sensor', joint='hip', sensor='imu', fault='offset', offset_deg=-20", 9.0
+    )
+    assert "imu offset of -20°" in found["off-reference", "hip"]
+
+
+def test_the_centre_of_pressure_of_a_jammed_ankle_is_not_taken_from_its_motor():
+    jam = "at_s=0.1, do='motor', joint='ankle', fault='jammed', duration_s=0.1"
+    unknown = np.isnan(cop_m(analysis(jam, 0.3, name="hardware").trajectory))
+    assert np.flatnonzero(unknown).tolist() == list(range(100, 200))
