@@ -1,10 +1,11 @@
 """`decmesh.stress`: search for the smallest faults that fail a scenario."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from os import PathLike, fspath
 from pathlib import Path
 from typing import Literal
 
+from decmesh.api.argument_errors import naming_arguments
 from decmesh.api.scenario import Changes, EditableScenario, importable_tables
 from decmesh.failure import FailedError, writing
 from decmesh.launch.cluster import ClusterPool
@@ -13,6 +14,7 @@ from decmesh.metrics.verdicts import VerdictKind
 from decmesh.scenario.settings import hint
 from decmesh.sweep.journal import Journal, locked_folder
 from decmesh.sweep.runner import Sweep
+from decmesh.tolerance.claims import Claim, parse_claim
 from decmesh.tolerance.options import StressOptions
 from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
 from decmesh.tolerance.results import StressResult
@@ -30,10 +32,11 @@ def stress(
     allow: str | Iterable[str] = (),
     runs: int | None = None,
     longest_s: float | None = None,
-    only: Literal["table", "loss"] | None = None,
+    only: Literal["table", "loss", "bursts"] | None = None,
     faults: int | None = None,
     push_n: float | None = None,
     random: int | None = None,
+    tolerate: str | Iterable[str] | Mapping[str, str | float] | None = None,
     out: str | PathLike[str] | None = None,
     scheduler: str | None = None,
 ) -> StressResult:
@@ -47,12 +50,14 @@ def stress(
         seed: Overrides `run.seed`, which also seeds the search.
         require: Requirements besides those of the scenario, e.g. `"leader_p99_ms <= 5"`.
         allow: Kinds of warnings that do not fail a run.
-        runs: The budget. Default: by the size of the robot, at most 3,000.
+        runs: The budget. Default: by the size of the robot, or the runs that confirm the claims.
         longest_s: The longest fault. Default: 1 s, or 0.3 s in a combination.
-        only: Run only the tolerance table, or only the loss curve.
+        only: Run only the tolerance table, the two loss curves, or that of bursts.
         faults: Search for combinations of this many faults instead.
         push_n: Add a push of up to this force to each combination.
         random: Sample this many combinations, and estimate the share that fails.
+        tolerate: Test only these claims, e.g. `["loss=20%", "cut=100ms"]` or `{"cut": "100ms"}`.
+            `StressResult.claims_hold` is the verdict.
         out: The output folder; runs already in it are reused. Default: a new folder in `runs/`.
         scheduler: The address of a Dask scheduler. Default: all cores of this machine.
 
@@ -64,11 +69,23 @@ def stress(
         FailedError: An option is invalid, or the folder is in use or cannot be written.
 
     """
-    if not isinstance(scenario, EditableScenario):
-        require_tables(fspath(scenario))
-    source = importable_tables(scenario, set, seed, _texts(require))
-    options = StressOptions(runs, _kinds(allow), longest_s, only, faults, push_n, random)
-    return _run(StressTest(source, options), None if out is None else Path(out), scheduler)
+    with naming_arguments():
+        if not isinstance(scenario, EditableScenario):
+            require_tables(fspath(scenario))
+        source = importable_tables(scenario, set, seed, _texts(require))
+        allowed, claims = _kinds(allow), _claims(tolerate)
+        options = StressOptions(runs, allowed, longest_s, only, faults, push_n, random, claims)
+        return _run(StressTest(source, options), None if out is None else Path(out), scheduler)
+
+
+def _claims(tolerate: str | Iterable[str] | Mapping[str, str | float] | None) -> tuple[Claim, ...]:
+    if tolerate is None:
+        return ()
+    if isinstance(tolerate, Mapping):
+        texts = [f"{kind}={limit}" for kind, limit in tolerate.items()]
+    else:
+        texts = _texts(tolerate) if isinstance(tolerate, Iterable) else [tolerate]
+    return tuple(map(parse_claim, dict.fromkeys(map(str, texts))))
 
 
 def _texts(values: str | Iterable[str]) -> list[str]:

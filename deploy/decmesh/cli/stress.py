@@ -63,7 +63,7 @@ RequireOption = Annotated[
 RunsOption = Annotated[
     int | None,
     typer.Option(
-        metavar="N", help="Budget of runs. Default: by the size of the robot, at most 3,000."
+        metavar="N", help="Budget of runs. Default: by the size of the robot, or by the claims."
     ),
 ]
 LongestOption = Annotated[
@@ -75,8 +75,18 @@ LongestOption = Annotated[
     ),
 ]
 OnlyOption = Annotated[
-    Literal["table", "loss"] | None,
-    typer.Option(help="Run only the tolerance table, or only the loss curve."),
+    Literal["table", "loss", "bursts"] | None,
+    typer.Option(help="Run only the tolerance table, the two loss curves, or that of bursts."),
+]
+TolerateOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        metavar="KIND=LIMIT",
+        help=(
+            "Test only this claim, e.g. loss=20% or cut=100ms, and exit with code"
+            f" {ExitCode.VIOLATED:d} unless it is confirmed. Repeatable."
+        ),
+    ),
 ]
 FaultsOption = Annotated[
     int | None,
@@ -105,7 +115,13 @@ RandomOption = Annotated[
 ]
 StrictOption = Annotated[
     bool,
-    typer.Option("--strict", help=f"Exit with code {ExitCode.WARNED:d} if there is a finding."),
+    typer.Option(
+        "--strict",
+        help=(
+            f"Exit with code {ExitCode.WARNED:d} if there is a finding, except for motors, the cut"
+            " of all links, flapping links and bursts."
+        ),
+    ),
 ]
 
 
@@ -126,23 +142,27 @@ def stress(
     as_json: JsonOption = False,
     strict: StrictOption = False,
     junit: JunitOption = None,
+    tolerate: TolerateOption = None,
 ) -> None:
     """Search for the smallest faults that make a scenario fail.
 
-    Finds the shortest failing outage of each link, board and sensor, and the
-    tolerated loss rate. A run fails if it ends early, violates a requirement
-    or has a warning. Every finding is saved as a scenario file. To resume,
-    repeat the command with the same --out.
+    Finds the shortest failing outage of each link, board, sensor and motor,
+    and the tolerated loss rate. A run fails if it ends early, violates a
+    requirement or has a warning. Every finding is saved as a scenario file.
+    To resume, repeat the command with the same --out.
 
     Example: decmesh stress paper --set run.engine=mujoco
     """
+    from decmesh.tolerance.claims import parse_claim
     from decmesh.tolerance.junit import junit_cases
     from decmesh.tolerance.options import StressOptions
     from decmesh.tolerance.output import write_results
+    from decmesh.tolerance.result_text import left_out
     from decmesh.tolerance.stress_test import StressTest
 
     overrides = [*(settings or []), *([] if seed is None else [f"run.seed={seed}"])]
-    options = StressOptions(runs, frozenset(allow or ()), longest, only, faults, push, random)
+    allowed, claims = frozenset(allow or ()), tuple(map(parse_claim, dict.fromkeys(tolerate or ())))
+    options = StressOptions(runs, allowed, longest, only, faults, push, random, claims)
     test = StressTest(_edited_scenario(scenario, overrides, require), options)
     _protect_input(test, junit)
     result = _run(test, out_folder, scheduler)
@@ -156,7 +176,9 @@ def stress(
             files.append(junit)
     finally:  # A result that cannot be written is still printed.
         _print(result, files, as_json=as_json)
-    violated = result.baseline is not None
+    if strict and result.other_findings:
+        log(left_out(result))
+    violated = result.baseline is not None or (bool(claims) and not result.claims_hold)
     raise typer.Exit(
         strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)
     )

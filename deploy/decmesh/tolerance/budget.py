@@ -36,6 +36,11 @@ class Budget:
         """The plans that have failed."""
         return [plan for plan, outcome in self.outcomes.items() if outcome.failed]
 
+    def extend(self, runs: int) -> None:
+        """Add runs to the budget."""
+        self.runs += runs
+        self.left += runs
+
     def failing(self, plans: Iterable[Plan]) -> Search[list[Plan]]:
         """Return those plans that fail. Known plans cost no run, and impossible ones are skipped.
 

@@ -1,14 +1,27 @@
 """The faults that a search can add to a scenario, and the parts of a robot that they can hit."""
 
-from typing import Any, Literal, NamedTuple, assert_never
+from collections.abc import Container
+from typing import Literal, NamedTuple, assert_never
 
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import BoardSettings, Scenario
 from protocol.robot.sensors import FaultKind, SensorName
 
-Kind = Literal["cut", "one-way", "unplug", "sensor", "loss", "delay", "push"]
+Kind = Literal[
+    "cut", "one-way", "cut-all", "flap", "loss", "delay",
+    "unplug", "sensor", "offset", "drift", "push",
+    "motor-off", "motor-stuck", "motor-jammed", "motor-weak",
+]  # fmt: skip
+ImpairmentKind = Literal["loss", "bursts", "jitter", "duplicate", "reorder", "corrupt"]
 Length = Literal["own", "extended", "follow-up"]
 """The durations of a run, in increasing order. The first is that of the scenario."""
+BASIC_KINDS = ("cut", "one-way", "unplug", "sensor")
+"""The rows that have priority in the budget, and that `--strict` judges. Do not add to them."""
+ALL_LINKS = "all"
+BURST_S, PUSH_S = 0.03, 0.1
+"""The mean duration of a burst of loss, and the duration of a push."""
+FLAP_PERIODS_S = (0.1, 0.02, 0.05, 0.2)
+"""A flapping link is cut for the first half of each period."""
 
 
 class Target(NamedTuple):
@@ -21,21 +34,47 @@ class Target(NamedTuple):
     """The boards that must be present when the fault begins."""
     sensor_faults: tuple[FaultKind, ...] = ()
     """For a sensor, the fault types to test. The first one covers the whole scenario."""
+    periods: tuple[int, ...] = ()
+    """For a flapping link, the periods to test in the same way, in ticks."""
 
 
 class Fault(NamedTuple):
-    """One timed event that is added to a scenario."""
+    """One timed fault that is added to a scenario."""
 
     target: Target
     start_tick: int
     ticks: int
     value: FaultKind | float | None = None
-    """A sensor's fault type, a loss probability, a delay in ticks, or a force in N."""
+    """A sensor's fault type, a delay or period in ticks, or the size in its scenario key's unit."""
+    lasting: bool = False
+    """Whether the fault continues to the end of the run. `ticks` is then 1, for its onset."""
+
+    @property
+    def amount(self) -> float:
+        """The value if it is a number, otherwise 0."""
+        return self.value if isinstance(self.value, int | float) else 0.0
+
+    @property
+    def spans(self) -> list[tuple[int, int]]:
+        """The first tick and the end of each event. Only a flapping link has several."""
+        if self.target.kind != "flap":
+            return [(self.start_tick, self.end_tick)]
+        period = int(self.amount)
+        starts = range(self.start_tick, self.end_tick, period)
+        return [(start, min(start + period // 2, self.end_tick)) for start in starts]
 
     @property
     def end_tick(self) -> int:
         """The first tick after the fault."""
         return self.start_tick + self.ticks
+
+
+class Impairment(NamedTuple):
+    """A random fault of every link, for the whole run."""
+
+    kind: ImpairmentKind
+    level: float
+    """The share of frames that it affects, or the jitter in ticks."""
 
 
 class Plan(NamedTuple):
@@ -47,11 +86,24 @@ class Plan(NamedTuple):
     seed_offset: int = 0
     """Added to the scenario's seed."""
     length: Length = "own"
+    impairment: Impairment | None = None
+
+    @property
+    def impairments(self) -> list[Impairment]:
+        """The faults that last for the whole run, including `loss`."""
+        loss = [] if self.loss is None else [Impairment("loss", self.loss)]
+        return loss + ([self.impairment] if self.impairment else [])
+
+    @property
+    def ends(self) -> bool:
+        """Whether the plan has faults, and all of them end."""
+        lasts = self.impairments or any(fault.lasting for fault in self.faults)
+        return bool(self.faults) and not lasts
 
     @property
     def is_fault_free(self) -> bool:
         """Whether the plan adds no fault."""
-        return not self.faults and self.loss is None
+        return not self.faults and not self.impairments
 
     @property
     def first_tick(self) -> int | None:
@@ -68,11 +120,11 @@ def used_boards(scenario: Scenario) -> list[int]:
 
 
 def outage_targets(scenario: Scenario) -> list[Target]:
-    """List the rows of the tolerance table."""
+    """List the basic rows of the tolerance table."""
     joints, boards = scenario.joints, used_boards(scenario)
     arcs = [(a, b) for a in boards for b in scenario.adjacency[a] if b in boards]
     return [
-        *(Target("cut", f"{joints[a]}-{joints[b]}", (a, b)) for a, b in arcs if a < b),
+        *link_targets(scenario, "cut"),
         *(Target("one-way", f"{joints[a]}-{joints[b]}", (a, b)) for a, b in arcs),
         *(Target("unplug", joints[board], (board,)) for board in boards),
         *(
@@ -81,6 +133,54 @@ def outage_targets(scenario: Scenario) -> list[Target]:
             for sensor in scenario.boards[board].sensor_names
             if (faults := searched_faults(scenario.boards[board], sensor))
         ),
+    ]
+
+
+def further_targets(scenario: Scenario, longest_ticks: int) -> list[Target]:
+    """List the other rows of the table. A link flaps only if it is cut at least twice."""
+    periods = dict.fromkeys(period_ticks(each, scenario.run.tick_s) for each in FLAP_PERIODS_S)
+    fitting = tuple(period for period in periods if period < longest_ticks)
+    return [
+        *motor_targets(scenario, "motor-off"),
+        *motor_targets(scenario, "motor-stuck"),
+        *all_links_target(scenario),
+        *(link._replace(periods=fitting) for link in link_targets(scenario, "flap") if fitting),
+    ]
+
+
+def period_ticks(period_s: float, tick_s: float) -> int:
+    """Return the period of a flapping link in ticks."""
+    return max(round(period_s / tick_s), 2)
+
+
+def link_targets(scenario: Scenario, kind: Kind) -> list[Target]:
+    """List each link once."""
+    joints, boards = scenario.joints, used_boards(scenario)
+    return [
+        Target(kind, f"{joints[a]}-{joints[b]}", (a, b))
+        for a in boards
+        for b in scenario.adjacency[a]
+        if a < b and b in boards
+    ]
+
+
+def all_links_target(scenario: Scenario) -> list[Target]:
+    """Return the target that cuts all links at once, if the robot has links."""
+    return [Target("cut-all", ALL_LINKS)] if link_targets(scenario, "cut") else []
+
+
+def motor_targets(scenario: Scenario, kind: Kind) -> list[Target]:
+    """List the motors."""
+    return [Target(kind, scenario.joints[board], (board,)) for board in used_boards(scenario)]
+
+
+def sensor_targets(scenario: Scenario, kind: Kind, sensors: Container[str]) -> list[Target]:
+    """List these sensors of every board."""
+    return [
+        Target(kind, f"{scenario.joints[board]}.{sensor}", (board,))
+        for board in used_boards(scenario)
+        for sensor in scenario.boards[board].sensor_names
+        if sensor in sensors
     ]
 
 
@@ -107,60 +207,11 @@ def push_target(scenario: Scenario) -> Target:
     return Target("push", scenario.link_names[board])
 
 
+def push_ticks(tick_s: float) -> int:
+    """Return the duration of a push."""
+    return max(1, round(PUSH_S / tick_s))
+
+
 def seconds(ticks: float, tick_s: float) -> float:
     """Convert ticks to seconds without the rounding noise of the product."""
     return float(f"{ticks * tick_s:.12g}")
-
-
-def event_table(fault: Fault, tick_s: float) -> dict[str, Any]:
-    """Return the `[[event]]` table of a fault. No `heal` or `ok` of the scenario can end it."""
-    return {
-        "at_s": seconds(fault.start_tick, tick_s),
-        **_action(fault, tick_s),
-        "duration_s": seconds(fault.ticks, tick_s),
-        **({} if fault.target.kind in ("unplug", "push") else {"protected": True}),
-    }
-
-
-def _action(fault: Fault, tick_s: float) -> dict[str, Any]:
-    kind, name = fault.target.kind, fault.target.name
-    action: dict[str, Any]
-    match kind:
-        case "cut":
-            action = {"do": "cut", "link": name}
-        case "one-way":
-            action = {"do": "cut", "link": name, "one_way": True}
-        case "unplug":
-            action = {"do": "unplug", "joint": name}
-        case "sensor":
-            joint, _, sensor = name.rpartition(".")
-            action = {"do": "sensor", "joint": joint, "sensor": sensor, "fault": fault.value}
-        case "loss":
-            action = {"do": "faults", "link": name, "loss": fault.value}
-        case "delay":
-            assert isinstance(fault.value, int | float)
-            action = {"do": "faults", "link": name, "delay_ms": seconds(1e3 * fault.value, tick_s)}
-        case "push":
-            action = {"do": "push", "segment": name, "force_n": fault.value}
-        case _:
-            assert_never(kind)
-    return action
-
-
-def describe(fault: Fault, tick_s: float) -> str:
-    """Describe a fault in a few words, e.g. `cut knee-hip for 42 ms at 0.1 s`."""
-    kind, name, value = fault.target.kind, fault.target.name, fault.value
-    subject = f"{kind} {name}"
-    if kind == "one-way":
-        subject = f"cut {name} one way"
-    elif isinstance(value, str):
-        subject = f"{name} {value}"
-    elif value is not None:
-        amounts = {
-            "loss": f"{100 * value:g} % loss on",
-            "delay": f"{seconds(1e3 * value, tick_s):g} ms delay on",
-            "push": f"{value:g} N push on",
-        }
-        subject = f"{amounts[kind]} {name}"
-    duration_ms, start_s = seconds(1e3 * fault.ticks, tick_s), seconds(fault.start_tick, tick_s)
-    return f"{subject} for {duration_ms:g} ms at {start_s:g} s"

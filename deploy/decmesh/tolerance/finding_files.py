@@ -3,13 +3,23 @@
 from collections.abc import Callable
 
 from decmesh.studies.fall_rate import clopper_pearson
+from decmesh.tolerance.budget import Budget
+from decmesh.tolerance.claim_search import ClaimTest
 from decmesh.tolerance.combinations import CombinationSearch
-from decmesh.tolerance.faults import Plan, describe, seconds
+from decmesh.tolerance.fault_tables import describe_plan
+from decmesh.tolerance.faults import BURST_S, Fault, Plan, seconds
 from decmesh.tolerance.finding_folder import FindingFolder
-from decmesh.tolerance.loss import RUNS_TO_CONFIRM, LossSearch
+from decmesh.tolerance.loss import RUNS_TO_CONFIRM, LossSearch, rate_of
 from decmesh.tolerance.options import StressOptions
 from decmesh.tolerance.outages import OutageSearch
-from decmesh.tolerance.results import Finding, LossResult, Outage, SearchResult, ToleranceRow
+from decmesh.tolerance.results import (
+    ClaimResult,
+    Finding,
+    LossResult,
+    Outage,
+    SearchResult,
+    ToleranceRow,
+)
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome
 
@@ -26,9 +36,7 @@ class Findings:
     def save(self, name: str, plan: Plan, outcome: Outcome) -> Finding:
         """Write the scenario of a failing plan."""
         outcome = self._shown(plan, outcome)
-        faults = [describe(fault, self._subject.tick_s) for fault in plan.faults]
-        if plan.loss is not None:
-            faults.append(f"{100 * plan.loss:g} % loss on every link")
+        faults = describe_plan(plan, self._subject.tick_s)
         kinds = list(dict.fromkeys(problem.kind for problem in outcome.problems))
         added = "; ".join(faults) or "nothing"
         comment = f"# Added: {added}\n# Fails with: {', '.join(kinds)}\n"
@@ -49,6 +57,7 @@ class Findings:
                 seconds(fault.ticks, tick_s),
                 outcome.failed,
                 fault.value if isinstance(fault.value, str) else None,
+                self._period_s(fault),
             )
             for plan, outcome in outcomes.items()
             for fault in plan.faults
@@ -69,7 +78,8 @@ class Findings:
         if (fault := search.shortest) is None:
             return row
         plan = Plan((fault,))
-        finding = self.save(f"{target.kind}-{target.name.replace('.', '-')}", plan, outcomes[plan])
+        name = f"{target.kind}-{target.name.replace('.', '-')}"
+        finding = self.save("cut-all" if target.kind == "cut-all" else name, plan, outcomes[plan])
         return row._replace(
             fails_at_s=seconds(fault.ticks, tick_s),
             start_s=seconds(fault.start_tick, tick_s),
@@ -77,14 +87,35 @@ class Findings:
             sensor_fault=fault.value if isinstance(fault.value, str) else None,
             kinds=finding.kinds,
             messages=finding.messages,
+            period_s=self._period_s(fault),
         )
+
+    def _period_s(self, fault: Fault) -> float | None:
+        return seconds(fault.amount, self._subject.tick_s) if fault.target.periods else None
 
     def loss(self, search: LossSearch) -> LossResult:
         """Return the loss curve, with a failure at the lowest rate that had one."""
-        plan = min(search.budget.failures, key=lambda plan: plan.loss or 0.0, default=None)
-        finding = plan and self.save("loss", plan, search.budget.outcomes[plan])
+        plan = min(search.budget.failures, key=rate_of, default=None)
+        name, burst_s = ("bursts", BURST_S) if search.bursts else ("loss", None)
+        finding = plan and self.save(name, plan, search.budget.outcomes[plan])
         return LossResult(
-            search.tolerated, RUNS_TO_CONFIRM, search.curve, finding, search.unrecovered
+            search.tolerated, RUNS_TO_CONFIRM, search.curve, finding, search.unrecovered, burst_s
+        )
+
+    def claim(self, test: ClaimTest, budget: Budget) -> ClaimResult:
+        """Return the verdict on a claim, with the shortest of its failures."""
+        (kind, limit, text), outcomes = test.claim, budget.outcomes
+        plan = min(test.failures, key=lambda plan: [f.ticks for f in plan.faults], default=None)
+        return ClaimResult(
+            claim=text,
+            kind=kind,
+            limit=limit,
+            status=test.status,
+            runs=len(test.plans),
+            runs_to_confirm=len(test.required),
+            finding=plan and self.save(f"claim-{kind}", plan, outcomes[plan]),
+            unrecovered=sum(outcomes[plan].undecided for plan in test.plans),
+            impossible=test.missing_targets,
         )
 
     def combinations(self, search: CombinationSearch, options: StressOptions) -> SearchResult:

@@ -4,13 +4,14 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from decmesh.tabular.junit import JunitCase, Outcome
-from decmesh.tolerance import result_text
-from decmesh.tolerance.results import LossResult, SearchResult, StressResult
+from decmesh.tolerance import claim_text, result_text
+from decmesh.tolerance.results import ClaimResult, LossResult, SearchResult, StressResult
 
 
 def junit_cases(result: StressResult, *, strict: bool) -> Iterator[JunitCase]:
-    """Yield one case per result. As for the exit code, a finding fails only with `strict`."""
-    for case in _cases(result, "failure" if strict else "passed"):
+    """Yield one case per result. A case fails only if it also affects the exit code."""
+    cases = _cases(result, "failure" if strict else "passed")
+    for case in (*cases, *map(_claim_case, result.claims)):
         if case.outcome == "passed" and case.details:  # A passed case has only one text.
             yield case._replace(message=f"{case.message}\n{case.details}", details="")
         else:
@@ -29,17 +30,27 @@ def _cases(result: StressResult, finding_status: Outcome) -> Iterator[JunitCase]
         if row.scenario is None:
             yield JunitCase("tolerance", name, "passed" if row.runs else "skipped", message)
         else:
+            status = finding_status if row.is_basic else "passed"
             yield JunitCase(
-                "tolerance", name, finding_status, message, _details(row.messages, row.scenario)
+                "tolerance", name, status, message, _details(row.messages, row.scenario)
             )
     if result.loss is not None:
         yield _loss_case(result.loss, finding_status)
+    if result.bursts is not None:
+        yield _loss_case(result.bursts, "passed")
     if result.search is not None:
         yield from _search_cases(result.search, result.longest_s, finding_status)
 
 
+def _claim_case(claim: ClaimResult) -> JunitCase:
+    message, finding = f"{claim.status}: {claim_text.claim_result(claim)}", claim.finding
+    details = _details(finding.messages, finding.scenario) if finding else ""
+    status: Outcome = "passed" if claim.status == "holds" else "failure"
+    return JunitCase("tolerate", claim.claim, status, message, details)
+
+
 def _loss_case(loss: LossResult, finding_status: Outcome) -> JunitCase:
-    name, message = "loss on every link", result_text.loss_result(loss)
+    name, message = f"{result_text.loss_name(loss)} on every link", result_text.loss_result(loss)
     if (finding := loss.finding) is None:
         return JunitCase("loss", name, "skipped" if loss.tolerated is None else "passed", message)
     message = f"Fails with {'; '.join(finding.faults)}. {message}"

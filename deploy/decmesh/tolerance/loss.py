@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from decmesh.studies.fall_rate import clopper_pearson
 from decmesh.tolerance.budget import Budget, Search
-from decmesh.tolerance.faults import Plan
+from decmesh.tolerance.faults import Impairment, Plan
 
 RATES = (0.01, 0.02, 0.05, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9)
 FAILURE_PROBABILITY = 0.05
@@ -37,8 +37,10 @@ class LossPoint(NamedTuple):
 class LossSearch:
     """The search for the tolerated loss rate. Its runs are kept in `budget`."""
 
-    def __init__(self, budget: Budget) -> None:
+    def __init__(self, budget: Budget, *, bursts: bool = False) -> None:
+        """Frames are lost independently of each other, or in `bursts`."""
         self.budget = budget
+        self.bursts = bursts
 
     @property
     def curve(self) -> list[LossPoint]:
@@ -63,7 +65,7 @@ class LossSearch:
     def unrecovered(self) -> int:
         """The runs at the tolerated rate that ended away from the fault-free motion."""
         rate, outcomes = self.tolerated, self.budget.outcomes
-        return sum(outcome.undecided for plan, outcome in outcomes.items() if plan.loss == rate)
+        return sum(outcome.undecided for plan, outcome in outcomes.items() if rate_of(plan) == rate)
 
     def run(self) -> Search[None]:
         """Measure the curve, then confirm the highest rate that the budget allows."""
@@ -71,9 +73,9 @@ class LossSearch:
         curve_runs = min(max(3 * self.budget.runs // 10 // len(RATES), 1), RUNS_TO_CONFIRM)
         with self.budget.until():
             yield from self.budget.failing(
-                _plan(rate, run) for run in range(curve_runs) for rate in RATES
+                self._plan(rate, run) for run in range(curve_runs) for rate in RATES
             )
-        lowest_failed = min((plan.loss or 0.0 for plan in self.budget.failures), default=1.0)
+        lowest_failed = min(map(rate_of, self.budget.failures), default=1.0)
         candidates = [rate for rate in RATES if rate < lowest_failed]
         while candidates and self.budget.left >= RUNS_TO_CONFIRM - curve_runs:
             if self.budget.left < 2 * (RUNS_TO_CONFIRM - curve_runs) and lowest_failed < 1.0:
@@ -87,17 +89,22 @@ class LossSearch:
     def _confirm(self, rate: float, first_run: int) -> Search[bool]:
         for start in range(first_run, RUNS_TO_CONFIRM, BATCH):
             runs = range(start, min(start + BATCH, RUNS_TO_CONFIRM))
-            if (yield from self.budget.failing(_plan(rate, run) for run in runs)):
+            if (yield from self.budget.failing(self._plan(rate, run) for run in runs)):
                 return False
         return True
 
     def _failed_at(self, rate: float) -> list[bool]:
         outcomes = self.budget.outcomes
-        return [outcome.failed for plan, outcome in outcomes.items() if plan.loss == rate]
+        return [outcome.failed for plan, outcome in outcomes.items() if rate_of(plan) == rate]
+
+    def _plan(self, rate: float, run: int) -> Plan:
+        plan = Plan(impairment=Impairment("bursts", rate)) if self.bursts else Plan(loss=rate)
+        return plan._replace(seed_offset=RATES.index(rate) * SEEDS_PER_RATE + run + 1)
 
 
-def _plan(rate: float, run: int) -> Plan:
-    return Plan(loss=rate, seed_offset=RATES.index(rate) * SEEDS_PER_RATE + run + 1)
+def rate_of(plan: Plan) -> float:
+    """Return the share of frames that a plan of a loss search loses."""
+    return plan.impairments[0].level
 
 
 def _below(rate: float, steps: int) -> float:

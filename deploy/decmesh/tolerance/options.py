@@ -1,9 +1,13 @@
 """The options of a stress test, and the division of its run budget."""
 
 from math import isfinite
-from typing import Literal, NamedTuple
+from numbers import Integral, Real
+from typing import Literal, NamedTuple, get_args
 
 from decmesh.failure import FailedError
+from decmesh.tolerance.claims import Claim
+from decmesh.tolerance.faults import PUSH_S
+from decmesh.tolerance.start_times import EARLY_RUNS
 from protocol.process.exit_codes import ExitCode
 
 OUTAGE_S, COMBINED_FAULT_S = 1.0, 0.3
@@ -12,26 +16,32 @@ FAULTS_MAX, LONGEST_S_MAX, PUSH_N_MIN, PUSH_N_MAX = 8, 600.0, 0.1, 10_000.0
 BASELINE_RUNS = 2
 RUNS_PER_TARGET, LOSS_RUNS, SEARCH_RUNS = 80, 330, 600
 """The default runs per row of the table, for the loss curve, and for combinations."""
-DEFAULT_RUNS_MAX, RUNS_MAX = 3000, 1_000_000
+BASIC_RUNS_MAX, RUNS_MAX = 3000, 1_000_000
+RUNS_PER_FURTHER_TARGET, FURTHER_RUNS_MAX = 40, 1000
+EARLY_SHARE = EARLY_RUNS + 14
+"""The runs per row for early start times, and to shorten a failure among them."""
+Part = Literal["table", "loss", "bursts"]
 
 
 class StressOptions(NamedTuple):
     """The parts of a stress test and their limits. By default: the table and the loss curve."""
 
     runs: int | None = None
-    """The budget of all parts together. Default: by the number of targets, at most 3,000."""
+    """The budget of all parts together. Default: by the number of targets, or by the claims."""
     allow: frozenset[str] = frozenset()
     """Kinds of warnings that do not fail a run, besides `failed-elections`."""
     longest_s: float | None = None
     """The longest fault. Default: 1 s, or 0.3 s in a combination."""
-    only: Literal["table", "loss"] | None = None
-    """Run only the table, or only the loss curve."""
+    only: Part | None = None
+    """Run only the table, only the two loss curves, or only that of bursts."""
     faults: int | None = None
     """Search for combinations of this many faults instead. Default with a push: 1."""
     push_n: float | None = None
     """Add a push of up to this force to each combination."""
     random: int | None = None
     """Sample this many combinations at random, without guidance."""
+    claims: tuple[Claim, ...] = ()
+    """Test only these claims instead."""
 
     @property
     def combines(self) -> bool:
@@ -45,7 +55,10 @@ class StressOptions(NamedTuple):
 
     @property
     def fault_limit_s(self) -> float:
-        """`longest_s`, or its default."""
+        """`longest_s`, its default, or the longest fault of a claim."""
+        if self.claims:
+            durations_s = (claim.limit for claim in self.claims if claim.unit == "duration")
+            return max(durations_s, default=PUSH_S)
         return self.longest_s or (COMBINED_FAULT_S if self.combines else OUTAGE_S)
 
     def validate(self) -> None:
@@ -57,10 +70,20 @@ class StressOptions(NamedTuple):
             ("--longest", self.longest_s, 1e-6, LONGEST_S_MAX),
             ("--push", self.push_n, PUSH_N_MIN, PUSH_N_MAX),
         ):
-            if value is not None and not (isfinite(value) and low <= value <= high):
+            if value is None:
+                continue
+            whole = isinstance(low, int)
+            if not isinstance(value, Real) or (whole and not isinstance(value, Integral)):
+                raise _invalid(f"{name} must be a {'whole ' * whole}number, not {value!r}")
+            if not (isfinite(value) and low <= value <= high):
                 raise _invalid(f"{name} {value:g} is out of range; use {low:g} to {high:,.0f}")
-        if self.only not in (None, "table", "loss"):
-            raise _invalid(f"--only {self.only!r} is not a part; choose table or loss")
+        if self.only not in (None, *get_args(Part)):
+            raise _invalid(f"--only {self.only!r} is not a part; choose table, loss or bursts")
+        if self.claims and (self.combines or self.only or self.longest_s):
+            raise _invalid(
+                "--tolerate tests only its claims; remove --only, --longest, --faults, --push"
+                " and --random"
+            )
         if self.only and self.combines:
             raise _invalid("--only cannot be combined with --faults, --push or --random; remove it")
         if self.faults == 0 and self.push_n is None:
@@ -72,29 +95,83 @@ class Shares(NamedTuple):
 
     total: int
     targets: tuple[int, ...] = ()
-    """The runs of each row of the table."""
+    """The runs of each basic row of the table."""
     loss: int = 0
     search: int = 0
+    further: tuple[int, ...] = ()
+    """The runs of each further row; empty if they do not fit."""
+    bursts: int = 0
+    early: int = 0
+    further_early: int = 0
+    """With `early`, the additional runs of a further row and a basic row for early start times."""
+    wanted: int = 0
+    """The default of `total`."""
 
 
-def divide_runs(options: StressOptions, targets: int, loss_rates: int) -> Shares:
-    """Divide the budget as the defaults do. Raises `FailedError` if it is too small."""
+def divide_runs(options: StressOptions, targets: int, loss_rates: int, further: int = 0) -> Shares:
+    """Divide the budget as the defaults do. Raises `FailedError` if it is too small.
+
+    The basic rows and random loss take all runs up to their default, so that the other parts never
+    weaken an existing test. Early start times, further rows and bursts follow in this order.
+    """
     if options.combines:
         needed = BASELINE_RUNS + (options.random or 1)
         total = options.runs or BASELINE_RUNS + (options.random or 0) + SEARCH_RUNS
         _require(total, needed)
         return Shares(total, search=total - BASELINE_RUNS)
-    targets = 0 if options.only == "loss" else targets
-    loss_rates = 0 if options.only == "table" else loss_rates
-    loss_default = LOSS_RUNS if loss_rates else 0
-    default = RUNS_PER_TARGET * targets + loss_default
-    total = options.runs or min(BASELINE_RUNS + default, DEFAULT_RUNS_MAX)
-    _require(total, BASELINE_RUNS + targets + loss_rates)
-    runs = total - BASELINE_RUNS
+    if options.only not in (None, "table"):
+        targets = further = 0
+    burst_rates = 0 if options.only == "table" else loss_rates
+    loss_rates = 0 if options.only == "bursts" else burst_rates
+    basic = min(BASELINE_RUNS + _basic_default(targets, loss_rates), BASIC_RUNS_MAX)
+    further_runs = min(RUNS_PER_FURTHER_TARGET * further, max(FURTHER_RUNS_MAX, further))
+    burst_runs = LOSS_RUNS if burst_rates else 0
+    wanted = basic + EARLY_SHARE * (targets + further) + further_runs + burst_runs
+    total = options.runs or wanted
+    _require(total, BASELINE_RUNS + (targets + loss_rates or burst_rates))
+    if total > wanted:  # Early start times need no more runs; all other parts grow in proportion.
+        growth = 1.0 + (total - wanted) / (basic - BASELINE_RUNS + further_runs + burst_runs)
+        further_runs, burst_runs = int(growth * further_runs), int(growth * burst_runs)
+        basic = total - EARLY_SHARE * (targets + further) - further_runs - burst_runs
+    basic = max(min(basic, total), BASELINE_RUNS + targets + loss_rates)
+    left = total - basic
+    early = min(EARLY_SHARE, left // max(targets, 1)) if targets else 0
+    left -= early * targets
+    further_runs = min(further_runs, left) if left >= further else 0
+    left -= further_runs
+    further_early = min(EARLY_SHARE, left // further) if further_runs else 0
+    left -= further_early * further
+    rows, loss = _basic_shares(basic - BASELINE_RUNS, targets, loss_rates, is_cut=total <= basic)
+    return Shares(
+        total,
+        rows,
+        loss,
+        further=_evenly(further_runs, further) if further_runs else (),
+        bursts=min(burst_runs, left) if left >= burst_rates else 0,
+        early=early,
+        further_early=further_early,
+        wanted=wanted,
+    )
+
+
+def _basic_default(targets: int, loss_rates: int) -> int:
+    return RUNS_PER_TARGET * targets + (LOSS_RUNS if loss_rates else 0)
+
+
+def _basic_shares(
+    runs: int, targets: int, loss_rates: int, *, is_cut: bool
+) -> tuple[tuple[int, ...], int]:
+    """Divide runs between the basic rows and random loss."""
+    if not loss_rates:
+        return _evenly(runs, targets), 0
+    loss = runs * LOSS_RUNS // _basic_default(targets, loss_rates)
     # Unless the user has cut the budget, a large robot keeps enough runs to confirm a loss rate.
-    loss = runs * loss_default // default if options.runs else loss_default
-    loss = min(max(loss, loss_rates), runs - targets)
-    return Shares(total, tuple((runs - loss + row) // targets for row in range(targets)), loss)
+    loss = min(max(loss, loss_rates if is_cut else LOSS_RUNS), runs - targets)
+    return _evenly(runs - loss, targets), loss
+
+
+def _evenly(runs: int, rows: int) -> tuple[int, ...]:
+    return tuple((runs + row) // rows for row in range(rows))
 
 
 def _require(runs: int, needed: int) -> None:

@@ -10,7 +10,8 @@ steer the search, in four stages:
 4. The remaining runs probe shorter outages, preferably at times that no passed outage has covered.
    Fault types that have had no run come first.
 
-Each new shortest failure is refined as in stage 2.
+Each new shortest failure is refined as in stage 2. `search_early_starts` adds a fifth stage with
+its own runs, so that it takes none from the others.
 """
 
 from collections.abc import Iterable, Iterator
@@ -22,7 +23,7 @@ import numpy as np
 
 from decmesh.tolerance.budget import Budget, Search
 from decmesh.tolerance.faults import Fault, Plan, Target
-from decmesh.tolerance.start_times import StartTimes
+from decmesh.tolerance.start_times import StartTimes, early_starts
 from protocol.robot.sensors import FaultKind
 
 OVERLAP = 0.25
@@ -33,8 +34,12 @@ PROBES = 4
 """The batch size of stage 4."""
 CHOICES = 3
 """Start times from which each probe is chosen."""
+EARLY_BATCH = 5
+"""The batch size of stage 5, which ends with the first failure."""
 GOLDEN_RATIO = (5**0.5 - 1) / 2
 """Steps of this size fill the unit interval evenly, however many there are."""
+FaultType = FaultKind | int | None
+"""The fault type of a sensor, or the period of a flapping link."""
 
 
 class OutageSearch:
@@ -47,7 +52,7 @@ class OutageSearch:
         self.budget = budget
         self._times = times
         self._longest_ticks = longest_ticks
-        self._types = target.sensor_faults or (None,)
+        self._types: tuple[FaultType, ...] = target.sensor_faults or target.periods or (None,)
         self._random = Random(f"{seed} {target.kind} {target.name}")  # noqa: S311 - seeded search
         self._quantile = self._random.random()
         self._refined: Fault | None = None
@@ -88,6 +93,27 @@ class OutageSearch:
                     break
                 untested = self._untested_types()
                 yield from self._failing(map(self._probe, (untested + [None] * PROBES)[:PROBES]))
+
+    def search_early_starts(self, early_ticks: int, runs: int) -> Search[None]:
+        """Try the longest outage at many early starts, unless one of them has failed already."""
+        budget, longest = self.budget, self._longest_ticks
+        if any(plan.faults[0].start_tick < early_ticks for plan in budget.failures):
+            return
+        budget.extend(runs)
+        plans = early_starts(
+            lambda tick: Plan((Fault(self.target, tick, longest, self._types[0]),)),
+            budget.permits,
+            early_ticks,
+            self._random,
+        )
+        with budget.until():
+            for first in range(0, len(plans), EARLY_BATCH):
+                if failed := (yield from budget.failing(plans[first : first + EARLY_BATCH])):
+                    yield from self._narrow(
+                        min((p.faults[0] for p in failed), key=self._lead_ticks)
+                    )
+                    yield from self._refine()
+                    return
 
     def _failing(self, faults: Iterable[Fault]) -> Search[list[Fault]]:
         plans = yield from self.budget.failing(Plan((fault,)) for fault in faults)
@@ -181,11 +207,11 @@ class OutageSearch:
                     fault = shorter
                 step //= 2
 
-    def _untested_types(self) -> list[FaultKind | None]:
+    def _untested_types(self) -> list[FaultType]:
         tested = {plan.faults[0].value for plan in self.budget.outcomes}
-        return [kind for kind in self.target.sensor_faults if kind not in tested]
+        return [kind for kind in self._types if kind is not None and kind not in tested]
 
-    def _probe(self, untested_type: FaultKind | None) -> Fault:
+    def _probe(self, untested_type: FaultType) -> Fault:
         """Draw an outage that would be the shortest failure.
 
         Half are as long as possible, and so is the first one of each fault type.

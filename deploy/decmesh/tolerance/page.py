@@ -17,8 +17,9 @@ from decmesh.report.page import (
     PageTable,
     Remark,
     Section,
+    Severity,
 )
-from decmesh.tolerance import charts, result_text
+from decmesh.tolerance import charts, claim_text, result_text
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
 from protocol.version import RELEASE
 
@@ -31,9 +32,11 @@ def stress_page(result: StressResult) -> Page:
         sections = [
             Section(anchor, title, blocks)
             for anchor, title, part in (
+                ("claims", "Claims", _claims(result)),
                 ("tolerance", "Tolerance", _tolerance(result)),
                 ("outages", "Tested outages", _outages(result)),
                 ("loss", "Loss", _loss(result.loss) if result.loss else ()),
+                ("bursts", "Loss in bursts", _loss(result.bursts) if result.bursts else ()),
                 ("combinations", "Combinations", _combinations(result)),
                 ("untested", "Not tested", _untested(result)),
                 ("findings", "Running a finding", _command(result)),
@@ -60,7 +63,13 @@ def _opening(result: StressResult) -> Opening:
         headlines = [Headline("Fails with", result_text.failure_kinds(baseline), "", alarming=True)]
         verdict, origin = "Fails without added faults", "No fault was tested."
         return Opening("", "failure", verdict, origin, baseline.messages, headlines)
-    if result.has_findings:
+    if result.claims:
+        severity: Severity = "caution" if result.notes else "good"
+        verdict = claim_text.claims_summary(result)
+        return Opening(
+            "", severity if result.claims_hold else "failure", verdict, f"in {runs}", (), headlines
+        )
+    if result.has_findings or result.other_findings:
         return Opening("", "caution", "Failures found", f"in {runs}", (), headlines)
     unreached = any(entry.reason == "not-reached" for entry in result.untested)
     if result.notes or unreached or any(row.coverage < 1.0 for row in result.tolerance):
@@ -79,17 +88,37 @@ def _headlines(result: StressResult) -> Iterator[Headline]:
         failing = sum(row.fails_at_s is not None for row in rows)
         limit = f"outages of up to {result_text.duration(result.longest_s)}"
         yield Headline("Targets with a failure", f"{failing} of {len(rows)}", limit)
-    if loss := result.loss:
+    for loss in filter(None, (result.loss, result.bursts)):
+        name = "Tolerated loss in bursts" if loss.burst_s else "Tolerated loss"
         if loss.tolerated is None:
-            yield Headline("Tolerated loss", "unknown", "no rate confirmed")
+            yield Headline(name, "unknown", "no rate confirmed")
         else:
             runs = result_text.counted(loss.unrecovered, "run")
             scope = f"but {runs} did not recover" if loss.unrecovered else "on every link"
-            yield Headline("Tolerated loss", result_text.percent(loss.tolerated), scope)
+            yield Headline(name, result_text.percent(loss.tolerated), scope)
+    for claim in result.claims:
+        runs = result_text.counted(claim.runs, "run")
+        yield Headline(claim.claim, claim.status, runs, alarming=claim.status != "holds")
     if search := result.search:
         method = "guided search" if search.interval is None else "random sample"
         yield Headline("Failing plans", f"{search.failures:,} of {search.plans:,}", method)
         yield Headline("Findings", str(len(search.findings)), "one per set of targets")
+
+
+def _claims(result: StressResult) -> Iterator[Block]:
+    if not result.claims:
+        return
+    yield PageTable(
+        "Claims",
+        "Each claim was tested at and below its limit. One failing run refutes it.",
+        ("Claim", "Status", "Evidence"),
+        [(claim.claim, claim.status, claim_text.claim_result(claim)) for claim in result.claims],
+        text_columns=frozenset({0, 1, 2}),
+    )
+    yield from map(Remark, claim_text.claims_meaning(result))
+    findings = [claim.finding for claim in result.claims if claim.finding]
+    if findings:
+        yield _messages([(finding.scenario.name, finding.messages) for finding in findings])
 
 
 def _tolerance(result: StressResult) -> Iterator[Block]:
@@ -99,7 +128,7 @@ def _tolerance(result: StressResult) -> Iterator[Block]:
         yield PageTable(
             "Shortest failing outages found",
             "Worst first. A longer outage can pass, and an untested shorter one can fail.",
-            ("Outage", "Duration", "Start", "Sensor fault", "Failure", "Runs", "File"),
+            ("Outage", "Duration", "Start", "Type", "Failure", "Runs", "File"),
             [_failing_cells(row) for row in failing],
             text_columns=frozenset({0, 3, 4, 6}),
         )
@@ -126,7 +155,7 @@ def _failing_cells(row: ToleranceRow) -> tuple[str, ...]:
         result_text.row_name(row),
         result_text.duration(row.fails_at_s),
         f"{row.start_s:.9g} s",
-        row.sensor_fault or "",
+        result_text.row_type(row),
         ", ".join(row.kinds),
         f"{row.runs:,}",
         row.scenario.name,
@@ -165,7 +194,7 @@ def _panel_title(row: ToleranceRow) -> str:
 def _loss(loss: LossResult) -> Iterator[Block]:
     yield Remark(result_text.loss_result(loss))
     yield Figure(
-        "Failure probability against loss",
+        f"Failure probability against {result_text.loss_name(loss)}",
         "Every link loses frames at random throughout the run, and each run has its own seed."
         " Each interval holds for its own rate.",
         [_image(charts.loss_curve(loss))],

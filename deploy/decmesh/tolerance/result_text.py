@@ -10,6 +10,7 @@ from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressR
 
 LOSS_HEADER = ("loss", "runs", "failed", "95 % interval")
 ONE_WAY = "A one-way cut names the sender first."
+FLAP = "A flapping link is cut for the first half of each period, which its row gives."
 UNTESTED = "Fault types that were not tested"
 UNTESTED_BECAUSE = {
     "not-reached": "not reached within the budget",
@@ -40,13 +41,18 @@ def counted(count: int, noun: str) -> str:
 
 def row_name(row: ToleranceRow) -> str:
     """Name a row of the tolerance table, e.g. `cut knee-hip`."""
-    return f"{row.fault} {row.target}"
+    return "cut all links" if row.fault == "cut-all" else f"{row.fault} {row.target}"
+
+
+def row_type(row: ToleranceRow) -> str:
+    """Return the sensor fault or the flapping period of a row's failure, if it has one."""
+    return f"period {duration(row.period_s)}" if row.period_s else row.sensor_fault or ""
 
 
 def row_result(row: ToleranceRow, longest_s: float) -> str:
     """Describe the shortest failure of a row, or else the extent of its search."""
     if row.fails_at_s is not None:
-        fault_type = f" ({row.sensor_fault})" if row.sensor_fault else ""
+        fault_type = f" ({row_type(row)})" if row_type(row) else ""
         return f"fails with {duration(row.fails_at_s)} at {row.start_s:.9g} s{fault_type}"
     if not row.runs:
         return "not tested: no runs"
@@ -71,6 +77,8 @@ def table_notes(result: StressResult) -> Iterator[str]:
         )
     if any(row.fault == "one-way" for row in rows):
         yield ONE_WAY
+    if any(row.period_s for row in rows):
+        yield FLAP
     if partial := [row for row in rows if row.coverage < 1.0]:
         lowest = _coverage(min(partial, key=lambda row: row.coverage))
         yield (
@@ -80,6 +88,19 @@ def table_notes(result: StressResult) -> Iterator[str]:
         )
 
 
+def loss_name(loss: LossResult) -> str:
+    """Return `loss`, or e.g. `loss in bursts of 30 ms`."""
+    return f"loss in bursts of {duration(loss.burst_s)}" if loss.burst_s else "loss"
+
+
+def left_out(result: StressResult) -> str:
+    """State how many findings `--strict` does not judge."""
+    return (
+        f"--strict leaves out {counted(result.other_findings, 'other finding')} (motors, the cut"
+        " of all links, flapping links and bursts). Use --tolerate to fail on these."
+    )
+
+
 def loss_result(loss: LossResult) -> str:
     """State the tolerated loss rate and its meaning."""
     claim = (
@@ -87,11 +108,11 @@ def loss_result(loss: LossResult) -> str:
         f" {percent(CONFIDENCE)} confidence over all {len(RATES)} rates together"
     )
     if loss.tolerated is None:
-        return f"Tolerated loss: no rate confirmed. At a confirmed rate, {claim}."
+        return f"Tolerated {loss_name(loss)}: no rate confirmed. At a confirmed rate, {claim}."
     highest = ", the highest rate tested" if loss.tolerated == RATES[-1] else ""
     text = (
-        f"Tolerated loss: {percent(loss.tolerated)} on every link{highest}. At this rate, {claim}"
-        f" (no failure in {counted(loss.runs_to_confirm, 'run')})."
+        f"Tolerated {loss_name(loss)}: {percent(loss.tolerated)} on every link{highest}."
+        f" At this rate, {claim} (no failure in {counted(loss.runs_to_confirm, 'run')})."
     )
     if loss.unrecovered:
         text += (
@@ -167,7 +188,8 @@ def first_finding(result: StressResult) -> Path | None:
         result.baseline,
         *result.tolerance,
         *(result.search.findings if result.search else ()),
-        result.loss.finding if result.loss else None,
+        *(part.finding for part in (result.loss, result.bursts) if part),
+        *(claim.finding for claim in result.claims),
     ]
     return next((finding.scenario for finding in findings if finding and finding.scenario), None)
 

@@ -5,7 +5,10 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 from decmesh.tabular.json_types import to_json_types
+from decmesh.tolerance.faults import BASIC_KINDS
 from decmesh.tolerance.loss import LossPoint
+
+ClaimStatus = Literal["holds", "fails", "unconfirmed"]
 
 
 class Finding(NamedTuple):
@@ -31,15 +34,17 @@ class Outage(NamedTuple):
     failed: bool
     sensor_fault: str | None = None
     """Its fault type, for a sensor."""
+    period_s: float | None = None
+    """Its period, for a flapping link."""
 
 
 class ToleranceRow(NamedTuple):
     """The shortest failing outage of one target."""
 
     fault: str
-    """`cut`, `one-way`, `unplug` or `sensor`."""
+    """`cut`, `one-way`, `unplug`, `sensor`, `motor-off`, `motor-stuck`, `cut-all` or `flap`."""
     target: str
-    """A link (sender first if one way), a joint, or a sensor such as `hip.imu`."""
+    """A link (sender first if one way), `all` links, a joint, or a sensor such as `hip.imu`."""
     fails_at_s: float | None
     """The duration of the shortest outage that failed; None if none did."""
     start_s: float | None
@@ -58,6 +63,13 @@ class ToleranceRow(NamedTuple):
     """The share of the scenario's duration that lay within at least one of them."""
     outages: list[Outage]
     """All of them."""
+    period_s: float | None = None
+    """For a flapping link, the period of the shortest failure."""
+
+    @property
+    def is_basic(self) -> bool:
+        """Whether `--strict` and `StressResult.has_findings` judge this row."""
+        return self.fault in BASIC_KINDS
 
 
 class LossResult(NamedTuple):
@@ -74,6 +86,31 @@ class LossResult(NamedTuple):
     """A failure at the lowest rate that had one."""
     unrecovered: int = 0
     """The runs at the tolerated rate that passed, but ended away from the fault-free motion."""
+    burst_s: float | None = None
+    """The mean duration of a burst; None if frames are lost independently."""
+
+
+class ClaimResult(NamedTuple):
+    """The verdict on a claim such as `cut=100ms`."""
+
+    claim: str
+    """The claim as it was given."""
+    kind: str
+    """Its kind of fault."""
+    limit: float
+    """Its limit in SI units with angles in degrees, or as a share from 0 to 1."""
+    status: ClaimStatus
+    """`unconfirmed` if no run failed, but not all runs that confirm the claim were made."""
+    runs: int = 0
+    """The number of runs within the claim."""
+    runs_to_confirm: int = 0
+    """The number of runs that confirm it; 0 if the scenario fails without added faults."""
+    finding: Finding | None = None
+    """A failure within the claim."""
+    unrecovered: int = 0
+    """The runs that passed, but ended away from the fault-free motion."""
+    impossible: Sequence[str] = ()
+    """The targets that can never have a fault at the limit, e.g. because a board is absent."""
 
 
 class SearchResult(NamedTuple):
@@ -99,7 +136,7 @@ class Untested(NamedTuple):
     """Fault types that no run applied to a part of the robot."""
 
     target: str
-    """A sensor such as `hip.imu`, `links` or `boards`."""
+    """A sensor such as `hip.imu`, a motor such as `hip.motor`, `links` or `boards`."""
     faults: list[str]
     """The fault types, e.g. `stuck` or `jitter`."""
     reason: Literal["not-reached", "not-searched"]
@@ -131,16 +168,34 @@ class StressResult(NamedTuple):
     """Limitations of this test, one line each."""
     untested: Sequence[Untested] = ()
     """The fault types that were not tested. Empty if `baseline` is set, as then none was."""
+    bursts: LossResult | None = None
+    """The tolerated loss rate if frames are lost in bursts."""
+    claims: Sequence[ClaimResult] = ()
+    """The verdict on each claim of `tolerate`."""
 
     @property
     def has_findings(self) -> bool:
-        """Whether any run failed, with or without added faults."""
-        failed = self.baseline is not None or any(row.scenario for row in self.tolerance)
-        return failed or bool(
-            (self.loss and self.loss.finding) or (self.search and self.search.findings)
+        """Whether any run failed, with or without added faults, apart from `other_findings`."""
+        return bool(
+            self.baseline
+            or any(row.scenario for row in self.tolerance if row.is_basic)
+            or (self.loss and self.loss.finding)
+            or (self.search and self.search.findings)
+            or any(claim.finding for claim in self.claims)
         )
+
+    @property
+    def other_findings(self) -> int:
+        """The number of findings that `--strict` leaves out: motors, all links, flaps, bursts."""
+        rows = sum(row.scenario is not None for row in self.tolerance if not row.is_basic)
+        return rows + bool(self.bursts and self.bursts.finding)
+
+    @property
+    def claims_hold(self) -> bool:
+        """Whether claims were given, and all of them were confirmed."""
+        return bool(self.claims) and all(claim.status == "holds" for claim in self.claims)
 
     def as_json(self) -> dict[str, Any]:
         """Return the result as plain JSON values."""
         values: dict[str, Any] = to_json_types(self)
-        return values
+        return values | {"other_findings": self.other_findings}

@@ -1,12 +1,35 @@
 """The distribution of start times: the whole scenario, more densely at motion and events."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
+from random import Random
 
 import numpy as np
+
+from decmesh.tolerance.faults import Plan
 
 UNIFORM_SHARE, MOTION_SHARE, EVENT_SHARE = 0.6, 0.25, 0.15
 AFTER_EVENT_BINS = 4
 """The number of parts of the run, from an event's own on, that count as following it."""
+EARLY_S, EARLY_RUNS = 0.5, 50
+"""The start of a scenario, where a robot is most vulnerable, and the faults that begin in it."""
+
+
+def early_starts(
+    plan_at: Callable[[int], Plan], permits: Callable[[Plan], bool], ticks: int, random: Random
+) -> list[Plan]:
+    """Draw one plan from each of `EARLY_RUNS` equal parts of the possible starts before `ticks`.
+
+    If a tenth of these starts fail, all draws miss them with a probability of at most 0.9 ** 50, or
+    0.5 %, however they are scattered: the mean of the parts' passing shares is 0.9, which bounds
+    their product. One window of that size contains whole parts, so it is always found. A regular
+    grid could miss failures that recur with the period of the elections.
+    """
+    plans = list(filter(permits, map(plan_at, range(ticks))))
+    if len(plans) > EARLY_RUNS:
+        places = ((part + random.random()) / EARLY_RUNS for part in range(EARLY_RUNS))
+        plans = [plans[min(int(place * len(plans)), len(plans) - 1)] for place in places]
+    random.shuffle(plans)
+    return plans
 
 
 class StartTimes:

@@ -6,24 +6,33 @@ from decmesh.launch.emulation import check_emulation
 from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.budget import Budget, drive, together
+from decmesh.tolerance.budget import Budget, Search, drive, together
+from decmesh.tolerance.claim_search import ClaimTest, runs_to_confirm, search_claims
+from decmesh.tolerance.claim_spaces import claim_space
 from decmesh.tolerance.combinations import CombinationSearch
-from decmesh.tolerance.faults import Plan, outage_targets, push_target, seconds
+from decmesh.tolerance.faults import (
+    Plan,
+    further_targets,
+    link_targets,
+    outage_targets,
+    push_target,
+    push_ticks,
+    seconds,
+)
 from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.loss import RATES, LossSearch
-from decmesh.tolerance.options import StressOptions, divide_runs
+from decmesh.tolerance.options import BASELINE_RUNS, Shares, StressOptions, divide_runs
 from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.plan_space import PlanSpace, Push
-from decmesh.tolerance.results import StressResult
+from decmesh.tolerance.results import ClaimResult, StressResult
 from decmesh.tolerance.runner import PlanRunner
 from decmesh.tolerance.start_times import StartTimes
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
-from decmesh.tolerance.untested import untested_faults
+from decmesh.tolerance.untested import LINKS, FaultType, plan_types, target_types, untested_faults
 from protocol.robot.scenario import ScenarioError, lockstep_overrides
 
-PUSH_S = 0.1
 Runner = Callable[[list[Plan]], list[Outcome]]
 
 
@@ -48,10 +57,17 @@ class StressTest:
             )
         check_requirements(scenario)
         self._targets = outage_targets(scenario)
-        has_links = any(target.kind == "cut" for target in self._targets)
-        if options.only == "loss" and not has_links:
-            raise ScenarioError("--only loss: a robot with one board has no links; remove --only")
-        self.shares = divide_runs(options, len(self._targets), len(RATES) * has_links)
+        self._further = further_targets(scenario, self.subject.longest_ticks)
+        has_links = bool(link_targets(scenario, "cut"))
+        if options.only in ("loss", "bursts") and not has_links:
+            raise ScenarioError(f"--only {options.only}: this robot has no links; remove --only")
+        self._claims = self._claim_tests()
+        if options.claims:
+            wanted = BASELINE_RUNS + runs_to_confirm(self._claims)
+            self.shares = Shares(max(options.runs or wanted, BASELINE_RUNS))
+        else:
+            rates = len(RATES) * has_links
+            self.shares = divide_runs(options, len(self._targets), rates, len(self._further))
         check_emulation(scenario)
         self.runs = 0
         """The number of runs that have finished."""
@@ -85,51 +101,76 @@ class StressTest:
             untested=[],
         )
         if baseline.failed:
-            return result._replace(baseline=findings.save("no-fault", Plan(), baseline))
-        event_ticks = [event.tick for event in self.scenario.events]
-        times = StartTimes(subject.ticks, baseline.motion, event_ticks, subject.busy_ticks)
-        if self.options.combines:
+            return result._replace(
+                baseline=findings.save("no-fault", Plan(), baseline),
+                claims=[
+                    ClaimResult(text, kind, limit, "unconfirmed")
+                    for kind, limit, text in self.options.claims
+                ],
+            )
+        times = subject.start_times(baseline.motion)
+        if self.options.claims:
+            result = result._replace(claims=self._test_claims(times, runner.run, findings))
+        elif self.options.combines:
             search = self._search_combinations(times, runner.run)
             result = result._replace(search=findings.combinations(search, self.options))
         else:
-            outages, loss = self._search_limits(times, runner.run)
+            outages, loss, bursts = self._search_limits(times, runner.run)
             result = result._replace(
-                tolerance=findings.table(outages), loss=findings.loss(loss) if loss else None
+                tolerance=findings.table(outages),
+                loss=findings.loss(loss) if loss.budget.runs else None,
+                bursts=findings.loss(bursts) if bursts.budget.runs else None,
             )
         return result._replace(
             runs=self.runs,
-            notes=[*runner.notes(), *_budget_notes(result), *folder.notes()],
-            untested=untested_faults(self.scenario, self.options, runner.plans),
+            notes=[*runner.notes(), *_budget_notes(result), *self._share_notes(), *folder.notes()],
+            untested=untested_faults(self.scenario, self._searched_types(), runner.plans),
         )
 
     def _search_limits(
         self, times: StartTimes, run_plans: Runner
-    ) -> tuple[list[OutageSearch], LossSearch | None]:
+    ) -> tuple[list[OutageSearch], LossSearch, LossSearch]:
         subject, shares = self.subject, self.shares
-        outages = [
-            OutageSearch(
-                target,
-                times,
-                subject.longest_ticks,
-                Budget(runs, subject.permits),
-                self.scenario.run.seed,
-            )
-            for target, runs in zip(self._targets, shares.targets, strict=False)
-        ]
-        loss = LossSearch(Budget(shares.loss)) if shares.loss else None
-        searches = [search.run() for search in outages] + ([loss.run()] if loss else [])
+        outages: list[OutageSearch] = []
+        searches: list[Search[None]] = []
+        for targets, budgets, early_runs in (
+            (self._targets, shares.targets, shares.early),
+            (self._further, shares.further, shares.further_early),
+        ):
+            for target, runs in zip(targets, budgets, strict=False):
+                budget, seed = Budget(runs, subject.permits), self.scenario.run.seed
+                outages.append(OutageSearch(target, times, subject.longest_ticks, budget, seed))
+                searches.append(_search_row(outages[-1], subject.early_ticks, early_runs))
+        loss, bursts = (
+            LossSearch(Budget(shares.loss)),
+            LossSearch(Budget(shares.bursts), bursts=True),
+        )
+        searches += [search.run() for search in (loss, bursts) if search.budget.runs]
         drive(together(searches), run_plans)
-        return outages, loss
+        return outages, loss, bursts
+
+    def _claim_tests(self) -> list[ClaimTest]:
+        return [ClaimTest(claim, claim_space(claim, self.subject)) for claim in self.options.claims]
+
+    def _test_claims(
+        self, times: StartTimes, run_plans: Runner, findings: Findings
+    ) -> list[ClaimResult]:
+        if not self.subject.extends:  # Fewer faults are possible than the budget has assumed.
+            self._claims = self._claim_tests()
+        tests, given = self._claims, self.options.runs is not None
+        runs = self.shares.total - BASELINE_RUNS if given else runs_to_confirm(tests)
+        budget, seed = Budget(runs, self.subject.permits), self.scenario.run.seed
+        drive(search_claims(tests, budget, times, seed, spend_all=given), run_plans)
+        return [findings.claim(test, budget) for test in tests]
 
     def _search_combinations(self, times: StartTimes, run_plans: Runner) -> CombinationSearch:
         subject, options = self.subject, self.options
-        push_ticks = max(1, round(PUSH_S / subject.tick_s))
         space = PlanSpace(
             self._targets,
             times,
             faults=options.fault_count,
             longest_ticks=subject.longest_ticks,
-            push=Push(push_target(self.scenario), options.push_n, push_ticks)
+            push=Push(push_target(self.scenario), options.push_n, push_ticks(subject.tick_s))
             if options.push_n
             else None,
         )
@@ -138,14 +179,55 @@ class StressTest:
         drive(search.sample(options.random) if options.random else search.guided(), run_plans)
         return search
 
+    def _searched_types(self) -> Iterator[FaultType]:
+        """Yield the fault types that the options include."""
+        options = self.options
+        if options.claims:
+            yield from plan_types(plan for test in self._claims for plan in test.required)
+        elif options.combines:
+            if options.fault_count:
+                yield from (*target_types(self._targets), (LINKS, "loss"), (LINKS, "delay"))
+        else:
+            if options.only in (None, "table"):
+                yield from target_types([*self._targets, *self._further])
+            if options.only in (None, "loss"):
+                yield LINKS, "loss"
+            if options.only != "table":
+                yield LINKS, "burst"
+
+    def _share_notes(self) -> Iterator[str]:
+        """Yield the budget that would complete the test, if it was too small."""
+        shares, tests = self.shares, self._claims
+        if shares.total < shares.wanted:
+            yield (
+                f"The budget is below the default of {shares.wanted:,} runs. Early start times,"
+                " motors, the cut of all links, flapping links and bursts get runs last, and may"
+                " have had few or none."
+            )
+        if any(not test.failures and len(test.plans) < len(test.required) for test in tests):
+            yield (
+                "The budget is too small to confirm every claim. Omit --runs, or use at least"
+                f" --runs {BASELINE_RUNS + runs_to_confirm(tests)}."
+            )
+
+
+def _search_row(search: OutageSearch, early_ticks: int, early_runs: int) -> Search[None]:
+    yield from search.run()
+    if early_runs:
+        yield from search.search_early_starts(early_ticks, early_runs)
+
 
 def _budget_notes(result: StressResult) -> Iterator[str]:
     """Yield a line for each result that more runs would complete."""
-    loss, search = result.loss, result.search
-    if loss and loss.tolerated is None and not loss.curve[0].failures:
-        yield (
-            f"No loss rate was confirmed, which takes {loss.runs_to_confirm} runs at one rate"
-            " without a failure. Increase --runs, or use --only loss."
-        )
+    search = result.search
+    for loss, name, part in (
+        (result.loss, "loss", "loss"),
+        (result.bursts, "burst loss", "bursts"),
+    ):
+        if loss and loss.tolerated is None and not loss.curve[0].failures:
+            yield (
+                f"No {name} rate was confirmed, which takes {loss.runs_to_confirm} runs at one rate"
+                f" without a failure. Increase --runs, or use --only {part}."
+            )
     if search and not all(finding.minimal for finding in search.findings):
         yield "The budget ended before every failure was shrunk. Increase --runs."

@@ -4,7 +4,7 @@ A plan edits the scenario's tables, as a user would. The same tables give both t
 and the file of a finding, so the file shows the same failure.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
 from math import ceil
 from pathlib import Path
@@ -16,7 +16,9 @@ from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.scenario.tables import SEED_LIMIT
 from decmesh.scenario.writing import scenario_text
-from decmesh.tolerance.faults import Fault, Length, Plan, event_table, seconds
+from decmesh.tolerance.fault_tables import event_tables, link_tables
+from decmesh.tolerance.faults import Fault, Length, Plan, seconds
+from decmesh.tolerance.start_times import EARLY_S, StartTimes
 from protocol.robot.events import Plug, Unplug
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Scenario
@@ -39,6 +41,7 @@ class Subject:
         self.tick_s = self.scenario.run.tick_s
         self.ticks = self.scenario.run.ticks
         self.longest_ticks = max(1, round(longest_s / self.tick_s))
+        self.early_ticks = min(ceil(round(EARLY_S / self.tick_s, 6)), self.ticks)
         self._tail_ticks = ceil(TAIL_S / self.tick_s)
         self.extends = True
         """Whether runs may be longer than the scenario, which needs a body that stands so long."""
@@ -51,6 +54,10 @@ class Subject:
         """The scenario's file, if it has one."""
         return self._source.path if self._source.path.is_file() else None
 
+    def start_times(self, motion: Sequence[float]) -> StartTimes:
+        """Return the distribution of start times, given the fault-free `Outcome.motion`."""
+        return StartTimes(self.ticks, motion, self._event_ticks, self.busy_ticks)
+
     def ticks_of(self, length: Length) -> int:
         """Return the duration of a run."""
         if length == "own":
@@ -59,7 +66,7 @@ class Subject:
         return extended_ticks + (ceil(FOLLOW_UP_S / self.tick_s) if length == "follow-up" else 0)
 
     def is_late(self, plan: Plan) -> bool:
-        """Return whether the scenario ends too soon after an outage, or after the onset of loss."""
+        """Return whether the scenario ends too soon after an outage or a lasting fault's onset."""
         last_tick = max((fault.end_tick for fault in plan.faults), default=0)
         return not plan.is_fault_free and last_tick + self._tail_ticks > self.ticks
 
@@ -68,7 +75,7 @@ class Subject:
         return not self._overflows_queue(plan) and all(
             0 <= fault.start_tick < self.ticks
             and fault.start_tick not in self.busy_ticks
-            and fault.ticks > 0
+            and fault.ticks > (fault.amount if fault.target.kind == "flap" else 0)
             and self._busy_until(fault) < self._last_tick
             and not self._meets_absence(fault, plan)
             and not self._cuts_recovery_short(fault)
@@ -90,11 +97,12 @@ class Subject:
         if plan.seed_offset:
             seed = (self.scenario.run.seed + plan.seed_offset) % SEED_LIMIT
             tables.setdefault("run", {})["seed"] = seed
-        if plan.loss is not None:
-            loss = {"link": "all", "loss": plan.loss, "protected": True}
-            tables.setdefault("link", []).append(loss)
+        if links := link_tables(plan, self.tick_s):
+            tables.setdefault("link", []).extend(links)
+        end_s = seconds(ticks, self.tick_s)
         for fault in sorted(plan.faults, key=lambda fault: fault.start_tick):
-            tables.setdefault("event", []).append(event_table(fault, self.tick_s))
+            events = event_tables(fault, self.tick_s)  # A link can flap beyond the end of the run.
+            tables.setdefault("event", []).extend(each for each in events if each["at_s"] < end_s)
         return tables
 
     @property
@@ -103,8 +111,8 @@ class Subject:
 
     def _overflows_queue(self, plan: Plan) -> bool:
         """Return whether the added commands would push one beyond the scenario's end."""
-        added = [fault.start_tick for fault in plan.faults]
-        added += [fault.end_tick for fault in plan.faults if _ends_with_command(fault)]
+        added = [start for fault in plan.faults for start, _ in fault.spans]
+        added += [end for fault in plan.faults for end in _ending_commands(fault)]
         own, both = (
             sum(tick >= self.ticks for tick in _execution_ticks(t for t in due if t < self.ticks))
             for due in (self._event_ticks, self._event_ticks + added)
@@ -119,12 +127,10 @@ class Subject:
         """
         election = self.scenario.election
         measures = (parse_requirement(text).measure for text in self.scenario.requirements)
-        decided_tick = self._busy_until(fault) + 2 * election.period_ticks + election.rounds
-        return (
-            _ends_with_command(fault)
-            and fault.end_tick < self.ticks <= decided_tick
-            and RECOVERY in measures
-        )
+        needed = self._busy_until(fault) - fault.end_tick + 2 * election.period_ticks
+        ends = _ending_commands(fault)
+        late = any(end < self.ticks <= end + needed + election.rounds for end in ends)
+        return late and RECOVERY in measures
 
     def _meets_absence(self, fault: Fault, plan: Plan) -> bool:
         """Return whether a fault would hit an absent board, or unplug one twice."""
@@ -170,9 +176,10 @@ class Subject:
         return clock.start_up_ticks + clock.start_up_jitter_ticks + QUEUE_TICKS
 
 
-def _ends_with_command(fault: Fault) -> bool:
-    """Return whether a heal or a plug ends a fault. The others contain their duration."""
-    return fault.target.kind not in ("sensor", "push")
+def _ending_commands(fault: Fault) -> list[int]:
+    """Return the ticks of a fault's heals or its plug. Other faults contain their duration."""
+    kinds = ("cut", "one-way", "cut-all", "flap", "loss", "delay", "unplug")
+    return [end for _, end in fault.spans if fault.target.kind in kinds and not fault.lasting]
 
 
 def _execution_ticks(due_ticks: Iterable[int]) -> Iterator[int]:

@@ -6,7 +6,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.studies.tables import titled_table
-from decmesh.tolerance import result_text
+from decmesh.tolerance import claim_text, result_text
 from decmesh.tolerance.results import LossResult, SearchResult, StressResult, ToleranceRow
 
 KINDS_WIDTH = 24
@@ -23,10 +23,12 @@ def stress_output(result: StressResult) -> Iterator[Part]:
     yield _heading(f"Stress test of {result.scenario}: {runs}")
     sections = [
         _baseline(result),
+        _claims(result),
         _failing_rows(result),
         _other_rows(result),
         result_text.table_notes(result),
         _loss(result.loss) if result.loss else (),
+        _loss(result.bursts) if result.bursts else (),
         _search(result.search, result.longest_s) if result.search else (),
         _untested(result),
         (f"Note: {note}" for note in result.notes),
@@ -51,6 +53,18 @@ def _baseline(result: StressResult) -> Iterator[Part]:
         yield "Correct the scenario or its requirements. --allow KIND accepts a warning."
 
 
+def _claims(result: StressResult) -> Iterator[Part]:
+    if not result.claims:
+        return
+    yield _heading(claim_text.claims_summary(result))
+    width = max(len(claim.claim) for claim in result.claims)
+    status_width = max(len(claim.status) for claim in result.claims)
+    for claim in result.claims:
+        evidence = claim_text.claim_result(claim)
+        yield f"  {claim.claim:{width}}  {claim.status:{status_width}}  {evidence}"
+    yield from claim_text.claims_meaning(result)
+
+
 def _failing_rows(result: StressResult) -> Iterator[Part]:
     rows = [row for row in result.tolerance if row.fails_at_s is not None]
     if not rows:
@@ -59,7 +73,8 @@ def _failing_rows(result: StressResult) -> Iterator[Part]:
     for row in rows:
         assert row.fails_at_s is not None
         times = result_text.duration(row.fails_at_s), f"{row.start_s:.9g} s"
-        table.add_row(row.target, row.sensor_fault or row.fault, *times, _kinds(row))
+        period = f" {result_text.duration(row.period_s)}" if row.period_s else ""
+        table.add_row(row.target, (row.sensor_fault or row.fault) + period, *times, _kinds(row))
     yield _heading("Shortest failing outages found, worst first")
     yield table
     for message in rows[0].messages[:1]:
@@ -87,7 +102,7 @@ def _loss(loss: LossResult) -> Iterator[Part]:
     table = _table(*(f">{name}" for name in result_text.LOSS_HEADER))
     for point in loss.curve:
         table.add_row(*result_text.loss_cells(point))
-    yield _heading("Failure probability with random loss on every link")
+    yield _heading(f"Failure probability with random {result_text.loss_name(loss)} on every link")
     yield table
     yield result_text.loss_result(loss)
 

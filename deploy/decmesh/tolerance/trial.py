@@ -144,7 +144,7 @@ def run_trial(trial: Trial) -> Outcome:
 def _recovery_start(trial: Trial) -> int | None:
     """Return the end of the added faults; None if a recovery cannot decide the run."""
     plan = trial.plan
-    if trial.expected and plan.faults and plan.loss is None and can_end_early(trial.scenario):
+    if trial.expected and plan.ends and can_end_early(trial.scenario):
         return max(fault.end_tick for fault in plan.faults)
     return None
 

@@ -2,62 +2,70 @@
 
 from collections.abc import Iterable, Iterator
 
-from decmesh.tolerance.faults import Plan, searched_faults, used_boards
-from decmesh.tolerance.options import StressOptions
+from decmesh.tolerance.faults import Plan, Target, link_targets, used_boards
 from decmesh.tolerance.results import Untested
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import FAULTS, OK
 
 LINKS, BOARDS = "links", "boards"
 LINK_FAULTS = (
-    *("cut", "one-way", "loss", "burst"),
+    *("cut", "one-way", "cut-all", "flap", "loss", "burst"),
     *("delay", "jitter", "duplicate", "reorder", "corrupt"),
 )
+MOTOR_FAULTS = ("off", "stuck", "weak", "jammed")
 SENSOR_FAULTS = tuple(fault for fault in FAULTS if fault != OK)
+FaultType = tuple[str, object]
+"""A target of the list, and one of its fault types."""
 
 
 def untested_faults(
-    scenario: Scenario, options: StressOptions, plans: Iterable[Plan]
+    scenario: Scenario, searched: Iterable[FaultType], plans: Iterable[Plan]
 ) -> list[Untested]:
     """List the fault types of each target that none of the plans contains."""
-    tested = {pair for plan in plans for pair in _applied(plan)}
+    tested, included = set(plan_types(plans)), set(searched)
     entries = []
-    for target, possible, searched in _targets(scenario, options):
+    for target, possible in _targets(scenario):
         missing = [fault for fault in possible if (target, fault) not in tested]
+        unreached = [fault for fault in missing if (target, fault) in included]
         entries += [
-            Untested(target, [fault for fault in missing if fault in searched], "not-reached"),
-            Untested(target, [fault for fault in missing if fault not in searched], "not-searched"),
+            Untested(target, unreached, "not-reached"),
+            Untested(target, [each for each in missing if each not in unreached], "not-searched"),
         ]
     return [entry for entry in entries if entry.faults]
 
 
-def _applied(plan: Plan) -> Iterator[tuple[str, object]]:
-    """Yield the target and the type of each fault of a plan."""
-    if plan.loss is not None:
-        yield LINKS, "loss"
-    for fault in plan.faults:
-        if (kind := fault.target.kind) == "sensor":
-            yield fault.target.name, fault.value
-        else:
-            yield BOARDS if kind == "unplug" else LINKS, kind
+def plan_types(plans: Iterable[Plan]) -> Iterator[FaultType]:
+    """Yield the type of each fault of the plans."""
+    for plan in plans:
+        for kind, _ in plan.impairments:
+            yield LINKS, "burst" if kind == "bursts" else kind
+        for fault in plan.faults:
+            yield _fault_type(fault.target, fault.value)
 
 
-def _targets(
-    scenario: Scenario, options: StressOptions
-) -> Iterator[tuple[str, tuple[str, ...], tuple[str, ...]]]:
-    """Yield each target with its possible fault types, and those that the search includes."""
-    boards = used_boards(scenario)
-    has_outages = options.fault_count > 0 if options.combines else options.only != "loss"
-    if len(boards) > 1:
-        searched: tuple[str, ...] = ("cut", "one-way") if has_outages else ()
-        if options.combines:
-            searched += ("loss", "delay") if has_outages else ()
-        elif options.only != "table":
-            searched += ("loss",)
-        yield LINKS, LINK_FAULTS, searched
-    yield BOARDS, ("unplug",), ("unplug",) if has_outages else ()
-    for board in boards:
-        settings = scenario.boards[board]
-        for sensor in settings.sensor_names:
-            faults = searched_faults(settings, sensor) if has_outages else ()
-            yield f"{scenario.joints[board]}.{sensor}", SENSOR_FAULTS, faults
+def target_types(targets: Iterable[Target]) -> Iterator[FaultType]:
+    """Yield the fault types that a search of these targets includes."""
+    for target in targets:
+        for value in target.sensor_faults or (None,):
+            yield _fault_type(target, value)
+
+
+def _fault_type(target: Target, value: object) -> FaultType:
+    kind, name = target.kind, target.name
+    if kind in ("sensor", "offset", "drift"):
+        return name, value if kind == "sensor" else kind
+    if kind.startswith("motor-"):
+        return f"{name}.motor", kind.removeprefix("motor-")
+    return BOARDS if kind == "unplug" else LINKS, kind
+
+
+def _targets(scenario: Scenario) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """Yield each target with its possible fault types."""
+    if link_targets(scenario, "cut"):
+        yield LINKS, LINK_FAULTS
+    yield BOARDS, ("unplug",)
+    for board in used_boards(scenario):
+        joint = scenario.joints[board]
+        yield f"{joint}.motor", MOTOR_FAULTS
+        for sensor in scenario.boards[board].sensor_names:
+            yield f"{joint}.{sensor}", SENSOR_FAULTS

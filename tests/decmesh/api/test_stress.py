@@ -94,14 +94,25 @@ def test_a_class_that_workers_cannot_import_is_rejected_by_name(folder: Path) ->
         ("scenario.json", {}, decmesh.ScenarioError, "scenario.json: .*resolved"),
         ("paper", {"require": "fel == 0"}, decmesh.ScenarioError, "'fell'"),
         ("paper", {"allow": "fal"}, decmesh.FailedError, "'fall'"),
-        ("paper", {"runs": 3}, decmesh.FailedError, "3 runs"),
+        ("paper", {"runs": 3}, decmesh.FailedError, "3 runs.* runs=30$"),
+        ("paper", {"runs": 40.5}, decmesh.FailedError, "^runs must be a whole number"),
+        ("paper", {"longest_s": 700}, decmesh.FailedError, "^longest_s=700 is"),
+        ("paper", {"push_n": 1e6}, decmesh.FailedError, r"^push_n=1e\+06 is"),
+        ("paper", {"faults": 0}, decmesh.FailedError, "^faults=0 .*push_n=30$"),
+        ("paper", {"only": "x"}, decmesh.FailedError, "^only='x' is"),
+        ("paper", {"only": "loss", "random": 2}, decmesh.FailedError, "faults, push_n or random"),
+        ("paper", {"tolerate": {"cut": 0.1}}, decmesh.FailedError, "^tolerate='cut=0.1': .*100ms"),
+        ("paper", {"tolerate": "cut=1s", "longest_s": 1}, decmesh.FailedError, "longest_s"),
+        ("paper", {"out": "/dev/null/x"}, decmesh.FailedError, "another out$"),
+        ("paper", {"set": {"run.mode": "realtime"}}, decmesh.ScenarioError, "set={'run.mode': 'l"),
     ],
 )
 def test_invalid_input_leaves_no_folder(
     scenario: str, options: dict[str, Any], error: type[Exception], named: str, folder: Path
 ) -> None:
-    with pytest.raises(error, match=named):
+    with pytest.raises(error, match=named) as raised:
         decmesh.stress(scenario, **options)
+    assert "--" not in str(raised.value)
     assert not list(folder.iterdir())
 
 

@@ -28,6 +28,7 @@ SHORT = ("paper", "--set", "run.duration_s=0.1")
         (["--allow", "fal"], "'fall'"),
         (["--require", "fel == 0"], "'fell'"),
         (["--only", "loss", "--faults", "2"], "--only"),
+        (["--tolerate", "cutt=1s"], "'cut'"),
     ],
 )
 def test_an_invalid_option_is_one_line_and_leaves_no_folder(
@@ -90,3 +91,16 @@ def test_the_scenario_is_not_replaced_by_the_junit_file(tmp_path: Path) -> None:
     (file := tmp_path / "robot.toml").write_text('extends = "paper"\n', encoding="utf-8")
     done = decmesh("stress", file.name, "--junit", file.name, cwd=tmp_path)
     assert (done.returncode, file.read_text("utf-8")) == (ExitCode.BAD_INPUT, 'extends = "paper"\n')
+
+
+@pytest.mark.processes
+def test_a_claim_exits_with_0_only_if_it_is_confirmed(tmp_path: Path) -> None:
+    upright = ("--set", "board.*.initial_deg=0", "--set", "run.tick_ms=2")
+    command = ("stress", *SHORT, *upright, "--out", "x", "--junit", "j.xml", "--tolerate")
+    for options, code, failures in (
+        (["loss=1%", "--runs", "9"], ExitCode.VIOLATED, "1"),
+        (["loss=1%"], ExitCode.OK, "0"),
+    ):
+        done = decmesh(*command, *options, cwd=tmp_path)
+        assert done.returncode == code, done.stdout + done.stderr
+        assert ET.parse(tmp_path / "j.xml").getroot().get("failures") == failures  # noqa: S314

@@ -22,6 +22,20 @@ class Pool:
         return [], True
 
 
+class ModelPool:
+    """Gives trials the outcome of a formula, which maps a fault to whether it fails."""
+
+    def __init__(self, model):
+        self._model = model
+
+    def run_tasks(self, tasks, on_result, _on_lost):
+        for number, trial in tasks:
+            on_result(
+                (number, FAILED if any(map(self._model, trial.plan.faults)) else PASSED, None)
+            )
+        return [], True
+
+
 def run_on(search, model):
     """Run a search on `model`, which maps a plan to an outcome or to whether it fails."""
     requested = []

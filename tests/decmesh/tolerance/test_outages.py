@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.tolerance.budget import Budget
 from decmesh.tolerance.faults import Target
-from decmesh.tolerance.options import RUNS_PER_TARGET
+from decmesh.tolerance.options import EARLY_SHARE, RUNS_PER_TARGET
 from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.start_times import StartTimes
 from tests.decmesh.tolerance.models import FAILED, PASSED, run_on
@@ -91,3 +91,31 @@ def test_the_same_seed_gives_the_same_runs():
         return list(search_on(lambda fault: fault.ticks > 500, seed=seed).budget.outcomes)
 
     assert plans(1) == plans(1) != plans(2)
+
+
+def failing_starts(shape, random):
+    """Return a tenth of the first 500 ticks."""
+    if shape == "scattered":
+        return set(random.sample(range(500), 50))
+    if shape == "periodic":
+        return set(range(random.randrange(10), 500, 10))
+    first = random.randrange(451)
+    return set(range(first, first + 50))
+
+
+@pytest.mark.parametrize("shape", ["window", "scattered", "periodic"])
+def test_a_tenth_of_the_early_starts_is_found_for_19_of_20_seeds(shape):
+    def is_found(seed):
+        starts = failing_starts(shape, Random(seed))
+        search = OutageSearch(CUT, AT_REST, LONGEST, Budget(4), seed)
+        for stage in (search.run(), search.search_early_starts(500, EARLY_SHARE)):
+            run_on(stage, lambda plan: plan.faults[0][1:3] in {(tick, LONGEST) for tick in starts})
+        assert len(search.budget.outcomes) <= 4 + EARLY_SHARE
+        return search.shortest is not None
+
+    assert sum(map(is_found, range(20))) >= (20 if shape == "window" else 19)
+
+
+def test_early_starts_cost_nothing_if_one_has_failed():
+    search = search_on(lambda fault: fault.ticks > 30)
+    assert not run_on(search.search_early_starts(500, EARLY_SHARE), lambda _plan: True)

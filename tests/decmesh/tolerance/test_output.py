@@ -14,7 +14,7 @@ from decmesh.progress import PlainConsole
 from decmesh.tolerance import charts, result_text
 from decmesh.tolerance.junit import junit_cases
 from decmesh.tolerance.page import stress_page
-from decmesh.tolerance.results import SearchResult, StressResult, Untested
+from decmesh.tolerance.results import ClaimResult, SearchResult, StressResult, Untested
 from decmesh.tolerance.text import stress_output
 from tests.decmesh.tolerance.examples import (
     FELL,
@@ -197,3 +197,32 @@ def test_an_allowed_excess_is_not_given_as_a_share(margin: float, text: str) -> 
     search = SearchResult(2, 0.0, 10, 0, None, margin, [])
     (line,) = result_text.search_margin(search)
     assert text in line
+
+
+def test_strict_fails_no_case_of_a_further_row_or_of_bursts() -> None:
+    rows = [failing_row("motor-off", "knee", 0.03), failing_row("flap", "a-b", 0.2, period_s=0.05)]
+    stress = result(tolerance=rows, bursts=loss()._replace(burst_s=0.03))
+    cases = list(junit_cases(stress, strict=True))
+    assert [case.outcome for case in cases] == ["passed"] * 4
+    assert cases[-1].name == "loss in bursts of 30 ms on every link"
+    assert (stress.has_findings, stress.as_json()["other_findings"]) == (False, 3)
+    assert "3 other findings" in result_text.left_out(stress)
+    assert re.search(r"a-b +flap 50 ms +200 ms", printed(stress))
+    assert "Tolerated loss in bursts of 30 ms: 20 %" in printed(stress)
+
+
+def test_only_a_confirmed_claim_passes_in_junit_and_on_the_page() -> None:
+    claims = [
+        ClaimResult("loss=20%", "loss", 0.2, "holds", 68, 68),
+        ClaimResult("cut=1s", "cut", 1.0, "unconfirmed", 30, 700),
+        ClaimResult("unplug=1s", "unplug", 1.0, "fails", 8, 400, finding("claim", "unplug hip")),
+    ]
+    cases = list(junit_cases(result(claims=claims), strict=False))[1:]
+    assert [(case.name, case.outcome) for case in cases] == [
+        ("loss=20%", "passed"),
+        ("cut=1s", "failure"),
+        ("unplug=1s", "failure"),
+    ]
+    assert re.search(r"cut=1s +unconfirmed .*30 runs.*700", printed(result(claims=claims)))
+    severities = [stress_page(result(claims=claims[:n])).openings[0].severity for n in (1, 2, 3)]
+    assert severities == ["good", "failure", "failure"]

@@ -12,13 +12,14 @@ from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance import subject, trial
-from decmesh.tolerance.options import StressOptions, divide_runs
+from decmesh.tolerance.claims import parse_claim
+from decmesh.tolerance.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trial import TRIALS, Outcome, Problem
 from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import FAULTS
-from tests.decmesh.tolerance.models import Pool
+from tests.decmesh.tolerance.models import ModelPool, Pool
 
 POLE = """
 controller = "servo:Servo"
@@ -115,7 +116,7 @@ def test_a_failure_after_the_end_of_an_unrecovered_run_is_found(stress):
 def test_runs_that_never_recover_are_counted(stress):
     result = stress("controller=servo:BiasedOnly", **BIASED)
     assert not result.has_findings
-    assert re.match(r"\d runs? passed without returning to the fault-free", *result.notes)
+    assert re.match(r"\d runs? passed without returning to the fault-free", result.notes[0])
 
 
 @pytest.mark.slow
@@ -178,10 +179,12 @@ def test_a_small_budget_names_the_fault_types_that_it_did_not_reach(stress):
             f for entry in result.untested if entry.target == row.target for f in entry.faults
         ]
         assert sorted([*tested, *missing]) == sorted(set(FAULTS) - {"ok"})
-    assert ("ankle.imu", ["delayed"], "not-searched") in result.untested
+    assert ("ankle.imu", ["delayed", "offset", "drift"], "not-searched") in result.untested
     assert "not-reached" in {entry.reason for entry in result.untested}
     larger = stress(runs=42, longest_s=0.01)
-    assert {entry.reason for entry in larger.untested} == {"not-searched"}
+    unreached = [entry for entry in larger.untested if entry.reason == "not-reached"]
+    assert unreached == [("ankle.motor", ["off", "stuck"], "not-reached")]
+    assert ("ankle.motor", ["weak", "jammed"], "not-searched") in larger.untested
 
 
 @pytest.mark.slow
@@ -213,11 +216,44 @@ def test_invalid_options_are_named(stress, options, named):
         stress(**options)
 
 
-@pytest.mark.parametrize("targets", [4, 16, 40, 500])
-@pytest.mark.parametrize("runs", [None, 600, 10_000])
-def test_the_parts_stay_within_the_budget(targets, runs):
-    shares = divide_runs(StressOptions(runs=runs), targets, 12)
-    assert 2 + sum(shares.targets) + shares.loss == shares.total <= (runs or 3000)
-    assert len(shares.targets) == targets
-    assert max(shares.targets) - 1 <= min(shares.targets) >= 1
-    assert shares.loss >= 12
+@pytest.mark.slow
+def test_the_default_budget_adds_rows_that_strict_leaves_out(stress):
+    def model(fault):
+        return fault.target.kind == "motor-off" and fault.start_tick == 37 and fault.ticks == 2
+
+    result = stress(longest_s=0.01, only="table", pool=ModelPool(model))
+    rows = {row.fault: row for row in result.tolerance}
+    assert (rows["motor-off"].fails_at_s, rows["motor-stuck"].fails_at_s) == (0.01, None)
+    assert (result.has_findings, result.other_findings) == (False, 1)
+    assert {entry.reason for entry in result.untested} == {"not-searched"}
+    (event,) = load(str(rows["motor-off"].scenario)).events
+    assert (event.tick, event.command.fault, event.command.ticks) == (37, "off", 2)
+
+
+@pytest.mark.slow
+def test_claims_are_judged_separately_and_a_failure_has_its_file(stress):
+    claims = tuple(map(parse_claim, ("motor-stuck=5ms", "sensor-off=20ms")))
+    result = stress(claims=claims)
+    assert [claim.status for claim in result.claims] == ["holds", "fails"]
+    assert (result.claims_hold, result.has_findings, result.tolerance) == (False, True, [])
+    finding = result.claims[1].finding
+    verdicts = RunAnalysis(simulated(load(str(finding.scenario)))).verdicts
+    assert [verdict.message for verdict in verdicts] == finding.messages
+
+
+@pytest.mark.slow
+def test_a_claim_names_the_budget_that_confirms_it(stress):
+    options = {"claims": (parse_claim("motor-jammed=5ms"),), "allow": BIASED["allow"]}
+    small = stress(**options, runs=20)
+    assert (small.claims[0].status, small.runs) == ("unconfirmed", 20)
+    needed = int(re.search(r"--runs (\d+)", small.notes[-1])[1])
+    assert not stress(**options, runs=needed - 1).claims_hold
+    enough = stress(**options, runs=needed)
+    assert enough.claims_hold
+    assert ("ankle.motor", ["off", "stuck", "weak"], "not-searched") in enough.untested
+
+
+@pytest.mark.slow
+def test_no_claim_holds_if_the_scenario_fails_without_faults(stress):
+    result = stress('require=["fell == 1"]', claims=(parse_claim("imu=10ms"),))
+    assert [claim.status for claim in result.claims] == ["unconfirmed"]

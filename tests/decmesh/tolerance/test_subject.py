@@ -5,7 +5,8 @@ import pytest
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
-from decmesh.tolerance.faults import Fault, Plan, Target, describe, outage_targets, push_target
+from decmesh.tolerance.fault_tables import describe
+from decmesh.tolerance.faults import Fault, Plan, Target, outage_targets, push_target
 from decmesh.tolerance.subject import Subject
 
 

@@ -6,7 +6,8 @@ from random import Random
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.tolerance.faults import Fault, event_table, outage_targets
+from decmesh.tolerance.fault_tables import event_tables
+from decmesh.tolerance.faults import Fault, outage_targets
 from module_agent.assembly import build_board
 from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from protocol.robot.states import DRIVING, State
@@ -46,7 +47,7 @@ def random_scenario(seed):
         for target in targets
     ]
     settings = [setting for group in SETTINGS if random.random() < 0.3 for setting in group]
-    events = [event_table(fault, 1e-3) for fault in faults]
+    events = [table for fault in faults for table in event_tables(fault, 1e-3)]
     return scenario(events, DURATION_S, *settings, source=source)
 
 

@@ -1,0 +1,45 @@
+"""The results of claims in words, shared by the terminal, the page and the JUnit file."""
+
+from decmesh.tolerance.claim_spaces import IMPAIRMENTS
+from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY
+from decmesh.tolerance.result_text import counted, failure_kinds, percent
+from decmesh.tolerance.results import ClaimResult, StressResult
+
+
+def claim_result(claim: ClaimResult) -> str:
+    """Give the evidence for a claim's status."""
+    if (finding := claim.finding) is not None:
+        return f"{'; '.join(finding.faults)}: {failure_kinds(finding)}"
+    if not claim.runs_to_confirm and not claim.impossible:
+        return "not tested, because the scenario fails without added faults"
+    text = f"no failure in {counted(claim.runs, 'run')}"
+    if claim.impossible:
+        return f"{text}, but the scenario leaves no time for {', '.join(claim.impossible)}"
+    if claim.status == "unconfirmed":
+        return f"{text}, but confirming it takes {claim.runs_to_confirm:,}"
+    if claim.unrecovered:
+        return f"{text}; {claim.unrecovered:,} ended away from the fault-free motion"
+    return text
+
+
+def claims_summary(result: StressResult) -> str:
+    """Count the claims that hold, e.g. `1 of 2 claims confirmed`."""
+    held = sum(claim.status == "holds" for claim in result.claims)
+    return f"{held} of {counted(len(result.claims), 'claim')} confirmed"
+
+
+def claims_meaning(result: StressResult) -> list[str]:
+    """Return the lines that state the strength of the claims that hold."""
+    bound, confidence = percent(FAILURE_PROBABILITY), percent(CONFIDENCE)
+    meanings = {
+        True: f"a run at the limit fails with less than {bound} probability",
+        False: f"less than {bound} of each target's faults within the limit fail",
+    }
+    groups: dict[str, list[str]] = {}
+    for claim in result.claims:
+        if claim.status == "holds":
+            groups.setdefault(meanings[claim.kind in IMPAIRMENTS], []).append(claim.claim)
+    return [
+        f"{', '.join(claims)}: {meaning}, at {confidence} confidence."
+        for meaning, claims in groups.items()
+    ]

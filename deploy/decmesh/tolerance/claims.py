@@ -1,0 +1,116 @@
+"""Claims of the form `KIND=LIMIT`: the kinds of faults, and the units of their limits."""
+
+import re
+from collections.abc import Mapping
+from math import degrees, isfinite
+from typing import Literal, NamedTuple
+
+from decmesh.failure import FailedError
+from decmesh.scenario.settings import hint
+from protocol.process.exit_codes import ExitCode
+
+Unit = Literal[
+    "duration", "time", "probability", "share", "force",
+    "angle", "rate", "acceleration", "torque", "torque rate", "length", "speed",
+]  # fmt: skip
+
+
+class Scale(NamedTuple):
+    """The notation and the range of a limit. Values are in SI units, with angles in degrees."""
+
+    factors: Mapping[str, float]
+    example: str
+    highest: float
+    highest_text: str
+
+
+_TIMES = {"ms": 1e-3, "s": 1.0, "min": 60.0}
+_SHARES = {"%": 0.01, "": 1.0}
+SCALES: dict[Unit, Scale] = {
+    "duration": Scale(_TIMES, "100ms", 600.0, "600s"),
+    "time": Scale(_TIMES, "5ms", 600.0, "600s"),
+    "probability": Scale(_SHARES, "20%", 1.0, "100%"),
+    "share": Scale(_SHARES, "50%", 1.0, "100%"),
+    "angle": Scale({"deg": 1.0, "°": 1.0, "rad": degrees(1.0)}, "2deg", 180.0, "180deg"),
+    "rate": Scale({"deg/s": 1.0, "°/s": 1.0, "rad/s": degrees(1.0)}, "0.1deg/s", 180.0, "180deg/s"),
+    "acceleration": Scale({"deg/s2": 1.0, "rad/s2": degrees(1.0)}, "1deg/s2", 2e3, "2000deg/s2"),
+    "torque": Scale({"Nm": 1.0}, "5Nm", 1e3, "1000Nm"),
+    "torque rate": Scale({"Nm/s": 1.0}, "1Nm/s", 1e3, "1000Nm/s"),
+    "length": Scale({"mm": 1e-3, "cm": 0.01, "m": 1.0}, "2cm", 0.3, "30cm"),
+    "speed": Scale({"mm/s": 1e-3, "cm/s": 0.01, "m/s": 1.0}, "1mm/s", 0.3, "30cm/s"),
+    "force": Scale({"N": 1.0, "kN": 1e3}, "30N", 10_000.0, "10kN"),
+}
+SENSOR_TYPES = ("off", "stuck", "garbage", "slow", "delayed", "intermittent")
+KINDS: dict[str, Unit] = {
+    **dict.fromkeys(("cut", "one-way", "cut-all", "flap", "unplug"), "duration"),
+    **dict.fromkeys(("loss", "bursts", "duplicate", "reorder", "corrupt"), "probability"),
+    **dict.fromkeys(("delay", "jitter"), "time"),
+    **dict.fromkeys(("motor", "motor-off", "motor-stuck", "motor-jammed"), "duration"),
+    "motor-weak": "share",
+    **dict.fromkeys(("sensor", "encoder", "gyroscope", "imu"), "duration"),
+    **dict.fromkeys((f"sensor-{fault}" for fault in SENSOR_TYPES), "duration"),
+    **dict.fromkeys(("sensor-offset", "encoder-offset", "imu-offset"), "angle"),
+    **dict.fromkeys(("sensor-drift", "encoder-drift", "imu-drift", "gyroscope-offset"), "rate"),
+    "gyroscope-drift": "acceleration",
+    "torque-offset": "torque",
+    "torque-drift": "torque rate",
+    "foot-offset": "length",
+    "foot-drift": "speed",
+    "push": "force",
+}
+ALIASES = {
+    "burst": "bursts",
+    **{fault: f"motor-{fault}" for fault in ("weak", "jammed")},
+    **{
+        fault: f"sensor-{fault}"
+        for fault in ("garbage", "slow", "delayed", "intermittent", "offset", "drift")
+    },
+}
+"""The names in the list of untested faults that belong to only one kind."""
+
+
+class Claim(NamedTuple):
+    """The claim that a robot tolerates every fault of one kind, up to a limit."""
+
+    kind: str
+    limit: float
+    """In SI units with angles in degrees, or a share from 0 to 1."""
+    text: str
+    """The claim as the user wrote it."""
+
+    @property
+    def unit(self) -> Unit:
+        """The meaning of the limit."""
+        return KINDS[self.kind]
+
+
+def parse_claim(text: str) -> Claim:
+    """Parse e.g. `cut=100ms`. Raises `FailedError`."""
+    name, equals, limit = (part.strip() for part in text.partition("="))
+    if not equals:
+        raise invalid_claim(text, "expected KIND=LIMIT, e.g. cut=100ms or loss=20%")
+    if (kind := ALIASES.get(name, name)) not in KINDS:
+        raise invalid_claim(text, f"unknown kind of fault {name!r}; {_kind_hint(name)}")
+    scale = SCALES[KINDS[kind]]
+    match = re.fullmatch(r"([-+]?[0-9]*\.?[0-9]+(?:e[-+]?[0-9]+)?) ?(.*)", limit)
+    if match is None or match[2] not in scale.factors:
+        raise invalid_claim(text, f"invalid limit {limit!r}; expected e.g. {name}={scale.example}")
+    value = float(f"{float(match[1]) * scale.factors[match[2]]:.12g}")
+    if KINDS[kind] == "share":
+        valid, allowed = 0.0 <= value < 1.0, "from 0% to less than 100%"
+    else:
+        valid, allowed = 0.0 < value <= scale.highest, f"above 0 and up to {scale.highest_text}"
+    if not (valid and isfinite(value)):
+        raise invalid_claim(text, f"the limit is out of range; use a value {allowed}")
+    return Claim(kind, value, f"{name}={limit}")
+
+
+def _kind_hint(name: str) -> str:
+    if name in ("off", "stuck"):
+        return f"choose motor-{name} or sensor-{name}"
+    return hint(name, list(KINDS))
+
+
+def invalid_claim(text: str, problem: str) -> FailedError:
+    """Return the error for a claim."""
+    return FailedError(ExitCode.BAD_INPUT, f"--tolerate {text!r}: {problem}")
