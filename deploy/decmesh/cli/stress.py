@@ -177,7 +177,7 @@ def stress(
     finally:  # A result that cannot be written is still printed.
         _print(result, files, as_json=as_json)
     if strict and result.other_findings:
-        log(left_out(result))
+        (log if as_json else out.print_line)(left_out(result))
     violated = result.baseline is not None or (bool(claims) and not result.claims_hold)
     raise typer.Exit(
         strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)

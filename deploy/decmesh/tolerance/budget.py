@@ -36,10 +36,10 @@ class Budget:
         """The plans that have failed."""
         return [plan for plan, outcome in self.outcomes.items() if outcome.failed]
 
-    def extend(self, runs: int) -> None:
-        """Add runs to the budget."""
-        self.runs += runs
-        self.left += runs
+    def renew(self, runs: int) -> None:
+        """Replace the runs that are left by `runs`."""
+        self.runs += runs - self.left
+        self.left = runs
 
     def failing(self, plans: Iterable[Plan]) -> Search[list[Plan]]:
         """Return those plans that fail. Known plans cost no run, and impossible ones are skipped.

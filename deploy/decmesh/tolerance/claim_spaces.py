@@ -45,6 +45,7 @@ from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.start_times import StartTimes, early_starts
 from decmesh.tolerance.subject import Subject
 from protocol.robot.events import DELAY_TICKS_MAX
+from protocol.robot.hardware import DEFAULT_TORQUE_LIMIT_NM
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import FAULTS, SENSORS, SHIFTS, FaultKind
 
@@ -165,7 +166,8 @@ class TimedSpace:
             if kind == "push":
                 fault = fault._replace(ticks=push_ticks(tick_s), lasting=False)
         elif kind == "motor-weak":
-            fault = fault._replace(value=_part(1.0, limit + (1.0 - severity) * (1.0 - limit)))
+            share = round(1.0 - severity * (1.0 - limit), 3)
+            fault = fault._replace(value=limit if severity == 1.0 else max(share, limit))
         elif kind == "delay":
             fault = fault._replace(value=_steps(severity, limit))
         elif kind == "flap":
@@ -187,11 +189,24 @@ def claim_space(claim: Claim, subject: Subject) -> ClaimSpace:
     targets = _targets(claim.kind, scenario)
     if not targets:
         raise invalid_claim(claim.text, "this robot has no part with such faults; remove the claim")
+    if claim.kind == "motor-weak":
+        _require_torque_limits(claim, scenario)
     if claim.unit in ("duration", "time"):
         limit = _limit_ticks(claim, subject.tick_s)
     if claim.kind in IMPAIRMENTS:
         return ImpairmentSpace(cast("ImpairmentKind", claim.kind), limit)
     return TimedSpace(subject, targets, limit)
+
+
+def _require_torque_limits(claim: Claim, scenario: Scenario) -> None:
+    for board in scenario.built_in:
+        if scenario.boards[board].servo.torque_limit_nm == DEFAULT_TORQUE_LIMIT_NM:
+            joint = scenario.joints[board]
+            problem = (
+                f"{joint} has the default torque limit of {DEFAULT_TORQUE_LIMIT_NM:,g} N m, which"
+                f" is not that of a real motor; set board.{joint}.servo.torque_limit_nm"
+            )
+            raise invalid_claim(claim.text, problem)
 
 
 def _limit_ticks(claim: Claim, tick_s: float) -> int:
@@ -253,8 +268,5 @@ def _steps(share: float, ticks: float) -> int:
 
 
 def _part(share: float, limit: float) -> float:
-    return (
-        float(f"{share * limit:.12g}")
-        if share == 1.0
-        else min(float(f"{share * limit:.3g}"), limit)
-    )
+    """Return a share of a limit, rounded for a readable scenario file."""
+    return limit if share == 1.0 else min(float(f"{share * limit:.3g}"), limit)

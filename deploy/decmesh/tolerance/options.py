@@ -98,21 +98,28 @@ class Shares(NamedTuple):
     """The runs of each basic row of the table."""
     loss: int = 0
     search: int = 0
-    further: tuple[int, ...] = ()
-    """The runs of each further row; empty if they do not fit."""
+    further: int = 0
     bursts: int = 0
-    early: int = 0
-    further_early: int = 0
-    """With `early`, the additional runs of a further row and a basic row for early start times."""
+    """With `further`, the most runs for bursts and for all further rows; see `divide_rest`."""
     wanted: int = 0
     """The default of `total`."""
+
+
+class Rest(NamedTuple):
+    """The division of the runs that the basic rows and random loss have left."""
+
+    further: tuple[int, ...]
+    """The runs of each further row; empty if they do not fit."""
+    bursts: int
+    early: int
+    """The additional runs of every row for early start times."""
 
 
 def divide_runs(options: StressOptions, targets: int, loss_rates: int, further: int = 0) -> Shares:
     """Divide the budget as the defaults do. Raises `FailedError` if it is too small.
 
     The basic rows and random loss take all runs up to their default, so that the other parts never
-    weaken an existing test. Early start times, further rows and bursts follow in this order.
+    weaken an existing test.
     """
     if options.combines:
         needed = BASELINE_RUNS + (options.random or 1)
@@ -134,24 +141,18 @@ def divide_runs(options: StressOptions, targets: int, loss_rates: int, further: 
         further_runs, burst_runs = int(growth * further_runs), int(growth * burst_runs)
         basic = total - EARLY_SHARE * (targets + further) - further_runs - burst_runs
     basic = max(min(basic, total), BASELINE_RUNS + targets + loss_rates)
-    left = total - basic
-    early = min(EARLY_SHARE, left // max(targets, 1)) if targets else 0
-    left -= early * targets
-    further_runs = min(further_runs, left) if left >= further else 0
-    left -= further_runs
-    further_early = min(EARLY_SHARE, left // further) if further_runs else 0
-    left -= further_early * further
     rows, loss = _basic_shares(basic - BASELINE_RUNS, targets, loss_rates, is_cut=total <= basic)
-    return Shares(
-        total,
-        rows,
-        loss,
-        further=_evenly(further_runs, further) if further_runs else (),
-        bursts=min(burst_runs, left) if left >= burst_rates else 0,
-        early=early,
-        further_early=further_early,
-        wanted=wanted,
-    )
+    return Shares(total, rows, loss, further=further_runs, bursts=burst_runs, wanted=wanted)
+
+
+def divide_rest(shares: Shares, left: int, further: int, loss_rates: int) -> Rest:
+    """Give the runs that are `left` to the further rows, to bursts, and then to early starts."""
+    further_runs = min(shares.further, left) if left >= further else 0
+    rows = _evenly(further_runs, further) if further_runs else ()
+    left -= further_runs
+    bursts = min(shares.bursts, left) if left >= loss_rates else 0
+    early = (left - bursts) // max(len(shares.targets) + len(rows), 1)
+    return Rest(rows, bursts, min(early, EARLY_SHARE))
 
 
 def _basic_default(targets: int, loss_rates: int) -> int:

@@ -99,7 +99,7 @@ class OutageSearch:
         budget, longest = self.budget, self._longest_ticks
         if any(plan.faults[0].start_tick < early_ticks for plan in budget.failures):
             return
-        budget.extend(runs)
+        budget.renew(runs)
         plans = early_starts(
             lambda tick: Plan((Fault(self.target, tick, longest, self._types[0]),)),
             budget.permits,

@@ -109,8 +109,8 @@ def _claims(result: StressResult) -> Iterator[Block]:
     if not result.claims:
         return
     yield PageTable(
-        "Claims",
-        "Each claim was tested at and below its limit. One failing run refutes it.",
+        "Status of each claim",
+        "A claim is tested at and below its limit. One failing run refutes it.",
         ("Claim", "Status", "Evidence"),
         [(claim.claim, claim.status, claim_text.claim_result(claim)) for claim in result.claims],
         text_columns=frozenset({0, 1, 2}),

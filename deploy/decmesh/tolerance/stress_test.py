@@ -6,12 +6,13 @@ from decmesh.launch.emulation import check_emulation
 from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.budget import Budget, Search, drive, together
+from decmesh.tolerance.budget import Budget, drive, together
 from decmesh.tolerance.claim_search import ClaimTest, runs_to_confirm, search_claims
 from decmesh.tolerance.claim_spaces import claim_space
 from decmesh.tolerance.combinations import CombinationSearch
 from decmesh.tolerance.faults import (
     Plan,
+    Target,
     further_targets,
     link_targets,
     outage_targets,
@@ -22,7 +23,7 @@ from decmesh.tolerance.faults import (
 from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.loss import RATES, LossSearch
-from decmesh.tolerance.options import BASELINE_RUNS, Shares, StressOptions, divide_runs
+from decmesh.tolerance.options import BASELINE_RUNS, Shares, StressOptions, divide_rest, divide_runs
 from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.plan_space import PlanSpace, Push
 from decmesh.tolerance.results import ClaimResult, StressResult
@@ -131,22 +132,24 @@ class StressTest:
         self, times: StartTimes, run_plans: Runner
     ) -> tuple[list[OutageSearch], LossSearch, LossSearch]:
         subject, shares = self.subject, self.shares
-        outages: list[OutageSearch] = []
-        searches: list[Search[None]] = []
-        for targets, budgets, early_runs in (
-            (self._targets, shares.targets, shares.early),
-            (self._further, shares.further, shares.further_early),
-        ):
-            for target, runs in zip(targets, budgets, strict=False):
-                budget, seed = Budget(runs, subject.permits), self.scenario.run.seed
-                outages.append(OutageSearch(target, times, subject.longest_ticks, budget, seed))
-                searches.append(_search_row(outages[-1], subject.early_ticks, early_runs))
-        loss, bursts = (
-            LossSearch(Budget(shares.loss)),
-            LossSearch(Budget(shares.bursts), bursts=True),
-        )
-        searches += [search.run() for search in (loss, bursts) if search.budget.runs]
-        drive(together(searches), run_plans)
+
+        def rows(targets: list[Target], budgets: tuple[int, ...]) -> list[OutageSearch]:
+            longest, seed = subject.longest_ticks, self.scenario.run.seed
+            return [
+                OutageSearch(target, times, longest, Budget(runs, subject.permits), seed)
+                for target, runs in zip(targets, budgets, strict=False)
+            ]
+
+        basic, loss = rows(self._targets, shares.targets), LossSearch(Budget(shares.loss))
+        drive(together(search.run() for search in (*basic, loss)), run_plans)
+        rest = divide_rest(shares, shares.total - self.runs, len(self._further), len(RATES))
+        further = rows(self._further, rest.further)
+        bursts = LossSearch(Budget(rest.bursts), bursts=True)
+        drive(together(search.run() for search in (*further, bursts)), run_plans)
+        outages = [*basic, *further]
+        if rest.early:
+            early = (row.search_early_starts(subject.early_ticks, rest.early) for row in outages)
+            drive(together(early), run_plans)
         return outages, loss, bursts
 
     def _claim_tests(self) -> list[ClaimTest]:
@@ -200,21 +203,15 @@ class StressTest:
         shares, tests = self.shares, self._claims
         if shares.total < shares.wanted:
             yield (
-                f"The budget is below the default of {shares.wanted:,} runs. Early start times,"
-                " motors, the cut of all links, flapping links and bursts get runs last, and may"
-                " have had few or none."
+                f"The budget is below the default of {shares.wanted:,} runs. Motors, the cut"
+                " of all links, flapping links, bursts and early start times get runs last, and"
+                " may have had few or none."
             )
         if any(not test.failures and len(test.plans) < len(test.required) for test in tests):
             yield (
                 "The budget is too small to confirm every claim. Omit --runs, or use at least"
                 f" --runs {BASELINE_RUNS + runs_to_confirm(tests)}."
             )
-
-
-def _search_row(search: OutageSearch, early_ticks: int, early_runs: int) -> Search[None]:
-    yield from search.run()
-    if early_runs:
-        yield from search.search_early_starts(early_ticks, early_runs)
 
 
 def _budget_notes(result: StressResult) -> Iterator[str]:

@@ -56,6 +56,7 @@ def test_a_limit_has_the_unit_of_its_kind(text, kind, limit):
         ("loss=20", "100%"),
         ("loss=nan", "loss=20%"),
         ("motor-weak=100%", "less than 100%"),
+        ("motor-weak=50%", "board.ankle.servo.torque_limit_nm"),
         ("cut=0.5ms", "at least 1ms"),
         ("flap=20ms", "at least 21ms"),
         ("delay=40ms", "at most 31ms"),
@@ -68,7 +69,7 @@ def test_an_invalid_claim_is_named_with_its_fix(text, named):
 
 @pytest.mark.slow
 def test_the_kinds_give_valid_scenarios_and_leave_no_fault_type_untested():
-    subject, plans = subject_of("run.duration_s=0.03", "board.0.force_plate=true"), []
+    subject, plans = subject_of("run.duration_s=0.03", "board.*.servo.torque_limit_nm=200"), []
     for kind, unit in KINDS.items():
         required = claim_space(parse_claim(f"{kind}={SCALES[unit].example}"), subject).required()
         plans += required

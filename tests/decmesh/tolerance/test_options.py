@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from decmesh.tolerance.options import EARLY_SHARE, StressOptions, divide_runs
+from decmesh.tolerance.options import EARLY_SHARE, StressOptions, divide_rest, divide_runs
 
 
 def released_shares(runs, targets, rates):
@@ -27,23 +27,26 @@ def test_the_basic_parts_keep_their_runs_and_all_parts_fit(only):
         if runs <= basic:
             assert (shares.targets, shares.loss) == released_shares(runs, rows, rates)
         assert 2 + sum(shares.targets) + shares.loss >= min(runs, basic)
-        assert all(shares.targets + shares.further)
-        early = shares.early * rows + shares.further_early * len(shares.further)
-        assert (
-            2 + sum(shares.targets + shares.further) + shares.loss + shares.bursts + early <= runs
-        )
+        left = runs - 2 - sum(shares.targets) - random.randint(0, shares.loss)
+        rest = divide_rest(shares, left, further, 12)
+        assert all(shares.targets + rest.further)
+        assert sum(rest.further) + rest.bursts + rest.early * (rows + len(rest.further)) <= left
 
 
 @pytest.mark.parametrize("targets", [4, 16, 40, 500])
 @pytest.mark.parametrize("runs", [None, 100_000])
 def test_the_default_has_every_part_for_any_robot(targets, runs):
     shares = divide_runs(StressOptions(runs=runs), targets, 12, targets // 2)
-    assert (len(shares.targets), len(shares.further)) == (targets, targets // 2)
-    assert shares.early == shares.further_early == EARLY_SHARE
-    assert min(shares.loss, shares.bursts) >= 330
+    rest = divide_rest(
+        shares, shares.total - 2 - sum(shares.targets) - shares.loss, targets // 2, 12
+    )
+    assert (len(shares.targets), len(rest.further)) == (targets, targets // 2)
+    assert rest.early == EARLY_SHARE
+    assert min(shares.loss, rest.bursts) >= 330
 
 
 def test_bursts_alone_get_the_whole_budget():
     for runs in (14, 150, 1000):
         shares = divide_runs(StressOptions(runs=runs, only="bursts"), 16, 12, 9)
-        assert (shares.bursts, shares.loss, shares.targets) == (runs - 2, 0, ())
+        assert divide_rest(shares, runs - 2, 9, 12).bursts == runs - 2
+        assert (shares.loss, shares.targets) == (0, ())
