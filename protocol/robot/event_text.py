@@ -278,7 +278,7 @@ def describe_sensor_fault(command: SensorFault) -> str:
 def describe_motor_fault(command: MotorFault) -> str:
     """Name a motor fault, with its size."""
     if command.fault == "weak":
-        return f"weak ({100.0 * command.share:g} % of its torque limit)"
+        return f"weak at {100.0 * command.share:g} % of its limit"
     return command.fault
 
 

@@ -73,6 +73,8 @@ def test_a_released_scenario_is_supported_until_it_uses_a_later_feature(name):
     [
         ("wireless", [], "election.air"),
         ("tilt", [], "the event tilt"),
+        ("paper", ["event=[{at_s=1.0, do='motor', joint='hip', fault='off'}]"], "the event motor"),
+        ("paper", ["event=[{at_s=1.0, do='sensor', joint='hip', fault='drift'}]"], "fault drift"),
         ("paper", ["board.hip.servo.kp_nm_rad=90"], "format = 1"),
     ],
 )

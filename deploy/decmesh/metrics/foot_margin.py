@@ -58,7 +58,7 @@ def _cop_m(run: Trajectory) -> Floats:
         torque_nm = torque_nm - armature_kg_m2 * np.diff(run.rates_rad_s[:, 0]) / run.tick_s
     undriven = undriven_states(fail_operational=run.scenario.failsafe.operational)
     driven = ~np.isin(run.state[:, 0], undriven)  # A brake transmits an unrecorded torque.
-    driven &= ~has_fault(run, 0, np.arange(run.ticks), ("jammed",))
+    driven &= ~has_fault(run, 0, np.arange(run.ticks), "jammed")
     stops = run.scenario.boards[0].stops
     if stops is not None and stops.low_rad is not None:
         driven &= angle_rad > stops.low_rad + STOP_RAD

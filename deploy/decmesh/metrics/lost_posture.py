@@ -13,7 +13,8 @@ rules apply:
 4. A run that ends `COLLAPSED_RAD` beyond the closest approach has lost its posture, however short
    the run is.
 5. A joint whose motor is off, stuck or jammed holds no value, so its timer does not pause. If the
-   run ends while it is far from its reference, it has lost its posture.
+   run ends while it is far from its reference, it has lost its posture. The same applies while a
+   sensor's offset or drift makes its board misjudge the variable by more than `FAR_RAD`.
 """
 
 from collections.abc import Iterator, Sequence
@@ -27,17 +28,19 @@ import numpy as np
 from decmesh.metrics.indices import SAMPLES_PER_S, Samples, Variable
 from decmesh.metrics.motor_faults import has_fault, limit_shares
 from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.columns import Floats, Integers, blocks
+from decmesh.tabular.columns import Flags, Floats, Integers, blocks
 from plant_server.session.undriven_joints import undriven_states
-from protocol.robot.events import ReferenceChange, Unplug
-from protocol.robot.modules import Attach, ModuleRejection, decode_module
-from protocol.robot.scenario import Controls
+from protocol.robot.events import ReferenceChange, SensorFault, Unplug
+from protocol.robot.modules import Attach, Module, ModuleRejection, decode_module
+from protocol.robot.scenario import BoardSettings, Controls
+from protocol.robot.sensors import SHIFTS
 from protocol.robot.states import DRIVING, State
 
 FAR_RAD, SAGGED_RAD, COLLAPSED_RAD = radians(15.0), radians(30.0), radians(45.0)
 SUSTAINED_S = 2.0
 PROGRESS = 0.75
 """An error that falls to this fraction of its value at the start of the timer is progress."""
+_CONTROLS = tuple(Controls)
 
 
 class Activity(IntEnum):
@@ -48,15 +51,17 @@ class Activity(IntEnum):
     UNDRIVEN = 2
     BRAKED = 3
     FAILED = 4
-    """Its motor ignores the commands: it is off, stuck or jammed."""
+    """A motor or sensor fault keeps it from following its reference (rule 5)."""
 
 
 class Setpoint(NamedTuple):
-    """The reference and the torque limit of a joint from a tick on."""
+    """The reference, the torque limit and the controlled variable of a joint from a tick on."""
 
     tick: int
     reference_rad: float
     torque_limit_nm: float
+    controls: int
+    """Index into `Controls`."""
 
 
 class JointSamples(NamedTuple):
@@ -100,14 +105,14 @@ class SampledJoints:
     def blocks(self, board: int) -> Iterator[JointSamples]:
         """Iterate over the samples of one joint; there are none in a run without ticks."""
         run, settings = self.run, self.run.scenario.boards[board]
-        ticks, references_rad, limits_nm = np.array(_setpoints(run, board)).T
+        ticks, references_rad, limits_nm, controls = np.array(_setpoints(run, board)).T
         for block in blocks(len(self._samples.states) if run.ticks else 0):
             rows = np.minimum(self._samples.states[block], run.ticks - 1)
             current = np.searchsorted(ticks, run.start_tick + rows, side="right") - 1
             activity, reference_rad = _activity(run, board, rows), references_rad[current]
-            if settings.socket:  # The variable depends on the module, so use the board's value.
-                driven = activity <= Activity.WAITING
-                values_rad = np.where(driven, run.controlled_rad[rows, board], reference_rad)
+            if settings.socket:
+                values_rad = self._module_values_rad(board, block, rows, controls[current])
+                values_rad = np.where(activity <= Activity.WAITING, values_rad, reference_rad)
             else:
                 values_rad = self._values_rad[board][block]
             error_rad = values_rad - reference_rad
@@ -116,7 +121,8 @@ class SampledJoints:
             held_rad = np.where(
                 activity == Activity.BRAKED, run.angles_rad[rows, board], values_rad
             )
-            failed = has_fault(run, board, rows, ("off", "stuck", "jammed"))
+            failed = has_fault(run, board, rows, "off", "stuck", "jammed")
+            failed |= (activity <= Activity.WAITING) & _misled(run, board, rows, values_rad)
             activity = np.where(failed, Activity.FAILED.value, activity)
             if run.scenario.election.disabled_holds == "link-orientation":
                 segment_rad = self._samples.orientations_rad[block, board]
@@ -132,13 +138,25 @@ class SampledJoints:
                 error_rad,
             )
 
+    def _module_values_rad(
+        self, board: int, block: slice, rows: Integers, controls: Floats
+    ) -> Floats:
+        """Return the variable that a socket's module controls. Only a body sway is its estimate."""
+        run = self.run
+        true_rad = {
+            Controls.JOINT_ANGLE: run.angles_rad[rows, board],
+            Controls.LINK_ORIENTATION: self._samples.orientations_rad[block, board],
+        }
+        conditions = [controls == _CONTROLS.index(kind) for kind in true_rad]
+        return np.select(conditions, list(true_rad.values()), run.controlled_rad[rows, board])
+
     def orientations_rad(self, part: JointSamples) -> Floats:
         """Return the orientations of all segments in some samples, (S, N)."""
         return self._samples.orientations_rad[np.searchsorted(self._samples.times_s, part.times_s)]
 
     def references_rad(self, board: int, rows: Integers) -> Floats:
         """Return the reference of a joint in rows of the trajectory."""
-        ticks, references_rad, _ = np.array(_setpoints(self.run, board)).T
+        ticks, references_rad, *_ = np.array(_setpoints(self.run, board)).T
         current = np.searchsorted(ticks, self.run.start_tick + rows, side="right") - 1
         current_rad: Floats = references_rad[current]
         return current_rad
@@ -224,11 +242,23 @@ def undriven_rows(run: Trajectory, board: int) -> range:
     for block in reversed(list(blocks(run.ticks))):
         rows = np.arange(block.start, block.stop)
         activity = _activity(run, board, rows)
-        loose = (activity == Activity.UNDRIVEN) | has_fault(run, board, rows, ("off", "stuck"))
-        locked = (activity == Activity.BRAKED) | has_fault(run, board, rows, ("jammed",))
+        loose = (activity == Activity.UNDRIVEN) | has_fault(run, board, rows, "off", "stuck")
+        locked = (activity == Activity.BRAKED) | has_fault(run, board, rows, "jammed")
         if len(driven := rows[locked | ~loose]):
             return range(int(driven[-1]) + 1, run.ticks)
     return range(run.ticks)
+
+
+def _misled(run: Trajectory, board: int, rows: Integers, true_rad: Floats) -> Flags:
+    """Return the rows, after any offset or drift began, in which a board's value is far off."""
+    starts = (
+        tick
+        for tick, event in run.events
+        if isinstance(event, SensorFault) and event.fault in SHIFTS
+    )
+    shifted = run.start_tick + rows >= min(starts, default=inf)
+    misled: Flags = shifted & (np.abs(run.controlled_rad[rows, board] - true_rad) > FAR_RAD)
+    return misled
 
 
 def _activity(run: Trajectory, board: int, rows: Integers) -> Integers:
@@ -249,10 +279,15 @@ def _activities(*, braked: bool, fail_operational: bool) -> Integers:
     return by_state
 
 
+def _at_boot(settings: BoardSettings | Module) -> Setpoint:
+    controls = _CONTROLS.index(Controls(settings.controls))
+    return Setpoint(0, settings.reference_rad, settings.servo.torque_limit_nm, controls)
+
+
 def _setpoints(run: Trajectory, board: int) -> list[Setpoint]:
     """Follow the reference changes of a joint and, for a socket, its modules."""
     settings = run.scenario.boards[board]
-    at_boot = Setpoint(0, settings.reference_rad, settings.servo.torque_limit_nm)
+    at_boot = _at_boot(settings)
     setpoints = [at_boot]
     rejected = {
         (tick, event.board) for tick, event in run.events if isinstance(event, ModuleRejection)
@@ -261,12 +296,10 @@ def _setpoints(run: Trajectory, board: int) -> list[Setpoint]:
         if not isinstance(event, ReferenceChange | Attach | Unplug) or event.board != board:
             continue
         if isinstance(event, ReferenceChange):
-            setpoints.append(
-                Setpoint(max(tick, 0), event.reference_rad, setpoints[-1].torque_limit_nm)
-            )
+            latest = setpoints[-1]
+            setpoints.append(latest._replace(tick=max(tick, 0), reference_rad=event.reference_rad))
         elif settings.socket and (tick, board) not in rejected:
             if isinstance(event, Attach):
-                module = decode_module(event.module)
-                at_boot = Setpoint(0, module.reference_rad, module.servo.torque_limit_nm)
+                at_boot = _at_boot(decode_module(event.module))
             setpoints.append(at_boot._replace(tick=max(tick, 0)))
     return setpoints

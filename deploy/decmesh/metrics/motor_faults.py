@@ -1,7 +1,7 @@
 """The injected motor faults of a run, each for the ticks in which it applied."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import numpy as np
@@ -49,9 +49,7 @@ def faulty_motors(run: Trajectory) -> list[int]:
     ]
 
 
-def has_fault(
-    run: Trajectory, board: int, rows: Integers, kinds: Collection[MotorFaultKind]
-) -> Flags:
+def has_fault(run: Trajectory, board: int, rows: Integers, *kinds: MotorFaultKind) -> Flags:
     """Return whether a motor had one of these faults in each of some ascending rows."""
     flags = np.zeros(len(rows), np.bool_)
     for within, command in _slices(run, board, rows):

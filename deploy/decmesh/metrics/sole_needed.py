@@ -87,7 +87,7 @@ def _withheld_nm(run: Trajectory, ankle_nm: Floats) -> Floats:
     if run.foot is not None:  # The motor's excess torque turns a free foot.
         return np.where(tipping, run.torques_nm[:, 0] - ankle_nm, 0.0)
     rows = np.arange(run.ticks)
-    tipping &= ~has_fault(run, 0, rows, ("stuck",))  # A stuck motor ignores the command.
+    tipping &= ~has_fault(run, 0, rows, "stuck")  # A stuck motor ignores the command.
     limit_nm = run.scenario.boards[0].servo.torque_limit_nm * limit_shares(run, 0, rows)
     withheld_nm = np.clip(run.asked_nm[:, 0], -limit_nm, limit_nm) - run.torques_nm[:, 0]
     return np.where(tipping & np.isfinite(withheld_nm), withheld_nm, 0.0)

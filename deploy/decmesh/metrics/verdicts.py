@@ -55,7 +55,7 @@ class VerdictKind(StrEnum):
     OFF_REFERENCE = "off-reference"
     """A controlled variable stayed more than 15° from its reference for 2 s, or had collapsed
     when the run ended. A board that holds is judged against its held value, unless its
-    motor is off, stuck or jammed."""
+    motor is off, stuck or jammed, or a sensor's offset or drift misleads it by more than 15°."""
     SATURATION = "saturation"
     """A joint's commanded torque stayed at its limit, or that of its weak motor, for 2 s."""
     END_STOP = "end-stop"

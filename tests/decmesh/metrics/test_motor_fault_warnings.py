@@ -5,6 +5,7 @@ import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.foot_margin import cop_m
+from decmesh.metrics.verdicts import POSTURE_KINDS
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 
@@ -44,7 +45,7 @@ def test_a_fall_names_the_motor(fault):
 def test_a_weak_motor_saturates_at_its_share():
     weak = "at_s=0.0, do='motor', joint='hip', fault='weak', share=0.001"
     found = warnings(weak, 2.5, "run.fallen_below=0.01")
-    assert "hip motor: weak (0.1 % of its torque limit)" in found["saturation", "hip"]
+    assert "hip motor: weak at 0.1 % of its limit" in found["saturation", "hip"]
 
 
 def test_a_weak_motor_without_a_real_limit_is_a_lost_event():
@@ -53,11 +54,25 @@ def test_a_weak_motor_without_a_real_limit_is_a_lost_event():
     assert ("lost-event", "hip") not in warnings(weak, 0.5, "board.hip.servo.torque_limit_nm=500.0")
 
 
-def test_a_large_offset_is_reported_by_the_true_angle():
-    found = warnings(
-        "at_s=3.0, do='sensor', joint='hip', sensor='imu', fault='offset', offset_deg=-20", 9.0
+@pytest.mark.parametrize("offset_deg", [-20, 18, 25])
+def test_a_large_offset_is_reported_by_the_true_angle(offset_deg):
+    offset = "at_s=3.0, do='sensor', joint='hip', sensor='imu', fault='offset'"
+    found = warnings(f"{offset}, offset_deg={offset_deg}", 10.0)
+    assert f"imu offset of {offset_deg:+}°" in found["off-reference", "hip"]
+
+
+def test_a_small_offset_gives_no_posture_warning():
+    found = warnings("at_s=0.0, do='sensor', joint='knee', fault='offset', offset_deg=2", 10.0)
+    assert not {kind for kind, _ in found} & set(POSTURE_KINDS)
+
+
+def test_a_module_is_not_judged_by_its_own_faulty_sensor():
+    events = (
+        "at_s=0.0, do='plug', joint='neck', module='head'},"
+        " {at_s=2.0, do='sensor', joint='neck', sensor='imu', fault='drift', drift_deg_s=4"
     )
-    assert "imu offset of -20°" in found["off-reference", "hip"]
+    found = analysis(events, 10.0, name="add-module").verdicts
+    assert ("off-reference", "neck") in {(each.kind, each.joint) for each in found}
 
 
 def test_the_centre_of_pressure_of_a_jammed_ankle_is_not_taken_from_its_motor():

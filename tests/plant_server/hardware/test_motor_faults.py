@@ -116,7 +116,7 @@ def test_a_module_takes_its_faults_away():
         event("motor", 5, joint="neck", fault="jammed", protected=True),
         event("unplug", 60, 10, joint="neck"),
     ]
-    run = run_of(events, socket=[{"name": "neck", "segment": "trunk"}])
+    run = run_of(events, "add-module")
     assert locked(run, 3) >= set(range(70))
     assert TICKS - 1 not in locked(run, 3)
     assert [interval[:2] for interval in motor_intervals(run, 3)] == [(5, 60)]
