@@ -234,7 +234,7 @@ def _targets(kind: str, scenario: Scenario) -> list[Target]:
         kinds = [kind] if fault else ["motor-off", "motor-stuck"]
         return [target for each in kinds for target in motor_targets(scenario, cast("Kind", each))]
     if fault in FAULTS:
-        return _sensors_with(cast("FaultKind", fault), part, scenario)
+        return _sensors_with(fault, part, scenario)
     if kind == "push":
         return [push_target(scenario)]
     return [

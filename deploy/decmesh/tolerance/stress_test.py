@@ -141,11 +141,11 @@ class StressTest:
             ]
 
         basic, loss = rows(self._targets, shares.targets), LossSearch(Budget(shares.loss))
-        drive(together(search.run() for search in (*basic, loss)), run_plans)
+        drive(together([*(row.run() for row in basic), loss.run()]), run_plans)
         rest = divide_rest(shares, shares.total - self.runs, len(self._further), len(RATES))
         further = rows(self._further, rest.further)
         bursts = LossSearch(Budget(rest.bursts), bursts=True)
-        drive(together(search.run() for search in (*further, bursts)), run_plans)
+        drive(together([*(row.run() for row in further), bursts.run()]), run_plans)
         outages = [*basic, *further]
         if rest.early:
             early = (row.search_early_starts(subject.early_ticks, rest.early) for row in outages)
