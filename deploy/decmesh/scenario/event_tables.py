@@ -33,8 +33,8 @@ from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.sensors import ALL, OK, Faultable, FaultKind
 from protocol.robot.structure import Adjacency
 
-Seconds = Annotated[float, Field(ge=0, le=100_000)]
-Probability = Annotated[float, Field(ge=0, le=1)]
+Seconds = Annotated[float, Field(ge=0, le=100_000, allow_inf_nan=False)]
+Probability = Annotated[float, Field(ge=0, le=1, allow_inf_nan=False)]
 Milliseconds = Annotated[float, Field(ge=0, le=100_000)]
 LINK_PATTERN = r"^(all|[a-z][a-z0-9_]*(-[a-z0-9_]+)+)$"
 LinkName = Annotated[str, Field(pattern=LINK_PATTERN)]
@@ -571,6 +571,13 @@ def _motor_fault(event: MotorFaultTable, context: EventContext) -> events.MotorF
         share = WEAK_SHARE if event.share is None else float(event.share)
     elif event.share is not None:
         raise ResolutionError(f"share: does not apply to the fault {event.fault!r}; remove the key")
+    if event.duration_s is not None and event.fault == OK:
+        raise ResolutionError("duration_s: ok clears the faults for good; remove the key")
+    if event.duration_s is not None and not _duration_ticks(event.duration_s, context):
+        raise ResolutionError(
+            f"duration_s: {event.duration_s:g} s is too short; use at least"
+            f" {context.tick_ms / 1e3:g} s, or remove the key for a permanent fault"
+        )
     ticks = _fault_ticks(event, context)
     return events.MotorFault(board, event.fault, share, ticks, event.protected)
 

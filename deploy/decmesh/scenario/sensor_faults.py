@@ -13,7 +13,7 @@ from protocol.robot.sensors import ALL, SHIFTS, Faultable, FaultKind, amount_pro
 class FaultAmounts(BaseModel):
     """The keys for a fault's parameter. Each kind of fault uses at most one of them."""
 
-    model_config = ConfigDict(defer_build=True)
+    model_config = ConfigDict(defer_build=True, allow_inf_nan=False)
 
     period_ms: Annotated[float, Field(ge=0, le=100_000)] | None = None
     """For "slow": interval between new readings. Default: 20 ms."""

@@ -8,6 +8,7 @@ from decmesh.metrics.foot_margin import cop_m
 from decmesh.metrics.verdicts import POSTURE_KINDS
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
+from protocol.robot.scenario import ScenarioError
 
 
 def analysis(event, duration_s, *settings, name="paper"):
@@ -79,3 +80,16 @@ def test_the_centre_of_pressure_of_a_jammed_ankle_is_not_taken_from_its_motor():
     jam = "at_s=0.1, do='motor', joint='ankle', fault='jammed', duration_s=0.1"
     unknown = np.isnan(cop_m(analysis(jam, 0.3, name="hardware").trajectory))
     assert np.flatnonzero(unknown).tolist() == list(range(100, 200))
+
+
+@pytest.mark.parametrize(
+    ("keys", "problem"),
+    [
+        ("fault='off', duration_s=0.0", "duration_s: 0 s is too short"),
+        ("fault='ok', duration_s=1.0", "duration_s: ok clears"),
+        ("fault='weak', share=nan", "share: input should be a finite number"),
+    ],
+)
+def test_a_meaningless_motor_event_is_rejected(keys, problem):
+    with pytest.raises(ScenarioError, match=problem):
+        analysis(f"at_s=0.0, do='motor', joint='hip', {keys}", 0.1)

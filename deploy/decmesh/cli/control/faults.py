@@ -291,6 +291,8 @@ def motor(
     duration_s = None if duration is None else quantity(duration, "time")
     if share is not None and fault != "weak":
         raise typer.BadParameter(f"--share does not apply to the fault {fault}; omit it")
+    if duration is not None and fault == "ok":
+        raise typer.BadParameter("--for does not apply to ok, which clears the faults; omit it")
     size = WEAK_SHARE * (fault == "weak") if share is None else _parse_fraction(share, "share")
 
     def command(status: "RobotStatus") -> Command:
