@@ -7,7 +7,8 @@ period while a periodic stimulus acts. Sway grows if the peak error per window
 - reaches `LARGE_RAD` and `LARGE_RATIO` times the peak of two earlier consecutive windows, or
 - rises by `STEADY_RATIO` over each of `STEADY_PARTS` equal parts, and ends above `STEADY_RAD`.
 
-Stretches with a changing non-periodic stimulus are not examined.
+A drifting sensor makes a stable robot lean at a constant rate. Such a straight line counts only
+from `LARGE_RAD` on. Stretches with a changing non-periodic stimulus are not examined.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,6 +18,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.event_timeline import commanded_spans, sensor_lane
 from decmesh.metrics.indices import SAMPLES_PER_S, Variable
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats, blocks
@@ -38,6 +40,8 @@ from protocol.robot.stimuli import Prts, Sines, Stimulus
 WINDOW_S = 1.0
 LARGE_RAD, LARGE_RATIO = radians(2.0), 4.0
 STEADY_RAD, STEADY_RATIO, STEADY_PARTS = radians(0.1), 1.2, 5
+STRAIGHT_SHARE = 0.02
+"""A line is straight if no sample is further from it than this share of its rise."""
 Change = Command | Admission | Departure | MidwayDeparture | BoardFault
 
 
@@ -48,6 +52,8 @@ class SwayGrowth(NamedTuple):
     from_deg: float
     until_s: float
     until_deg: float
+    follows_drift: bool = False
+    """Whether the error only rose in a straight line, while a sensor drifted."""
 
 
 class SteadyStretch(NamedTuple):
@@ -71,13 +77,39 @@ def growing_sway(run: Trajectory, variables: Sequence[Variable]) -> SwayGrowth |
         peaks_rad = _peaks_rad(columns, _references_rad(run, from_s), size)
         if windows := _large_growth(peaks_rad) or _steady_growth(peaks_rad):
             low, high = windows
+            follows = _drifts(run, from_s) and _is_straight(columns)
+            if follows and peaks_rad[high] < LARGE_RAD:
+                continue
             return SwayGrowth(
                 from_s + low * window_s,
                 degrees(peaks_rad[low]),
                 min(from_s + (high + 1) * window_s, until_s),
                 degrees(peaks_rad[high]),
+                follows,
             )
     return None
+
+
+def _drifts(run: Trajectory, time_s: float) -> bool:
+    """Return whether a sensor drifts in the stretch that begins at this time."""
+    tick = round(time_s / run.tick_s)
+    lanes = set(map(sensor_lane, run.joints))
+    return any(
+        span.lane in lanes and "drift" in span.label and span.first_tick <= tick < span.end_tick
+        for span in commanded_spans(run)
+    )
+
+
+def _is_straight(columns: Sequence[Floats]) -> bool:
+    """Return whether all variables follow straight lines, after a third for their transients."""
+    rise_rad = residual_rad = 0.0
+    for column in columns:
+        values_rad = column[len(column) // 3 :]
+        places = np.linspace(0.0, 1.0, len(values_rad))
+        slope_rad, start_rad = np.polyfit(places, values_rad, 1)
+        rise_rad = max(rise_rad, abs(slope_rad))
+        residual_rad = max(residual_rad, np.abs(values_rad - start_rad - slope_rad * places).max())
+    return bool(residual_rad <= min(STRAIGHT_SHARE * rise_rad, STEADY_RAD))
 
 
 def _stretches(run: Trajectory) -> Iterator[SteadyStretch]:

@@ -243,6 +243,7 @@ def undriven_rows(run: Trajectory, board: int) -> range:
         rows = np.arange(block.start, block.stop)
         activity = _activity(run, board, rows)
         loose = (activity == Activity.UNDRIVEN) | has_fault(run, board, rows, "off", "stuck")
+        loose |= limit_shares(run, board, rows) == 0.0
         locked = (activity == Activity.BRAKED) | has_fault(run, board, rows, "jammed")
         if len(driven := rows[locked | ~loose]):
             return range(int(driven[-1]) + 1, run.ticks)

@@ -16,12 +16,13 @@ from decmesh.metrics.election_faults import explain_failed_elections
 from decmesh.metrics.faults import collapse_cause, fall_cause, part_faults
 from decmesh.metrics.growing_sway import growing_sway
 from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
+from decmesh.metrics.loose_joints import folding_joints, swinging_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.motor_faults import unreached_limit_lines
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.starved_joints import starvation_line, starved_joints
-from decmesh.metrics.undriven import folding_joints, safe_boards
+from decmesh.metrics.undriven import safe_boards
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
@@ -53,9 +54,10 @@ class VerdictKind(StrEnum):
     """A board stayed in the state `safe` for 0.5 s, or for the last 0.15 s of the run, although
     none of its sensors had a fault, no link was cut and no board was missing."""
     OFF_REFERENCE = "off-reference"
-    """A controlled variable stayed more than 15° from its reference for 2 s, or had collapsed
-    when the run ended. A board that holds is judged against its held value, unless its
-    motor is off, stuck or jammed, or a sensor's offset or drift misleads it by more than 15°."""
+    """A controlled variable stayed more than 15° from its reference for 2 s, swung freely
+    through it, or had collapsed or was giving way when the run ended. A board that holds is judged
+    against its held value, unless its motor is off, stuck or jammed, or a sensor's offset or drift
+    misleads it by more than 15°."""
     SATURATION = "saturation"
     """A joint's commanded torque stayed at its limit, or that of its weak motor, for 2 s."""
     END_STOP = "end-stop"
@@ -178,11 +180,14 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
         return
     joints = SampledJoints(run, metrics.samples, metrics.variables)
     lost = list(lost_postures(joints))
-    for joint, from_s, turned_deg in folding_joints(run):
+    lost += [new for new in swinging_joints(joints) if all(new.joint != old.joint for old in lost)]
+    for joint, from_s, turned_deg, rate_deg_s, saturated in folding_joints(joints):
         if all(posture.joint != joint for posture in lost):
             message = (
-                f"{joint} had turned by {turned_deg:.0f}° without drive since {from_s:.2f} s,"
-                " and was still giving way at the end; increase run.duration_s"
+                f"{joint} had turned by {_size(turned_deg)}°"
+                f" {'at its torque limit' if saturated else 'without drive'} since {from_s:.2f} s,"
+                f" and was still giving way at the end, at {_size(rate_deg_s)}°/s;"
+                " increase run.duration_s"
             )
             message += part_faults(run, [joint], from_s, None)
             yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
@@ -314,8 +319,9 @@ def _shared_identifiers(metrics: RunMetrics) -> Iterator[RunVerdict]:
 def _sway(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     if run.ending not in (FELL, DIVERGED) and (growth := growing_sway(run, metrics.variables)):
+        subject = "a sensor's drift increased the lean" if growth.follows_drift else "the sway grew"
         message = (
-            f"the sway grew from {growth.from_deg:.3g}° to {growth.until_deg:.3g}° between "
+            f"{subject} from {growth.from_deg:.3g}° to {growth.until_deg:.3g}° between "
             f"{growth.from_s:g} s and {growth.until_s:g} s"
             f"{part_faults(run, run.joints, growth.from_s, growth.until_s)}"
         )
@@ -392,6 +398,10 @@ def _leases(metrics: RunMetrics) -> Iterator[RunVerdict]:
 
 def _at(run: Trajectory, tick: int) -> str:
     return f"at {tick * run.tick_s:.3f} s, in tick {tick}"
+
+
+def _size(value: float) -> str:
+    return f"{value:,.0f}" if value >= 1.0 else f"{value:.2f}"
 
 
 def _ticks(number: int) -> str:
