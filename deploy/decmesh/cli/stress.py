@@ -160,6 +160,7 @@ def stress(
     from decmesh.tolerance.result_text import left_out
     from decmesh.tolerance.stress_test import StressTest
 
+    _check_strict(only, strict=strict)
     overrides = [*(settings or []), *([] if seed is None else [f"run.seed={seed}"])]
     allowed, claims = frozenset(allow or ()), tuple(map(parse_claim, dict.fromkeys(tolerate or ())))
     options = StressOptions(runs, allowed, longest, only, faults, push, random, claims)
@@ -182,6 +183,14 @@ def stress(
     raise typer.Exit(
         strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)
     )
+
+
+def _check_strict(only: str | None, *, strict: bool) -> None:
+    if strict and only == "bursts":
+        raise typer.BadParameter(
+            "--strict does not judge bursts, so with --only bursts no finding could fail it; use"
+            " e.g. --tolerate bursts=10% in place of both"
+        )
 
 
 def _edited_scenario(

@@ -36,6 +36,16 @@ class Budget:
         """The plans that have failed."""
         return [plan for plan, outcome in self.outcomes.items() if outcome.failed]
 
+    @property
+    def evidence(self) -> dict[Plan, Outcome]:
+        """The outcomes, except for those that passed only in exact rest."""
+        return {plan: outcome for plan, outcome in self.outcomes.items() if not outcome.rested}
+
+    @property
+    def rested(self) -> int:
+        """The number of runs that passed only in exact rest."""
+        return sum(outcome.rested for outcome in self.outcomes.values())
+
     def renew(self, runs: int) -> None:
         """Replace the runs that are left by `runs`."""
         self.runs += runs - self.left

@@ -1,7 +1,7 @@
 """The test of claims: first the runs that confirm each, then random runs within them.
 
-A claim holds only if all its required runs were possible, fitted the budget and passed. The first
-failure decides a claim, which then gets no more runs.
+A claim holds only if all its required runs were possible, fitted the budget and passed, none of
+them only in exact rest. The first failure decides a claim, which then gets no more runs.
 """
 
 from collections.abc import Iterable
@@ -32,6 +32,8 @@ class ClaimTest:
         self.plans: list[Plan] = []
         """The plans that have been run."""
         self.failures: list[Plan] = []
+        self.rested: set[Plan] = set()
+        """The plans that passed only in exact rest."""
 
     @property
     def status(self) -> ClaimStatus:
@@ -39,7 +41,7 @@ class ClaimTest:
         if self.failures:
             return "fails"
         complete = len(self.plans) >= len(self.required) and not self.missing_targets
-        return "holds" if complete else "unconfirmed"
+        return "holds" if complete and self.rested.isdisjoint(self.required) else "unconfirmed"
 
     def confirm(self, budget: Budget) -> Search[None]:
         """Run the required plans, up to the first failure or the end of the budget."""
@@ -57,6 +59,7 @@ class ClaimTest:
             done = [plan for plan in plans if plan in budget.outcomes]
             self.plans += done
             self.failures += [plan for plan in done if budget.outcomes[plan].failed]
+            self.rested.update(plan for plan in done if budget.outcomes[plan].rested)
 
 
 def runs_to_confirm(tests: Iterable[ClaimTest]) -> int:

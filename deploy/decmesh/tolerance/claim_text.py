@@ -12,13 +12,16 @@ def claim_result(claim: ClaimResult) -> str:
         return f"{'; '.join(finding.faults)}: {failure_kinds(finding)}"
     if not claim.runs_to_confirm and not claim.impossible:
         return "not tested, because the scenario fails without added faults"
+    if claim.rested and claim.status == "unconfirmed":
+        total = counted(claim.runs + claim.rested, "run")
+        return f"the robot rested exactly in {claim.rested:,} of {total}; start it off balance"
     text = f"no failure in {counted(claim.runs, 'run')}"
     if claim.impossible:
         return f"{text}, but the scenario leaves no time for {', '.join(claim.impossible)}"
     if claim.status == "unconfirmed":
         return f"{text}, but confirming it takes {claim.runs_to_confirm:,}"
     if claim.unrecovered:
-        return f"{text}; {claim.unrecovered:,} ended away from the fault-free motion"
+        text += f"; {claim.unrecovered:,} ended away from the fault-free motion"
     return text
 
 

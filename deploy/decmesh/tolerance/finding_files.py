@@ -50,7 +50,7 @@ class Findings:
         return sorted(rows, key=lambda row: (row.fails_at_s is None, row.fails_at_s))
 
     def _row(self, search: OutageSearch) -> ToleranceRow:
-        tick_s, target, outcomes = self._subject.tick_s, search.target, search.budget.outcomes
+        tick_s, target, outcomes = self._subject.tick_s, search.target, search.budget.evidence
         outages = [
             Outage(
                 seconds(fault.start_tick, tick_s),
@@ -74,6 +74,7 @@ class Findings:
             runs=len(outages),
             coverage=search.coverage,
             outages=outages,
+            rested=search.budget.rested,
         )
         if (fault := search.shortest) is None:
             return row
@@ -98,9 +99,10 @@ class Findings:
         plan = min(search.budget.failures, key=rate_of, default=None)
         name, burst_s = ("bursts", BURST_S) if search.bursts else ("loss", None)
         finding = plan and self.save(name, plan, search.budget.outcomes[plan])
-        return LossResult(
+        result = LossResult(
             search.tolerated, RUNS_TO_CONFIRM, search.curve, finding, search.unrecovered, burst_s
         )
+        return result._replace(rested=search.budget.rested)
 
     def claim(self, test: ClaimTest, budget: Budget) -> ClaimResult:
         """Return the verdict on a claim, with the shortest of its failures."""
@@ -111,18 +113,20 @@ class Findings:
             kind=kind,
             limit=limit,
             status=test.status,
-            runs=len(test.plans),
+            runs=len(test.plans) - len(test.rested),
             runs_to_confirm=len(test.required),
             finding=plan and self.save(f"claim-{kind}", plan, outcomes[plan]),
             unrecovered=sum(outcomes[plan].undecided for plan in test.plans),
             impossible=test.missing_targets,
+            rested=len(test.rested),
         )
 
     def combinations(self, search: CombinationSearch, options: StressOptions) -> SearchResult:
         """Return the failing combinations."""
         outcomes = search.budget.outcomes
-        passed = [outcomes[plan].load for plan in search.plans if not outcomes[plan].failed]
-        plans, failures = len(search.plans), len(search.plans) - len(passed)
+        tested = [outcomes[plan] for plan in search.plans if not outcomes[plan].rested]
+        passed = [outcome.load for outcome in tested if not outcome.failed]
+        plans, failures = len(tested), len(tested) - len(passed)
         findings = [
             self.save(f"combination-{number}", shrinker.plan, outcomes[shrinker.plan])._replace(
                 minimal=shrinker.minimal
@@ -137,4 +141,5 @@ class Findings:
             interval=clopper_pearson(failures, plans) if options.random and plans else None,
             margin=round(1.0 - max(passed), 3) if passed else None,
             findings=findings,
+            rested=len(search.plans) - plans,
         )

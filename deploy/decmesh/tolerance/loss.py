@@ -94,8 +94,9 @@ class LossSearch:
         return True
 
     def _failed_at(self, rate: float) -> list[bool]:
-        outcomes = self.budget.outcomes
-        return [outcome.failed for plan, outcome in outcomes.items() if rate_of(plan) == rate]
+        """Return whether each run failed; no runs if all of them passed only in exact rest."""
+        runs = [each for plan, each in self.budget.outcomes.items() if rate_of(plan) == rate]
+        return [] if all(run.rested for run in runs) else [run.failed for run in runs]
 
     def _plan(self, rate: float, run: int) -> Plan:
         plan = Plan(impairment=Impairment("bursts", rate)) if self.bursts else Plan(loss=rate)

@@ -69,7 +69,7 @@ class OutageSearch:
     def coverage(self) -> float:
         """The share of the scenario's ticks that lay within at least one tested outage."""
         ticks, tested = self._times.ticks, np.zeros(self._times.ticks, bool)
-        for plan in self.budget.outcomes:
+        for plan in self.budget.evidence:
             start_tick = plan.faults[0].start_tick
             while start_tick - 1 in self._times.busy_ticks:  # No outage could have started there.
                 start_tick -= 1

@@ -71,6 +71,16 @@ def _opening(result: StressResult) -> Opening:
         )
     if result.has_findings or result.other_findings:
         return Opening("", "caution", "Failures found", f"in {runs}", (), headlines)
+    return _opening_without_findings(result, runs, headlines)
+
+
+def _opening_without_findings(
+    result: StressResult, runs: str, headlines: list[Headline]
+) -> Opening:
+    tested = any(row.runs for row in result.tolerance) or (result.search and result.search.plans)
+    curves = any(loss.curve for loss in (result.loss, result.bursts) if loss)
+    if not (tested or curves) and any(entry.reason == "at-rest" for entry in result.untested):
+        return Opening("", "caution", "Nothing tested", "The robot rests exactly.", (), headlines)
     unreached = any(entry.reason == "not-reached" for entry in result.untested)
     if result.notes or unreached or any(row.coverage < 1.0 for row in result.tolerance):
         origin = f"in {runs}, but the search is incomplete"
@@ -193,6 +203,8 @@ def _panel_title(row: ToleranceRow) -> str:
 
 def _loss(loss: LossResult) -> Iterator[Block]:
     yield Remark(result_text.loss_result(loss))
+    if not loss.curve:
+        return
     yield Figure(
         f"Failure probability against {result_text.loss_name(loss)}",
         "Every link loses frames at random throughout the run, and each run has its own seed."

@@ -15,7 +15,9 @@ UNTESTED = "Fault types that were not tested"
 UNTESTED_BECAUSE = {
     "not-reached": "not reached within the budget",
     "not-searched": "not part of this search",
+    "at-rest": "tried only while the robot rests exactly",
 }
+AT_REST = "the robot rests exactly"
 LIVE = "Add --live to watch it in a browser."
 
 
@@ -55,7 +57,7 @@ def row_result(row: ToleranceRow, longest_s: float) -> str:
         fault_type = f" ({row_type(row)})" if row_type(row) else ""
         return f"fails with {duration(row.fails_at_s)} at {row.start_s:.9g} s{fault_type}"
     if not row.runs:
-        return "not tested: no runs"
+        return f"not tested: {AT_REST if row.rested else 'no runs'}"
     # The longest outage can be impossible, e.g. between two absences of a board.
     tested_s = max((outage.duration_s for outage in row.outages), default=longest_s)
     text = f"no failure up to {duration(tested_s)} in {counted(row.runs, 'run')}"
@@ -84,7 +86,8 @@ def table_notes(result: StressResult) -> Iterator[str]:
         yield (
             "Coverage is the share of the scenario that lay within a tested outage. It is"
             f" incomplete for {len(partial)} of {counted(len(rows), 'row')} (lowest: {lowest})."
-            " More --runs raise it, unless a board is absent for part of the scenario."
+            " More --runs raise it, unless a board is absent for part of the scenario"
+            f"{f' or {AT_REST}' * any(row.rested for row in partial)}."
         )
 
 
@@ -107,6 +110,8 @@ def loss_result(loss: LossResult) -> str:
         f"a run fails with less than {percent(FAILURE_PROBABILITY)} probability, at"
         f" {percent(CONFIDENCE)} confidence over all {len(RATES)} rates together"
     )
+    if loss.tolerated is None and loss.rested:
+        return f"Tolerated {loss_name(loss)}: not tested, because {AT_REST}."
     if loss.tolerated is None:
         return f"Tolerated {loss_name(loss)}: no rate confirmed. At a confirmed rate, {claim}."
     highest = ", the highest rate tested" if loss.tolerated == RATES[-1] else ""
@@ -148,6 +153,8 @@ def search_space(search: SearchResult, longest_s: float) -> str:
 
 def search_result(search: SearchResult) -> str:
     """State how many plans failed. Only random plans give an estimate of the failing share."""
+    if not search.plans and search.rested:
+        return f"Not tested: {AT_REST}."
     if not search.plans:
         return "Not tested: no such plan is possible in this scenario."
     if search.interval is not None:

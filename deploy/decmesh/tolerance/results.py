@@ -65,6 +65,8 @@ class ToleranceRow(NamedTuple):
     """All of them."""
     period_s: float | None = None
     """For a flapping link, the period of the shortest failure."""
+    rested: int = 0
+    """The runs that do not count, because the robot rested exactly."""
 
     @property
     def is_basic(self) -> bool:
@@ -88,6 +90,8 @@ class LossResult(NamedTuple):
     """The runs at the tolerated rate that passed, but ended away from the fault-free motion."""
     burst_s: float | None = None
     """The mean duration of a burst; None if frames are lost independently."""
+    rested: int = 0
+    """The runs that do not count, because the robot rested exactly."""
 
 
 class ClaimResult(NamedTuple):
@@ -100,7 +104,7 @@ class ClaimResult(NamedTuple):
     limit: float
     """Its limit in SI units with angles in degrees, or as a share from 0 to 1."""
     status: ClaimStatus
-    """`unconfirmed` if no run failed, but not all runs that confirm the claim were made."""
+    """`unconfirmed` if no run failed, but not all runs that confirm the claim count."""
     runs: int = 0
     """The number of runs within the claim."""
     runs_to_confirm: int = 0
@@ -111,6 +115,8 @@ class ClaimResult(NamedTuple):
     """The runs that passed, but ended away from the fault-free motion."""
     impossible: Sequence[str] = ()
     """The targets that can never have a fault at the limit, e.g. because a board is absent."""
+    rested: int = 0
+    """The runs that do not count, because the robot rested exactly."""
 
 
 class SearchResult(NamedTuple):
@@ -130,6 +136,8 @@ class SearchResult(NamedTuple):
     """The least margin of a plan that passed: 1 minus the share of a limit that it used."""
     findings: list[Finding]
     """The smallest failure of each set of targets."""
+    rested: int = 0
+    """The runs that do not count, because the robot rested exactly."""
 
 
 class Untested(NamedTuple):
@@ -139,8 +147,8 @@ class Untested(NamedTuple):
     """A sensor such as `hip.imu`, a motor such as `hip.motor`, `links` or `boards`."""
     faults: list[str]
     """The fault types, e.g. `stuck` or `jitter`."""
-    reason: Literal["not-reached", "not-searched"]
-    """The search ended before it tried them, or it does not include them."""
+    reason: Literal["not-reached", "not-searched", "at-rest"]
+    """The search ended before it tried them, excludes them, or tried them only in exact rest."""
 
 
 class StressResult(NamedTuple):

@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterable, Iterator
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
+from decmesh.tolerance.rest import has_rested
 from decmesh.tolerance.result_text import counted
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
@@ -36,7 +37,9 @@ class PlanRunner:
         self._fault_free: dict[Length, Outcome] = {}
         self._unrecovered = 0
         self.plans: list[Plan] = []
-        """The plans with faults that have been run."""
+        """The plans with faults that have been run, except for `rested_plans`."""
+        self.rested_plans: list[Plan] = []
+        """The plans that passed only in exact rest."""
 
     def run_fault_free(self) -> Outcome:
         """Return the outcome of the scenario itself, which later runs are compared with."""
@@ -47,7 +50,6 @@ class PlanRunner:
 
     def run(self, plans: list[Plan]) -> list[Outcome]:
         """Return the outcome of each plan."""
-        self.plans += plans
         expected = self._fault_free["extended" if self._subject.extends else "own"].checkpoints
         outcomes = dict(zip(plans, self._run(plans, expected, self._on_run), strict=True))
         late = [
@@ -59,7 +61,15 @@ class PlanRunner:
         undecided = [plan for plan in outcomes if outcomes[plan].undecided]
         outcomes |= self._lengthened(undecided, "follow-up", outcomes)
         self._unrecovered += sum(outcomes[plan].undecided for plan in undecided)
+        outcomes = {plan: self._with_rest(plan, outcome) for plan, outcome in outcomes.items()}
+        for plan in plans:
+            (self.rested_plans if outcomes[plan].rested else self.plans).append(plan)
         return [outcomes[plan] for plan in plans]
+
+    def _with_rest(self, plan: Plan, outcome: Outcome) -> Outcome:
+        fault_free = self._fault_free["own"].moves_from_tick
+        rested = has_rested(plan, outcome.moves_from_tick, fault_free, self._subject.tick_s)
+        return outcome._replace(rested=rested and not outcome.failed)
 
     def with_late_effects(self, plan: Plan, outcome: Outcome) -> Outcome:
         """Return the extended run of a late failure if it falls or shows the same problems.
@@ -77,12 +87,23 @@ class PlanRunner:
         for length, outcome in self._fault_free.items():
             if outcome.failed:
                 yield self._fault_free_note(length, outcome)
+        if self.rested_plans:
+            yield self._rest_note()
         if self._unrecovered:
             yield (
                 f"{counted(self._unrecovered, 'run')} passed without returning to the fault-free"
                 " motion. To find a later failure, increase run.duration_s; to make a lasting"
                 " deviation fail, add a requirement."
             )
+
+    def _rest_note(self) -> str:
+        subject, tick = self._subject, self._fault_free["own"].moves_from_tick
+        until = "throughout" if tick is None else f"until {seconds(tick, subject.tick_s):g} s"
+        return (
+            f"Not counted: {counted(len(self.rested_plans), 'run')} in which the fault could have"
+            f" no effect, because the robot rests exactly {until}. Start it off balance, e.g. with"
+            f" --set board.{subject.scenario.joints[0]}.initial_deg=0.5, or add sensor noise."
+        )
 
     def _fault_free_note(self, length: Length, outcome: Outcome) -> str:
         duration_s = seconds(self._subject.ticks_of(length), self._subject.tick_s)

@@ -122,10 +122,16 @@ class StressTest:
                 loss=findings.loss(loss) if loss.budget.runs else None,
                 bursts=findings.loss(bursts) if bursts.budget.runs else None,
             )
+        return self._with_limitations(result, runner, folder)
+
+    def _with_limitations(
+        self, result: StressResult, runner: PlanRunner, folder: FindingFolder
+    ) -> StressResult:
+        budget_notes, searched = _budget_notes(result, self.options), self._searched_types()
         return result._replace(
             runs=self.runs,
-            notes=[*runner.notes(), *_budget_notes(result), *self._share_notes(), *folder.notes()],
-            untested=untested_faults(self.scenario, self._searched_types(), runner.plans),
+            notes=[*runner.notes(), *budget_notes, *self._share_notes(), *folder.notes()],
+            untested=untested_faults(self.scenario, searched, runner.plans, runner.rested_plans),
         )
 
     def _search_limits(
@@ -214,17 +220,18 @@ class StressTest:
             )
 
 
-def _budget_notes(result: StressResult) -> Iterator[str]:
+def _budget_notes(result: StressResult, options: StressOptions) -> Iterator[str]:
     """Yield a line for each result that more runs would complete."""
     search = result.search
     for loss, name, part in (
         (result.loss, "loss", "loss"),
         (result.bursts, "burst loss", "bursts"),
     ):
-        if loss and loss.tolerated is None and not loss.curve[0].failures:
+        if loss and loss.tolerated is None and not (loss.rested or loss.curve[0].failures):
+            alone = "" if options.only == part else f", or use --only {part}"
             yield (
                 f"No {name} rate was confirmed, which takes {loss.runs_to_confirm} runs at one rate"
-                f" without a failure. Increase --runs, or use --only {part}."
+                f" without a failure. Increase --runs{alone}."
             )
     if search and not all(finding.minimal for finding in search.findings):
         yield "The budget ended before every failure was shrunk. Increase --runs."

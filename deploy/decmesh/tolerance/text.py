@@ -103,7 +103,8 @@ def _loss(loss: LossResult) -> Iterator[Part]:
     for point in loss.curve:
         table.add_row(*result_text.loss_cells(point))
     yield _heading(f"Failure probability with random {result_text.loss_name(loss)} on every link")
-    yield table
+    if loss.curve:
+        yield table
     yield result_text.loss_result(loss)
 
 

@@ -22,13 +22,14 @@ from decmesh.tolerance.recovery import (
     has_recovered,
     run_until_recovered,
 )
+from decmesh.tolerance.rest import first_motion_tick
 from plant_server.session.record import COMPLETE, CUT_OFF
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 
 REQUIREMENT, ERROR = "requirement", "error"
 """Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
-RULES = 2
+RULES = 3
 """Part of each journal key. Increase it when a stored outcome could differ from a new one."""
 MOTION_BINS = 200
 LOAD_MAX = 1e3
@@ -80,6 +81,10 @@ class Outcome(NamedTuple):
     """Whether it has returned to that motion for good, so that a longer run would add nothing."""
     length: Length = "own"
     """The duration of the run that gave this outcome."""
+    moves_from_tick: int | None = 0
+    """The first tick in which a joint moves; None if the robot rests throughout."""
+    rested: bool = False
+    """Whether the run passed only in exact rest, where its faults could have no effect."""
 
     @property
     def failed(self) -> bool:
@@ -138,6 +143,7 @@ def run_trial(trial: Trial) -> Outcome:
         deviates=not plan.is_fault_free and deviates(run, trial.expected),
         recovered=end_tick is not None and has_recovered(analysis, end_tick, trial.expected),
         length=plan.length,
+        moves_from_tick=first_motion_tick(run),
     )
 
 

@@ -19,15 +19,24 @@ FaultType = tuple[str, object]
 
 
 def untested_faults(
-    scenario: Scenario, searched: Iterable[FaultType], plans: Iterable[Plan]
+    scenario: Scenario,
+    searched: Iterable[FaultType],
+    plans: Iterable[Plan],
+    rested: Iterable[Plan] = (),
 ) -> list[Untested]:
-    """List the fault types of each target that none of the plans contains."""
-    tested, included = set(plan_types(plans)), set(searched)
+    """List the fault types of each target that none of the plans contains.
+
+    `rested` are the further plans that passed only in exact rest.
+    """
+    tested, included, at_rest = set(plan_types(plans)), set(searched), set(plan_types(rested))
     entries = []
     for target, possible in _targets(scenario):
         missing = [fault for fault in possible if (target, fault) not in tested]
+        resting = [fault for fault in missing if (target, fault) in at_rest]
+        missing = [fault for fault in missing if fault not in resting]
         unreached = [fault for fault in missing if (target, fault) in included]
         entries += [
+            Untested(target, resting, "at-rest"),
             Untested(target, unreached, "not-reached"),
             Untested(target, [each for each in missing if each not in unreached], "not-searched"),
         ]

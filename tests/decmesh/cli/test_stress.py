@@ -28,6 +28,7 @@ SHORT = ("paper", "--set", "run.duration_s=0.1")
         (["--allow", "fal"], "'fall'"),
         (["--require", "fel == 0"], "'fell'"),
         (["--only", "loss", "--faults", "2"], "--only"),
+        (["--only", "bursts", "--strict"], "--tolerate bursts="),
         (["--tolerate", "cutt=1s"], "'cut'"),
     ],
 )
@@ -95,7 +96,7 @@ def test_the_scenario_is_not_replaced_by_the_junit_file(tmp_path: Path) -> None:
 
 @pytest.mark.processes
 def test_a_claim_exits_with_0_only_if_it_is_confirmed(tmp_path: Path) -> None:
-    upright = ("--set", "board.*.initial_deg=0", "--set", "run.tick_ms=2")
+    upright = ("--set", "board.*.initial_deg=0.5", "--set", "run.tick_ms=2")
     command = ("stress", *SHORT, *upright, "--out", "x", "--junit", "j.xml", "--tolerate")
     for options, code, failures in (
         (["loss=1%", "--runs", "9"], ExitCode.VIOLATED, "1"),

@@ -29,6 +29,7 @@ election.enabled = false
 [[board]]
 joint = "ankle"
 controls = "body-sway"
+initial_deg = 0.1
 lumped_delay_ms = 5
 imu = true
 link = {name = "pole", mass_kg = 60, length_m = 1.6, com_m = 0.9}
@@ -145,7 +146,8 @@ def test_a_run_that_ends_early_fails_whatever_is_allowed():
 
 @pytest.mark.slow
 def test_a_violated_requirement_is_a_finding(stress):
-    result = stress('require=["lean_deg < 0.001"]', faults=0, push_n=20.0, runs=20)
+    upright = "board.ankle.initial_deg=0"
+    result = stress(upright, 'require=["lean_deg < 0.001"]', faults=0, push_n=20.0, runs=20)
     (finding,) = result.search.findings
     assert finding.kinds == ["requirement"]
     assert load(str(finding.scenario)).requirements == ("lean_deg < 0.001",)
