@@ -23,6 +23,7 @@ from module_agent.firmware.election.protocols import PROTOCOLS
 from module_agent.firmware.election.quorum import Quorum
 from module_agent.firmware.election.rounded_rule import RoundedRule
 from module_agent.firmware.election.wireless_consensus import AirElection
+from module_agent.firmware.failsafe.sensor_trust import SensorSelector
 from module_agent.firmware.failsafe.supervisor import Supervisor
 from module_agent.firmware.failsafe.view import ReconstructingView
 from module_agent.firmware.firmware import Firmware
@@ -166,13 +167,7 @@ def _build_parts(
     clock = Clock(config.clock, seed=config.seed, board=config.index, tick_s=config.tick_s)
     return Parts(
         receivers=ends,
-        sensing=Sensing(
-            config.sensor_sheet,
-            tick_s=config.tick_s,
-            has_imu=config.has_imu,
-            uneven=not config.clock.even,
-            fail_operational=config.failsafe is not None,
-        ),
+        sensing=_build_sensing(config),
         view=view,
         writer=writer,
         servo=servo,
@@ -183,6 +178,14 @@ def _build_parts(
         if isinstance(view, ReconstructingView)
         else None,
     )
+
+
+def _build_sensing(config: BoardConfig) -> Sensing:
+    spec, tick_s, uneven = config.sensor_sheet, config.tick_s, not config.clock.even
+    selector = None
+    if config.failsafe is not None:
+        selector = SensorSelector(spec, tick_s, uneven=uneven, revised=config.failsafe.revised)
+    return Sensing(spec, tick_s=tick_s, has_imu=config.has_imu, uneven=uneven, selector=selector)
 
 
 def _build_view(config: BoardConfig, translator: SlotTranslator | None) -> BodyView:

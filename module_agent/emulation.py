@@ -14,7 +14,7 @@ from module_agent.mcu.cores import McuError, require_extra
 from module_agent.mcu.image import FirmwareImage, load_image, load_verified_image
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.frames import Observation
-from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
+from protocol.wire.wire_features import FAILSAFE_BITS
 
 
 class BudgetedBoard(EmulatedBoard):
@@ -26,7 +26,7 @@ class BudgetedBoard(EmulatedBoard):
     def __init__(self, host: Board, image: FirmwareImage) -> None:
         """Boot the firmware. Raises `McuError` if it cannot start."""
         super().__init__(host, image)
-        missing = FAIL_OPERATIONAL_BIT & ~image.features
+        missing = FAILSAFE_BITS & ~image.features
         self.config = replace(host.config, wire_features=host.config.wire_features & ~missing)
         assert host.config.mcu is not None
         self._budget = host.config.mcu.budget(host.config.tick_s)

@@ -88,25 +88,27 @@ static void hold_shared_posture(board_t *board, int64_t slot, sample_t shared) {
     failsafe_t *failsafe = &board->failsafe;
     failsafe_shared(failsafe, slot, &shared);
     angle_t posture = board->file->holds_orientation ? shared.link : controlled_variable(board, &shared);
-    board->held_rad = posture.rad - failsafe_sag_rad(failsafe, &shared);
+    board->isolated_rad = posture.rad - failsafe_sag_rad(failsafe, &shared);
+    if (!board->holds || !board->view.revised) board->held_rad = board->isolated_rad;
     failsafe->goal_due = false;
 }
 
 /* Move to the reference while enabled; else hold the value at the time of disabling. */
 static double drive(board_t *board, int64_t slot, angle_t controlled, const sample_t *sample) {
-    bool enabled = board->election.enabled, supervised = board->file->fail_operational;
+    bool enabled = board_is_enabled(board), supervised = board->file->fail_operational;
     angle_t target = !enabled && board->file->holds_orientation ? sample->link : controlled;
     if (!enabled && !board->holds) board->held_rad = target.rad;
     if (board->failsafe.goal_due) hold_shared_posture(board, slot, *sample);
     board->holds = !enabled;
-    angle_t error = {target.rad - (enabled ? board->reference_rad : board->held_rad), target.rad_s};
+    double held_rad = board->state == ISOLATED ? board->isolated_rad : board->held_rad;
+    angle_t error = {target.rad - (enabled ? board->reference_rad : held_rad), target.rad_s};
     servo_input_t input = {slot, error, sample, board->sample_state, &board->now.readings};
-    if (supervised) failsafe_prepare(&board->failsafe, &input);
+    if (supervised) failsafe_prepare(&board->failsafe, &input, enabled, board->reference_rad);
     if (has_feature(board->file, FEATURE_ESTIMATORS)) {
         input.error = compensated_error(&board->estimators, &input);
     }
     double torque_nm = servo_torque_nm(&board->servo, &input);
-    return supervised ? failsafe_torque_nm(&board->failsafe, torque_nm) : torque_nm;
+    return supervised ? failsafe_torque_nm(&board->failsafe, torque_nm, enabled) : torque_nm;
 }
 
 /* Set the board's states. Returns whether there is a sample to drive on. */
@@ -149,7 +151,9 @@ void board_play(board_t *board, int64_t slot) {
         double urgency = isolated ? 0.0 : fabs(controlled.rad - board->reference_rad);
         if (has_feature(board->file, FEATURE_COMPACT_FRAME)) urgency = compact_urgency(urgency);
         election_step(election, slot, urgency, now->neighbours);
-        if (board->file->period_ticks == 0 || isolated) election->enabled = !isolated;
+        if (board->file->period_ticks == 0 || (isolated && !board->view.revised)) {
+            election->enabled = !isolated;
+        }
         torque = drive(board, slot, controlled, &sample);
     } else if (board->state == SAFE) {
         election_step(election, slot, 0.0, now->neighbours);

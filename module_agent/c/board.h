@@ -41,6 +41,7 @@ typedef struct {
     state_t sample_state; /* by the quality of the sample alone; `state` is more specific */
     bool holds;      /* it was disabled in the tick before, */
     double held_rad; /* and stays here */
+    double isolated_rad; /* the value that the board holds while it is isolated */
     double reference_rad;
     sensing_t sensing;
     servo_t servo;
@@ -55,6 +56,11 @@ typedef struct {
     output_t output;
     frame_t said[NEIGHBOURS_MAX], torque;
 } board_t;
+
+/* The enabling variable y. */
+static inline bool board_is_enabled(const board_t *board) {
+    return board->election.enabled && board->state != ISOLATED;
+}
 
 /* `file` comes from `read_board_file`, and must outlive the board. */
 void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64_t incarnation);

@@ -127,6 +127,7 @@ void view_begin(view_t *view, const board_file_t *file) {
     view->has_shape = view->reconstructs = file->fail_operational != 0;
     view->load_braked = file->failsafe_load_braked != 0;
     view->load_follows = file->failsafe_load_follows != 0;
+    view->revised = file->failsafe_revised != 0;
     view->child_tick = NO_TICK;
     view->shape_kg = file->failsafe_load_kg;
     view->shape_along_m = file->failsafe_load_height_m;
@@ -221,6 +222,9 @@ void view_complete(view_t *view, int place, angle_t link, const told_t *above, b
 static void complete(view_t *view, int place, angle_t link, const told_t *above, bool felt) {
     if (view->stored[place].own.suspect && defer_sample(view, place, link, &above->carried)) return;
     view_complete(view, place, link, above, felt);
+    if (!view->revised) return;
+    view->stored[place].pending = false; /* A new module can complete a sample that still waits. */
+    average_offset(view, place);
 }
 
 void view_sense(view_t *view, int64_t tick, const own_t *own, angle_t support) {
@@ -299,7 +303,7 @@ void view_hear(view_t *view, int link, const link_frame_t *said) {
 static void reckon(const view_t *view, int place, sample_t *sample) {
     angle_t joint = view->stored[place].own.joint;
     angle_t lower = view->stored[place].has_lower ? view->stored[place].lower : view->last_lower;
-    angle_t link = {lower.rad + joint.rad, lower.rad_s + joint.rad_s};
+    angle_t link = by_encoders(view, lower, joint);
     if (uses_imu(view, &view->stored[place].own)) link = view->stored[place].own.imu;
     carried_t above = {0};
     if (view->has_shape) {

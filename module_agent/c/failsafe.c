@@ -1,22 +1,21 @@
 #include "failsafe.h"
 
+#include "balance_guard.h"
+
 #define SUBSTITUTED_TICKS_MIN 20
 #define RECEIPT_TICKS 3
 #define SAG_RAD_MAX 0.3
 #define FADE_S 0.05
+#define SWITCH_FADE_S 0.1
+#define DIP_MARGIN 0.3
 #define SOLE_SHARE 0.98
 #define DEGRADED_SOLE_SHARE 0.9
 #define OBSERVED_GAIN 2.0
 #define OBSERVED_HEIGHT_MIN_M 0.01
 
-/* As Python's min(max(value, low), high), also for signed zeros. */
-static double clamp(double value, double low, double high) {
-  value = low > value ? low : value;
-  return high < value ? high : value;
-}
-
 void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view, servo_t *servo) {
-  ground_t ground = ground_of(file->failsafe_timeout_ticks / file->ticks_per_period);
+  ground_t ground =
+      ground_of(file->failsafe_timeout_ticks / file->ticks_per_period, file->failsafe_revised != 0);
   *failsafe = (failsafe_t){.file = file,
                            .view = view,
                            .servo = servo,
@@ -45,11 +44,15 @@ static double rate_share(const failsafe_t *failsafe, const carried_t *carried) {
 static bool recovers(failsafe_t *failsafe, const sample_t *sample, state_t state, bool isolated) {
   bool measured = sample != NULL && sample->felt;
   bool substituted = failsafe->substituted_ticks == SUBSTITUTED_TICKS_MIN;
-  failsafe->substituted_ticks = measured ? 0 : failsafe->substituted_ticks + !substituted;
+  bool bridges = failsafe->view->revised && state == EXTRAPOLATING;
+  failsafe->substituted_ticks =
+      measured ? 0 : failsafe->substituted_ticks + !(substituted || bridges);
   bool reshaped = failsafe->view->newest_complete_tick - failsafe->complete_tick > GAP_TICKS_MAX;
   failsafe->complete_tick = failsafe->view->newest_complete_tick;
   state_t before = failsafe->sample_state;
   bool was_degraded = before != RUNNING && before != HOLDING;
+  if (failsafe->view->revised && before == EXTRAPOLATING)
+    was_degraded = state == RECKONING;
   return (was_degraded && (reshaped || state != before)) ||
          (failsafe->view->isolated && !isolated) || (measured && substituted);
 }
@@ -60,7 +63,8 @@ static state_t observe(failsafe_t *failsafe, sample_t *sample) {
   observer_t *observer = &failsafe->observer;
   state_t state = failsafe->sample_state;
   if (!failsafe->observes)
-    *observer = (observer_t){carried->x_m, carried->x_m_s, failsafe->view->tick_s, 0.0};
+    *observer =
+        (observer_t){carried->x_m, carried->x_m_s, failsafe->view->tick_s, 0.0, carried->x_m};
   failsafe->observes = carried->y_m >= OBSERVED_HEIGHT_MIN_M;
   if (!failsafe->observes)
     return state;
@@ -83,6 +87,12 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
   failsafe->goal_due = isolated && (failsafe->goal_due || !view->isolated);
   view->isolated = isolated;
   failsafe->sample_state = sample_state;
+  /* The transfer cancels this substitute's error, so it must not outlast the substitute. */
+  if (view->revised && failsafe->transfer_due && (sample == NULL || !sample->felt))
+    failsafe->substituted_ticks = SUBSTITUTED_TICKS_MIN;
+  bool substituted = failsafe->substituted_ticks == SUBSTITUTED_TICKS_MIN;
+  if (tick > 0 && (failsafe->transfer_due || isolated || substituted))
+    failsafe->alert = view->revised;
   if (sample == NULL) {
     failsafe->observes = false;
     failsafe->torque_nm = 0.0;
@@ -109,19 +119,39 @@ double failsafe_sag_rad(const failsafe_t *failsafe, const sample_t *sample) {
 }
 
 /* The vertical force that the torque may rely on. It counts only up to the weight. */
-static double usable_force_n(const board_file_t *file, const servo_input_t *input) {
+static double usable_force_n(const failsafe_t *failsafe, const servo_input_t *input) {
   const sample_t *body = input->body;
   double weight_n = GRAVITY_M_S2 * body->carried.mass_kg, plate_n = input->readings->foot_force_n;
-  double force_n = body->felt ? body->dynamics.force_y_n : weight_n;
-  if (file->failsafe_force_plate && plate_n >= 0.0)
+  double force_n = body->felt ? greater(body->dynamics.force_y_n, 0.0) : weight_n;
+  if (failsafe->file->failsafe_force_plate && plate_n >= 0.0)
     force_n = plate_n;
-  return (body->felt ? SOLE_SHARE : DEGRADED_SOLE_SHARE) * clamp(force_n, 0.0, weight_n);
+  if (failsafe->alert)
+    force_n = greater(force_n - DIP_MARGIN * (weight_n - force_n), 0.0);
+  bool degraded =
+      failsafe->substituted_ticks >= (failsafe->view->revised ? SUBSTITUTED_TICKS_MIN : 1);
+  return (degraded ? DEGRADED_SOLE_SHARE : SOLE_SHARE) * lesser(force_n, weight_n);
 }
 
-void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input) {
+/* The torque of the balance guard. A body near an edge alerts the board. */
+static double guard_nm(failsafe_t *failsafe, const servo_input_t *input, double reference_rad) {
   const board_file_t *file = failsafe->file;
+  const carried_t *carried = &input->body->carried;
+  if (file->failsafe_guard_gain == 0.0 || !failsafe->observes)
+    return 0.0;
+  double capture_m = observer_capture_point_m(&failsafe->observer, carried);
+  failsafe->alert |= input->tick > 0 && is_near_edge(file, capture_m);
+  if (!failsafe->alert)
+    return 0.0;
+  double excess = excess_m(file, capture_m, reference_rad * carried->y_m);
+  return -file->failsafe_guard_gain * GRAVITY_M_S2 * carried->mass_kg * excess;
+}
+
+void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input, bool enabled,
+                      double reference_rad) {
+  const board_file_t *file = failsafe->file;
+  failsafe->guard_nm = guard_nm(failsafe, input, reference_rad);
   if (failsafe->view->bottom) {
-    double force_n = usable_force_n(file, input), limit_nm = file->torque_limit_nm;
+    double force_n = usable_force_n(failsafe, input), limit_nm = file->torque_limit_nm;
     double spring_nm = passive_nm(file, input->body->joint);
     failsafe->servo->low_nm =
         clamp(-force_n * file->failsafe_sole_ahead_m - spring_nm, -limit_nm, limit_nm);
@@ -130,21 +160,34 @@ void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input) {
   }
   if (failsafe->sample_state != RECKONING || file->controls != CONTROLS_BODY_SWAY)
     return;
-  if (failsafe->observes)
-    input->error = (angle_t){OBSERVED_GAIN * input->error.rad, OBSERVED_GAIN * input->error.rad_s};
-  else
+  if (!failsafe->observes) {
     input->error.rad_s = rate_share(failsafe, &input->body->carried) * input->error.rad_s;
+    return;
+  }
+  if (failsafe->view->revised && enabled) {
+    const observer_t *observer = &failsafe->observer;
+    double y_m = input->body->carried.y_m;
+    input->error.rad -=
+        kept_lean_m(file, observer->measured_x_m, reference_rad * y_m, observer->reckoned_s) / y_m;
+  }
+  input->error = (angle_t){OBSERVED_GAIN * input->error.rad, OBSERVED_GAIN * input->error.rad_s};
 }
 
-double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm) {
+double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm, bool enabled) {
   double low_nm = failsafe->servo->low_nm, high_nm = failsafe->servo->high_nm;
-  if (failsafe->transfer_due) {
+  if (failsafe->guard_nm != 0.0)
+    torque_nm += failsafe->guard_nm;
+  bool switches = failsafe->alert && enabled != failsafe->enabled;
+  failsafe->enabled = enabled;
+  if (switches || failsafe->transfer_due) {
     double previous_nm = clamp(failsafe->torque_nm, low_nm, high_nm);
+    double fade_s = switches && !failsafe->view->isolated ? SWITCH_FADE_S : FADE_S;
     failsafe->offset_nm = previous_nm - torque_nm;
     failsafe->offset_share = 1.0;
+    failsafe->fade_per_tick = failsafe->view->tick_s / fade_s;
     torque_nm = previous_nm;
   } else if (failsafe->offset_share > 0.0) {
-    double share = failsafe->offset_share - failsafe->view->tick_s / FADE_S;
+    double share = failsafe->offset_share - failsafe->fade_per_tick;
     failsafe->offset_share = share > 0.0 ? share : 0.0;
     torque_nm += failsafe->offset_share * failsafe->offset_nm;
   }

@@ -1,6 +1,6 @@
-/* The fail-operational mode of one board (S27 to S31). It changes the inputs and the output of the
- * servo. In a tick: `failsafe_assess`; then, if there is a sample, `failsafe_prepare`, the servo,
- * and `failsafe_torque_nm`.
+/* The fail-operational mode of one board (S27 to S31, S34). It changes the inputs and the output of
+ * the servo. In a tick: `failsafe_assess`; then, if there is a sample, `failsafe_prepare`, the
+ * servo, and `failsafe_torque_nm`.
  */
 #pragma once
 
@@ -17,7 +17,10 @@ typedef struct {
   bool observes;
   bool goal_due; /* The board has become isolated and has yet to set its goal. */
   bool transfer_due;
-  double offset_nm, offset_share; /* of the bumpless transfer */
+  bool alert;   /* The board has seen a sign of a fault; never under version 1 of the rules. */
+  bool enabled; /* the y of the previous torque */
+  double offset_nm, offset_share, fade_per_tick; /* of the bumpless transfer */
+  double guard_nm;
   state_t sample_state;
   int substituted_ticks;
   int64_t complete_tick; /* of the newest complete sample, as of the previous tick */
@@ -33,7 +36,8 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample, st
 void failsafe_shared(const failsafe_t *failsafe, int64_t tick, sample_t *sample);
 /* The error that the servo needs to carry a posture's load. */
 double failsafe_sag_rad(const failsafe_t *failsafe, const sample_t *sample);
-/* Set the servo's torque range and its fallback gains. */
-void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input);
+/* Set the servo's torque range and its fallback gains, and compute the balance guard. */
+void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input, bool enabled,
+                      double reference_rad);
 /* The servo's torque, without a step and within the limits of the sole. */
-double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm);
+double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm, bool enabled);

@@ -93,7 +93,7 @@ void write_output(board_t *board, double torque_nm, double controlled_rad) {
                                        .incarnation = board->incarnation,
                                        .torque_nm = torque_nm,
                                        .state = board->state,
-                                       .enabled = election->enabled,
+                                       .enabled = board_is_enabled(board),
                                        .controlled_rad = controlled_rad,
                                        .epoch = election->epoch,
                                        .round = election->round,

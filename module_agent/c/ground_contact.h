@@ -7,13 +7,29 @@
 
 #include "frames.h"
 
+#define FLAP_TIMEOUTS 3
+#define FLAP_MEMORY_TIMEOUTS 50
+
 typedef struct {
   int64_t timeout_ticks, sample_tick, receipt_tick, tick, answer_tick;
-  bool withdrawn; /* The board below has stopped sending samples. */
+  bool withdrawn;       /* The board below has stopped sending samples. */
+  bool rides_out_flaps; /* A brief outage extends the timeout for a while. */
+  int64_t normal_ticks, flap_tick;
 } ground_t;
 
-static inline ground_t ground_of(int64_t timeout_ticks) {
-  return (ground_t){timeout_ticks, NO_TICK, NO_TICK, NO_TICK, NO_TICK, false};
+static inline ground_t ground_of(int64_t timeout_ticks, bool rides_out_flaps) {
+  return (ground_t){timeout_ticks, NO_TICK,         NO_TICK,       NO_TICK, NO_TICK,
+                    false,         rides_out_flaps, timeout_ticks, NO_TICK};
+}
+
+static inline void ground_adapt_timeout(ground_t *ground, int64_t outage_ticks) {
+  int64_t normal_ticks = ground->normal_ticks;
+  if (normal_ticks < outage_ticks && outage_ticks <= FLAP_TIMEOUTS * normal_ticks) {
+    ground->flap_tick = ground->tick;
+    ground->timeout_ticks = FLAP_TIMEOUTS * normal_ticks;
+  } else if (ground->tick - ground->flap_tick > FLAP_MEMORY_TIMEOUTS * normal_ticks) {
+    ground->timeout_ticks = normal_ticks;
+  }
 }
 
 static inline void ground_advance(ground_t *ground, int64_t tick) {
@@ -28,6 +44,8 @@ static inline void ground_receive(ground_t *ground, const link_frame_t *frame) {
   } else if (frame->sample_tick > ground->sample_tick && frame->heard_tick > ground->receipt_tick) {
     ground->sample_tick = frame->sample_tick;
     ground->receipt_tick = frame->heard_tick;
+    if (ground->rides_out_flaps)
+      ground_adapt_timeout(ground, ground->tick - ground->answer_tick);
     ground->answer_tick = ground->tick;
     ground->withdrawn = false;
   }

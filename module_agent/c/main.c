@@ -60,7 +60,8 @@ static void enrol(void) {
     }
     reported_links = links_up();
     int features = has_feature(&file, FEATURE_COMPACT_FRAME) | has_feature(&file, FEATURE_BUS) << 1 |
-                   has_feature(&file, FEATURE_QUORUM) << 2 | (file.fail_operational != 0) << 4;
+                   has_feature(&file, FEATURE_QUORUM) << 2 | (file.fail_operational != 0) << 4 |
+                   (file.failsafe_revised != 0) << 5;
     write_array(&to, 12 + (features != 0));
     write_int(&to, WIRE_VERSION);
     write_text(&to, file.rig);

@@ -1,5 +1,7 @@
 #include "reconstruction.h"
 
+#define OFFSET_SAMPLES 256
+
 /* The most ticks by which an orientation from below is extrapolated to a sample. */
 static int64_t reach_ticks(const view_t *view) {
   return view->pitch > HOLD_TICKS_MAX ? view->pitch : HOLD_TICKS_MAX;
@@ -31,8 +33,9 @@ bool reckons_for_below(const view_t *view, state_t state) {
   const own_t *own = place < 0 ? NULL : &view->stored[place].own;
   if (own != NULL && own->suspect == SUSPECT_JOINT && own->failed)
     return false;
-  return view->newest_lower_tick - view->newest_complete_tick >
-         view->delay_ticks + reach_ticks(view);
+  int64_t age_ticks = view->newest_lower_tick - view->newest_complete_tick;
+  bool bridged = view->revised && age_ticks <= GAP_TICKS_MAX; /* The boards below extrapolate it. */
+  return age_ticks > view->delay_ticks + reach_ticks(view) && !bridged;
 }
 
 static angle_t advanced(const view_t *view, angle_t angle, int64_t ticks) {
@@ -41,6 +44,29 @@ static angle_t advanced(const view_t *view, angle_t angle, int64_t ticks) {
 
 static angle_t sum(angle_t lower, angle_t joint) {
   return (angle_t){lower.rad + joint.rad, lower.rad_s + joint.rad_s};
+}
+
+angle_t by_encoders(const view_t *view, angle_t lower, angle_t joint) {
+  angle_t link = sum(lower, joint);
+  if (view->offset_rad != 0.0) /* Adding zero would lose the sign of a negative zero. */
+    link.rad += view->offset_rad;
+  return link;
+}
+
+static angle_t lower_at(const view_t *view, int place) {
+  if (view->stored[place].has_lower)
+    return view->stored[place].lower;
+  return advanced(view, view->last_lower, view->stored[place].tick - view->newest_lower_tick);
+}
+
+void average_offset(view_t *view, int place) {
+  const sample_t *sample = &view->stored[place].sample;
+  int64_t lead_ticks = view->stored[place].tick - view->newest_lower_tick;
+  if (view->stored[place].own.suspect || lead_ticks > GAP_TICKS_MAX || lead_ticks < -GAP_TICKS_MAX)
+    return;
+  double offset_rad = sample->link.rad - lower_at(view, place).rad - sample->joint.rad;
+  view->offset_samples += view->offset_samples < OFFSET_SAMPLES;
+  view->offset_rad += (offset_rad - view->offset_rad) / view->offset_samples;
 }
 
 static void pass_upwards(view_t *view, int place, angle_t lower) {
@@ -52,15 +78,13 @@ static void pass_upwards(view_t *view, int place, angle_t lower) {
 
 static void reconstruct(view_t *view, int place) {
   own_t *own = &view->stored[place].own;
-  angle_t link = view->stored[place].sample.link, lower = view->stored[place].lower;
+  angle_t link = view->stored[place].sample.link, lower = lower_at(view, place);
   told_t above = {.carried = view->stored[place].sample.carried};
-  if (!view->stored[place].has_lower)
-    lower = advanced(view, view->last_lower, view->stored[place].tick - view->newest_lower_tick);
   if (own->suspect == SUSPECT_JOINT) {
-    own->joint = (angle_t){link.rad - lower.rad, link.rad_s - lower.rad_s};
+    own->joint = (angle_t){link.rad - lower.rad - view->offset_rad, link.rad_s - lower.rad_s};
     pass_upwards(view, place, lower);
   } else {
-    link = sum(lower, own->joint);
+    link = by_encoders(view, lower, own->joint);
   }
   view->stored[place].pending = false;
   view_complete(view, place, link, &above, false);

@@ -20,6 +20,10 @@ bool reckons_for_below(const view_t *view, state_t state);
 
 /* Keep a sample's part from above if it needs the board below. Returns false if it does not. */
 bool defer_sample(view_t *view, int place, angle_t link, const carried_t *above);
+/* Add the complete sample at `place` to the averaged offset of the encoders. */
+void average_offset(view_t *view, int place);
+/* The segment's orientation, given that of the segment below. */
+angle_t by_encoders(const view_t *view, angle_t lower, angle_t joint);
 /* The orientation from below has been stored at `place`. */
 void reconstruct_from_below(view_t *view, int place);
 /* Correct the result of the basic rules. `source` is the place of the complete sample they used. */

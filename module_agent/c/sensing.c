@@ -76,19 +76,25 @@ static void accept_or_hold(sensing_t *sensing, const readings_t *now, verdicts_t
   }
 }
 
-/* With exactly one suspect sensor, the other one is fresh. */
+/* Beside a suspect sensor, or if the basic rules have failed, a trusted one gives its last good
+ * reading. */
 static void select_readings(sensing_t *sensing, const readings_t *now, verdicts_t verdicts) {
   own_t *selected = &sensing->selected;
-  selected->suspect =
-      select_suspect(&sensing->selector, verdicts.joint == PLAUSIBLE, verdicts.imu == PLAUSIBLE);
-  if (selected->suspect == SUSPECT_NONE)
+  selector_t *selector = &sensing->selector;
+  bool failed = sensing->held_ticks > HELD_TICKS_MAX;
+  selected->suspect = select_suspect(selector, verdicts.joint, verdicts.imu);
+  if (verdicts.joint == PLAUSIBLE)
+    selector->good_joint = (angle_t){now->joint_rad, now->joint_rad_s};
+  if (verdicts.imu == PLAUSIBLE)
+    selector->good_imu = (angle_t){now->imu_rad, now->imu_rad_s};
+  if (selected->suspect == SUSPECT_NONE && !(failed && trusts_a_sensor(selector)))
     return;
   selected->felt = false;
-  selected->failed = sensing->held_ticks > HELD_TICKS_MAX;
-  if (selected->suspect == SUSPECT_JOINT)
-    selected->imu = (angle_t){now->imu_rad, now->imu_rad_s};
-  else
-    selected->joint = (angle_t){now->joint_rad, now->joint_rad_s};
+  selected->failed = failed && selected->suspect != SUSPECT_NONE;
+  if (selected->suspect != SUSPECT_IMU)
+    selected->imu = selector->good_imu;
+  if (selected->suspect != SUSPECT_JOINT)
+    selected->joint = selector->good_joint;
 }
 
 bool sensing_read(sensing_t *sensing, int64_t slot, const readings_t *readings) {
@@ -106,5 +112,6 @@ bool sensing_read(sensing_t *sensing, int64_t slot, const readings_t *readings) 
     if (sensing->selects)
       select_readings(sensing, &now, verdicts);
   }
-  return sensing->held_ticks <= HELD_TICKS_MAX || sensing->selected.suspect != SUSPECT_NONE;
+  return sensing->held_ticks <= HELD_TICKS_MAX ||
+         (sensing->selects && trusts_a_sensor(&sensing->selector));
 }

@@ -4,13 +4,15 @@
 
 #define RECOVERY_TICKS_MIN 50
 #define RECOVERY_TICKS_MAX 3200
+#define BRIDGED_TICKS 5
 #define SPIKE_RAD_S 0.5
 #define MISMATCH_RAD_S 0.02
 #define MISMATCH_TICKS 3
 #define NOISE_DEVIATIONS 10.0
 
 void selector_begin(selector_t *selector, const board_file_t *file) {
-  trust_t full = {RECOVERY_TICKS_MIN, 2 * RECOVERY_TICKS_MAX};
+  int32_t bridged_ticks = file->failsafe_revised ? BRIDGED_TICKS : 0;
+  trust_t full = {RECOVERY_TICKS_MIN, 2 * RECOVERY_TICKS_MAX, bridged_ticks, bridged_ticks};
   double tick_s = period_s(file);
   double noise_rad_s = file->joint_rate_noise_rad_s_per_sqrt_hz * sqrt(2.0 / tick_s);
   double error_rad_s = NOISE_DEVIATIONS * noise_rad_s + file->encoder_step_rad / tick_s;
@@ -18,7 +20,7 @@ void selector_begin(selector_t *selector, const board_file_t *file) {
                         .error_rad_s = file->differentiates ? INFINITY : error_rad_s,
                         .uneven = has_feature(file, FEATURE_UNEVEN_CLOCK),
                         .previous = {NAN, NAN}};
-  *selector = (selector_t){check, full, full};
+  *selector = (selector_t){.rate_check = check, .joint = full, .imu = full};
 }
 
 double filtered_rate(rate_check_t *check, angle_t joint, bool consecutive, bool plausible) {
@@ -43,7 +45,11 @@ double filtered_rate(rate_check_t *check, angle_t joint, bool consecutive, bool 
 static bool is_suspect(const trust_t *trust) { return trust->good_ticks < trust->required_ticks; }
 
 /* The required run doubles whenever the sensor fails again soon. */
-static void count_reading(trust_t *trust, bool good) {
+static void count_reading(trust_t *trust, bool good, bool missing) {
+  trust->missing_ticks =
+      missing ? trust->missing_ticks + (trust->missing_ticks <= trust->bridged_ticks) : 0;
+  if (missing && trust->missing_ticks <= trust->bridged_ticks && !is_suspect(trust))
+    return;
   if (good) {
     trust->good_ticks += trust->good_ticks < 2 * RECOVERY_TICKS_MAX;
     return;
@@ -55,11 +61,15 @@ static void count_reading(trust_t *trust, bool good) {
   trust->good_ticks = 0;
 }
 
-suspect_t select_suspect(selector_t *selector, bool joint_good, bool imu_good) {
-  count_reading(&selector->joint,
-                joint_good && selector->rate_check.mismatched_ticks < MISMATCH_TICKS);
-  count_reading(&selector->imu, imu_good);
+suspect_t select_suspect(selector_t *selector, verdict_t joint, verdict_t imu) {
+  bool rate_passed = selector->rate_check.mismatched_ticks < MISMATCH_TICKS;
+  count_reading(&selector->joint, joint == PLAUSIBLE && rate_passed, joint == NONSENSE);
+  count_reading(&selector->imu, imu == PLAUSIBLE, imu == NONSENSE);
   if (is_suspect(&selector->joint) == is_suspect(&selector->imu))
     return SUSPECT_NONE;
   return is_suspect(&selector->joint) ? SUSPECT_JOINT : SUSPECT_IMU;
+}
+
+bool trusts_a_sensor(const selector_t *selector) {
+  return !(is_suspect(&selector->joint) && is_suspect(&selector->imu));
 }

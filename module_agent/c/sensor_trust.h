@@ -2,9 +2,11 @@
 #pragma once
 
 #include "body_view.h"
+#include "plausibility.h"
 
 typedef struct { /* Distrust begins with one bad reading and ends after a run of good ones. */
   int32_t required_ticks, good_ticks;
+  int32_t bridged_ticks, missing_ticks; /* A few missing readings in a row do not count. */
 } trust_t;
 
 typedef struct { /* Compares the joint's rate sensor with the change of its angle in each tick. */
@@ -17,10 +19,13 @@ typedef struct { /* Compares the joint's rate sensor with the change of its angl
 typedef struct {
   rate_check_t rate_check;
   trust_t joint, imu;
+  angle_t good_joint, good_imu; /* each sensor's last good reading */
 } selector_t;
 
 void selector_begin(selector_t *selector, const board_file_t *file);
 /* Check a reading. Replace a rate that agrees with neither the last one nor the angle. */
 double filtered_rate(rate_check_t *check, angle_t joint, bool consecutive, bool plausible);
 /* Count a tick's verdicts. Returns the suspect sensor if there is exactly one. */
-suspect_t select_suspect(selector_t *selector, bool joint_good, bool imu_good);
+suspect_t select_suspect(selector_t *selector, verdict_t joint, verdict_t imu);
+/* Whether at most one sensor is suspect. */
+bool trusts_a_sensor(const selector_t *selector);

@@ -26,6 +26,14 @@ void observer_update(observer_t *observer, const carried_t *carried, double arma
   double correction_m_s2 = (pole_per_s * pole_per_s + toppling_per_s2) * error_m;
   observer->x_m_s += tick_s * (modelled_m_s2 + correction_m_s2);
   observer->x_m += tick_s * (observer->x_m_s + 2.0 * pole_per_s * error_m);
+  if (!reckoned)
+    observer->measured_x_m = observer->x_m;
+}
+
+double observer_capture_point_m(const observer_t *observer, const carried_t *carried) {
+  double error_m = observer->reckoned_s != 0.0 ? 0.0 : carried->x_m - observer->x_m;
+  double moving_m = observer->x_m_s * sqrt(carried->y_m / GRAVITY_M_S2);
+  return observer->x_m + moving_m + 2.0 * BANDWIDTH * error_m;
 }
 
 void observer_correct(const observer_t *observer, carried_t *reckoned, double rate_share) {

@@ -434,6 +434,8 @@ typedef struct {
     double failsafe_sole_behind_m;
     int64_t failsafe_force_plate;
     double failsafe_armature_kg_m2;
+    int64_t failsafe_revised;
+    double failsafe_guard_gain;
 } board_file_t;
 
 static const struct {
@@ -529,4 +531,6 @@ static const struct {
     {"failsafe_sole_behind_m", REAL, 0, offsetof(board_file_t, failsafe_sole_behind_m), true},
     {"failsafe_force_plate", INTEGER, 0, offsetof(board_file_t, failsafe_force_plate), true},
     {"failsafe_armature_kg_m2", REAL, 0, offsetof(board_file_t, failsafe_armature_kg_m2), true},
+    {"failsafe_revised", INTEGER, 0, offsetof(board_file_t, failsafe_revised), true},
+    {"failsafe_guard_gain", REAL, 0, offsetof(board_file_t, failsafe_guard_gain), true},
 };

@@ -95,6 +95,10 @@ class Board(Firmware):
         self.view.empty_branches.update(branch for _, branch in self._sockets)
         self.reference_rad = config.reference_rad
         self.held_rad: float | None = None
+        self._isolated_rad = 0.0
+        """The value that the board holds while it is isolated."""
+        self._resumes = config.failsafe is not None and config.failsafe.revised
+        """Whether y and the held value apply again after an isolation (S28)."""
         self.rejected: Counter[Reason] = Counter()
         self.state_ticks: list[int] = [0] * (max(State) + 1)
         self._sample_state = self.state
@@ -117,7 +121,7 @@ class Board(Firmware):
     def enabled(self) -> bool:
         """The enabling variable y: whether the board moves to its reference or holds."""
         if self.election is not None:
-            return self.election.enabled
+            return self.election.enabled and self.state is not ISOLATED
         return self.state not in DISABLED_STATES
 
     @property
@@ -318,7 +322,7 @@ class Board(Firmware):
             except FaultError as fault:
                 self._fail(tick, fault)
                 election.tick(round_, 0.0, received, present_links)
-        if self.state in DISABLED_STATES:
+        if self.state in DISABLED_STATES and not (self._resumes and self.state is ISOLATED):
             election.enabled = False
 
     def _run_servo(
@@ -332,10 +336,12 @@ class Board(Firmware):
             target = body.link if self.config.holds_orientation else controlled
             if supervisor is not None and (shared := supervisor.take_shared_body(tick, body)):
                 posture = shared.link if self.config.holds_orientation else self._controlled(shared)
-                self.held_rad = posture.rad - supervisor.sag_rad(shared)
+                self._isolated_rad = posture.rad - supervisor.sag_rad(shared)
+                if self.held_rad is None or not self._resumes:
+                    self.held_rad = self._isolated_rad
             elif self.held_rad is None:  # Newly disabled: hold the value of this sample.
                 self.held_rad = target.rad
-            goal_rad = self.held_rad
+            goal_rad = self._isolated_rad if self.state is ISOLATED else self.held_rad
         error_rad, rate_rad_s = target.rad - goal_rad, target.rad_s
         control_fields = tick, enabled, self.reference_rad, error_rad, rate_rad_s
         servo_input = ServoInput(*control_fields, controlled, body, self._sample_state, observation)

@@ -26,7 +26,7 @@ from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
 from protocol.robot.events import Plugging
-from protocol.robot.failsafe import BASIC_BOARD_NOTE
+from protocol.robot.failsafe import fallback_note
 from protocol.robot.modules import encode_module
 from protocol.wire import keys
 from protocol.wire.enrolment import (
@@ -124,10 +124,12 @@ class BoardProcesses:
         """Assign a joint to the board that is enrolled for it."""
         self._awaiting_admission.discard(board)
         self.plugs.end(board)
-        self.driver.plant.admit(board, self.enrolment.seats[board].incarnation)
-        declared = self.driver.plant.check_features(board, self.enrolment.seats[board].features)
-        if not declared and not self.console.launches:  # A launcher prints this with the result.
-            self.console.log(f"the board of {self.joints[board]} {BASIC_BOARD_NOTE}")
+        plant, seat = self.driver.plant, self.enrolment.seats[board]
+        plant.admit(board, seat.incarnation)
+        failsafe = plant.check_features(board, seat.features)
+        # A launcher prints this with the result.
+        if failsafe != plant.config.failsafe and not self.console.launches:
+            self.console.log(f"the board of {self.joints[board]} {fallback_note(failsafe)}")
 
     def admit_connected(self) -> None:
         """Admit connected boards that were requested, or that await no scheduled plug."""

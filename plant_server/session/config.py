@@ -11,6 +11,7 @@ from plant_server.bus.links import BusLayout, bus_layout
 from plant_server.session.link_actions import link_actions
 from protocol.robot.cadence import Cadence, cadence_of
 from protocol.robot.events import Command, LinkChange, LinkParameters
+from protocol.robot.failsafe import BASIC, FailsafeSettings
 from protocol.robot.hardware import (
     ClockSpec,
     FootSpec,
@@ -83,7 +84,7 @@ class PlantConfig(NamedTuple):
     """None if links have unlimited bandwidth."""
     friction_nm: tuple[float, ...] = ()
     """Dry friction of each joint."""
-    fail_operational: bool = False
+    failsafe: FailsafeSettings = BASIC
     """Whether the joint of a board that has shut down or failed is undriven (S17)."""
     frame_limits: FrameLimits | None = None
     """The limits of user frames; None without step boards."""
@@ -127,7 +128,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         election_hops=hops if election.enabled else None,
         bus=bus_layout(scenario),
         friction_nm=tuple(board.friction_nm for board in boards),
-        fail_operational=scenario.failsafe.operational,
+        failsafe=scenario.failsafe,
         frame_limits=frame_limits(scenario.bus, run.tick_s) if scenario.has_step_boards else None,
     )
 

@@ -202,7 +202,8 @@ def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) 
             queued.check_has_board(board)
         case SensorFault(sensor=sensor):
             if sensor not in (*plant.config.sensors[board], ALL):
-                raise EventError(f"{joints[board]} has no {sensor}")
+                valid = ", ".join(plant.config.sensors[board])
+                raise EventError(f"{joints[board]} has no {sensor}; choose from {valid}")
         case Plug():
             queued.check_plug(board, late=board in watch.late)
         case _:

@@ -52,6 +52,7 @@ from protocol.robot.events import (
     Departure,
     DepartureCause,
     Disturbance,
+    EarlierRules,
     EnergyLoss,
     Event,
     LinkCommand,
@@ -69,6 +70,7 @@ from protocol.robot.events import (
     Unplug,
     encode_board_command,
 )
+from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.hardware import Segment
 from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import PLACEHOLDER, Attach, Module, ModuleError, ModuleRejection
@@ -82,7 +84,7 @@ from protocol.wire.frames import (
 )
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import decode_trace_message
-from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
+from protocol.wire.wire_features import declared_failsafe
 
 EVENTS_KEPT = 32
 RECORDED_IMPACT_J_MIN = 1e-6
@@ -231,12 +233,12 @@ class Plant:
             self._undriven_joints.drive(board)
         self.events.append(Admission(board, incarnation))
 
-    def check_features(self, board: int, declared: int) -> bool:
-        """Record if a newly admitted board lacks the failsafe mode; return whether it has it."""
-        if self.config.fail_operational and not declared & FAIL_OPERATIONAL_BIT:
-            self.events.append(BasicBoard(board))
-            return False
-        return True
+    def check_features(self, board: int, declared: int) -> FailsafeSettings:
+        """Return a newly admitted board's failsafe settings; record if the scenario's differ."""
+        failsafe = declared_failsafe(self.config.failsafe, declared)
+        if failsafe != self.config.failsafe:
+            self.events.append(EarlierRules(board) if failsafe.operational else BasicBoard(board))
+        return failsafe
 
     def remove(self, board: int, why: DepartureCause, *, midway: bool) -> None:
         """Remove a board from the roster; `midway` means that a tick is open."""
@@ -334,7 +336,7 @@ class Plant:
         body, actuators, tick = self.body, self.actuators, self.tick
         angles, rates, foot = tuple(body.angles_rad), tuple(body.rates_rad_s), body.foot
         undriven = self._undriven_joints.undriven_since
-        if undriven or self._departed or self.config.fail_operational:
+        if undriven or self._departed or self.config.failsafe.operational:
             self.update_joint_modes(answers)
         if tick >= actuators.faults.next_change_tick:
             actuators.faults.update(tick)
@@ -436,7 +438,7 @@ class Plant:
         for board, why in sorted(self._departed.items()):
             self._abandon_joint(board, why)
         self._departed.clear()
-        if self.config.fail_operational:
+        if self.config.failsafe.operational:
             self.events += self._undriven_joints.follow_states(self.latest, answers, self.tick)
             return
         for board in sorted(self._undriven_joints.undriven_since):

@@ -93,13 +93,13 @@ class UndrivenJoints:
     def mode_change_states(self, board: int) -> Sequence[State]:
         """Return the reported states on which `drive_if_ready` or `follow_states` would act."""
         undriven = board in self.undriven_since
-        if self.config.fail_operational:
+        if self.config.failsafe.operational:
             return DRIVING if undriven else SHUT_DOWN_STATES
         return [state for state in State if state not in NOT_READY_STATES] if undriven else ()
 
     def leave(self, board: int, tick: int) -> EnergyLoss | None:
         """Put a joint into its unattended mode; return the energy loss if it is braked."""
-        if self.config.fail_operational and board in self.undriven_since:
+        if self.config.failsafe.operational and board in self.undriven_since:
             return None  # A passive joint keeps its rest angle.
         self.undriven_since.setdefault(board, tick)
         self._locked_sockets.discard(board)

@@ -33,6 +33,9 @@ DISTRIBUTIONS = {
     "numpy": "numpy",
     "msgpack": "msgpack",
 }
+FAILSAFE_RULES = "failsafe_rules"
+"""The version of the fail-operational rules. A recording without this fact has version 1."""
+
 _fingerprint = cache(fingerprint)
 """It takes longer than a short run, and a script may start thousands."""
 
@@ -50,6 +53,7 @@ def facts(mode: str, scenario: Scenario) -> dict[str, Any]:
         "arithmetic": scenario.run.arithmetic,
         "portable_plant": scenario.run.portable_plant,
         **_libm_facts(mode, scenario),
+        **({FAILSAFE_RULES: scenario.failsafe.rules} if scenario.failsafe.operational else {}),
     }
 
 

@@ -16,6 +16,7 @@ from protocol.robot.events import (
     BoardFault,
     Departure,
     Disturbance,
+    EarlierRules,
     EnergyLoss,
     Event,
     FrameWaived,
@@ -42,7 +43,7 @@ from protocol.robot.events import (
     Unplug,
     Wrench,
 )
-from protocol.robot.failsafe import BASIC_BOARD_NOTE
+from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE
 from protocol.robot.modules import PLACEHOLDER, Attach, ModuleRejection, decode_module
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK, SHIFTS
@@ -59,6 +60,7 @@ BoardEvent = (
     Ready
     | Admission
     | BasicBoard
+    | EarlierRules
     | Departure
     | MidwayDeparture
     | EnergyLoss
@@ -81,6 +83,7 @@ JointCommand = ReferenceChange | SensorFault | MotorFault | Plugging | Attach
 FIXED_TEXTS: dict[type[BoardEvent], str] = {
     Ready: "start-up complete",
     BasicBoard: f"its board {BASIC_BOARD_NOTE}",
+    EarlierRules: f"its board {EARLIER_RULES_NOTE}",
     StaleTorque: "torque command expired; applying 0 N m",
     FreshTorque: "torque commands resumed",
 }
@@ -233,7 +236,7 @@ def _fault_text(event: SensorFault | MotorFault) -> str:
 
 def _board_text(event: BoardEvent) -> str:
     match event:
-        case Ready() | BasicBoard() | StaleTorque() | FreshTorque():
+        case Ready() | BasicBoard() | EarlierRules() | StaleTorque() | FreshTorque():
             description = FIXED_TEXTS[type(event)]
         case Admission(_, incarnation):
             description = f"admitted, incarnation {incarnation}"

@@ -287,6 +287,12 @@ class BasicBoard(_Array, frozen=True, tag="basic_board"):
     board: Board
 
 
+class EarlierRules(_Array, frozen=True, tag="earlier_rules"):
+    """A board that was just admitted declares only version 1 of the fail-operational rules."""
+
+    board: Board
+
+
 DepartureCause = Annotated[
     Literal["unplugged", "died", "silent"],
     Meta(description="cause: the board was unplugged, exited or was evicted"),
@@ -375,7 +381,9 @@ Command = (
 """The events that scenarios and control clients may request."""
 Scheduled = Command | Ready
 """The events that can wait in the plant's command queue."""
-BetweenTicks = Scheduled | Admission | BasicBoard | Departure
+Declaration = BasicBoard | EarlierRules
+"""The events that follow the admission of a board that lacks the scenario's failsafe settings."""
+BetweenTicks = Scheduled | Admission | Declaration | Departure
 Midway = MidwayDeparture | FrameWaived
 Consequence = (
     EnergyLoss | Refit | BoardFault | Sides | Tipping | StaleTorque | FreshTorque | ModuleRejection

@@ -1,16 +1,24 @@
 """The boards' response to missing data and failed sensors (S27 to S31)."""
 
-from typing import Literal
+from typing import Annotated, Final, Literal
 
 from msgspec import Struct
 
+from protocol.robot.added_keys import ADDED
+
 FailsafeMode = Literal["basic", "fail-operational"]
+Rules = Literal[1, 2]
+"""The versions of the fail-operational rules. Version 1 is that of release 0.3.0."""
+FIRST_RULES: Final = 1
+CURRENT_RULES: Final = 2
 
 
 class FailsafeSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The `[failsafe]` table of a resolved scenario."""
 
     mode: FailsafeMode = "basic"
+    rules: Annotated[Rules, ADDED] = CURRENT_RULES
+    """Stored scenarios of earlier releases lack this key too, so a recording states its rules."""
 
     @property
     def operational(self) -> bool:
@@ -19,4 +27,11 @@ class FailsafeSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
 
 BASIC = FailsafeSettings()
+EARLIER = FailsafeSettings(mode="fail-operational", rules=FIRST_RULES)
+EARLIER_RULES_NOTE = "declares only version 1 of the fail-operational rules"
 BASIC_BOARD_NOTE = "does not declare fail-operational mode and runs in basic mode"
+
+
+def fallback_note(declared: FailsafeSettings) -> str:
+    """Describe a board that runs with these settings because it lacks those of its scenario."""
+    return EARLIER_RULES_NOTE if declared.operational else BASIC_BOARD_NOTE

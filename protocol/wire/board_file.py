@@ -214,6 +214,10 @@ class BoardFile(NamedTuple):
     failsafe_armature_kg_m2: Annotated[
         float, field("rotor inertia in the sway observer; board 0 only", unit="kg m²")
     ] = 0.0
+    failsafe_revised: Annotated[int, field("1: version 2 of the rules; 0: version 1")] = 0
+    failsafe_guard_gain: Annotated[
+        float, field("gain of the balance guard; board 0 and version 2 only")
+    ] = 0.0
 
 
 FEATURE_KEYS = BoardFile._fields[BoardFile._fields.index("features") :]

@@ -9,6 +9,7 @@ from functools import reduce
 from operator import or_
 from typing import NamedTuple
 
+from protocol.robot.failsafe import BASIC, EARLIER, FIRST_RULES, FailsafeSettings
 from protocol.robot.scenario import Scenario
 from protocol.wire.board_file import Feature
 
@@ -29,6 +30,9 @@ CUSTOM_RULE = WireFeature(8, Feature.CUSTOM_RULE, "election.protocol")
 WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE)
 FAIL_OPERATIONAL_BIT = 16
 """Optional: the board implements `failsafe.mode = "fail-operational"`."""
+REVISED_RULES_BIT = 32
+"""Optional: it follows version 2 of that mode's rules. Without this bit, it follows version 1."""
+FAILSAFE_BITS = FAIL_OPERATIONAL_BIT | REVISED_RULES_BIT
 
 
 def required_features(scenario: Scenario) -> int:
@@ -49,8 +53,22 @@ def required_features(scenario: Scenario) -> int:
 
 def declared_features(scenario: Scenario) -> int:
     """Return the mask that a built-in board declares: all features that the scenario uses."""
-    optional = FAIL_OPERATIONAL_BIT if scenario.failsafe.operational else 0
-    return required_features(scenario) | optional
+    return required_features(scenario) | failsafe_features(scenario.failsafe)
+
+
+def failsafe_features(failsafe: FailsafeSettings) -> int:
+    """Return the bits that declare a failsafe mode and its rules."""
+    if not failsafe.operational:
+        return 0
+    return FAIL_OPERATIONAL_BIT if failsafe.rules == FIRST_RULES else FAILSAFE_BITS
+
+
+def declared_failsafe(wanted: FailsafeSettings, declared: int) -> FailsafeSettings:
+    """Return the settings with which a board runs, given the scenario's and its declaration."""
+    missing = failsafe_features(wanted) & ~declared
+    if missing & FAIL_OPERATIONAL_BIT:
+        return BASIC
+    return EARLIER if missing else wanted
 
 
 def missing_features(required: int, declared: int) -> str | None:

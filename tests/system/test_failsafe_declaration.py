@@ -12,9 +12,9 @@ from module_agent.mcu.build import build_firmware, cached_firmware, export_sourc
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.image import load_image
 from protocol.process.exit_codes import ExitCode
-from protocol.robot.failsafe import BASIC_BOARD_NOTE
+from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE
 from protocol.robot.states import FAIL_OPERATIONAL, State
-from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
+from protocol.wire.wire_features import FAILSAFE_BITS
 from tests import commands
 from tests.decmesh.emulation import needs_emulator
 from tests.failsafe_faults import ANKLE, CUT, HIP, MODE
@@ -25,6 +25,7 @@ pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
 NOTE = f"the board of hip {BASIC_BOARD_NOTE}"
 IGNORE_THE_MODE = "file.fail_operational = 0; board_begin("
+IGNORE_THE_REVISION = "file.failsafe_revised = 0; file.failsafe_guard_gain = 0.0; board_begin("
 
 
 def run(folder, *settings, options=()):
@@ -37,12 +38,16 @@ def run(folder, *settings, options=()):
 
 @pytest.fixture(scope="module")
 def elves(tmp_path_factory):
-    """Copy today's firmware, and build one that neither declares nor has the mode."""
+    """Copy today's firmware, and build one without the mode and one with its first rules."""
     root = tmp_path_factory.mktemp("firmware")
     shutil.copy(cached_firmware("cortex-m7"), root / "current.elf")
     export_sources(root)
     main = root / "mcu" / "firmware.c"
-    source = main.read_text().replace("decmesh_features", "other_name")
+    source = main.read_text()
+    earlier = source.replace(" | MAILBOX_REVISED_RULES", "")
+    main.write_text(earlier.replace("board_begin(", IGNORE_THE_REVISION))
+    build_firmware(root / "earlier.elf", "cortex-m7", root=root)
+    source = source.replace("decmesh_features", "other_name")
     main.write_text(source.replace("board_begin(", IGNORE_THE_MODE))
     build_firmware(root / "basic.elf", "cortex-m7", root=root)
     return root
@@ -90,11 +95,24 @@ def test_a_custom_elf_runs_and_is_verified_in_the_mode_that_it_declares(
 @pytest.mark.parametrize("elf", ["current.elf", "basic.elf"])
 def test_conform_tests_an_elf_in_the_mode_that_it_declares(elf, elves):
     declares = elf == "current.elf"
-    assert load_image(elves / elf).features == FAIL_OPERATIONAL_BIT * declares
+    assert load_image(elves / elf).features == FAILSAFE_BITS * declares
     arguments = "--joint", "knee", "--set", MODE, "--ticks", "0"
     result = commands.decmesh("conform", elves / elf, *arguments)
     assert result.returncode == ExitCode.OK, result.stdout
     assert (BASIC_BOARD_NOTE in " ".join(result.stderr.split())) != declares
+
+
+@needs_emulator
+def test_an_elf_with_the_first_rules_is_noted_verified_and_tested_by_them(elves, tmp_path):
+    folder, elf = tmp_path / "run", elves / "earlier.elf"
+    output = run(folder, f"board.ankle.mcu={{core='cortex-m7', elf='{elf}'}}", options=["--twin"])
+    assert output.count(f"the board of ankle {EARLIER_RULES_NOTE}") == 1
+    assert decmesh.load(folder).summary["failsafe"]["earlier_boards"] == ["ankle"]
+    code, facts = replayed(folder)
+    assert (code, facts["foreign"][0]["proved"]) == (ExitCode.OK, True), facts
+    result = commands.decmesh("conform", elf, "--joint", "ankle", "--set", MODE, "--ticks", "0")
+    assert result.returncode == ExitCode.OK, result.stdout
+    assert EARLIER_RULES_NOTE in " ".join(result.stderr.split())
 
 
 def test_conform_passes_the_example_board_in_a_fail_operational_scenario():

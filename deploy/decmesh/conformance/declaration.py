@@ -8,18 +8,20 @@ from decmesh.conformance.script import Script
 from decmesh.conformance.script_builders import ScriptedRobot, nominal
 from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import ProtocolError
-from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
+from protocol.wire.wire_features import declared_failsafe
 
 
 def in_declared_mode(robot: ScriptedRobot, declared: Callable[[], int | None]) -> ScriptedRobot:
-    """Return the robot in basic mode if the board lacks its mode; otherwise return it unchanged.
+    """Return the robot in the mode and with the rules that the board has; if it has all, unchanged.
 
     `declared` returns the board's features, or None if they are unknown.
     """
-    features = declared() if robot.full_scenario.failsafe.operational else None
-    if features is None or features & FAIL_OPERATIONAL_BIT:
+    wanted = robot.full_scenario.failsafe
+    features = declared() if wanted.operational else None
+    if features is None or (failsafe := declared_failsafe(wanted, features)) == wanted:
         return robot
-    return ScriptedRobot(robot.source, [*robot.settings, 'failsafe.mode="basic"'], robot.joint)
+    settings = f'failsafe.mode="{failsafe.mode}"', f"failsafe.rules={failsafe.rules}"
+    return ScriptedRobot(robot.source, [*robot.settings, *settings], robot.joint)
 
 
 def enrolled_features(

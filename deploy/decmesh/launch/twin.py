@@ -24,7 +24,7 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
 from plant_server.session.record import Outcome, TickRecord
 from protocol.robot.events import DepartureCause, Plug, Unplug
-from protocol.robot.failsafe import BASIC
+from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.scenario import Scenario, run_id
 from protocol.wire.frames import Observation, Report, decode_report
 
@@ -156,12 +156,15 @@ class Twin(Generic[F]):
         self.current_board = board
         return self.build_incarnation(board, self._incarnations[board])
 
-    def build_incarnation(self, board: int, incarnation: int, *, basic: bool = False) -> F:
-        """Build the given incarnation of a joint's board; with `basic`, in that failsafe mode."""
+    def build_incarnation(
+        self, board: int, incarnation: int, failsafe: FailsafeSettings | None = None
+    ) -> F:
+        """Build the given incarnation of a joint's board, by default with the scenario's mode."""
         config, plant = self._configs[board], self.lockstep.plant
-        module = plant.sockets.modules.get(board)
-        if module or basic:
-            scenario = replace(self.scenario, failsafe=BASIC) if basic else self.scenario
+        module, scenario = plant.sockets.modules.get(board), self.scenario
+        if failsafe is not None and failsafe != scenario.failsafe:
+            scenario = replace(scenario, failsafe=failsafe)
+        if module or scenario is not self.scenario:
             config = board_config(scenario, config.joint, module)
         return self._factory(config, plant.run_id, incarnation)
 

@@ -3,14 +3,14 @@
 Times are counted from the recorded states, so they also cover boards that have left.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from decmesh.recording.trajectory import Trajectory
-from protocol.robot.events import BasicBoard
-from protocol.robot.failsafe import BASIC_BOARD_NOTE, FailsafeMode
+from protocol.robot.events import BasicBoard, Declaration, EarlierRules
+from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE, FailsafeMode
 from protocol.robot.states import ON_WIRE, State
 
 SHOWN_MAX = 8
@@ -26,6 +26,8 @@ class FailsafeSummary(NamedTuple):
     """Joints whose external board or custom ELF did not declare fail-operational mode."""
     state_times_s: dict[str, dict[str, float]]
     """By joint, the time in each board state that occurred."""
+    earlier_boards: Sequence[str] = ()
+    """Joints whose board declared only version 1 of the fail-operational rules."""
 
 
 def failsafe_summary(run: Trajectory) -> FailsafeSummary:
@@ -42,14 +44,21 @@ def failsafe_summary(run: Trajectory) -> FailsafeSummary:
         }
         for joint, counts in zip(run.joints, ticks, strict=True)
     }
-    basic = sorted({event.board for _, event in run.events if isinstance(event, BasicBoard)})
-    return FailsafeSummary(run.scenario.failsafe.mode, [run.joints[i] for i in basic], times_s)
+    basic, earlier = _joints_with(run, BasicBoard), _joints_with(run, EarlierRules)
+    return FailsafeSummary(run.scenario.failsafe.mode, basic, times_s, earlier)
 
 
-def basic_board_lines(failsafe: FailsafeSummary) -> Iterator[str]:
-    """Yield a note for each board that ran in basic mode although the scenario did not."""
+def _joints_with(run: Trajectory, kind: type[Declaration]) -> list[str]:
+    boards = {event.board for _, event in run.events if isinstance(event, kind)}
+    return [run.joints[board] for board in sorted(boards)]
+
+
+def fallback_lines(failsafe: FailsafeSummary) -> Iterator[str]:
+    """Yield a note for each board that did not run with the scenario's failsafe settings."""
     for joint in failsafe.basic_boards:
         yield f"the board of {joint} {BASIC_BOARD_NOTE}"
+    for joint in failsafe.earlier_boards:
+        yield f"the board of {joint} {EARLIER_RULES_NOTE}"
 
 
 def state_lines(failsafe: FailsafeSummary) -> Iterator[str]:

@@ -65,6 +65,7 @@ def saved_scenario(path: Path) -> SavedScenario:
         raise FailedError(ExitCode.BAD_INPUT, f"{path} ended during warm-up; record a longer run")
     if run.ending not in NATURAL_ENDINGS:
         scenario = replace(scenario, run=replace(scenario.run, ticks=run.end_tick), events=())
+    scenario = replace(scenario, failsafe=Origin(recording.facts).failsafe(scenario, 0))
     schedule = schedule_of(run.events, scenario, run.end_tick)
     tables, formatter = scenario_tables(scenario), EventFormatter.from_scenario(scenario)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):

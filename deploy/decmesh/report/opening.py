@@ -1,6 +1,6 @@
 """The top of a report: each run's verdict, faults, requirements, warnings and headline figures."""
 
-from decmesh.metrics.failsafe import basic_board_lines, failsafe_summary, state_lines
+from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lines
 from decmesh.metrics.faults import fault_list, faults
 from decmesh.metrics.requirements import violation_count_text
 from decmesh.metrics.verdicts import VerdictKind, warning_lines
@@ -44,7 +44,7 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         requirements=run.analysis.requirements,
         faults=fault_list(trajectory, faults(trajectory), FAULTS_MAX),
         degraded="; ".join(state_lines(failsafe)),
-        notes=list(basic_board_lines(failsafe)),
+        notes=list(fallback_lines(failsafe)),
     )
 
 

@@ -19,6 +19,7 @@ from decmesh.scenario.tables import (
 )
 from decmesh.scenario.units import Table, duration, in_ms, preimage, table_of
 from module_agent.firmware.superposition import FULL
+from protocol.robot.added_keys import to_tables
 from protocol.robot.bus import BusSettings, bus_settings
 from protocol.robot.hardware import MotorSpec, Segment, ServoGains
 from protocol.robot.modules import Module
@@ -39,7 +40,7 @@ def scenario_tables(scenario: Scenario) -> Table:
         | {"duration_s": duration(run.ticks, run.tick_s), "seed": run.seed},
         "election": _election(scenario),
         "bus": scenario.bus and _bus(scenario.bus),
-        "failsafe": scenario.failsafe.operational and {"mode": scenario.failsafe.mode},
+        "failsafe": scenario.failsafe.operational and to_tables(scenario.failsafe),
         "board": [_board(scenario, board) for board in scenario.built_in],
         "socket": [
             {"name": names[socket], "segment": names[scenario.structure.parents[socket]]}

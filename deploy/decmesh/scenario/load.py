@@ -59,7 +59,6 @@ from plant_server.session.engines import check_engine
 from plant_server.session.socket_rules import check_socket_events
 from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
-from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
 from protocol.robot.quorum import default_rounds
 from protocol.robot.scenario import (
@@ -274,7 +273,7 @@ def _resolve(
         link_names=tuple(board.link.name for board in table.board),
         realtime=realtime,
         bus=resolve_bus(table.bus),
-        failsafe=FailsafeSettings(mode=table.failsafe.mode),
+        failsafe=table.failsafe.resolved(),
     )
 
 

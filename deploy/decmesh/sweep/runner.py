@@ -18,6 +18,7 @@ from decmesh.launch.workers import LocalPool, LostWorkError, WorkerPool, raise_l
 from decmesh.sweep import user_inputs
 from decmesh.sweep.journal import Entry, Journal
 from protocol.robot.canonical_json import canonical_json
+from protocol.robot.failsafe import FIRST_RULES
 from protocol.robot.scenario import Scenario
 
 Case = TypeVar("Case")
@@ -31,10 +32,13 @@ def journal_key(scenario: Scenario, **inputs: object) -> str:
     """Identify a result by its scenario and any other inputs (JSON values) that affect it.
 
     Inputs that are None are omitted, so a new input that defaults to None keeps existing journals
-    valid. Without inputs, an external engine or emulation, the key is the scenario digest.
+    valid. Without inputs, an external engine, emulation or fail-operational mode, the key is the
+    scenario digest.
     """
     if scenario.run.engine == "mujoco":
         inputs["mujoco"] = version("mujoco")
+    if scenario.failsafe.operational and scenario.failsafe.rules != FIRST_RULES:
+        inputs["failsafe_rules"] = scenario.failsafe.rules
     inputs["firmware"] = built_in_firmware_hashes(scenario) or None
     given = {name: value for name, value in sorted(inputs.items()) if value is not None}
     if not given:

@@ -9,7 +9,7 @@ from rich.text import Text
 
 from decmesh.metrics.bus import bus_lines
 from decmesh.metrics.consensus_summary import LeaderSummary, Percentiles
-from decmesh.metrics.failsafe import basic_board_lines, failsafe_of, state_lines
+from decmesh.metrics.failsafe import failsafe_of, fallback_lines, state_lines
 from decmesh.metrics.heals import heal_lines
 from decmesh.metrics.indices import NEVER
 from decmesh.metrics.plugs import plug_lines
@@ -60,7 +60,7 @@ def _ending_text(run: Summary, tick_s: float) -> str:
 
 def _failsafe_rows(run: Summary) -> Iterator[tuple[str, str]]:
     failsafe = failsafe_of(run)
-    yield from (("Note", line) for line in basic_board_lines(failsafe))
+    yield from (("Note", line) for line in fallback_lines(failsafe))
     for number, line in enumerate(state_lines(failsafe)):
         yield "" if number else "Degraded", line
 

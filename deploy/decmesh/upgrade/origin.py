@@ -1,11 +1,13 @@
 """The release that wrote a recording, and the adjustments that a replay needs for it."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from decmesh.upgrade import wire1
 from module_agent.firmware.firmware import Actuation
-from protocol.robot.events import Event, SensorFault
+from plant_server.spool.facts import FAILSAFE_RULES
+from protocol.robot.events import BasicBoard, EarlierRules, Event, SensorFault
+from protocol.robot.failsafe import BASIC, EARLIER, FailsafeSettings
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import EXACT
 
@@ -60,10 +62,20 @@ class Origin:
     def __init__(self, facts: Mapping[str, Any]) -> None:
         self.upgraded = facts.get(RECORDED_WIRE) == wire1.OLD_VERSION
         self._later_fixes = [*FIXES_SINCE_WIRE_1] if self.upgraded else []
+        self._first_rules = "versions" in facts and FAILSAFE_RULES not in facts
+        """Whether the writer had only version 1 of the fail-operational rules."""
         match facts:
             case {"versions": {"decmesh": "0.1.0" | None, "python": str(python)}}:
                 if not python.startswith("3.11."):
                     self._later_fixes.append(FLOAT_SUM_FIX)
+
+    def failsafe(
+        self, scenario: Scenario, board: int, events: Container[Event] = ()
+    ) -> FailsafeSettings:
+        """Return the settings with which a board ran, given the events of its admission's tick."""
+        if not scenario.failsafe.operational or BasicBoard(board) in events:
+            return BASIC
+        return EARLIER if self._first_rules or EarlierRules(board) in events else scenario.failsafe
 
     def link_frame(self, payload: bytes) -> bytes:
         """Return the bytes that the recorded size and checksum of a link frame refer to."""

@@ -6,7 +6,8 @@
 #include "received_frames.h"
 
 /* The optional features of this firmware, which the host declares when it enrols. */
-__attribute__((used)) const uint32_t decmesh_features = MAILBOX_FAIL_OPERATIONAL;
+__attribute__((used)) const uint32_t decmesh_features =
+    MAILBOX_FAIL_OPERATIONAL | MAILBOX_REVISED_RULES;
 
 static board_file_t file;
 static board_t board;

@@ -9,8 +9,9 @@
 #include <stdint.h>
 
 #define MAILBOX_VERSION 1
-/* A bit of the optional constant `decmesh_features`. */
+/* The bits of the optional constant `decmesh_features`. */
 #define MAILBOX_FAIL_OPERATIONAL 16u
+#define MAILBOX_REVISED_RULES 32u
 
 /* Must hold the board configuration, and all frames that arrive in one tick. */
 #ifndef MAILBOX_BYTES

@@ -5,16 +5,27 @@ answer, which shows that the link works in both directions. The rule looks at pr
 so a constant delay isolates no board.
 
 An isolated board sends no sample upwards. That isolates the boards above it within a tick each.
+
+A link that flaps would isolate its board for a few ticks in every period, which shakes the joint
+and protects nothing. A brief outage therefore extends the timeout for a while.
 """
 
 from protocol.wire.frames import NO_TICK, LinkFrame
+
+FLAP_TIMEOUTS = 3
+"""The extended timeout, and the longest outage that counts as brief, in normal timeouts."""
+FLAP_MEMORY_TIMEOUTS = 50
+"""The time after a brief outage for which the extended timeout applies, in the same unit."""
 
 
 class GroundContact:
     """The watchdog of the link to the board below."""
 
-    def __init__(self, timeout_ticks: int) -> None:
-        self._timeout_ticks = timeout_ticks
+    def __init__(self, timeout_ticks: int, *, rides_out_flaps: bool = False) -> None:
+        self._normal_ticks, self._rides_out_flaps = timeout_ticks, rides_out_flaps
+        self.timeout_ticks = timeout_ticks
+        """The timeout for the next answer."""
+        self._flap_tick = NO_TICK
         self._sample_tick = self._receipt_tick = NO_TICK
         self._withdrawn = False
         """Whether the board below has stopped sending samples."""
@@ -32,9 +43,18 @@ class GroundContact:
             self._withdrawn = self._sample_tick != NO_TICK
         elif frame.sample_tick > self._sample_tick and frame.heard_tick > self._receipt_tick:
             self._sample_tick, self._receipt_tick = frame.sample_tick, frame.heard_tick
+            if self._rides_out_flaps:
+                self._adapt_timeout(self._tick - self._answer_tick)
             self._answer_tick, self._withdrawn = self._tick, False
+
+    def _adapt_timeout(self, outage_ticks: int) -> None:
+        normal_ticks = self._normal_ticks
+        if normal_ticks < outage_ticks <= FLAP_TIMEOUTS * normal_ticks:
+            self._flap_tick, self.timeout_ticks = self._tick, FLAP_TIMEOUTS * normal_ticks
+        elif self._tick - self._flap_tick > FLAP_MEMORY_TIMEOUTS * normal_ticks:
+            self.timeout_ticks = normal_ticks
 
     @property
     def lost(self) -> bool:
         """Whether the board is isolated."""
-        return self._withdrawn or self._tick - self._answer_tick > self._timeout_ticks
+        return self._withdrawn or self._tick - self._answer_tick > self.timeout_ticks

@@ -3,10 +3,12 @@
 Replays depend on these formulas, so they use only exactly rounded arithmetic and must not change.
 """
 
+from math import sqrt
 from typing import NamedTuple
 
 from protocol.arithmetic.functions import ordered_sum
-from protocol.robot.hardware import FootSpec, Segment
+from protocol.robot.failsafe import FIRST_RULES
+from protocol.robot.hardware import GRAVITY_M_S2, FootSpec, Segment
 from protocol.robot.scenario import BoardSettings, Controls, Scenario
 from protocol.robot.sole import plausible_sole
 
@@ -18,6 +20,9 @@ DAMPING_PER_DELAY = 0.25
 A lone inertia is stable up to pi/2. Most of that is left to the joints above, whose K_d acts on the
 same fast mode.
 """
+GUARD_DELAY_FULL, GUARD_DELAY_MAX = 0.1, 0.3
+"""The ankle's delay, over the body's time constant sqrt(h / g), up to which the balance guard has
+its full gain, and from which it has none. Its feedback would make a slower loop oscillate."""
 
 
 class FailsafeConfig(NamedTuple):
@@ -41,6 +46,10 @@ class FailsafeConfig(NamedTuple):
     """None for all boards but the lowest."""
     armature_kg_m2: float = 0.0
     """The rotor in the observer's model; 0 for all boards but the lowest."""
+    revised: bool = False
+    """Whether the board follows version 2 of the rules, and not version 1."""
+    guard_gain: float = 0.0
+    """The gain of the balance guard; 0 unless this is the lowest board, and it controls sway."""
 
 
 def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> FailsafeConfig | None:
@@ -55,9 +64,11 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
     holds_angles = scenario.election.disabled_holds == "controlled-variable"
     inertia_kg_m2 = _segment_inertia_kg_m2(board.link, load) + board.link.armature_kg_m2
     sole = board.foot or plausible_sole(boards[: len(scenario.built_in)]) if index == 0 else None
+    delay_s, revised = _delay_s(board, scenario.run.tick_s), scenario.failsafe.rules != FIRST_RULES
+    guards = revised and index == 0 and board.controls is Controls.BODY_SWAY
     return FailsafeConfig(
         timeout_ticks=_timeout_ticks(scenario, index),
-        kd_nm_s_rad=DAMPING_PER_DELAY * inertia_kg_m2 / _delay_s(board, scenario.run.tick_s),
+        kd_nm_s_rad=DAMPING_PER_DELAY * inertia_kg_m2 / delay_s,
         load_kg=load.mass_kg,
         load_height_m=load.moment_kg_m / load.mass_kg if load.mass_kg else 0.0,
         load_braked=[boards[child].unattended.how for child in children] == ["braked"],
@@ -65,6 +76,8 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
         braked=board.unattended.how == "braked",
         sole=sole,
         armature_kg_m2=board.link.armature_kg_m2 if index == 0 else 0.0,
+        revised=revised,
+        guard_gain=_guard_gain(board.link, load, delay_s) if guards else 0.0,
     )
 
 
@@ -114,6 +127,14 @@ def _segment_inertia_kg_m2(link: Segment, above: _Load) -> float:
     own_kg_m2 = link.inertia_kg_m2 + link.mass_kg * link.com_m * link.com_m
     rotors_kg_m2 = 2.0 * above.coupling_kg_m * link.length_m + above.turning_kg_m2
     return own_kg_m2 + above.apparent_kg * link.length_m * link.length_m + rotors_kg_m2
+
+
+def _guard_gain(link: Segment, above: _Load, delay_s: float) -> float:
+    moment_kg_m = link.mass_kg * link.com_m + above.mass_kg * link.length_m + above.moment_kg_m
+    if moment_kg_m <= 0.0:
+        return 0.0
+    delay = delay_s * sqrt(GRAVITY_M_S2 * (link.mass_kg + above.mass_kg) / moment_kg_m)
+    return min(max((GUARD_DELAY_MAX - delay) / (GUARD_DELAY_MAX - GUARD_DELAY_FULL), 0.0), 1.0)
 
 
 def _delay_s(board: BoardSettings, tick_s: float) -> float:

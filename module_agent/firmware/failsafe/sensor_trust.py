@@ -2,11 +2,13 @@
 
 from math import fabs, inf, nan, sqrt
 
-from module_agent.firmware.sensing.body_view import AngleAndRate, MeasuredAngles, Suspect
-from module_agent.firmware.sensing.plausibility import NOISE_DEVIATIONS
+from module_agent.firmware.sensing.body_view import UNKNOWN, AngleAndRate, MeasuredAngles, Suspect
+from module_agent.firmware.sensing.plausibility import FINE, NOISE_DEVIATIONS, ReadingVerdict
 from protocol.robot.sensors import SensorSpec
 
 RECOVERY_TICKS_MIN, RECOVERY_TICKS_MAX = 50, 3200
+BRIDGED_TICKS = 5
+"""Missing readings in a row that are held, as in basic mode, and cause no distrust."""
 SPIKE_RAD_S = 0.5
 MISMATCH_RAD_S, MISMATCH_TICKS = 0.02, 3
 """A rate that misses the change of the angle by this much, for this long, is wrong."""
@@ -17,9 +19,14 @@ class SensorTrust:
 
     Some faults, such as a delayed rate, show only while the joint moves, and the replacement calms
     the joint. The required run therefore doubles whenever the sensor fails again soon.
+
+    A few missing readings say nothing about the others. If they counted, occasional gaps would
+    make all boards distrust their sensors at once, and leave nothing to reconstruct from.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, bridged_ticks: int = 0) -> None:
+        self._bridged_ticks = bridged_ticks
+        self._missing_ticks = bridged_ticks  # There is no reading to hold yet.
         self._required_ticks = RECOVERY_TICKS_MIN
         self._good_ticks = 2 * RECOVERY_TICKS_MAX
 
@@ -28,8 +35,11 @@ class SensorTrust:
         """Whether the sensor is to be replaced."""
         return self._good_ticks < self._required_ticks
 
-    def update(self, *, good: bool) -> None:
+    def update(self, *, good: bool, missing: bool = False) -> None:
         """Count a reading."""
+        self._missing_ticks = min(self._missing_ticks, self._bridged_ticks) + 1 if missing else 0
+        if missing and self._missing_ticks <= self._bridged_ticks and not self.suspect:
+            return
         if good:
             self._good_ticks = min(self._good_ticks + 1, 2 * RECOVERY_TICKS_MAX)
             return
@@ -86,22 +96,42 @@ class RateCheck:
 class SensorSelector:
     """The choice between a board's readings, the held ones, and their reconstruction."""
 
-    def __init__(self, spec: SensorSpec, tick_s: float, *, uneven: bool) -> None:
+    def __init__(self, spec: SensorSpec, tick_s: float, *, uneven: bool, revised: bool) -> None:
         self.rate_check = RateCheck(spec, tick_s, uneven=uneven)
-        self._joint, self._imu = SensorTrust(), SensorTrust()
+        bridged_ticks = BRIDGED_TICKS if revised else 0
+        self._joint, self._imu = SensorTrust(bridged_ticks), SensorTrust(bridged_ticks)
+        self._good_joint = self._good_imu = UNKNOWN
+        """Each sensor's last good reading."""
+
+    @property
+    def trusts_a_sensor(self) -> bool:
+        """Whether at most one sensor is suspect."""
+        return not (self._joint.suspect and self._imu.suspect)
 
     def select(
-        self, fresh: MeasuredAngles, held: MeasuredAngles, *, good: tuple[bool, bool], failed: bool
+        self,
+        fresh: MeasuredAngles,
+        held: MeasuredAngles,
+        verdicts: tuple[ReadingVerdict, ReadingVerdict],
+        *,
+        failed: bool,
     ) -> MeasuredAngles:
-        """Return a tick's measurement. `good` has the verdicts of the encoder and the IMU.
+        """Return a tick's measurement, given the verdicts of the encoder and the IMU.
 
-        With exactly one suspect sensor, the other one is fresh. Otherwise the basic rules apply,
-        which have produced `held`; `failed` tells that they no longer allow its use.
+        The basic rules have produced `held`, and `failed` tells that they no longer allow its use.
+        In that case, and beside a suspect sensor, a trusted one gives its last good reading.
         """
-        self._joint.update(good=good[0] and self.rate_check.passed)
-        self._imu.update(good=good[1])
+        joint, imu = verdicts
+        good_joint = joint is FINE and self.rate_check.passed
+        self._joint.update(good=good_joint, missing=joint is ReadingVerdict.INVALID)
+        self._imu.update(good=imu is FINE, missing=imu is ReadingVerdict.INVALID)
+        if joint is FINE:
+            self._good_joint = fresh.joint
+        if imu is FINE:
+            self._good_imu = fresh.imu
         if self._joint.suspect == self._imu.suspect:
-            return held
+            recovered = failed and self.trusts_a_sensor
+            return MeasuredAngles(self._good_joint, self._good_imu) if recovered else held
         if self._joint.suspect:
-            return MeasuredAngles(held.joint, fresh.imu, suspect=Suspect.JOINT, failed=failed)
-        return MeasuredAngles(fresh.joint, held.imu, suspect=Suspect.IMU, failed=failed)
+            return MeasuredAngles(held.joint, self._good_imu, suspect=Suspect.JOINT, failed=failed)
+        return MeasuredAngles(self._good_joint, held.imu, suspect=Suspect.IMU, failed=failed)

@@ -7,9 +7,13 @@ SOLE_SHARE = 0.98
 """The usable share of the sole while all boards measure the body's motion."""
 DEGRADED_SOLE_SHARE = 0.9
 """The same while they do not. The vertical force then changes in ways that no board expects."""
+DIP_MARGIN = 0.3
+"""An alert board expects a force below the weight to fall further, by this share of the gap."""
 
 
-def sole_range_nm(sole: FootSpec, body: BodySample, plate_n: float | None) -> tuple[float, float]:
+def sole_range_nm(
+    sole: FootSpec, body: BodySample, plate_n: float | None, *, degraded: bool, alert: bool
+) -> tuple[float, float]:
     """Return the lowest and the highest torque that the sole takes.
 
     The vertical force comes from the force plate, or else from the measured motion. It counts only
@@ -20,6 +24,7 @@ def sole_range_nm(sole: FootSpec, body: BodySample, plate_n: float | None) -> tu
         force_n = plate_n
     else:
         force_n = weight_n if body.dynamics is None else max(body.dynamics.force_y_n, 0.0)
-    share = DEGRADED_SOLE_SHARE if body.dynamics is None else SOLE_SHARE
-    force_n = share * min(force_n, weight_n)
+    if alert:
+        force_n = max(force_n - DIP_MARGIN * (weight_n - force_n), 0.0)
+    force_n = (DEGRADED_SOLE_SHARE if degraded else SOLE_SHARE) * min(force_n, weight_n)
     return -force_n * sole.ahead_m, force_n * sole.behind_m

@@ -4,17 +4,22 @@
     torque_nm = supervisor.torque_nm(controller, seen)      instead of the controller's own
 
 The controller itself stays the same in every state, so a custom one is supervised too.
+
+A board becomes alert at the first sign of a fault, and stays so (S34). Until then it acts as in
+basic mode, apart from the sole limit. Under version 1 of the rules, no board becomes alert.
 """
 
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.control.servo import Servo, feedback_scale
 from module_agent.firmware.controller import Controller, ServoInput
+from module_agent.firmware.failsafe.balance_guard import excess_m, is_near_edge, kept_lean_m
 from module_agent.firmware.failsafe.ground_contact import GroundContact
 from module_agent.firmware.failsafe.sole_limit import sole_range_nm
 from module_agent.firmware.failsafe.sway_observer import SwayObserver
-from module_agent.firmware.failsafe.transfer import BumplessTransfer
+from module_agent.firmware.failsafe.transfer import SWITCH_FADE_S, BumplessTransfer
 from module_agent.firmware.failsafe.view import ReconstructingView
 from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX, BodySample
+from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Controls
 from protocol.robot.states import State
 from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour
@@ -32,14 +37,16 @@ OBSERVED_HEIGHT_MIN_M = 0.01
 
 
 class Supervisor:
-    """Isolation, sway estimate, sole limit and bumpless transfer of one board."""
+    """Isolation, sway estimate, sole limit, balance guard and bumpless transfer of one board."""
 
     def __init__(self, config: BoardConfig, view: ReconstructingView, servo: Servo | None) -> None:
         """Take the built-in servo within the board's controller, if it has one."""
         assert config.failsafe is not None
         self._config, self._failsafe = config, config.failsafe
         self._view, self._servo = view, servo
-        self._ground = GroundContact(config.failsafe.timeout_ticks)
+        self._ground = GroundContact(
+            config.failsafe.timeout_ticks, rides_out_flaps=config.failsafe.revised
+        )
         self._goal_due = False
         """Whether the board has become isolated and has yet to set its goal."""
         self._observer: SwayObserver | None = None
@@ -54,6 +61,9 @@ class Supervisor:
             if child not in config.sockets
         ]
         self._torque_nm = 0.0
+        self._alert = False
+        self._enabled = False
+        """The y of the previous torque."""
 
     @property
     def waits_braked(self) -> bool:
@@ -81,6 +91,12 @@ class Supervisor:
         self._transfer_due = self._recovers(body, sample_state, isolated=isolated) and tick > 0
         self._goal_due = isolated and (self._goal_due or not self._view.isolated)
         self._view.isolated, self._sample_state = isolated, sample_state
+        if self._failsafe.revised and self._transfer_due and (body is None or not body.dynamics):
+            # The transfer cancels this substitute's error, so it must not outlast the substitute.
+            self._substituted_ticks = SUBSTITUTED_TICKS_MIN
+        substituted = self._substituted_ticks == SUBSTITUTED_TICKS_MIN
+        if tick > 0 and (self._transfer_due or isolated or substituted):
+            self._alert = self._failsafe.revised
         if body is None:
             self._observer, self._torque_nm = None, 0.0
             return None, sample_state
@@ -96,7 +112,7 @@ class Supervisor:
         if not self._goal_due:
             return None
         self._goal_due = False
-        shared_tick = tick - self._failsafe.timeout_ticks - RECEIPT_TICKS
+        shared_tick = tick - self._ground.timeout_ticks - RECEIPT_TICKS
         if shared_tick >= tick - self._config.lumped_delay_ticks:
             return body
         if not self._view.has_measurement(shared_tick):
@@ -114,6 +130,7 @@ class Supervisor:
 
     def torque_nm(self, controller: Controller, seen: ServoInput) -> float:
         """Return the controller's torque, without a step and within the limits of the sole."""
+        guard_nm = self._guard_nm(seen)
         low_nm, high_nm = self._range_nm(seen)
         if self._servo is not None:
             self._servo.low_nm, self._servo.high_nm = low_nm, high_nm
@@ -123,8 +140,14 @@ class Supervisor:
         if getattr(controller, "gives_final_torque", False):  # Recorded torques, in a replay.
             self._torque_nm = torque_nm
             return torque_nm
-        if self._transfer_due:
-            torque_nm = self._transfer.begin(min(max(self._torque_nm, low_nm), high_nm), torque_nm)
+        if guard_nm:
+            torque_nm += guard_nm
+        previous_nm = min(max(self._torque_nm, low_nm), high_nm)
+        switches, self._enabled = self._alert and seen.enabled != self._enabled, seen.enabled
+        if switches and not self._view.isolated:
+            torque_nm = self._transfer.begin(previous_nm, torque_nm, SWITCH_FADE_S)
+        elif switches or self._transfer_due:
+            torque_nm = self._transfer.begin(previous_nm, torque_nm)
         else:
             torque_nm = self._transfer.fade(torque_nm)
         self._torque_nm = min(max(torque_nm, low_nm), high_nm)
@@ -134,12 +157,16 @@ class Supervisor:
         """Return whether a degraded state ends in this tick, on this board or on one above."""
         substituted_ticks = self._substituted_ticks
         measured = body is not None and body.dynamics is not None
+        bridges = self._failsafe.revised and sample_state is State.EXTRAPOLATING
         self._substituted_ticks = (
-            0 if measured else min(substituted_ticks + 1, SUBSTITUTED_TICKS_MIN)
+            0 if measured else min(substituted_ticks + (not bridges), SUBSTITUTED_TICKS_MIN)
         )
         previous_tick, self._complete_tick = self._complete_tick, self._view.newest_complete_tick
         reshaped = self._complete_tick - previous_tick > GAP_TICKS_MAX
         was_degraded = self._sample_state not in (State.RUNNING, State.HOLDING)
+        if self._failsafe.revised and self._sample_state is State.EXTRAPOLATING:
+            # A bridged gap leaves no step to hide, and a transfer would prolong any glitch.
+            was_degraded = sample_state is State.RECKONING
         return (
             (was_degraded and (reshaped or sample_state is not self._sample_state))
             or (self._view.isolated and not isolated)
@@ -164,11 +191,30 @@ class Supervisor:
         body = body._replace(supported=observer.corrected(body.supported, rate_share))
         return body, State.PREDICTING if observer.predicting else state
 
+    def _guard_nm(self, seen: ServoInput) -> float:
+        """Return the torque of the balance guard. A body near an edge alerts the board."""
+        gain, sole, carried = self._failsafe.guard_gain, self._failsafe.sole, seen.body.supported
+        if not gain or sole is None or self._observer is None:
+            return 0.0
+        capture_m = self._observer.capture_point_m(carried)
+        self._alert = self._alert or (seen.tick > 0 and is_near_edge(sole, capture_m))
+        if not self._alert:
+            return 0.0
+        excess = excess_m(sole, capture_m, seen.reference_rad * carried.y_m)
+        return -gain * GRAVITY_M_S2 * carried.mass_kg * excess
+
     def _with_fallback_gains(self, seen: ServoInput) -> ServoInput:
         if self._observer is None:
             return seen._replace(rate_rad_s=self._rate_share(seen.body) * seen.rate_rad_s)
-        error_rad, rate_rad_s = OBSERVED_GAIN * seen.error_rad, OBSERVED_GAIN * seen.rate_rad_s
-        return seen._replace(error_rad=error_rad, rate_rad_s=rate_rad_s)
+        error_rad, observer, sole = seen.error_rad, self._observer, self._failsafe.sole
+        if self._failsafe.revised and seen.enabled and sole is not None:
+            y_m = seen.body.supported.y_m
+            reference_m = seen.reference_rad * y_m
+            lean_m = kept_lean_m(sole, observer.measured_x_m, reference_m, observer.reckoned_s)
+            error_rad -= lean_m / y_m
+        return seen._replace(
+            error_rad=OBSERVED_GAIN * error_rad, rate_rad_s=OBSERVED_GAIN * seen.rate_rad_s
+        )
 
     def _rate_share(self, body: BodySample) -> float:
         """Return the factor that reduces the servo's K_d to the fallback K_d."""
@@ -184,8 +230,9 @@ class Supervisor:
             return -limit_nm, limit_nm
         plate_n = seen.observation.readings.foot_force_n if self._config.has_force_plate else None
         passive_nm = self._config.passive.torque_nm(*seen.body.joint)
-        low_nm, high_nm = (
-            min(max(edge_nm - passive_nm, -limit_nm), limit_nm)
-            for edge_nm in sole_range_nm(sole, seen.body, plate_n)
+        degraded = self._substituted_ticks >= (
+            SUBSTITUTED_TICKS_MIN if self._failsafe.revised else 1
         )
+        edges_nm = sole_range_nm(sole, seen.body, plate_n, degraded=degraded, alert=self._alert)
+        low_nm, high_nm = (min(max(nm - passive_nm, -limit_nm), limit_nm) for nm in edges_nm)
         return low_nm, high_nm

@@ -29,23 +29,26 @@ class SwayObserver:
     def __init__(self, start: CarriedMass, tick_s: float, armature_kg_m2: float) -> None:
         self._x_m, self._x_m_s = start.x_m, start.x_m_s
         self._tick_s, self._armature_kg_m2 = tick_s, armature_kg_m2
-        self._reckoned_s = 0.0
+        self.reckoned_s = 0.0
+        """The time for which the samples have been dead-reckoned."""
+        self.measured_x_m = start.x_m
+        """The estimated position after the last sample that was not."""
 
     @property
     def predicting(self) -> bool:
         """Whether dead reckoning has begun, but does not correct the estimate yet."""
-        return 0.0 < self._reckoned_s <= PREDICTION_S
+        return 0.0 < self.reckoned_s <= PREDICTION_S
 
     def end_prediction(self) -> None:
         """Let dead reckoning correct the estimate, because late data keeps its load up to date."""
         if self.predicting:
-            self._reckoned_s = PREDICTION_S
+            self.reckoned_s = PREDICTION_S
 
     def update(self, supported: CarriedMass, torque_nm: float, *, reckoned: bool) -> None:
         """Advance by one tick, with a measured or a dead-reckoned sample."""
         tick_s, mass_kg = self._tick_s, supported.mass_kg
         length_m = supported.y_m + self._armature_kg_m2 / (mass_kg * supported.y_m)
-        self._reckoned_s = self._reckoned_s + tick_s if reckoned else 0.0
+        self.reckoned_s = self.reckoned_s + tick_s if reckoned else 0.0
         error_m = 0.0 if self.predicting else supported.x_m - self._x_m
         toppling_per_s2 = GRAVITY_M_S2 / length_m
         pole_per_s = BANDWIDTH * sqrt(toppling_per_s2)
@@ -53,6 +56,18 @@ class SwayObserver:
         correction_m_s2 = (pole_per_s * pole_per_s + toppling_per_s2) * error_m
         self._x_m_s += tick_s * (modelled_m_s2 + correction_m_s2)
         self._x_m += tick_s * (self._x_m_s + 2.0 * pole_per_s * error_m)
+        if not reckoned:
+            self.measured_x_m = self._x_m
+
+    def capture_point_m(self, supported: CarriedMass) -> float:
+        """Return the position over which the body would come to rest, after an `update`.
+
+        The model lacks external forces, so a lasting one biases its rate. The correction by
+        measured samples cancels that bias.
+        """
+        error_m = 0.0 if self.reckoned_s else supported.x_m - self._x_m
+        moving_m = self._x_m_s * sqrt(supported.y_m / GRAVITY_M_S2)
+        return self._x_m + moving_m + 2.0 * BANDWIDTH * error_m
 
     def corrected(self, reckoned: CarriedMass, rate_share: float) -> CarriedMass:
         """Move a dead-reckoned mass to the estimate, keeping a share of its own velocity."""

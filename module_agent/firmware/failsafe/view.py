@@ -10,6 +10,8 @@
    samples.
 3. Dead-reckoned samples go downwards before the board's own servo needs them, so that the boards
    below do not run out of samples.
+4. The orientation by the encoders differs from that by the IMU, because of their offsets and the
+   tilt of the support. The view averages that difference, and applies it to its substitutes.
 """
 
 from typing import Any
@@ -36,6 +38,8 @@ HINGED_VELOCITY_SHARE = 0.8
 ankle's K_d damps the fast mode of the legs."""
 STALLED_FRAMES = 10
 """A child whose frames repeat their sample this often does not drive its joint."""
+OFFSET_SAMPLES = 256
+"""The time constant of the averaged offset. Samples before a fault's detection add little."""
 
 
 class ReconstructingView(BodyView):
@@ -56,6 +60,8 @@ class ReconstructingView(BodyView):
         self._shape_rad = 0.0
         """The segment's orientation in the newest complete sample."""
         self._child_tick, self._stalled_frames = NO_TICK, 0
+        self._revised = failsafe.revised
+        self._offset_samples = 0
         self._stores += self._suspect, self._pending
 
     @property
@@ -109,7 +115,9 @@ class ReconstructingView(BodyView):
     def for_below(self, state: State) -> tuple[int, BodySample | None]:
         """Return the sample for the board below. It never rests on a failed encoder."""
         tick = self._newest_lower_tick
-        stale = tick - self._newest_complete_tick > self.lumped_delay_ticks + self._reach_ticks
+        age_ticks = tick - self._newest_complete_tick
+        bridged = self._revised and age_ticks <= GAP_TICKS_MAX  # The boards below extrapolate it.
+        stale = age_ticks > self.lumped_delay_ticks + self._reach_ticks and not bridged
         failed = self._lacks(tick, Suspect.JOINT) and self._suspect[tick].failed
         reckons = stale and not failed and state in (State.EXTRAPOLATING, State.RECKONING)
         return super().for_below(State.RECKONING if reckons else State.RUNNING)
@@ -143,14 +151,24 @@ class ReconstructingView(BodyView):
                 self._reconstruct(tick)
         else:
             self._store_sample(tick, link, above, forces)
+            if self._revised:
+                self._average_offset(tick, link)
+
+    def _average_offset(self, tick: int, link: AngleAndRate) -> None:
+        if tick in self._suspect or abs(tick - self._newest_lower_tick) > GAP_TICKS_MAX:
+            return
+        offset_rad = link.rad - self._lower_at(tick).rad - self._joint[tick].rad
+        self._offset_samples = min(self._offset_samples + 1, OFFSET_SAMPLES)
+        self._offset_rad += (offset_rad - self._offset_rad) / self._offset_samples
 
     def _store_sample(
         self, tick: int, link: AngleAndRate, above: CarriedMass, forces: JointDynamics | None
     ) -> None:
         super()._complete_sample(tick, link, above, forces)
-        if tick in self._pending:
-            # A new module has completed a sample that still waits for the board below. The C board
-            # keeps both in one slot, so it counts this segment twice; recordings depend on that.
+        # A new module can complete a sample that still waits for the board below.
+        if self._revised:
+            self._pending.pop(tick, None)
+        elif tick in self._pending:  # Version 1 goes on to count this segment twice.
             self._pending[tick] = link, self._complete[tick].supported
         if tick == self._newest_complete_tick:
             self._shape_rad = link.rad
@@ -169,17 +187,19 @@ class ReconstructingView(BodyView):
         """The most ticks by which an orientation from below is extrapolated to a sample."""
         return max(self.sample_spacing, HOLD_TICKS_MAX)
 
+    def _lower_at(self, tick: int) -> AngleAndRate:
+        lead_ticks = tick - self._newest_lower_tick
+        return self._lower.get(tick) or self._advanced(self._last_lower, lead_ticks)
+
     def _reconstruct(self, tick: int) -> None:
         link, above = self._pending.pop(tick)
-        lower = self._lower.get(tick) or self._advanced(
-            self._last_lower, tick - self._newest_lower_tick
-        )
+        lower = self._lower_at(tick)
         if self._lacks(tick, Suspect.JOINT):
-            self._joint[tick] = AngleAndRate(link.rad - lower.rad, link.rad_s - lower.rad_s)
+            joint_rad = link.rad - lower.rad - self._offset_rad
+            self._joint[tick] = AngleAndRate(joint_rad, link.rad_s - lower.rad_s)
             self._pass_upwards(tick, lower)
         else:
-            joint = self._joint[tick]
-            link = AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
+            link = self._by_encoders(lower, self._joint[tick])
         self._store_sample(tick, link, above, None)
 
     def _pass_upwards(self, tick: int, lower: AngleAndRate) -> None:

@@ -156,6 +156,8 @@ class BodyView:
         self._newest_lower_tick = NO_TICK
         self._last_lower = UNKNOWN
         self._shape: CarriedShape | None = None
+        self._offset_rad = 0.0
+        """The orientation by the IMU minus that by the encoders, if a subclass estimates it."""
 
     def advance(self, tick: int) -> None:
         """Start a tick, possibly after a gap: fill in missing measurements, drop expired ones."""
@@ -309,11 +311,17 @@ class BodyView:
         moved = sample.supported._replace(x_m=x_m + x_m_s * ahead_s, y_m=y_m + y_m_s * ahead_s)
         return sample._replace(link=advanced(sample.link), supported=moved, dynamics=None)
 
+    def _by_encoders(self, lower: AngleAndRate, joint: AngleAndRate) -> AngleAndRate:
+        """Return the segment's orientation, given that of the segment below."""
+        rad = lower.rad + joint.rad
+        if self._offset_rad:  # Adding zero would lose the sign of a negative zero.
+            rad += self._offset_rad
+        return AngleAndRate(rad, lower.rad_s + joint.rad_s)
+
     def _dead_reckoned(self, tick: int) -> BodySample:
         joint = self._joint[tick]
         lower = self._lower.get(tick, self._last_lower)
-        summed = AngleAndRate(lower.rad + joint.rad, lower.rad_s + joint.rad_s)
-        link = self._orientation(tick, summed)
+        link = self._orientation(tick, self._by_encoders(lower, joint))
         above = NO_MASS
         if self._shape is not None:
             above = carried_rigidly(self._shape, *self._carrier(link), self._arithmetic)

@@ -43,10 +43,10 @@ class Sensing:
         tick_s: float,
         has_imu: bool,
         uneven: bool = False,
-        fail_operational: bool = False,
+        selector: SensorSelector | None = None,
     ) -> None:
-        self._tick_s = tick_s
-        self._selector = SensorSelector(spec, tick_s, uneven=uneven) if fail_operational else None
+        """Take a `selector` in fail-operational mode."""
+        self._tick_s, self._selector = tick_s, selector
         self.implausible_samples = 0
         """Number of readings that were NaN or out of range."""
         self.inconsistent_samples = 0
@@ -68,7 +68,9 @@ class Sensing:
     @property
     def safe(self) -> bool:
         """Whether the readings are recent enough to drive the joint, or can be reconstructed."""
-        return self._held_ticks <= HOLD_TICKS_MAX or bool(self._selected.suspect)
+        if self._held_ticks <= HOLD_TICKS_MAX:
+            return True
+        return self._selector is not None and self._selector.trusts_a_sensor
 
     def read(self, observation: Observation) -> MeasuredAngles:
         """Check an observation's readings. Return them, or the last good ones if they fail."""
@@ -99,10 +101,9 @@ class Sensing:
             self._handle_suspect(verdicts, MeasuredAngles(joint, imu))
         self._selected = self._last
         if selector is not None:
-            good = verdicts[0] is FINE, verdicts[1] is FINE
             failed = self._held_ticks > HOLD_TICKS_MAX
             fresh = MeasuredAngles(joint, imu)
-            self._selected = selector.select(fresh, self._last, good=good, failed=failed)
+            self._selected = selector.select(fresh, self._last, verdicts, failed=failed)
         return self._selected
 
     def _accelerations(self, joint: AngleAndRate, readings: Readings) -> MeasuredAccelerations:

@@ -10,9 +10,9 @@ from decmesh.live.view import CONDITIONS
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.event_timeline import SpanKind
 from decmesh.metrics.failsafe import (
-    basic_board_lines,
     failsafe_of,
     failsafe_summary,
+    fallback_lines,
     state_lines,
 )
 from decmesh.metrics.foot_margin import cop_m
@@ -57,7 +57,7 @@ def test_the_summary_has_the_time_in_each_state():
 
 def test_a_board_that_is_admitted_twice_gets_one_note():
     run = replace(with_states(), events=[(-10, BasicBoard(HIP)), (500, BasicBoard(HIP))])
-    (line,) = basic_board_lines(failsafe_summary(run))
+    (line,) = fallback_lines(failsafe_summary(run))
     assert line.startswith("the board of hip does not declare fail-operational mode")
 
 

@@ -7,10 +7,11 @@ from plant_server.session.lockstep import Lockstep
 from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import TickRecord, UndrivenJoint
 from protocol.robot.cadence import cadence_of
-from protocol.robot.events import BasicBoard, EnergyLoss
+from protocol.robot.events import BasicBoard, Declaration, EarlierRules, EnergyLoss
+from protocol.robot.failsafe import BASIC, EARLIER, FailsafeSettings
 from protocol.robot.hardware import UnattendedJoint
 from protocol.robot.states import DRIVING, State
-from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT
+from protocol.wire.wire_features import FAIL_OPERATIONAL_BIT, FAILSAFE_BITS
 from tests.plant_server.plant import (
     BRAKED,
     KNEE,
@@ -24,11 +25,12 @@ from tests.plant_server.plant import (
     run_tick,
 )
 
+OPERATIONAL = FailsafeSettings(mode="fail-operational")
 SHUT_DOWN = pytest.mark.parametrize("state", [State.SAFE, State.FAULT])
 
 
 def moving(unattended: UnattendedJoint, *, operational: bool = True) -> Lockstep:
-    lockstep = plant(unattended=unattended, fail_operational=operational)
+    lockstep = plant(unattended=unattended, failsafe=OPERATIONAL if operational else BASIC)
     for _ in range(20):
         run_tick(lockstep)
     return lockstep
@@ -105,7 +107,7 @@ def test_in_realtime_an_expired_frame_has_no_effect() -> None:
     """It is not recorded, so a replay could not reproduce an effect."""
     cadence = cadence_of(load("paper", ["run.mode=realtime"]))
     assert cadence is not None
-    driver = RealtimeDriver(plant(unattended=BRAKED, fail_operational=True, cadence=cadence).plant)
+    driver = RealtimeDriver(plant(unattended=BRAKED, failsafe=OPERATIONAL, cadence=cadence).plant)
     for _ in range(cadence.age_ticks_max + 2):
         driver.close()
     assert driver.receive_torque(KNEE, answer(0, board=KNEE, state=State.SAFE))
@@ -115,12 +117,18 @@ def test_in_realtime_an_expired_frame_has_no_effect() -> None:
 
 
 @pytest.mark.parametrize(
-    ("operational", "features", "noted"),
-    [(True, 0, True), (True, 15, True), (True, FAIL_OPERATIONAL_BIT, False), (False, 0, False)],
+    ("wanted", "features", "used", "noted"),
+    [
+        (OPERATIONAL, 0, BASIC, [BasicBoard(KNEE)]),
+        (OPERATIONAL, 15, BASIC, [BasicBoard(KNEE)]),
+        (OPERATIONAL, FAIL_OPERATIONAL_BIT, EARLIER, [EarlierRules(KNEE)]),
+        (OPERATIONAL, FAILSAFE_BITS, OPERATIONAL, []),
+        (EARLIER, FAIL_OPERATIONAL_BIT, EARLIER, []),
+        (EARLIER, FAILSAFE_BITS, EARLIER, []),
+        (BASIC, 0, BASIC, []),
+    ],
 )
-def test_a_board_without_the_mode_is_recorded(
-    operational: bool, features: int, noted: bool
-) -> None:
-    lockstep = plant(fail_operational=operational)
-    assert lockstep.plant.check_features(KNEE, features) is not noted
-    assert (BasicBoard(KNEE) in run_tick(lockstep).events) is noted
+def test_a_board_without_the_mode_or_its_rules_is_recorded(wanted, features, used, noted):
+    lockstep = plant(failsafe=wanted)
+    assert lockstep.plant.check_features(KNEE, features) == used
+    assert [event for event in run_tick(lockstep).events if isinstance(event, Declaration)] == noted

@@ -34,6 +34,7 @@ from protocol.robot.events import (
     BoardFault,
     Departure,
     DepartureCause,
+    EarlierRules,
     Event,
     EventError,
     FrameWaived,
@@ -42,6 +43,7 @@ from protocol.robot.events import (
     Scheduled,
     check_event,
 )
+from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import ProtocolError, TorqueFrame, decode
 
@@ -197,8 +199,9 @@ class Replay:
             return
         match event:
             case Admission(board, incarnation):
-                self._admit(board, incarnation, basic=BasicBoard(board) in recorded.events)
-            case BasicBoard():
+                failsafe = self.origin.failsafe(self.twin.scenario, board, recorded.events)
+                self._admit(board, incarnation, failsafe)
+            case BasicBoard() | EarlierRules():
                 self.twin.lockstep.plant.events.append(event)
             case Departure(board, reason):
                 self._remove(board, reason)
@@ -219,10 +222,10 @@ class Replay:
             case _:
                 assert_never(event)
 
-    def _admit(self, board: int, incarnation: int, *, basic: bool) -> None:
+    def _admit(self, board: int, incarnation: int, failsafe: FailsafeSettings) -> None:
         if self.twin.lockstep.plant.sockets.is_empty(board):
             raise ImpossibleRunError(f"board {board} is admitted to an empty socket")
-        firmware = self.twin.build_incarnation(board, incarnation, basic=basic)
+        firmware = self.twin.build_incarnation(board, incarnation, failsafe)
         if isinstance(firmware, Board):
             self._watch_links(board, firmware)
         if firmware.config.mcu is not None and firmware.config.step is None:

@@ -17,6 +17,8 @@ from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import NamedTuple, assert_never
 
+from msgspec.structs import replace
+
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
 from decmesh.recording.replay.custom import NotRecordedError, RecordedParts
 from decmesh.recording.replay.deviation import Deviation, on_track
@@ -34,9 +36,9 @@ from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
 from protocol.robot.events import (
     Admission,
-    BasicBoard,
     BoardFault,
     Consequence,
+    Declaration,
     Departure,
     Event,
     Midway,
@@ -44,6 +46,7 @@ from protocol.robot.events import (
     StaleTorque,
     check_event,
 )
+from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.modules import Module
 from protocol.robot.scenario import run_id
 from protocol.wire.frames import (
@@ -129,7 +132,7 @@ class PlantReplay:
             plant.apply_command(event)
         elif isinstance(event, Admission):
             self._admit(BoardInstance(event.board, event.incarnation))
-        elif isinstance(event, BasicBoard):
+        elif isinstance(event, Declaration):
             plant.events.append(event)
         elif isinstance(event, Departure):
             self.running.remove(event.board, event.why)
@@ -159,11 +162,21 @@ class BoardReplays:
         """Iterations of modules whose admission the plant has not replayed yet."""
         self._frames: Frames = {}
         self._ticks = 0
+        self._origin = Origin(head.facts)
+        self._failsafe: dict[BoardInstance, FailsafeSettings] = {}
+        """The settings of each board whose admission has been previewed."""
 
     def preview(self, chunk: RecordChunk) -> None:
         """Store the traces and forwarded frames of a chunk."""
         self._custom.preview(chunk)
         self._frames.update(forwarded_frames(chunk))
+        for record in chunk.records.ticks:
+            for event in record.events:
+                if isinstance(event, Admission):
+                    failsafe = self._origin.failsafe(
+                        self._head.scenario, event.board, record.events
+                    )
+                    self._failsafe[BoardInstance(event.board, event.incarnation)] = failsafe
         for board, trace in chunk.traces:
             if not isinstance(trace, Trace):
                 continue
@@ -219,11 +232,14 @@ class BoardReplays:
         instance, scenario = BoardInstance(board, incarnation), self._head.scenario
         if instance not in self._boards and board not in scenario.external:
             module, run = self._plant.modules.get(instance), self._plant.running.plant.run_id
+            failsafe = self._failsafe.get(instance) or self._origin.failsafe(scenario, board)
+            if failsafe != scenario.failsafe:
+                scenario = replace(scenario, failsafe=failsafe)
             config = board_config(scenario, scenario.joints[board], module)
             firmware = assemble_realtime(
                 config, run_id=run, incarnation=incarnation, custom=self._custom
             )
-            replay = _BoardReplay(firmware, instance, self._frames, Origin(self._head.facts))
+            replay = _BoardReplay(firmware, instance, self._frames, self._origin)
             replay.add_iterations(self._early.pop(instance, ()))
             self._boards[instance] = replay
         return self._boards.get(instance)

@@ -13,7 +13,7 @@ from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from protocol.robot.states import DRIVING, State
 from protocol.wire.frames import TorqueFrame, decode
 from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, SERVO_VARIANTS
-from tests.module_agent.firmware.failsafe.runs import BRAKES, scenario
+from tests.module_agent.firmware.failsafe.runs import BRAKES, scenario, sensor
 
 pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not built")
 
@@ -30,6 +30,9 @@ SETTINGS = (
     ["board.*.actuator.armature_kg_m2=3"],
     ESTIMATORS,
     SERVO_VARIANTS,
+    ["failsafe.rules=1"],
+    ["board.*.sensors.encoder_offset_deg=1.5", "board.0.reference_deg=1"],
+    ["link=[{link='all',burst_start=0.02,burst_end=0.04}]"],
 )
 DURATION_S = 0.35
 
@@ -48,6 +51,10 @@ def random_scenario(seed):
     ]
     settings = [setting for group in SETTINGS if random.random() < 0.3 for setting in group]
     events = [table for fault in faults for table in event_tables(fault, 1e-3)]
+    for joint, name in random.sample([("knee", "encoder"), ("hip", "imu"), ("hip", "encoder")], 2):
+        if random.random() < 0.5:
+            missing = {"probability": random.choice((0.05, 0.5))}
+            events.append(sensor(f"{joint}.{name}", "intermittent", 0.0) | missing)
     return scenario(events, DURATION_S, *settings, source=source)
 
 
