@@ -8,6 +8,8 @@
 #define FADE_S 0.05
 #define SWITCH_FADE_S 0.1
 #define DIP_MARGIN 0.3
+#define ISOLATED_KD_S 0.3
+#define ISOLATED_KD_SHARE 0.5
 #define SOLE_SHARE 0.98
 #define DEGRADED_SOLE_SHARE 0.9
 #define OBSERVED_GAIN 2.0
@@ -38,6 +40,15 @@ static double rate_share(const failsafe_t *failsafe, const carried_t *carried) {
   double kd_nm_s_rad = failsafe->file->kd_nm_s_rad * feedback_scale(failsafe->servo, carried);
   double fallback_nm_s_rad = failsafe->file->failsafe_kd_nm_s_rad;
   return kd_nm_s_rad > fallback_nm_s_rad ? fallback_nm_s_rad / kd_nm_s_rad : 1.0;
+}
+
+/* The factor that raises the servo's K_d to that of an isolated board. */
+static double isolated_rate_factor(const failsafe_t *failsafe, const carried_t *carried) {
+  const board_file_t *file = failsafe->file;
+  double scale = feedback_scale(failsafe->servo, carried), kd_nm_s_rad = file->kd_nm_s_rad * scale;
+  double wanted_nm_s_rad = lesser(ISOLATED_KD_S * (file->kp_nm_rad * scale),
+                                  ISOLATED_KD_SHARE * file->failsafe_kd_nm_s_rad);
+  return wanted_nm_s_rad > kd_nm_s_rad && kd_nm_s_rad > 0.0 ? wanted_nm_s_rad / kd_nm_s_rad : 1.0;
 }
 
 /* Whether a degraded state ends in this tick, on this board or on one above. */
@@ -158,6 +169,9 @@ void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input, bool enabled,
     failsafe->servo->high_nm =
         clamp(force_n * file->failsafe_sole_behind_m - spring_nm, -limit_nm, limit_nm);
   }
+  if (failsafe->view->isolated && failsafe->view->revised &&
+      file->controls == CONTROLS_LINK_ORIENTATION)
+    input->error.rad_s *= isolated_rate_factor(failsafe, &input->body->carried);
   if (failsafe->sample_state != RECKONING || file->controls != CONTROLS_BODY_SWAY)
     return;
   if (!failsafe->observes) {

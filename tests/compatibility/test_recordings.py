@@ -54,6 +54,21 @@ def test_stored_runs_replay_before_and_after_recovery(name, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("mode", ["lockstep", "realtime"])
+def test_stored_fail_operational_runs_replay_by_their_own_rules(mode, tmp_path):
+    assert_replays(STORED / "b96ceff" / mode)
+    assert decmesh("recover", STORED / "b96ceff" / mode, "--out", tmp_path).returncode == 0
+    assert_replays(tmp_path)
+
+
+def test_only_the_first_rules_repeat_a_stored_fail_operational_run():
+    stored = load(STORED / "b96ceff" / "lockstep").summary["state_sha256"]
+    source = STORED / "failsafe.toml"
+    assert run(source, set={"failsafe.rules": 1}).summary["state_sha256"] == stored
+    assert run(source).summary["state_sha256"] != stored
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*RUNS, *FIXED])
 def test_loading_gives_the_stored_summary(name):
     stored = json.loads((STORED / name / "summary.json").read_bytes())

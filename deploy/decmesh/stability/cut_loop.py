@@ -9,10 +9,12 @@ The body and the servos are those of `ClosedLoop`. Only the boards' measurements
 - All other boards measure as before.
 
 In the fail-operational mode the reckoned mass is hinged instead of rigid, and a K_d on its sway
-is limited. The lowest board uses the sway observer instead. The boards above the cut are disabled.
+is limited. The lowest board uses the sway observer instead. The boards above the cut are disabled,
+and those that control an orientation are damped more.
 The laws are those of `sensing.body_view` and `failsafe` in `module_agent.firmware`.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import product
@@ -74,6 +76,8 @@ class CutLoop(ClosedLoop):
     """The board above the cut."""
     failsafe: FailsafeConfig | None
     """The parameters of the board below the cut; None in the basic mode."""
+    rate_factors: Mapping[int, float]
+    """By isolated board, the factor on the rate that its servo gets."""
 
     @property
     def lower(self) -> int:
@@ -130,6 +134,9 @@ class CutLoop(ClosedLoop):
             factors = self._servo_factors(i)
             controlled[i], segments[i] = factors * by_kind[controls], factors * view.segment
             sways[i] = view.sway[0]
+        for i, factor in self.rate_factors.items():
+            controlled[i, 1] *= factor
+            segments[i, 1] *= factor
         return connected._replace(
             step=extended.step,
             torques=np.pad(connected.torques, ((0, self._extra_states), (0, 0))),

@@ -8,11 +8,11 @@ from decmesh.stability.bus import without_bus
 from decmesh.stability.closed_loop import STATES_MAX, ClosedLoop, LoopMode, unsupported
 from decmesh.stability.cut_loop import CutLoop
 from decmesh.stability.linear_plant import linear_plant
-from module_agent.firmware.failsafe.parameters import failsafe_config
+from module_agent.firmware.failsafe.parameters import failsafe_config, isolated_rate_factor
 from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.occupancy import fixed_robot
-from protocol.robot.scenario import Scenario
+from protocol.robot.scenario import Controls, Scenario
 
 OSCILLATION_MIN_HZ = 0.1
 """Slower modes are described as leaning rather than oscillating."""
@@ -47,10 +47,23 @@ def cut_loops(scenario: Scenario, robot: Scenario) -> list[CutLoop]:
     """
     robot = with_upright_gains(robot)
     connected, loops = linear_plant(robot), []
+    factors = [_isolated_rate_factor(scenario, robot, i) for i in range(len(robot.boards))]
     for upper, lower in enumerate(robot.structure.parents[1:], start=1):
+        isolated = {i: factors[i] for i in robot.structure.carried(upper) if factors[i] != 1.0}
         failsafe = failsafe_config(scenario, lower, scenario.boards[lower])
-        loops.append(CutLoop(robot, connected, upper, failsafe))
+        loops.append(CutLoop(robot, connected, upper, failsafe, isolated))
     return loops
+
+
+def _isolated_rate_factor(scenario: Scenario, robot: Scenario, board: int) -> float:
+    if robot.boards[board].controls is not Controls.LINK_ORIENTATION:
+        return 1.0
+    failsafe = failsafe_config(scenario, board, scenario.boards[board])
+    if failsafe is None or not failsafe.revised:
+        return 1.0
+    servo = robot.boards[board].servo
+    gains = servo.g_servo * servo.kp_nm_rad, servo.g_servo * servo.kd_nm_s_rad
+    return isolated_rate_factor(*gains, failsafe.kd_nm_s_rad)
 
 
 def cut_stability(loops: list[CutLoop]) -> tuple[CutStability, ...]:

@@ -20,6 +20,9 @@ DAMPING_PER_DELAY = 0.25
 A lone inertia is stable up to pi/2. Most of that is left to the joints above, whose K_d acts on the
 same fast mode.
 """
+ISOLATED_KD_S, ISOLATED_KD_SHARE = 0.3, 0.5
+"""The K_d of an isolated board that controls an orientation is at least this time times its K_p,
+up to this share of the fallback K_d. The ankle cannot see its segment swing."""
 GUARD_DELAY_FULL, GUARD_DELAY_MAX = 0.1, 0.3
 """The ankle's delay, over the body's time constant sqrt(h / g), up to which the balance guard has
 its full gain, and from which it has none. Its feedback would make a slower loop oscillate."""
@@ -79,6 +82,12 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
         revised=revised,
         guard_gain=_guard_gain(board.link, load, delay_s) if guards else 0.0,
     )
+
+
+def isolated_rate_factor(kp_nm_rad: float, kd_nm_s_rad: float, fallback_nm_s_rad: float) -> float:
+    """Return the factor that raises an effective K_d to that of an isolated board."""
+    wanted_nm_s_rad = min(ISOLATED_KD_S * kp_nm_rad, ISOLATED_KD_SHARE * fallback_nm_s_rad)
+    return wanted_nm_s_rad / kd_nm_s_rad if wanted_nm_s_rad > kd_nm_s_rad > 0.0 else 1.0
 
 
 class _Load(NamedTuple):

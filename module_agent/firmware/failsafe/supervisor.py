@@ -14,6 +14,7 @@ from module_agent.firmware.control.servo import Servo, feedback_scale
 from module_agent.firmware.controller import Controller, ServoInput
 from module_agent.firmware.failsafe.balance_guard import excess_m, is_near_edge, kept_lean_m
 from module_agent.firmware.failsafe.ground_contact import GroundContact
+from module_agent.firmware.failsafe.parameters import isolated_rate_factor
 from module_agent.firmware.failsafe.sole_limit import sole_range_nm
 from module_agent.firmware.failsafe.sway_observer import SwayObserver
 from module_agent.firmware.failsafe.transfer import SWITCH_FADE_S, BumplessTransfer
@@ -136,6 +137,8 @@ class Supervisor:
             self._servo.low_nm, self._servo.high_nm = low_nm, high_nm
         if self._sample_state is State.RECKONING and self._config.controls is Controls.BODY_SWAY:
             seen = self._with_fallback_gains(seen)
+        elif self._view.isolated and self._config.controls is Controls.LINK_ORIENTATION:
+            seen = self._with_isolated_damping(seen)
         torque_nm = controller.torque_nm(seen)
         if getattr(controller, "gives_final_torque", False):  # Recorded torques, in a replay.
             self._torque_nm = torque_nm
@@ -215,6 +218,15 @@ class Supervisor:
         return seen._replace(
             error_rad=OBSERVED_GAIN * error_rad, rate_rad_s=OBSERVED_GAIN * seen.rate_rad_s
         )
+
+    def _with_isolated_damping(self, seen: ServoInput) -> ServoInput:
+        if self._servo is None or not self._failsafe.revised:
+            return seen  # The gains of a custom controller are unknown.
+        gains, scale = self._config.gains, feedback_scale(self._config, seen.body.supported)
+        factor = isolated_rate_factor(
+            gains.kp_nm_rad * scale, gains.kd_nm_s_rad * scale, self._failsafe.kd_nm_s_rad
+        )
+        return seen._replace(rate_rad_s=factor * seen.rate_rad_s)
 
     def _rate_share(self, body: BodySample) -> float:
         """Return the factor that reduces the servo's K_d to the fallback K_d."""
