@@ -22,6 +22,7 @@ from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.motor_faults import unreached_limit_lines
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.starved_joints import starvation_line, starved_joints
+from decmesh.metrics.toppling import toppling_capture_m
 from decmesh.metrics.undriven import safe_boards
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
@@ -71,7 +72,7 @@ class VerdictKind(StrEnum):
     """A joint's torque oscillated regularly without decaying."""
     SOLE_EXCEEDED = "sole-exceeded"
     """The run needed more than the scenario's sole or, without one, a plausible sole. This
-    includes a free foot that tipped or lifted."""
+    includes a free foot that tipped or lifted, and a body that was toppling when the run ended."""
     FOOT_SLIP = "foot-slip"
     """A free foot moved along the support by more than 2 % of its length."""
     FAILED_ELECTIONS = "failed-elections"
@@ -349,6 +350,12 @@ def _sole(metrics: RunMetrics) -> Iterator[RunVerdict]:
         findings.append(f"the foot was tipping for {_ticks(metrics.foot.tipping_ticks)}")
     if needed.unloaded_ticks:
         findings.append(f"the foot carried almost no weight for {_ticks(needed.unloaded_ticks)}")
+    if not findings and (point_m := toppling_capture_m(metrics.trajectory, metrics.samples, sole)):
+        findings.append(
+            "the body was toppling when the run ended: stopping it needed a sole of"
+            f" {100 * abs(point_m):,.1f} cm {'ahead of' if point_m > 0.0 else 'behind'} the ankle;"
+            " increase run.duration_s"
+        )
     if findings:
         yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, "; ".join(findings))
 

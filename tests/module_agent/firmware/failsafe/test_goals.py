@@ -66,6 +66,16 @@ def test_the_second_rules_meet_a_goal_that_the_first_miss(name, tall_body):
     assert verdict(plan, FIRST_RULES) == MISSED
 
 
+@pytest.mark.slow
+def test_a_lightly_damped_trunk_does_not_swing_the_body_over_its_heel(tmp_path):
+    path = tmp_path / "body.toml"
+    options = "--height", "1.55", "--mass", "60", "--joints", "ankle,knee,hip,neck"
+    assert commands.decmesh("new", *options, "--parts", "typical", "--out", path).returncode == 0
+    for at_s in (0.04, 0.07, 0.1):
+        plan = Plan("cut", str(path), FOLLOW_UP_S, [event("cut", at_s, 2, link="ankle-knee")], [])
+        assert (verdict(plan), verdict(plan, FIRST_RULES)) == (MET, MISSED)
+
+
 def test_occasional_gaps_give_the_motion_of_basic_mode():
     events = [missing(name, 0.05) for name in ("ankle.encoder", "hip.encoder", "hip.imu")]
     operational, basic = run(events, 1.0), run(events, 1.0, "failsafe.mode=basic")
