@@ -23,6 +23,7 @@ from plant_server.session.termination import BoardLosses, exit_code
 from plant_server.spool.facts import facts
 from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
+from protocol.process import priority
 from protocol.process.addresses import listen_problem
 from protocol.process.credentials import delete_credentials, with_credentials
 from protocol.process.durations import duration_s, pace
@@ -54,6 +55,8 @@ def main() -> int:
             stop_at_end_of_input(from_launcher.put)
         scenario = load(arguments.scenario, arguments.set)
         check_steps(scenario)
+        if arguments.realtime_priority:
+            priority.check_priority(in_realtime=scenario.realtime is not None)
 
         options = PlantOptions(
             spool=arguments.spool,
@@ -66,6 +69,7 @@ def main() -> int:
             plug_within_s=arguments.plug_within,
             hold=arguments.hold,
             zenoh_config=arguments.zenoh_config,
+            priority=arguments.realtime_priority,
         )
         return serve(scenario, options)
     except ScenarioError as error:
@@ -134,10 +138,12 @@ def _serve(
                     traces=scenario.realtime is not None or bool(scenario.external),
                     emulated=scenario.emulated,
                     step_boards=scenario.has_step_boards,
+                    realtime=scenario.realtime is not None,
                 )
             with _recording(scenario, options) as writer:
                 runtime = assemble(network, scenario, options, writer)
-                outcome = runtime.run()
+                with priority.realtime_priority("plant", requested=options.priority):
+                    outcome = runtime.run()
         except OSError as error:
             print(f"plant: cannot write {options.spool}: {error.strerror}", file=sys.stderr)
             return ExitCode.NO_OUTPUT
@@ -243,6 +249,7 @@ def _arguments() -> argparse.Namespace:
         metavar="FILE",
         help="JSON5 file with additional Zenoh settings, such as a router to connect to",
     )
+    parser.add_argument(priority.FLAG, action="store_true", help=priority.HELP)
     parser.add_argument(
         "--lifeline", action="store_true", help="exit when standard input is closed"
     )

@@ -25,6 +25,7 @@ from plant_server.session.record import TickRecord
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
+from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import Plugging
 from protocol.robot.failsafe import fallback_note
 from protocol.robot.modules import encode_module
@@ -229,6 +230,8 @@ class BoardProcesses:
             self.take_torque(event)
             return
         kind, content = event
+        if isinstance(self.driver, RealtimeDriver):
+            self.record_buffered()  # A status includes the traces, and an exit follows them.
         if kind == ENROL:
             self._enrol(content)
         elif kind == CONTROL:
@@ -240,7 +243,7 @@ class BoardProcesses:
         elif kind == ALIVE:
             self._handle_exit(str(content.key_expr))
         else:
-            self._record_trace(content)
+            self._record_trace(self.board_of(content), content.payload.to_bytes())
 
     def take_torque(self, sample: zenoh.Sample) -> None:
         """Pass a torque frame to the driver and note the time if it is accepted."""
@@ -277,6 +280,8 @@ class BoardProcesses:
     def _handle_next(self) -> None:
         with suppress(Empty):
             self.handle(self.network.events.get(timeout=POLL_INTERVAL_S))
+        if isinstance(self.driver, RealtimeDriver):
+            self.record_buffered()
 
     def _enrol(self, query: zenoh.Query) -> None:
         key = str(query.key_expr)
@@ -336,9 +341,16 @@ class BoardProcesses:
             tick = self.driver.plant.tick
             self.console.log(f"{self.joints[board]} has failed in tick {tick}: {failure}")
 
-    def _record_trace(self, sample: zenoh.Sample) -> None:
+    def record_buffered(self) -> None:
+        """In realtime, record the buffered ticks and then the buffered traces."""
+        if self.recorder is not None:
+            self.recorder.write(())
+        with signals_deferred:  # An interruption could lose a trace.
+            for board, payload in self.network.traces():
+                self._record_trace(board, payload)
+
+    def _record_trace(self, board: int, payload: bytes) -> None:
         """Record a board's trace or forwarded frame, which a replay cannot recompute."""
-        board, payload = self.board_of(sample), sample.payload.to_bytes()
         if self.driver.take_trace(board, payload) and self.recorder is not None:
             self.recorder.add_realtime(board, payload)
 

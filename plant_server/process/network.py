@@ -13,7 +13,7 @@ import zenoh
 
 from plant_server.process.holder_probe import Peer
 from protocol.process.connections import Connections
-from protocol.process.receive_queue import BACKLOG_MAX, ReceiveQueue
+from protocol.process.receive_queue import BACKLOG_MAX, EVENTS_MAX, ReceiveQueue
 from protocol.wire import keys
 from protocol.wire.enrolment import decode_request
 from protocol.wire.frames import ProtocolError, Report, reports_of
@@ -38,6 +38,7 @@ class PlantNetwork:
     """The publishers, subscribers and queryables of one plant.
 
     It subscribes to the boards' reports only if `records`, and to their traces only if `traces`.
+    In `realtime`, traces are not events: they wait in a bounded buffer per board.
     """
 
     def __init__(
@@ -50,6 +51,7 @@ class PlantNetwork:
         traces: bool,
         emulated: frozenset[int] = frozenset(),
         step_boards: bool = False,
+        realtime: bool = False,
     ) -> None:
         self.rig = rig.name
         self._joints = frozenset(joints)
@@ -71,6 +73,7 @@ class PlantNetwork:
         }
         reports_max = min(REPORTS_MAX, max(SMALL_REPORTS_MAX, ALL_REPORTS_MAX // len(joints)))
         self._reports = {key: deque[zenoh.Sample](maxlen=reports_max) for key in self._report_keys}
+        self._traces = [deque[zenoh.Sample](maxlen=EVENTS_MAX) for _ in joints]
         self._observations = [self._publisher(keys.observation(name, joint)) for joint in joints]
         self.datagram = rig.datagram
         self._datagrams = self._datagram_publishers(joints) if rig.datagram else []
@@ -93,13 +96,14 @@ class PlantNetwork:
                 session.declare_subscriber(keys.fault(name, joint), self._enqueuer(FAULT))
                 for joint in joints
             ],
-            *[
-                session.declare_subscriber(keys.trace(name, joint), self._enqueuer(TRACE))
-                for joint in joints
-                if traces
-            ],
+            *self._subscribe_to_traces(joints if traces else [], buffered=realtime),
             *self._declare_services(),
         ]
+
+    def _subscribe_to_traces(self, joints: list[str], *, buffered: bool) -> Iterator[Any]:
+        for joint, waiting in zip(joints, self._traces, strict=False):
+            handler = _callback(waiting.append) if buffered else self._enqueuer(TRACE)
+            yield self._session.declare_subscriber(keys.trace(self.rig, joint), handler)
 
     def _declare_services(self) -> list[Any]:
         """Declare queryables and liveliness. The plant's token comes last: it signals readiness."""
@@ -145,6 +149,12 @@ class PlantNetwork:
         for key, waiting in self._reports.items():
             while waiting:
                 yield *self._report_keys[key], waiting.popleft().payload.to_bytes()
+
+    def traces(self) -> Iterator[tuple[int, bytes]]:
+        """Yield board and payload of the buffered traces, without those that arrive meanwhile."""
+        for board, waiting in enumerate(self._traces):
+            for _ in range(len(waiting)):
+                yield board, waiting.popleft().payload.to_bytes()
 
     def end(self, payload: bytes) -> None:
         """Publish the end of the run to all boards."""

@@ -6,28 +6,32 @@ Rule 3: boards start, stop, join and leave while the body moves. A board has lef
         liveliness token disappears or its lease expires.
 Rule 4: plugs and unplugs of a joint keep their order. They wait while the launcher starts its
         board, and while its previous module is still attached.
+Rule 5: ticks and traces are recorded in batches, at most `BATCH_S` and one tick after they occur.
 """
 
 import time
-from contextlib import suppress
-from queue import Empty
 
 from plant_server.process.board_processes import BoardProcesses
 from plant_server.session.command_delivery import CommandDelivery
 from plant_server.session.pace import Pace
 from plant_server.session.realtime import RealtimeDriver
-from plant_server.session.record import TickWallTimes
 from plant_server.spool.spool import PLANT
+from protocol.process.host_load import HostMonitor, Progress, RobotProcesses
+from protocol.process.miss_causes import Rates
 from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import Plug, StaleTorque, Unplug
 
 WARN_EVERY_S = 1.0
+BATCH_S = 0.005
+"""The interval of the work that no board waits for: recording, flood checks and progress."""
 
 
 class PlantRealtimeLoop:
     """Runs a plant that follows the wall clock."""
 
-    def __init__(self, driver: RealtimeDriver, boards: BoardProcesses, *, pace: Pace) -> None:
+    def __init__(
+        self, driver: RealtimeDriver, boards: BoardProcesses, *, pace: Pace, rates: Rates
+    ) -> None:
         self.driver = driver
         self.boards = boards
         self.released_s: float | None = None
@@ -35,37 +39,44 @@ class PlantRealtimeLoop:
         self._network = boards.network
         self._recorder = boards.recorder
         self._pace = pace
-        self._warned_s = 0.0
+        self._warned_s = self._batch_due_s = 0.0
         self._commands = CommandDelivery() if self._network.datagram else None
         self._replugged: set[int] = set()
         """Boards that were plugged in again before their previous process had ended."""
+        console = boards.console
+        launched = console.launcher is not None
+        processes = RobotProcesses(has_launcher=launched, by_hand=not console.launches)
+        self._host = HostMonitor(processes, rates, self._progress, console.log)
 
     def step(self) -> None:
         """Wait until the next tick is due, apply its command and run it."""
         self._wait_until_due()
         self._between_ticks()
         self._tick()
+        if self.released_s is not None:
+            self._host.tick(time.monotonic())
 
     def finish(self) -> None:
         """Record and log how far the host fell behind the wall clock."""
         pace = self._pace
+        self.boards.record_buffered()
         if self._recorder is not None:
             lag = {"behind_ms_max": pace.behind_s_max * 1e3, "slipped_s": pace.slipped_s}
-            self._recorder.add_realtime(PLANT, lag)
+            self._recorder.add_realtime(PLANT, lag | self._host.finish())
         if pace.slipped_s > 0.0:
-            self.boards.console.log(
-                f"the host is too slow for realtime: the run fell {pace.slipped_s:.2f} s behind "
-                "the wall clock"
-            )
+            self.boards.console.log(f"the run fell {pace.slipped_s:.2f} s behind the wall clock")
+
+    def _progress(self) -> Progress:
+        plant, tallies = self.driver.plant, self.driver.tallies
+        periods, missed = sum(t.periods for t in tallies), sum(t.missed for t in tallies)
+        boards = sum(map(plant.roster.present, range(plant.size)))
+        return Progress(periods, missed, self._pace.slipped_s, boards)
 
     def _wait_until_due(self) -> None:
         tick, events = self.driver.plant.tick, self._network.events
         while (wait_s := self._pace.wait_s(tick, time.monotonic())) > 0.0:
             time.sleep(wait_s)
-        events.open_tick()
-        with suppress(Empty):
-            for _ in range(len(events)):  # Events may arrive as fast as they are handled.
-                self.boards.handle(events.get(timeout=0.0))
+        events.drain(self.boards.take_torque, self.boards.handle)
 
     def _between_ticks(self) -> None:
         """Apply the command that is due and admit boards, without waiting for any process."""
@@ -109,20 +120,25 @@ class PlantRealtimeLoop:
         if driver.plant.tick == 0:
             self.released_s = time.monotonic()
         opened_ns = time.monotonic_ns()
-        for board, payload in driver.open():
-            self._observe(board, payload)
-        wall_times = TickWallTimes(opened_ns, tuple(boards.answered_ns), time.monotonic_ns())
+        observe = self._network.observe if self._commands is None else self._observe
+        # Encoding all first is faster, because each put evicts the caches and may yield the core.
+        for board, payload in [*driver.open()]:
+            observe(board, payload)
+        closed_ns = time.monotonic_ns()
+        wall_times = opened_ns, tuple(boards.answered_ns), closed_ns
         boards.answered_ns = [0] * len(boards.joints)
         with signals_deferred:  # A run must not stop with a half-integrated tick.
             record = driver.close()
             if self._recorder is not None:
                 self._recorder.add_tick(record, wall_times)
-                self._recorder.write(())
         for event in record.events:
             if isinstance(event, StaleTorque):
                 self._warn_stale(event.board)
-        boards.check_floods()
-        boards.show_tick(record, self.released_s)
+        if record.events or closed_ns * 1e-9 >= self._batch_due_s:
+            self._batch_due_s = closed_ns * 1e-9 + BATCH_S
+            boards.record_buffered()
+            boards.check_floods()
+            boards.show_tick(record, self.released_s)
 
     def _observe(self, board: int, payload: bytes) -> None:
         seen_tick = self.driver.tallies[board].seen_tick

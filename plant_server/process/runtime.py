@@ -12,6 +12,7 @@ import zenoh
 from plant_server.process.board_processes import BoardProcesses
 from plant_server.process.console import Console
 from plant_server.process.event_log import EventLog
+from plant_server.process.garbage import short_collections
 from plant_server.process.lockstep_loop import PlantLockstepLoop
 from plant_server.process.network import Event, PlantNetwork
 from plant_server.process.realtime_loop import PlantRealtimeLoop
@@ -26,6 +27,7 @@ from plant_server.session.record import STOPPED, Outcome
 from plant_server.session.termination import BoardLosses
 from plant_server.spool.recorder import Recorder
 from plant_server.spool.spool import SpoolWriter
+from protocol.process.miss_causes import rates_of
 from protocol.process.stop_signals import StoppedError
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import Scenario
@@ -60,6 +62,8 @@ class PlantOptions(NamedTuple):
     """Whether the run pauses at tick 0 until a control client resumes it."""
     zenoh_config: Path | None = None
     """A file with additional Zenoh settings."""
+    priority: bool = False
+    """Whether the run uses realtime scheduling."""
 
 
 class StoppableBoards(BoardProcesses):
@@ -98,7 +102,7 @@ class PlantRuntime:
     def run(self) -> Outcome:
         """Wait for all boards, run to the end and return the outcome."""
         network = self.boards.network
-        with network.events.watched(), network.connections.supervised():
+        with network.events.watched(), network.connections.supervised(), short_collections():
             return self._run()
 
     def _run(self) -> Outcome:
@@ -181,4 +185,6 @@ def assemble(
     driver = RealtimeDriver(plant)
     boards = StoppableBoards(network, enrolment, driver, *parts)
     realtime = Pace(tick_s=config.run.tick_s, pace=pace or 1.0)
-    return PlantRuntime(boards, PlantRealtimeLoop(driver, boards, pace=realtime))
+    return PlantRuntime(
+        boards, PlantRealtimeLoop(driver, boards, pace=realtime, rates=rates_of(scenario))
+    )

@@ -82,8 +82,8 @@ from protocol.wire.frames import (
     TorqueFrame,
     encode_fields,
 )
-from protocol.wire.trace import HeardFrame, Trace
-from protocol.wire.trace_differences import decode_trace_message
+from protocol.wire.trace import HeardFrame
+from protocol.wire.trace_differences import TraceSummary, summarise_trace_message
 from protocol.wire.wire_features import declared_failsafe
 
 EVENTS_KEPT = 32
@@ -311,10 +311,10 @@ class Plant:
             self.events.append(BoardFault(board, failure.code, failure.text))
         return failure
 
-    def read_trace(self, board: int, payload: bytes) -> Trace | HeardFrame | None:
-        """Decode a trace or forwarded frame. Count it and return None if it is invalid."""
+    def read_trace(self, board: int, payload: bytes) -> TraceSummary | HeardFrame | None:
+        """Summarise a trace or decode a forwarded frame. Count it and return None if invalid."""
         try:
-            frame = decode_trace_message(payload)
+            frame = summarise_trace_message(payload)
         except ProtocolError as error:
             self.reject(board, error.reason)
             return None

@@ -25,7 +25,7 @@ from plant_server.session.record import TickRecord
 from plant_server.session.telemetry import Failure
 from protocol.robot.events import DepartureCause, FreshTorque, StaleTorque
 from protocol.wire.frames import NO_TICK, ProtocolError, Reason, TorqueFrame
-from protocol.wire.trace import Mark, Trace
+from protocol.wire.trace_differences import TraceSummary
 
 
 @dataclass(slots=True)
@@ -112,14 +112,13 @@ class RealtimeDriver:
     def take_trace(self, board: int, payload: bytes) -> bool:
         """Add a trace to the statistics; return whether the payload is valid for this run."""
         frame = self.plant.read_trace(board, payload)
-        if not isinstance(frame, Trace):
+        if not isinstance(frame, TraceSummary):
             return frame is not None
         tally = self.tallies[board]
-        for iteration in frame.lived:
-            tally.periods += 1 + iteration.skipped
-            tally.missed += iteration.skipped + bool(iteration.marks & Mark.LATE)
-            tally.seen_tick = max(tally.seen_tick, iteration.seen_tick)
-            tally.late_us_max = max(tally.late_us_max, iteration.late_us)
+        tally.periods += frame.periods
+        tally.missed += frame.missed
+        tally.seen_tick = max(tally.seen_tick, frame.seen_tick_max)
+        tally.late_us_max = max(tally.late_us_max, frame.late_us_max)
         return True
 
     def close(self) -> TickRecord:

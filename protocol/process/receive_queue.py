@@ -39,7 +39,7 @@ SampleKey = Callable[[Any], Hashable | None]
 
 
 class ReceiveQueue:
-    """A queue of samples and events. Only the main thread may call `get`."""
+    """A queue of samples and events. Only the main thread may call `get` and `drain`."""
 
     def __init__(self, sample_key: SampleKey, *, backlog_max: int = BACKLOG_MAX) -> None:
         self.sample_key = sample_key
@@ -47,7 +47,7 @@ class ReceiveQueue:
         self.dropped: Counter[Hashable] = Counter()
         """Number of dropped events by origin, and of dropped samples under "samples"."""
         self.get_calls = 0
-        """Number of calls to `get`."""
+        """Number of calls to `get` and `drain`."""
         self._arrived: SimpleQueue[Any] = SimpleQueue()
         self.put = self._arrived.put
         self._kept: deque[Any] = deque()
@@ -98,6 +98,24 @@ class ReceiveQueue:
         if type(item) is not tuple:
             return item
         return self._get(timeout, item)
+
+    def drain(self, on_sample: Callable[[Any], None], on_event: Callable[[Any], None]) -> None:
+        """Open a tick and handle the items that are queued now, within the limits of `get`.
+
+        Later arrivals stay queued, because they may come as fast as they are handled.
+        """
+        self._queries_limited, self._queries_allowed = True, 1
+        self.get_calls += 1
+        kept, queries, arrived = self._kept, self._queries, self._arrived
+        try:
+            for _ in range(len(kept) + len(queries) + arrived.qsize()):
+                if kept or queries or arrived.qsize() > self.backlog_max:
+                    item = self.get(0.0)
+                elif type(item := arrived.get_nowait()) is tuple:
+                    item = self._get(0.0, item)
+                (on_event if type(item) is tuple else on_sample)(item)
+        except Empty:
+            return
 
     def _get(self, timeout: float, item: Any = None) -> Any:
         """Handle the slow cases of `get`: events, a backlog or a short timeout."""

@@ -8,6 +8,8 @@ sees absolute values.
 """
 
 from collections.abc import Iterator
+from itertools import accumulate
+from typing import NamedTuple
 
 from msgspec.msgpack import Encoder
 
@@ -21,13 +23,25 @@ from protocol.wire.frames import (
     encode,
     kind_of,
 )
-from protocol.wire.trace import HeardFrame, TakenFrames, TickTrace, Trace
+from protocol.wire.trace import HeardFrame, Mark, TakenFrames, TickTrace, Trace
 
 HEAD_BYTES_MAX = 3 + 1 + 9 + 9 + 3
 BODY_BYTES_MAX = FRAME_BYTES_MAX - CRC_BYTES - HEAD_BYTES_MAX
 _TICK_END, _TIME_END = 2**31, 2**63
 """Slots, ticks and times must lie in [-end, end)."""
+_LATE = int(Mark.LATE)
 _encode = Encoder().encode
+
+
+class TraceSummary(NamedTuple):
+    """The deadline statistics of one trace frame."""
+
+    run_id: int
+    periods: int
+    missed: int
+    """Periods whose torque was sent late or not at all."""
+    late_us_max: int
+    seen_tick_max: int
 
 
 class TraceWriter:
@@ -76,13 +90,35 @@ def encode_trace(trace: Trace) -> bytes:
 
 def decode_trace(payload: bytes) -> Trace:
     """Decode a trace into absolute values. Raises `ProtocolError`."""
+    trace = _decode_deltas(payload)
+    return trace._replace(lived=tuple(accumulate_deltas(trace.lived)))
+
+
+def summarise_trace_message(payload: bytes) -> TraceSummary | HeardFrame:
+    """Validate like `decode_trace_message`, but summarise a trace instead of expanding it."""
+    if kind_of(payload) is HeardFrame:
+        return decode(HeardFrame, payload)
+    run_id, _, deltas = _decode_deltas(payload)
+    slots, woke_us, late_us, _, _, seen_steps, skipped, marks, taken = zip(*deltas, strict=True)
+    seen_ticks, times_us = [*accumulate(seen_steps)], [*accumulate(woke_us)]
+    ticks = [*accumulate(slots), *seen_ticks]
+    for link in zip(*taken, strict=True):
+        ticks += accumulate([step for step, _ in link])
+    ticks_fit = min(ticks) >= -_TICK_END and max(ticks) < _TICK_END
+    if not ticks_fit or min(times_us) < -_TIME_END or max(times_us) >= _TIME_END:
+        raise ProtocolError(Reason.RANGE, f"ticks or times from slot {slots[0]} on are too large")
+    skips, late = sum(skipped), sum(map(_LATE.__and__, marks))
+    return TraceSummary(run_id, len(deltas) + skips, skips + late, max(late_us), max(seen_ticks))
+
+
+def _decode_deltas(payload: bytes) -> Trace:
     trace = decode(Trace, payload)
     links = {len(iteration.taken) for iteration in trace.lived}
     if len(links) != 1 or max(links) > NEIGHBOURS_MAX:
         raise ProtocolError(
             Reason.MALFORMED, f"inconsistent neighbour counts per iteration: {sorted(links)}"
         )
-    return trace._replace(lived=tuple(accumulate_deltas(trace.lived)))
+    return trace
 
 
 def decode_trace_message(payload: bytes) -> Trace | HeardFrame:

@@ -1,7 +1,9 @@
 """The receive queue is bounded and never drops an awaited sample."""
 
+import random
 import time
 from collections.abc import Hashable
+from contextlib import suppress
 from queue import Empty
 from threading import Event, Timer
 from typing import Any
@@ -141,3 +143,36 @@ def test_unread_queue_stays_bounded() -> None:
                 )
                 timer.wait(POLL_S / 4)
     assert f"knee {round_}" in drain(queue)
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_drain_handles_what_get_would_return(seed: int) -> None:
+    """The order and all limits are the same, with floods of samples, events and queries."""
+    rng = random.Random(seed)
+    drained, reference = (ReceiveQueue(sample_key, backlog_max=40) for _ in range(2))
+    for tick in range(30):
+        for number in range(rng.choice((0, 3, 100))):
+            kind = rng.choice(("knee", "knee", "hip", "rubbish", "event"))
+            query = rng.random() < 0.05
+            for queue in (drained, reference):
+                if kind == "event":
+                    queue.put_event(query, (tick, number), query=query, limit=8)
+                else:
+                    queue.put(f"{kind} {tick} {number}")
+        handled, expected = list[Any](), list[Any]()
+        drained.drain(handled.append, handled.append)
+        reference.open_tick()
+        with suppress(Empty):
+            for _ in range(len(reference)):
+                expected.append(reference.get(timeout=0.0))
+        assert handled == expected
+    assert drained.dropped == reference.dropped
+
+
+def test_drain_leaves_later_arrivals_queued() -> None:
+    queue, events = new_queue(), list[Any]()
+    queue.put("knee 1")
+    queue.put_event("hip", (1, "fault"))
+    queue.drain(queue.put, events.append)
+    assert events == [(1, "fault")]
+    assert drain(queue) == ["knee 1"]

@@ -1,6 +1,7 @@
 """Traces round-trip, and their frames never exceed the size limit."""
 
 import json
+import random
 import re
 from pathlib import Path
 from typing import Any
@@ -24,7 +25,13 @@ from protocol.wire.frames import (
     seal,
 )
 from protocol.wire.trace import HeardFrame, TakenFrames, TickTrace, Trace
-from protocol.wire.trace_differences import TraceWriter, decode_trace, decode_trace_message
+from protocol.wire.trace_differences import (
+    TraceSummary,
+    TraceWriter,
+    decode_trace,
+    decode_trace_message,
+    summarise_trace_message,
+)
 
 RUN = 2**31 + 5
 TRACE, FORWARDED_FRAME = KINDS[Trace], KINDS[HeardFrame]
@@ -175,3 +182,39 @@ def test_malformed_forwarded_frame_is_rejected(fields: tuple[Any, ...]) -> None:
     with pytest.raises(ProtocolError) as rejected:
         decode_trace_message(sealed(VERSION, FORWARDED_FRAME, fields))
     assert rejected.value.reason is Reason.MALFORMED
+
+
+def test_summary_agrees_with_the_expanded_trace() -> None:
+    """Both accept the same frames, also where sums of deltas approach the limits."""
+    rng, outcomes = random.Random(1), set[Reason | None]()
+
+    def step(end: int) -> int:
+        return rng.choice((end - 1, -end, end // 2)) if rng.random() < 0.05 else rng.randint(-2, 2)
+
+    def delta(links: int) -> TickTrace:
+        taken = tuple(TakenFrames(step(2**31), 0) for _ in range(links + (rng.random() < 0.03)))
+        times = step(2**63), rng.randrange(99), 0, 0
+        return TickTrace(step(2**31), *times, step(2**31), *rng.choices(range(16), k=2), taken)
+
+    for _ in range(600):
+        links = rng.randrange(3)
+        payload = encode(Trace(RUN, 3, tuple(delta(links) for _ in range(rng.randrange(5)))))
+        reason = None
+        try:
+            lived = decode_trace(payload).lived
+        except ProtocolError as error:
+            reason = error.reason
+        outcomes.add(reason)
+        if reason is not None:
+            with pytest.raises(ProtocolError) as raised:
+                summarise_trace_message(payload)
+            assert raised.value.reason == reason
+            continue
+        assert summarise_trace_message(payload) == TraceSummary(
+            RUN,
+            sum(1 + tick.skipped for tick in lived),
+            sum(tick.skipped + tick.marks % 2 for tick in lived),
+            max(tick.late_us for tick in lived),
+            max(tick.seen_tick for tick in lived),
+        )
+    assert outcomes == {None, Reason.RANGE, Reason.MALFORMED}
