@@ -29,10 +29,14 @@ class Settings(NamedTuple):
     """Simulated durations at which peak memory is measured."""
     whole_batches: bool = True
     """Whether the study, the tuning and the stress test have their full size."""
+    all_rates: bool = True
+    """Whether realtime is also measured below 1 kHz and on a busy machine."""
 
 
 FULL = Settings(repeats=5, warm_up=1000, ticks=5000, boards_max=1000)
-QUICK = Settings(repeats=3, warm_up=200, ticks=1000, boards_max=100, whole_batches=False)
+QUICK = Settings(
+    repeats=3, warm_up=200, ticks=1000, boards_max=100, whole_batches=False, all_rates=False
+)
 
 
 class Contender(NamedTuple):
@@ -51,6 +55,8 @@ class Ratio(NamedTuple):
     figure: str
     inverted: bool = False
     """Whether to report the reciprocal, which turns a ratio of times into a speed-up."""
+    in_points: bool = False
+    """Whether to report the difference of two shares in percentage points instead."""
 
 
 class Group(NamedTuple):
@@ -91,6 +97,10 @@ KINDS = {
     "back_us": Kind("torque on its way, waking the plant, other answers read before it, µs", 1),
     "close_us": Kind("plant reads the answer, integrates, closes, µs", 1),
     "missed_share": Kind("share of deadlines missed", 4),
+    "single_winner_share": Kind(
+        "share of elections with one winner (goal: 0.99)", 3, more_is_better=True
+    ),
+    "failed_runs": Kind("run failed or ended early", 0),
     "observation_age_ms_p50": Kind("age of an observation in use, worst board, p50, ms", 2),
     "observation_age_ms_p99": Kind("the same, p99, ms", 2),
     "torque_age_ms_p50": Kind("age of a torque in use, worst board, p50, ms", 2),

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
+from math import inf
 from pathlib import Path
 from typing import Any, Self
 
@@ -21,7 +22,7 @@ class Entry:
     @property
     def figures(self) -> list[str]:
         """Names of its figures, the main one first."""
-        return list(next(iter(self.repeats.values())))
+        return list({name: None for figures in self.repeats.values() for name in figures})
 
     def values(self, figure: str) -> dict[int, float]:
         """Return a figure's values by repeat number."""
@@ -59,12 +60,13 @@ class GroupResult:
 
     def compute_ratios(self, ratios: Sequence[Ratio]) -> None:
         """Compute each ratio from values of the same repeat."""
-        for name, numerator, denominator, figure, inverted in ratios:
+        for name, numerator, denominator, figure, inverted, in_points in ratios:
             if numerator in self.entries and denominator in self.entries:
                 divisors = self.entries[denominator].values(figure)
                 values = self.entries[numerator].values(figure)
+                compare = _points if in_points else _quotient
                 if quotients := [
-                    value / divisors[n] for n, value in values.items() if n in divisors
+                    compare(value, divisors[n]) for n, value in values.items() if n in divisors
                 ]:
                     self.ratios[name] = (
                         RatioResult("ratio", [1.0 / quotient for quotient in quotients])
@@ -104,3 +106,14 @@ def _group(tree: dict[str, Any]) -> GroupResult:
     }
     ratios = {name: RatioResult(**ratio) for name, ratio in tree.pop("ratios").items()}
     return GroupResult(entries=entries, ratios=ratios, **tree)
+
+
+def _points(share: float, other: float) -> float:
+    return 100.0 * (share - other)
+
+
+def _quotient(value: float, divisor: float) -> float:
+    """Divide, also by a count or share of 0."""
+    if divisor:
+        return value / divisor
+    return inf if value else 1.0

@@ -3,7 +3,8 @@
 import json
 import shutil
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -87,6 +88,16 @@ def run_job(
 
     Raises `UnavailableError`, or `ChildFailedError` if a process fails or times out.
     """
+    with started_job(system, warm_up, ticks, boards, options) as (setup, children, names):
+        children.wait(names, timeout_s)
+        return job_figures(setup)
+
+
+@contextmanager
+def started_job(
+    system: System, warm_up: int, ticks: int, boards: int, options: dict[str, Any] | None
+) -> Iterator[tuple[JobSetup, Children, list[str]]]:
+    """Start a job; provide its setup, its processes and the names of those that exit at its end."""
     missing = system.missing()
     if missing is not None:
         raise UnavailableError(missing)
@@ -100,8 +111,7 @@ def run_job(
             Path(name), port, boards, warm_up, ticks, {**system.options, **(options or {})}
         )
         setup.write()
-        children.wait(_start(system, setup, children), timeout_s)
-        return job_figures(setup)
+        yield setup, children, _start(system, setup, children)
 
 
 def _start(system: System, setup: JobSetup, children: Children) -> list[str]:

@@ -4,7 +4,7 @@ import importlib
 import sys
 from pathlib import Path
 
-from tests.bench import job, knobs
+from tests.bench import job, knobs, paced_job
 
 
 def main() -> None:
@@ -13,10 +13,10 @@ def main() -> None:
     setup = job.JobSetup.read(folder)
     knobs.apply(setup.options, role, 1 + setup.boards)
     module = importlib.import_module(f"tests.bench.peers.{system}")
-    endpoint: job.Endpoint = module.open_endpoint(setup, role)
+    endpoint = module.open_endpoint(setup, role)
     try:
         job.wait_until_ready(setup, role)
-        job.run_role(setup, role, endpoint)
+        (paced_job if "rate_hz" in setup.options else job).run_role(setup, role, endpoint)
     finally:
         endpoint.close()
 

@@ -5,6 +5,7 @@ It uses Zenoh's defaults or, with the option `tuned`, the settings of decmesh. F
     lowlatency      false: with priorities and fragmentation
     link            "unixsock-stream" instead of tcp
     `hear`          "queue": a callback into a queue, as in decmesh, instead of a channel
+    rate_hz         the rate of `paced_job`; a callback buffers the frames for `poll`
     express         false: frames may be batched
     observations    "one": the plant sends one frame that every board receives
     boards          "one": a board sends one frame that plant and neighbours receive
@@ -12,6 +13,7 @@ It uses Zenoh's defaults or, with the option `tuned`, the settings of decmesh. F
 
 import json
 import time
+from collections import deque
 from collections.abc import Callable
 from queue import SimpleQueue
 from typing import Any
@@ -31,6 +33,7 @@ class BareZenoh:
         self._session = zenoh.open(zenoh.Config.from_json5(json.dumps(_config(setup, role))))
         others = partners(role, setup.boards)
         self._declared: list[Any] = []
+        self._arrived: deque[zenoh.Sample] = deque()
         self._get = {
             other: self._subscribe(_key(options, other, role), options) for other in others
         }
@@ -59,12 +62,21 @@ class BareZenoh:
         """Wait for a frame."""
         return self._get[sender]().payload.to_bytes()
 
+    def poll(self) -> list[bytes]:
+        """Return the frames that have arrived; needs the option `rate_hz`."""
+        arrived = self._arrived
+        return [arrived.popleft().payload.to_bytes() for _ in range(len(arrived))]
+
     def close(self) -> None:
         """Close the session; otherwise the process would not exit."""
         time.sleep(0.1)  # Let frames in flight arrive.
         self._session.close()  # type: ignore[no-untyped-call]
 
     def _subscribe(self, key: str, options: dict[str, Any]) -> Callable[[], zenoh.Sample]:
+        if "rate_hz" in options:
+            append = zenoh.handlers.Callback(self._arrived.append, indirect=False)
+            self._declared.append(self._session.declare_subscriber(key, append))
+            return self._arrived.popleft
         if options.get("hear") == "queue":
             queue: SimpleQueue[zenoh.Sample] = SimpleQueue()
             callback = zenoh.handlers.Callback(queue.put, indirect=False)
