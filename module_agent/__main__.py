@@ -7,6 +7,7 @@ from pathlib import Path
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.process import configuration
 from module_agent.process.runtime import serve
+from protocol.process import priority
 from protocol.process.addresses import parse_port
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.process.os_errors import run_main_with_hard_exit
@@ -30,7 +31,7 @@ def main() -> int:
         stop_on_signals()
         if arguments.lifeline:
             stop_at_end_of_input()
-        return serve(*_load_config(arguments), arguments.gdb)
+        return serve(*_load_config(arguments), arguments.gdb, priority=arguments.realtime_priority)
     except UnknownJointError as error:
         print(error, file=sys.stderr)
         return rejection_code(EnrolmentVerdict.UNKNOWN_JOINT)
@@ -99,6 +100,7 @@ def _parse_arguments() -> argparse.Namespace:
     parser.add_argument(
         "--gdb", type=parse_port, metavar="PORT", help="serve GDB on loopback for the emulated chip"
     )
+    parser.add_argument(priority.FLAG, action="store_true", help=priority.HELP)
     parser.add_argument(
         "--lifeline", action="store_true", help="exit when standard input is closed"
     )

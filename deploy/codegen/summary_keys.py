@@ -9,7 +9,7 @@ from decmesh.metrics.foot_margin import FootMargin
 from decmesh.metrics.heals import HealTiming
 from decmesh.metrics.indices import Elections, Energy, Indices
 from decmesh.metrics.plugs import PlugTiming
-from decmesh.metrics.realtime_summary import BoardKeys, RealtimeKeys
+from decmesh.metrics.realtime_summary import BoardKeys, HostKeys, RealtimeKeys
 from decmesh.metrics.requirements import RequirementResult
 from decmesh.metrics.sole_needed import SoleNeeded
 from decmesh.metrics.summary import SummaryKeys
@@ -36,6 +36,7 @@ PARTS: dict[str, type] = {
     "bus": BusSummary,
     "bus.links.0": BusLinkSummary,
     "realtime": RealtimeKeys,
+    "realtime.host": HostKeys,
     "realtime.boards.knee": BoardKeys,
 }
 """Type of the object at each path. TS and knee stand for any variable and any joint."""

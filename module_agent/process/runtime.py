@@ -20,6 +20,7 @@ from protocol.process.addresses import listen_problem, udp_port_in_use
 from protocol.process.connections import Connections
 from protocol.process.credentials import handshake_problem, with_credentials
 from protocol.process.exit_codes import ExitCode
+from protocol.process.priority import check_priority, realtime_priority
 from protocol.process.stop_signals import ignore_signals, restarted_when_stuck
 from protocol.process.streams import one_line
 from protocol.wire.access import board_access
@@ -34,12 +35,16 @@ DRAIN_S_MAX = 40.0
 DRAIN_POLL_S = 0.05
 
 
-def serve(config: BoardConfig, rig: Rig, gdb_port: int | None = None) -> int:
+def serve(
+    config: BoardConfig, rig: Rig, gdb_port: int | None = None, *, priority: bool = False
+) -> int:
     """Run a board over Zenoh until it has finished, and return the exit code.
 
     Raises `StoppedError` on a request to stop. Raises `ScenarioError` if a controller's file does
     not match the scenario, or if its firmware cannot be built or started.
     """
+    if priority:
+        check_priority(in_realtime=config.cadence is not None)
     sandbox.check(config)
     if config.mcu is not None or config.step is not None:
         # Try the firmware before enrolling, and declare only the optional features that it has.
@@ -54,7 +59,7 @@ def serve(config: BoardConfig, rig: Rig, gdb_port: int | None = None) -> int:
     )
     try:
         with connections.supervised(), _gdb_server(config, gdb_port) as gdb:
-            _run_sessions(config, rig, connections, gdb)
+            _run_sessions(config, rig, connections, gdb, priority=priority)
     except FinishedError as finished:
         if finished.code != ExitCode.OK:
             print(f"{config.joint}: {one_line(str(finished))}", file=sys.stderr)
@@ -75,7 +80,12 @@ def _gdb_server(
 
 
 def _run_sessions(
-    config: BoardConfig, rig: Rig, connections: Connections, gdb: "GdbServer | None"
+    config: BoardConfig,
+    rig: Rig,
+    connections: Connections,
+    gdb: "GdbServer | None",
+    *,
+    priority: bool,
 ) -> NoReturn:
     """Run the board's loop, and reopen the session whenever enrolment times out."""
     boot = int.from_bytes(os.urandom(8), "little") >> 1
@@ -89,7 +99,8 @@ def _run_sessions(
             try:
                 loop = _attach_loop(loop, session, config, rig, boot=boot, problem=problem, gdb=gdb)
                 loop.membership.network.connections = connections
-                loop.run()
+                with realtime_priority(config.joint, requested=priority):
+                    loop.run()
             except EnrolmentTimeoutError:
                 problem = handshake_problem(rig, config.joint)
                 if problem is not None:

@@ -112,8 +112,8 @@ def test_slow_host_reports_its_slip_and_finishes(tmp_path: Path) -> None:
     settings = [*SLOW, "run.duration_s=0.2", "run.substeps=1000", damper]
     result = decmesh("run", "paper", *options(*settings), "--out", str(tmp_path / "run"))
     assert result.returncode == ExitCode.OK, result.stderr
-    assert "plant: the host is too slow for realtime: " in result.stderr
-    assert "too slow" in " ".join(result.stdout.split())
+    assert "plant: the run fell " in result.stderr
+    assert "did not hold" in " ".join(result.stdout.split())
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     assert (summary["ending"], summary["ticks"]) == ("complete", 200)
     assert summary["realtime"]["slipped_s"] > 0.1

@@ -15,8 +15,9 @@ from decmesh.progress import tick_progress
 from decmesh.recording.time_range import TimeRange
 from decmesh.scenario.class_objects import require_importable
 from plant_server.spool.spool import read_spool
+from protocol.process import priority
 from protocol.process.exit_codes import ExitCode
-from protocol.robot.scenario import Scenario
+from protocol.robot.scenario import Scenario, ScenarioError
 
 PROGRESS_INTERVAL_TICKS = 500
 
@@ -27,6 +28,7 @@ def run(
     set: Changes | None = None,  # noqa: A002 - as on the command line
     seed: int | None = None,
     processes: bool = False,
+    realtime_priority: bool = False,
 ) -> Result:
     """Run a scenario to its end.
 
@@ -39,6 +41,7 @@ def run(
         seed: Overrides `run.seed`.
         processes: Run each board as a separate process over Zenoh instead of in-process.
             In lockstep the motion is bit-identical. Required for realtime mode.
+        realtime_priority: In realtime mode, run the processes with `SCHED_FIFO`.
 
     Returns:
         The result, even if the body fell (see `Result.ending`). Use `Result.save` to store it.
@@ -51,7 +54,11 @@ def run(
     if processes:
         resolved, classes = resolve(scenario, set, seed)
         require_importable(classes, "used with processes=True")
-        return _run_in_processes(resolved)
+        if realtime_priority:
+            priority.check_priority(in_realtime=resolved.realtime is not None)
+        return _run_in_processes(resolved, [priority.FLAG] if realtime_priority else [])
+    if realtime_priority:
+        raise ScenarioError("realtime_priority needs realtime mode and processes=True")
     robot = Robot(scenario, set=set, seed=seed)
     with tick_progress(robot.scenario.name, robot.scenario) as on_tick:
         while robot.step(PROGRESS_INTERVAL_TICKS):
@@ -79,7 +86,7 @@ def load(
     return Result(Path(folder), TimeRange(start_s, end_s))
 
 
-def _run_in_processes(scenario: Scenario) -> Result:
+def _run_in_processes(scenario: Scenario, plant_options: list[str]) -> Result:
     """Run the scenario with one process per board. All processes have exited on return."""
     check_emulation(scenario)
     with (
@@ -88,7 +95,7 @@ def _run_in_processes(scenario: Scenario) -> Result:
     ):
         folder = Path(directory)
         watch = LaunchWatch(on_tick, lambda line: print(line, file=sys.stderr))
-        code = launch(scenario, folder, twin=False, watch=watch)
+        code = launch(scenario, folder, twin=False, watch=watch, plant_options=plant_options)
         try:
             return Result(read_spool(folder / SPOOL)._replace(scenario=scenario))
         except (OSError, ValueError) as error:

@@ -10,6 +10,7 @@ from rich.text import Text
 
 from decmesh.cli import doctor_checks
 from decmesh.cli.doctor_checks import Check
+from decmesh.cli.doctor_rate import realtime_rate
 from decmesh.failure import FailedError
 from decmesh.launch import machine, rigs
 from decmesh.launch.folders import RUNS
@@ -28,7 +29,7 @@ CONCLUSIONS = {
 def run_checks() -> list[Check]:
     """Run all checks."""
     requirements = doctor_checks.read_requirements()
-    return [
+    checks = [
         doctor_checks.python(requirements.python, platform.python_version()),
         *(
             doctor_checks.package(name, min_version)
@@ -44,6 +45,7 @@ def run_checks() -> list[Check]:
         doctor_checks.folder("run folder", RUNS, "change to a writable folder, or use --out"),
         *_network_checks(),
     ]
+    return [*checks, realtime_rate()] if can_run(checks) else checks
 
 
 def can_run(checks: Sequence[Check]) -> bool:

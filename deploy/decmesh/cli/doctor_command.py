@@ -11,6 +11,7 @@ def doctor(as_json: JsonOption = False) -> None:
 
     Checks Python, packages, cores, memory, network, ports, folders and the
     clock, and looks for files and processes left over from earlier runs.
+    Measures the realtime rate that this machine can hold.
 
     Example: decmesh doctor
     """

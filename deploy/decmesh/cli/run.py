@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, NamedTuple
 import typer
 
 from decmesh.cli.gdb_option import GdbOption, gdb_target
+from decmesh.cli.rate_option import RateOption, load_at_rate
 from decmesh.cli.requirements import JunitOption, RequireOption, required, write_junit
 from decmesh.cli.run_page import run_page
 from decmesh.cli.scenarios import ScenarioArgument
@@ -39,6 +40,7 @@ from decmesh.recording.files import MCAP
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
+from protocol.process import priority
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import (
@@ -101,6 +103,13 @@ TimeoutOption = Annotated[
 RealtimeOption = Annotated[
     bool,
     typer.Option("--realtime", help="Run on the wall clock without lockstep; not deterministic."),
+]
+PriorityOption = Annotated[
+    bool,
+    typer.Option(
+        priority.FLAG,
+        help="In realtime, run plant and boards before all normal processes (SCHED_FIFO).",
+    ),
 ]
 PaceOption = Annotated[
     float | None,
@@ -220,6 +229,8 @@ def run(
     zenoh_config: ZenohConfigOption = None,
     cable_loss: CableLossOption = None,
     gdb: GdbOption = None,
+    rate: RateOption = None,
+    realtime_priority: PriorityOption = False,
 ) -> None:
     """Run a scenario, as separate processes over Zenoh or in a single process.
 
@@ -229,10 +240,8 @@ def run(
 
     Example: decmesh run paper --set run.duration_s=2 --out short
     """
-    from decmesh.scenario.load import load
-
     overrides = _overrides(settings or [], seed, realtime=realtime)
-    resolved = required(load(scenario, overrides), require, recorded=True)
+    resolved = required(_load(scenario, overrides, rate, twin=twin), require, recorded=True)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
@@ -241,6 +250,7 @@ def run(
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
     check_emulation(resolved)
     options = _plant_options(resolved, patience, zenoh_config, pace, live=live)
+    options += _priority_options(resolved) if realtime_priority else []
     folder = new_folder(out_folder, resolved.name)
     launch = partial(
         _run,
@@ -258,6 +268,26 @@ def run(
     run_once = partial(_run_once, launch, as_json=as_json, report=report)
     outcome = _run_with_page(run_once, folder) if live else run_once(folder)
     raise typer.Exit(_exit_code([outcome], strict=strict, allow=allow))
+
+
+def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: bool) -> Scenario:
+    from decmesh.scenario.load import load
+
+    if rate_hz is None:
+        return load(source, overrides)
+    if twin:
+        raise typer.BadParameter("--twin has no wall clock and cannot be combined with --rate")
+    return load_at_rate(source, overrides, rate_hz)
+
+
+def _priority_options(scenario: Scenario) -> list[str]:
+    """Check that realtime priority is possible; return the plant's options for it."""
+    if scenario.realtime is None:
+        raise typer.BadParameter(f"{priority.FLAG} needs realtime mode; add --realtime or --rate")
+    priority.check_priority(in_realtime=True)
+    for joint in scenario.rig.commands:
+        log(f"{priority.FLAG} does not apply to {joint}, an external program; use chrt --fifo 1")
+    return [priority.FLAG]
 
 
 def _overrides(settings: Sequence[str], seed: int | None, *, realtime: bool) -> list[str]:

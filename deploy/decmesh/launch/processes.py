@@ -30,6 +30,7 @@ from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.machine import pin_to_core
 from decmesh.launch.namespaces import Hosts
 from decmesh.launch.programs import NoProgramError, board_command, built_in_command
+from protocol.process import priority
 from protocol.process.credentials import certificate_problem
 from protocol.process.exit_codes import ExitCode
 from protocol.process.os_errors import DESCRIPTORS_MIN, allow_descriptors
@@ -69,7 +70,8 @@ class Processes:
     """The child processes of one run: plant and boards, or a single in-process run.
 
     A context manager; no child remains after exit. With `by_hand`, only the plant is started, and
-    the user starts the boards as its output instructs.
+    the user starts the boards as its output instructs. Built-in boards get realtime priority if the
+    plant does.
     """
 
     def __init__(
@@ -185,6 +187,8 @@ class Processes:
             command = board_command(self.scenario, joint, file=self.folder / SCENARIO)
         except NoProgramError as error:
             raise RunFailedError(ExitCode.BAD_INPUT, str(error)) from error
+        if priority.FLAG in self.plant_options and joint not in self.scenario.rig.commands:
+            command.append(priority.FLAG)
         if self._gdb is not None and joint == self._gdb.joint:
             command += ["--gdb", str(self._gdb.port)]
         return [*command, "--module", self._modules[joint]] if joint in self._modules else command

@@ -8,6 +8,7 @@ from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.namespaces import virtual_hosts
 from decmesh.launch.processes import SCENARIO, LaunchWatch, Processes, RunFailedError
 from decmesh.launch.rigs import NoPortsError, claim, remote_boards
+from protocol.process import priority
 from protocol.process.exit_codes import ExitCode
 from protocol.process.start_hints import deployed_board_command
 from protocol.robot.scenario import Scenario
@@ -74,6 +75,8 @@ def start_instructions(processes: Processes) -> str:
     scenario = processes.folder / SCENARIO
     also = f", and likewise {', '.join(others)}" if others else ""
     deployed = deployed_board_command(joint)
+    if priority.FLAG in processes.plant_options:
+        also = f" {priority.FLAG}{also}"
     if deployed is not None:
         return f"start the boards that are not running: {deployed}{also}"
     remote = [f"{joint} at {host}" for joint, host in remote_boards(processes.scenario)]

@@ -8,6 +8,7 @@ from decmesh.metrics.latency import spread
 from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.tabular.column_statistics import integer_sum
 from decmesh.tabular.columns import Floats
+from protocol.process.miss_causes import MISSED_SHARE_MAX
 
 Spread = dict[str, float | None]
 """p50, p99 and max, by nearest rank."""
@@ -77,6 +78,25 @@ class SilentLinkKeys(TypedDict):
     """Whether frames arrived again; false if the run ended or a board left first."""
 
 
+class HostKeys(TypedDict):
+    """The load of the plant's host, averaged over the seconds with the main cause of misses."""
+
+    cores: float
+    """Usable cores, after CPU affinity and a container's quota."""
+    robot_share: float
+    """CPU time of the plant, the launcher and the local boards, as a fraction of these cores."""
+    busiest_share: float
+    """The robot's fraction of its busiest core."""
+    other_share: float
+    """CPU time of all other processes, as a fraction of these cores."""
+    stalled_share: float
+    """Fraction of the time that the hypervisor took, or in which the plant was suspended."""
+    unseen_boards: int
+    """Running boards that were not found on this host, and whose CPU time is unknown."""
+    realtime_priority: bool
+    """Whether the plant had realtime priority."""
+
+
 class RealtimeKeys(TypedDict):
     """Timing statistics of a realtime run."""
 
@@ -94,6 +114,16 @@ class RealtimeKeys(TypedDict):
     """Statistics of each board, by joint name."""
     silent_links: list[SilentLinkKeys]
     """Real link outages longer than 0.5 s and ten periods, one entry per direction."""
+    host: HostKeys | None
+    """Load of the plant's host; null if it was not measured."""
+    miss_cause: str | None
+    """`robot`, `other-processes`, `stalls` or `unknown`; null without `host`, or if no board
+    missed more than 1 % of its deadlines and the plant did not slip."""
+    suggested_rate_hz: float | None
+    """Estimate of a rate that the host can hold, apart from stalls; null without a known cause
+    or if no valid rate is low enough."""
+    miss_explanation: str | None
+    """The cause and the advice as text; null without `miss_cause`."""
 
 
 def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
@@ -112,6 +142,8 @@ def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
             },
         }
     missed = sum(keys["late"] + keys["skipped"] for keys in boards.values())
+    slow = any((keys["missed_share"] or 0.0) > MISSED_SHARE_MAX for keys in boards.values())
+    diagnosis = times.diagnosis if slow or times.slipped_s else None
     return {
         "missed_share": _share(missed, sum(keys["periods"] for keys in boards.values())),
         "missed": times.policy,
@@ -120,6 +152,24 @@ def realtime_summary(times: RealtimeTimes, joints: list[str]) -> RealtimeKeys:
         "slipped_s": times.slipped_s,
         "boards": boards,
         "silent_links": [cast("SilentLinkKeys", outage._asdict()) for outage in times.silent_links],
+        "host": _host(times),
+        "miss_cause": diagnosis.cause if diagnosis else None,
+        "suggested_rate_hz": diagnosis.rate_hz if diagnosis else None,
+        "miss_explanation": diagnosis.text if diagnosis else None,
+    }
+
+
+def _host(times: RealtimeTimes) -> HostKeys | None:
+    if (load := times.host) is None:
+        return None
+    return {
+        "cores": load.cores,
+        "robot_share": load.robot_share,
+        "busiest_share": load.busiest_share,
+        "other_share": load.other_share,
+        "stalled_share": load.stalled_share,
+        "unseen_boards": round(load.unseen_boards),
+        "realtime_priority": bool(round(load.priority)),
     }
 
 

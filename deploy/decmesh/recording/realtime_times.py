@@ -21,6 +21,7 @@ from decmesh.recording.link_gaps import Arrivals, gaps
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import ColumnBuffer, Flags, Floats, Integers, blocks, blockwise
 from plant_server.spool.spool import PLANT
+from protocol.process.miss_causes import Diagnosis, HostLoad, diagnose, rates_of, recorded_load
 from protocol.robot.events import Admission, Departure, FreshTorque, StaleTorque
 from protocol.robot.link_silence import link_name, silent_after_ticks
 from protocol.robot.scenario import Scenario
@@ -110,6 +111,10 @@ class RealtimeTimes:
     silent_links: tuple[SilentLink, ...] = ()
     unused_sockets: frozenset[int] = frozenset()
     """The sockets that had no board at any time."""
+    host: HostLoad | None = None
+    """The load of the plant's host during the misses; None if the recording lacks it."""
+    diagnosis: Diagnosis | None = None
+    """The cause that follows from `host`."""
 
 
 class RealtimeBuilder:
@@ -171,7 +176,10 @@ class RealtimeBuilder:
             outage for i, table in enumerate(tables) for outage in analysis.silent_links(i, table)
         ]
         used = {event.board for _, event in run.events if isinstance(event, Admission)}
+        host = recorded_load(self._pace)
         return RealtimeTimes(
+            host=host,
+            diagnosis=host and diagnose(host, rates_of(run.scenario)),
             boards=[analysis.board(i, table) for i, table in enumerate(tables)],
             policy=settings.missed,
             round_ms=settings.ticks_per_round * analysis.tick_ms,

@@ -9,10 +9,7 @@ from rich.text import Text
 
 from decmesh.metrics.realtime_summary import RealtimeKeys, Spread
 from decmesh.text.overview import coverage_text
-
-MISSED_SHARE_MAX = 0.01
-"""If a larger share of deadlines is missed, the host was too slow for the configured rates."""
-
+from protocol.process.miss_causes import MISSED_SHARE_MAX
 
 COLUMNS: dict[str, Literal["period_ms", "busy_ms", "torque_age_ms", "decision_ms"]] = {
     "period": "period_ms",
@@ -54,7 +51,7 @@ def _decision_coverage(realtime: RealtimeKeys) -> Iterator[str]:
 
 
 def verdict(realtime: RealtimeKeys) -> str:
-    """Name the silent links, then state whether the host was fast enough."""
+    """Name the silent links, then state whether the host held the rates, and if not, why."""
     boards = realtime["boards"]
     slow = {
         joint: share
@@ -73,9 +70,10 @@ def verdict(realtime: RealtimeKeys) -> str:
         sentences.append(f"{noun} {', '.join(links)} went silent while the boards were running.")
     if problems:
         lead = "Separately, the" if links else "The"
-        sentences.append(
-            f"{lead} host was too slow for the configured rates: {'; '.join(problems)}."
-        )
+        sentences.append(f"{lead} host did not hold the configured rates: {'; '.join(problems)}.")
+        if explanation := realtime.get("miss_explanation"):
+            known = realtime["miss_cause"] != "unknown"
+            sentences.append(f"Cause: {explanation}." if known else f"However, {explanation}.")
     elif not untraced:
         sentences.append("The host kept up with the configured rates.")
     if untraced:

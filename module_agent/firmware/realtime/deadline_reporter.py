@@ -2,8 +2,8 @@
 
 1. A warning gives the number of misses since the previous one, the worst lateness and the cause.
 2. Warnings are at least 1 s apart. While the problem persists, the interval doubles up to 8 s.
-3. If an iteration needs more CPU time than a period, the computation is the cause. Otherwise the
-   host was busy: the iteration started late or was preempted.
+3. If an iteration needs more CPU time than a period, the computation is the cause. Otherwise it
+   started late or was interrupted. Only the plant measures why (`protocol.process.host_load`).
 4. A gap in the observations that is long enough to stop the board from driving is reported in the
    same way, and attributed to the plant or the network.
 """
@@ -81,10 +81,10 @@ class DeadlineReporter:
         if self._computing_ns >= self.period_ns:
             cause = (
                 f"a loop iteration takes up to {self._computing_ns * MS:.1f} ms, but the period "
-                f"is {self.period_ns * MS:g} ms; choose a lower rate_hz"
+                f"is {self.period_ns * MS:g} ms; choose a lower --rate or rate_hz"
             )
         else:
-            cause = "the host is busy"
+            cause = "the loop started late or was interrupted"
         plural = "deadline" if missed == 1 else "deadlines"
         yield (
             f"{missed} {plural} missed in the last {since_ns * 1e-9:.0f} s,"

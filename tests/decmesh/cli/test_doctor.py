@@ -198,6 +198,7 @@ def test_the_test_machine_passes_all_checks() -> None:
         "processes",
         "ports",
         "Zenoh",
+        "realtime rate",
     }
     assert all((check["do"] == "") == (check["verdict"] == "ok") for check in output["checks"])
 

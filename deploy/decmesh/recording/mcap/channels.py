@@ -173,10 +173,18 @@ class RejectionsMessage(ChannelMessage):
 
 
 class PaceMessage(ChannelMessage):
-    """How well the plant kept up with the wall clock."""
+    """How well the plant kept up with the wall clock, and its host's load during the misses."""
 
     behind_ms_max: Annotated[float, doc("largest lateness of a tick, in ms")]
     slipped_s: Annotated[float, doc("wall time skipped because the plant was too late")]
+    cores: Annotated[float | None, doc("usable cores of the plant's host")] = None
+    robot_share: Annotated[float | None, doc("the robot's share of these cores")] = None
+    busiest_share: Annotated[float | None, doc("the robot's share of its busiest core")] = None
+    other_share: Annotated[float | None, doc("other processes' share of these cores")] = None
+    stalled_share: Annotated[float | None, doc("share of the time in stalls")] = None
+    missed_share: Annotated[float | None, doc("share of deadlines missed under this load")] = None
+    unseen_boards: Annotated[float | None, doc("boards not found on this host")] = None
+    priority: Annotated[float | None, doc("1 with realtime priority, else 0")] = None
 
 
 class PartitionSide(ChannelMessage):

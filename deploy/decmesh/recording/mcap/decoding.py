@@ -151,7 +151,8 @@ class _ChunkDecoder:
     def _realtime(self, messages: list[StoredMessage]) -> Iterator[tuple[int, Any]]:
         for topic, _, data in messages:
             if topic == topics.PACE:
-                yield PLANT, asdict(channels.PACE.decode([data])[0])
+                lag = asdict(channels.PACE.decode([data])[0])
+                yield PLANT, {name: value for name, value in lag.items() if value is not None}
             elif topic in self._forwarded_topics:
                 (forwarded,) = channels.FORWARDED_FRAME.decode([data])
                 yield self._forwarded_topics[topic], bytes.fromhex(forwarded.frame_hex)

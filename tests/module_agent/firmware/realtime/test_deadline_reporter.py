@@ -32,13 +32,17 @@ def test_interval_between_warnings_doubles() -> None:
 
 def test_warning_gives_count_lateness_and_cause() -> None:
     (_, line), *_ = warnings_for(2, 1)
-    assert line == "101 deadlines missed in the last 1 s, worst 4.1 ms late: the host is busy"
+    assert line == (
+        "101 deadlines missed in the last 1 s, worst 4.1 ms late:"
+        " the loop started late or was interrupted"
+    )
 
 
 def test_long_computation_is_named_as_the_cause() -> None:
     (_, line), *_ = warnings_for(2, 1, computing_ns=2_300_000)
     assert line.endswith(
-        "a loop iteration takes up to 2.3 ms, but the period is 2 ms; choose a lower rate_hz"
+        "a loop iteration takes up to 2.3 ms, but the period is 2 ms;"
+        " choose a lower --rate or rate_hz"
     )
 
 

@@ -1,0 +1,150 @@
+"""The cause of missed deadlines and a sustainable rate, derived from the load of the host.
+
+The first rule that applies gives the cause:
+
+1. Stalls, if their time explains at least half of the misses.
+2. The robot, if it takes most of its cores, or of one core that it cannot leave.
+3. Other processes, if they fill the cores together with the robot.
+
+Otherwise the cause is unknown. All functions are pure.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import Literal, NamedTuple
+
+from protocol.robot.loop_rates import loop_rate_hz, lowest_rate_hz, rate_text
+from protocol.robot.scenario import Scenario
+
+Cause = Literal["robot", "other-processes", "stalls", "unknown"]
+
+MISSED_SHARE_MAX = 0.01
+"""A host holds a rate if at most this share of the deadlines is missed."""
+FULL_SHARE = 0.7
+"""Above this CPU share, processes that wake at the same time queue for longer than a period."""
+TARGET_SHARE = 0.55
+"""The share of the free CPU time that the robot should need at the suggested rate."""
+OTHER_SHARE_MIN = 0.1
+FIXED_PART = 0.15
+"""The part of the robot's CPU time that does not fall with the rate, such as the physics."""
+CONTENDED_RATE_HZ = 125.0
+"""A period must outlast two time slices of a competing process, of about 4 ms each."""
+
+
+class HostLoad(NamedTuple):
+    """The load of the plant's host during an interval. The field names are recorded keys."""
+
+    cores: float
+    """Usable cores, after CPU affinity and a container's quota."""
+    robot_share: float
+    """CPU time of the robot's processes, as a share of the usable cores."""
+    busiest_share: float
+    """The same for the busiest process, or for the processes that are pinned to one core."""
+    other_share: float
+    """CPU time of all other processes, as a share of the usable cores."""
+    stalled_share: float
+    """Share of the time that the hypervisor took, or in which the plant was suspended."""
+    missed_share: float
+    """Share of the deadlines that were missed, or of the time that the plant slipped."""
+    unseen_boards: float
+    """Number of running boards whose process was not found on this host."""
+    priority: float
+    """1 if the plant had realtime priority, else 0."""
+
+
+class Rates(NamedTuple):
+    """The rate of a run and the limits for another one."""
+
+    current_hz: float
+    lowest_hz: float
+    tick_hz: float
+
+
+class Diagnosis(NamedTuple):
+    """The cause of missed deadlines, and the advice for the user."""
+
+    cause: Cause
+    rate_hz: float | None
+    """A valid rate that the host is expected to hold; None if there is none or it is unknown."""
+    text: str
+
+
+def rates_of(scenario: Scenario) -> Rates:
+    """Return the rates of a realtime scenario."""
+    return Rates(loop_rate_hz(scenario), lowest_rate_hz(scenario), 1.0 / scenario.run.tick_s)
+
+
+def recorded_load(record: Mapping[str, float]) -> HostLoad | None:
+    """Return the load in the plant's lag record; None if it was not measured or is invalid."""
+    values = [record.get(name, math.nan) for name in HostLoad._fields]
+    return HostLoad(*values) if all(0.0 <= value < 1e6 for value in values) else None  # noqa: PLR2004 - beyond any host
+
+
+def cause_of(load: HostLoad) -> Cause:
+    """Return the main cause of the misses."""
+    if load.stalled_share > 0.0 and 2.0 * load.stalled_share >= load.missed_share:
+        return "stalls"
+    own = max(load.robot_share, load.busiest_share)
+    if own >= FULL_SHARE:
+        return "robot"
+    if load.other_share >= OTHER_SHARE_MIN and own + load.other_share >= FULL_SHARE:
+        return "other-processes"
+    return "unknown"
+
+
+def sustainable_rate_hz(load: HostLoad, rates: Rates) -> float | None:
+    """Estimate the highest valid rate that the host can hold, apart from stalls."""
+    cause = cause_of(load)
+    if cause == "unknown":
+        return None
+    if cause == "stalls":
+        return rates.current_hz
+    # A robot that skips periods would need more CPU time than it has used.
+    needed = max(load.robot_share, load.busiest_share) / max(1.0 - load.missed_share / 2.0, 0.5)
+    free = max(1.0 - load.other_share, 1.0 - FULL_SHARE)
+    factor = (TARGET_SHARE * free / max(needed, 1e-3) - FIXED_PART) / (1.0 - FIXED_PART)
+    limit_hz = rates.current_hz * min(factor, 0.99)
+    if cause == "other-processes" and not load.priority:
+        limit_hz = min(limit_hz, CONTENDED_RATE_HZ)
+    if limit_hz <= 0.0:
+        return None
+    rate_hz = rates.tick_hz / math.ceil(rates.tick_hz / limit_hz - 1e-9)
+    return rate_hz if rate_hz >= rates.lowest_hz * (1.0 - 1e-9) else None
+
+
+def diagnose(load: HostLoad, rates: Rates) -> Diagnosis:
+    """Return the cause of the misses, the suggested rate, and both as one line."""
+    cause, rate_hz = cause_of(load), sustainable_rate_hz(load, rates)
+    text = f"{_finding(cause, load)}; {_advice(cause, load, rate_hz)}"
+    if unseen := round(load.unseen_boards):
+        boards = "1 board was" if unseen == 1 else f"{unseen} boards were"
+        text += f" (measured on the plant's host, where {boards} not found)"
+    return Diagnosis(cause, rate_hz, text)
+
+
+def _finding(cause: Cause, load: HostLoad) -> str:
+    cores = f"{load.cores:.3g} {'core' if load.cores == 1.0 else 'cores'}"
+    robot, other = f"{load.robot_share:.0%}", f"{load.other_share:.0%}"
+    if cause == "stalls":
+        return f"the machine stalled for {load.stalled_share:.1%} of the time"
+    if cause == "other-processes":
+        return f"other processes take {other} of {cores}, and the robot {robot}"
+    if cause == "unknown":
+        return f"no cause was measured, as the robot takes {robot} of {cores} and others {other}"
+    share = f"{min(load.robot_share, 1.0):.0%} of {cores}"
+    if load.robot_share < FULL_SHARE:
+        share += f" ({min(load.busiest_share, 1.0):.0%} of the busiest)"
+    also = f", and other processes {other}" if load.other_share >= OTHER_SHARE_MIN else ""
+    return f"the robot itself takes {share}{also}"
+
+
+def _advice(cause: Cause, load: HostLoad, rate_hz: float | None) -> str:
+    lower = None if rate_hz is None else f"--rate {rate_text(rate_hz)}"
+    if cause == "stalls":
+        return "a lower rate does not prevent stalls, so check the hypervisor and power management"
+    if cause == "unknown":
+        return "look for short stalls, or for a board that blocks"
+    if cause == "robot":
+        return f"try {lower}" if lower else "no valid rate is low enough, so use lockstep"
+    options = [*([] if load.priority else ["--realtime-priority"]), *([lower] if lower else [])]
+    return f"stop them, or try {' or '.join(options)}" if options else "stop them"
