@@ -121,8 +121,7 @@ class PlantRealtimeLoop:
             self.released_s = time.monotonic()
         opened_ns = time.monotonic_ns()
         observe = self._network.observe if self._commands is None else self._observe
-        # Encoding all first is faster, because each put evicts the caches and may yield the core.
-        for board, payload in [*driver.open()]:
+        for board, payload in driver.open():
             observe(board, payload)
         closed_ns = time.monotonic_ns()
         wall_times = opened_ns, tuple(boards.answered_ns), closed_ns
