@@ -57,7 +57,7 @@ lint: .venv/dev
 	$(BIN)/mypy
 
 # Everything but hal_*.c is portable C11: implement hal.h to run it elsewhere.
-BOARD := $(filter-out %/python.c $(wildcard module_agent/c/hal_*.c),$(wildcard module_agent/c/*.c)) \
+BOARD := $(filter-out %/python.c %/python_cycle.c $(wildcard module_agent/c/hal_*.c),$(wildcard module_agent/c/*.c)) \
   module_agent/c/hal_file.c module_agent/c/hal_zenoh.c
 BOARD_OUT ?= build/board
 SYSTEM := $(if $(filter Darwin,$(shell uname)),ZENOH_MACOS,ZENOH_LINUX)

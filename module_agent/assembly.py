@@ -8,7 +8,7 @@ depend on these choices.
 from functools import partial
 from typing import Protocol
 
-from module_agent.backend import build_in_c
+from module_agent.backend import build_in_c, choose_backend
 from module_agent.custom.board_modules import one_board
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.board import Board, Parts
@@ -32,6 +32,7 @@ from module_agent.firmware.links.link_model import link_models
 from module_agent.firmware.links.link_receiver import LinkEnd, LinkReceiver
 from module_agent.firmware.missed_deadline import MissedDeadline
 from module_agent.firmware.realtime.board import RealtimeBoard
+from module_agent.firmware.realtime.cycle import Cycle, MonitoredCycle
 from module_agent.firmware.realtime.mailbox import Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator
 from module_agent.firmware.sensing.body_view import BodyView
@@ -123,6 +124,15 @@ def build_native_board(
         return StepBoard(config, engine, run_id=run_id, incarnation=incarnation)
     in_c = build_in_c(config, run_id, incarnation)
     return in_c or assemble(config, run_id, incarnation, custom=custom)
+
+
+def build_cycle(config: BoardConfig, run_id: int, incarnation: int) -> MonitoredCycle:
+    """Build a realtime board and its loop, with the backend that `choose_backend` selects."""
+    if choose_backend(config).backend != "C":
+        return Cycle(assemble_realtime(config, run_id=run_id, incarnation=incarnation), config)
+    from module_agent.firmware.realtime.cycle_in_c import CycleInC  # noqa: PLC0415 - it needs the C extension
+
+    return CycleInC(config, run_id, incarnation)
 
 
 def assemble_realtime(

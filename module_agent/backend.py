@@ -60,8 +60,7 @@ def _obstacle(config: BoardConfig) -> str | None:
 
 def _unsupported_features(config: BoardConfig) -> list[str]:
     used = {
-        "realtime mode": config.cadence is not None,
-        "recording an external neighbour": bool(config.foreign_links),
+        "recording an external neighbour": bool(config.foreign_links) and config.cadence is None,
         "a custom controller": config.controller is not None,
         "a custom election rule": config.rule is not None,
         "the event-triggered protocol": config.protocol == "event-triggered",

@@ -120,7 +120,6 @@ static const char *unsupported_feature(const board_file_t *file) {
     if (file->plain != 1 && file->features == 0) return "features: missing although plain is 0";
     if (has_feature(file, FEATURE_CUSTOM_CONTROLLER)) return UNSUPPORTED("custom-controller");
     if (has_feature(file, FEATURE_CUSTOM_RULE)) return UNSUPPORTED("custom-rule");
-    if (has_feature(file, FEATURE_CATCH_UP)) return UNSUPPORTED("catch-up");
     bool skewed = file->realtime && has_feature(file, FEATURE_UNEVEN_CLOCK);
     return skewed ? UNSUPPORTED("uneven-clock in realtime") : NULL;
 }

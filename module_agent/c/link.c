@@ -6,6 +6,7 @@
 #include "chance.h"
 
 #define STALE_PERIODS 64 /* What was said longer ago is of no use in realtime. */
+#define BEFORE_PERIODS_MAX 63 /* A trace cannot name an older frame of the same slot. */
 #define OWN_PERIOD(link) PERIOD_TICKS((link)->file->ticks_per_period)
 #define SENDER_PERIOD(link) PERIOD_TICKS((link)->period)
 
@@ -58,6 +59,19 @@ static void deliver_older(link_t *link, int64_t slot) {
     }
 }
 
+/* In realtime, a place in `under_way` that holds no frame that is still to be consumed. A late
+ * board holds frames that are far apart, so their ticks cannot select the places. */
+static int free_place(link_t *link) {
+    int oldest = 0;
+    for (int i = 0; i < link->places; i++) {
+        const heard_t *frame = &link->under_way[i];
+        bool passed = frame->due[0] <= link->heard_slot && frame->due[1] <= link->heard_slot;
+        if (passed || frame->said.tick <= link->newest_tick) return i;
+        if (frame->said.tick < link->under_way[oldest].said.tick) oldest = i;
+    }
+    return link->places < LATE_FRAMES ? link->places++ : oldest;
+}
+
 /* Take up a frame: draw when its copies are heard, in own periods from this one on. */
 static void meet_fate(link_t *link, heard_t frame, int64_t slot) {
     int64_t tick = frame.said.tick, own = OWN_PERIOD(link);
@@ -83,7 +97,8 @@ static void meet_fate(link_t *link, heard_t frame, int64_t slot) {
     }
     link->drawn = drawn;
     link->used_tick = tick;
-    link->under_way[(uint64_t)(tick / SENDER_PERIOD(link)) % LATE_FRAMES] = frame;
+    int place = IS_REALTIME(link->file) ? free_place(link) : (int)((uint64_t)tick % LATE_FRAMES);
+    link->under_way[place] = frame;
 }
 
 static void forget(link_t *link) {
@@ -91,6 +106,7 @@ static void forget(link_t *link) {
         link->under_way[i].due[0] = link->under_way[i].due[1] = NO_TICK;
         link->under_way[i].on_bus = false;
     }
+    link->places = 0;
     link->bad = false;
 }
 
@@ -205,10 +221,26 @@ bool link_has(const link_t *link, int64_t said_tick, int64_t incarnation) {
     return false;
 }
 
+/* The tick of the newest waiting frame of an incarnation, up to a limit; NO_TICK if none. */
+static int64_t newest_waiting(const link_t *link, int64_t incarnation, int64_t tick_max) {
+    for (uint32_t i = link->waiting_count; i-- > 0;) {
+        const link_frame_t *frame = &link->waiting[i].said;
+        if (frame->incarnation == incarnation && frame->tick <= tick_max) return frame->tick;
+    }
+    return NO_TICK;
+}
+
 /* In lockstep take up the frame said in the tick before, in realtime all that are new. */
 static void take_up(link_t *link, int64_t slot, const neighbour_t *neighbour) {
     bool realtime = IS_REALTIME(link->file);
     int64_t now = slot * OWN_PERIOD(link), stale = now - STALE_PERIODS * SENDER_PERIOD(link);
+    int64_t newest = NO_TICK;
+    if (realtime) {
+        newest = newest_waiting(link, neighbour->incarnation, now + link->file->ahead_ticks_max);
+        int64_t oldest = newest - BEFORE_PERIODS_MAX * SENDER_PERIOD(link);
+        if (oldest > stale) stale = oldest;
+        link->used_before = 0;
+    }
     for (uint32_t i = 0; i < link->waiting_count;) {
         heard_t frame = link->waiting[i];
         int64_t tick = frame.said.tick;
@@ -225,6 +257,9 @@ static void take_up(link_t *link, int64_t slot, const neighbour_t *neighbour) {
             link->refused[REFUSED_INCARNATION]++;
         } else if (realtime || tick <= neighbour->completed_tick) {
             meet_fate(link, frame, slot);
+            if (realtime && tick < newest) {
+                link->used_before |= (int64_t)1 << ((newest - tick) / SENDER_PERIOD(link) - 1);
+            }
         }
     }
 }
@@ -270,11 +305,45 @@ static int take_punctual(link_t *link, int64_t slot, const link_frame_t **arrive
     return copies;
 }
 
+/* In realtime, consume the frames that are due by `slot`, by due slot and then by tick. A frame that
+ * a newer one has overtaken is left out. */
+static int take_due(link_t *link, int64_t slot, const link_frame_t **arrived) {
+    for (int count = 0;; count++) {
+        heard_t *next = NULL;
+        int64_t next_due = slot;
+        for (int i = 0; i < 2 * link->places; i++) {
+            heard_t *frame = &link->under_way[i / 2];
+            int64_t due = frame->due[i % 2];
+            if (due <= link->heard_slot || due > next_due) continue;
+            if (frame->said.tick <= link->newest_tick) continue;
+            if (next != NULL && due == next_due && frame->said.tick >= next->said.tick) continue;
+            next = frame;
+            next_due = due;
+        }
+        if (next == NULL) return count;
+        arrived[count] = use(link, &next->said, slot);
+    }
+}
+
+/* In lockstep, consume the frame that is on time and then the delayed ones, oldest first. */
+static int take_tick(link_t *link, int64_t slot, const link_frame_t **arrived) {
+    int count = 0, places = slot <= link->late_slot ? LATE_FRAMES : 1;
+    for (int i = 0; i < places; i++) {
+        int64_t of = i > 0 ? slot - 1 - LATE_FRAMES + i : slot - 1;
+        heard_t *frame = &link->under_way[(uint64_t)of % LATE_FRAMES];
+        for (int copy = 0; copy < 2; copy++) {
+            bool too_old = slot - 1 - frame->said.tick >= LATE_FRAMES;
+            if (frame->due[copy] != slot || frame->on_bus || too_old) continue;
+            arrived[count++] = use(link, &frame->said, slot);
+        }
+    }
+    return count;
+}
+
 int link_take(link_t *link, int64_t slot, const neighbour_t *other, const link_frame_t **arrived) {
     if (DIRECT_FRAMES && is_punctual(link, slot, other)) return take_punctual(link, slot, arrived);
     bool realtime = IS_REALTIME(link->file);
-    int64_t incarnation = other->incarnation, first = slot;
-    int count = 0;
+    int64_t incarnation = other->incarnation;
     if (incarnation != 0 && incarnation != link->incarnation) {
         link->incarnation = incarnation;
         if (realtime) link->newest_tick = link->used_tick = NO_TICK;
@@ -284,23 +353,8 @@ int link_take(link_t *link, int64_t slot, const neighbour_t *other, const link_f
     take_up(link, slot, other);
     deliver_older(link, slot);
     link->delivered_mask = 1;
-    /* In realtime periods may be left out. */
-    if (realtime && link->heard_slot != NO_TICK) first = link->heard_slot + 1;
-    link->heard_slot = slot;
     link->heard_mask = 0;
-    int places = realtime || slot <= link->late_slot ? LATE_FRAMES : 1;
-    for (int64_t due = first; due <= slot; due++) {
-        for (int i = 0; i < places; i++) { /* In lockstep the one on time is the first. */
-            int64_t newest = realtime ? link->used_tick / SENDER_PERIOD(link) : slot - 1;
-            int64_t of = realtime || i > 0 ? newest - LATE_FRAMES + i + realtime : newest;
-            heard_t *frame = &link->under_way[(uint64_t)of % LATE_FRAMES];
-            for (int copy = 0; copy < 2; copy++) {
-                bool overtaken = realtime && frame->said.tick <= link->newest_tick;
-                bool too_old = !realtime && slot - 1 - frame->said.tick >= LATE_FRAMES;
-                if (frame->due[copy] != due || frame->on_bus || overtaken || too_old) continue;
-                arrived[count++] = use(link, &frame->said, slot);
-            }
-        }
-    }
+    int count = realtime ? take_due(link, slot, arrived) : take_tick(link, slot, arrived);
+    link->heard_slot = slot;
     return count;
 }

@@ -34,6 +34,7 @@ typedef struct {
     int64_t incarnation; /* of the neighbour */
     int64_t newest_tick; /* of the newest frame used; a neighbour's successor inherits it */
     int64_t used_tick;   /* of the newest frame that was taken up; of all up to there none is due */
+    int64_t used_before; /* In realtime, bit j: the slot also used the frame j + 1 periods older. */
     int64_t heard_slot;  /* the last own period in which something could be heard */
     int64_t unheard_ticks, late_slot; /* the last own period in which a late frame is due */
     uint64_t heard_mask;
@@ -41,7 +42,8 @@ typedef struct {
     int64_t refused[REASONS];
     uint32_t waiting_count;
     heard_t waiting[2 * WAITING_MAX + 1];
-    heard_t under_way[LATE_FRAMES]; /* by the tick said, in periods of the neighbour */
+    heard_t under_way[LATE_FRAMES]; /* in lockstep by the sending tick */
+    int places;                     /* in realtime, how many of them have been in use */
 } link_t;
 
 int64_t floor_div(int64_t value, int64_t by);

@@ -151,7 +151,7 @@ static int take(const hal_event_t *one) {
     if (one->kind == HAL_OBSERVATION) return observe(one);
     if (one->kind >= HAL_LINK) {
         int link = one->kind - HAL_LINK;
-        trace_arrived(&trace, link, board_hear(&board, link, one->payload, one->size));
+        board_hear(&board, link, one->payload, one->size);
     }
     bool over = one->kind == HAL_END && is_end_of(one->payload, one->size, board.run_id);
     return over ? leave(OVER, "the run is over") : GO_ON;
@@ -163,14 +163,16 @@ static int play(int64_t now_ns) {
     int missing = file.realtime ? -1 : board_missing(&board);
     int64_t slot = file.realtime ? time_wake(&own_time, now_ns) : board.now.about.tick;
     if (missing >= 0 || slot == NO_TICK) return missing;
-    memcpy(before, board.said, sizeof before);
-    board_play(&board, slot);
-    played_run = board.run_id;
-    say_last();
-    frame_t full;
-    if (file.realtime && trace_add(&trace, &own_time, now_ns, hal_now_ns(), &full)) {
-        hal_say(HAL_TRACE, &full);
-    }
+    do {
+        memcpy(before, board.said, sizeof before);
+        board_play(&board, slot);
+        played_run = board.run_id;
+        say_last();
+        frame_t full;
+        if (file.realtime && trace_add(&trace, &own_time, now_ns, hal_now_ns(), &full)) {
+            hal_say(HAL_TRACE, &full);
+        }
+    } while (file.realtime && ++slot <= own_time.last_slot);
     return -1;
 }
 

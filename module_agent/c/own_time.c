@@ -6,10 +6,12 @@
 #define LATE_NS 10000000
 #define EARLY_SLOTS_MAX 0.5 /* A period is played within this of its beginning. */
 #define LATE_SLOTS_MAX 1.5
+#define CATCH_UP_MAX 10
 
 void time_begin(own_time_t *time, const board_file_t *file) {
     double phase = (double)(file->boards - file->board) / (double)(file->boards + 1);
     *time = (own_time_t){.tick_ns = (int64_t)rint(file->tick_s * 1e9), .last_slot = NO_TICK};
+    time->catches_up = has_feature(file, FEATURE_CATCH_UP);
     time->period_ticks = file->ticks_per_period;
     time->phase_ns = (int64_t)rint(phase * (double)(time->period_ticks * time->tick_ns));
 }
@@ -44,5 +46,9 @@ int64_t time_wake(own_time_t *time, int64_t now_ns) {
     if (!(off >= -EARLY_SLOTS_MAX && off < LATE_SLOTS_MAX)) slot = (int64_t)floor(position);
     if (slot <= time->last_slot) return NO_TICK;
     time->into_slot_ns = (int64_t)rint((position - (double)slot) * (double)period_ns);
-    return time->last_slot = slot;
+    int64_t slots = time->catches_up && time->last_slot != NO_TICK ? slot - time->last_slot : 1;
+    if (slots > CATCH_UP_MAX) slots = CATCH_UP_MAX;
+    time->skipped = periods > slots ? periods - slots : 0;
+    time->last_slot = slot;
+    return time->first_slot = slot - slots + 1;
 }

@@ -10,8 +10,8 @@
 typedef struct {
     int64_t tick_ns, period_ticks, phase_ns;
     int64_t next_ns; /* when to wake up */
-    int64_t last_slot;
-    bool begun;
+    int64_t first_slot, last_slot; /* of the last wake-up; they differ only when catching up */
+    bool begun, catches_up;
     int64_t older_ns, newer_ns, newest_ns; /* when tick 0 was: by those of a while, by the last */
     int64_t while_ends_ns;
     /* The last wake-up: its delay, its time within the slot, and the periods skipped before it. */
@@ -20,4 +20,5 @@ typedef struct {
 
 void time_begin(own_time_t *time, const board_file_t *file);
 void time_observed(own_time_t *time, int64_t tick, int64_t arrived_ns);
-int64_t time_wake(own_time_t *time, int64_t now_ns); /* the period to play; NO_TICK: none yet */
+/* Returns the first slot to run, or NO_TICK if none is due. Run all up to `last_slot`. */
+int64_t time_wake(own_time_t *time, int64_t now_ns);

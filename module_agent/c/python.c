@@ -3,6 +3,7 @@
 #include <Python.h>
 
 #include "board.h"
+#include "python_cycle.h"
 
 typedef struct {
     PyObject_HEAD
@@ -71,6 +72,20 @@ static PyObject *bytes_of(const frame_t *frame) {
     return PyBytes_FromStringAndSize((const char *)frame->bytes, (Py_ssize_t)frame->size);
 }
 
+PyObject *actuation_of(const board_t *board, PyObject *actuation) {
+    PyObject *links = PyTuple_New((Py_ssize_t)board->file->neighbours.count);
+    for (Py_ssize_t i = 0; links != NULL && i < board->file->neighbours.count; i++) {
+        PyObject *frame = bytes_of(&board->said[i]);
+        if (frame == NULL) Py_CLEAR(links);
+        else PyTuple_SET_ITEM(links, i, frame);
+    }
+    PyObject *parts[] = {links == NULL ? NULL : bytes_of(&board->torque), links};
+    PyObject *said = parts[0] == NULL ? NULL : PyObject_Vectorcall(actuation, parts, 2, NULL);
+    Py_XDECREF(parts[0]);
+    Py_XDECREF(links);
+    return said;
+}
+
 static PyObject *core_play(PyObject *self, PyObject *none) {
     core_t *core = (core_t *)self;
     (void)none;
@@ -79,17 +94,7 @@ static PyObject *core_play(PyObject *self, PyObject *none) {
         return NULL;
     }
     board_play(&core->board, core->board.now.about.tick);
-    PyObject *links = PyTuple_New((Py_ssize_t)core->file.neighbours.count);
-    for (Py_ssize_t i = 0; links != NULL && i < core->file.neighbours.count; i++) {
-        PyObject *frame = bytes_of(&core->board.said[i]);
-        if (frame == NULL) Py_CLEAR(links);
-        else PyTuple_SET_ITEM(links, i, frame);
-    }
-    PyObject *parts[] = {links == NULL ? NULL : bytes_of(&core->board.torque), links};
-    PyObject *said = parts[0] == NULL ? NULL : PyObject_Vectorcall(core->actuation, parts, 2, NULL);
-    Py_XDECREF(parts[0]);
-    Py_XDECREF(links);
-    return said;
+    return actuation_of(&core->board, core->actuation);
 }
 
 /* Of each link, what its model made of the frame of the tick before: the copies' delays in ticks,
@@ -193,7 +198,8 @@ static struct PyModuleDef MODULE = {PyModuleDef_HEAD_INIT, .m_name = "board_core
 
 PyMODINIT_FUNC PyInit_board_core(void) {
     PyObject *module = PyModule_Create(&MODULE), *type = PyType_FromSpec(&CORE);
-    if (module != NULL && type != NULL && PyModule_AddObjectRef(module, "Core", type) == 0) {
+    if (module != NULL && type != NULL && PyModule_AddObjectRef(module, "Core", type) == 0 &&
+        add_cycle(module) == 0) {
         Py_DECREF(type);
         return module;
     }

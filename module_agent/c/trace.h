@@ -12,9 +12,6 @@ typedef struct {
 
 typedef struct {
   const board_t *board;
-  /* Per link, the ticks of the newest frames since the last slot, newest first. */
-  int64_t arrived[NEIGHBOURS_MAX][WAITING_MAX];
-  int64_t used_tick[NEIGHBOURS_MAX], incarnation[NEIGHBOURS_MAX]; /* after the last slot */
   int64_t played_round;
   bool electing;
   trace_deltas_t previous; /* The next entry is encoded against these values. */
@@ -24,8 +21,6 @@ typedef struct {
 } trace_t;
 
 void trace_begin(trace_t *trace, const board_t *board);
-/* Note the result of `board_hear`. */
-void trace_arrived(trace_t *trace, int link, int64_t tick);
 /* Record the slot that has just run. Returns true if the earlier entries were moved to `full`. */
 bool trace_add(trace_t *trace, const own_time_t *time, int64_t woke_ns, int64_t sent_ns,
                frame_t *full);

@@ -244,7 +244,9 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         bus=scenario.bus,
         failsafe=failsafe_config(scenario, index, board),
     )
-    return replace(config, file=encode_board_file(file_fields(config, scenario)))
+    # In realtime, the runtime owns the clock and its imperfections.
+    for_firmware = config if config.cadence is None else replace(config, clock=STEADY)
+    return replace(config, file=encode_board_file(file_fields(for_firmware, scenario)))
 
 
 def board_file(scenario: Scenario, joint: str, *, session: str = "") -> BoardFile:

@@ -21,7 +21,7 @@ ROOT = Path(__file__).parents[2]
 BOARD_SOURCES = "module_agent/c"
 ARITHMETIC = "protocol/arithmetic"
 LINKER_SCRIPT = "mcu/firmware.ld"
-HOST_ONLY = ("main.c", "python.c", "hal_*", "hal.h", "fingerprint.*", "trace.*", "own_time.*")
+HOST_ONLY = ("main.c", "python*", "hal_*", "hal.h", "fingerprint.*", "trace.*", "own_time.*")
 """Parts of the Python extension and of the standalone board, which a lockstep chip does not use."""
 FLAGS = (
     "-std=c11",

@@ -13,19 +13,19 @@ core from the other processes, four of which may share two cores.
 import gc
 import time
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from queue import Empty
 from typing import NoReturn
 
 import zenoh
 
-from module_agent.assembly import assemble_realtime
-from module_agent.firmware.board import Board
+from module_agent.assembly import build_cycle
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import FinishedError
 from module_agent.firmware.firmware import Firmware, RepeatedObservationError, ReplacedError
-from module_agent.firmware.realtime.cycle import Cycle
+from module_agent.firmware.realtime.cycle import MonitoredCycle
 from module_agent.process.membership import REQUEST_INTERVAL_S, Membership
 from module_agent.process.network import REPLY, BoardNetwork, Event
 from module_agent.process.watchdog import Watchdog
@@ -35,6 +35,19 @@ from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.frames import ProtocolError
 from protocol.wire.wiring import Rig
 
+try:
+    from module_agent.firmware.board_core import append_with_time
+except ImportError:
+
+    def append_with_time(
+        append: Callable[..., None], clock: Callable[[], int], item: object, /
+    ) -> None:  # type: ignore[misc]
+        """Append an item with the present time. The C version needs no Python frame."""
+        append((clock(), item))
+
+
+CHECK_INTERVAL_NS = 10_000_000
+"""Interval of the checks for silent links, floods and due warnings."""
 IDLE_S = 0.005
 """Polling interval while the board waits for its first observation."""
 SILENT_NS = 1_000_000_000
@@ -53,40 +66,31 @@ class RealtimeInbox:
     def __init__(self, config: BoardConfig) -> None:
         self.events = ReceiveQueue(lambda _sample: None)
         self.arrived: deque[tuple[int, zenoh.Sample]] = deque(maxlen=OBSERVATIONS_MAX)
-        """Observations with their arrival times on the board's clock, in ns."""
+        """Observations with their arrival times on the host's clock, in ns."""
         self.rate = 1.0 + config.clock.skew_ppm * PPM
         """Speed of the board's clock relative to the host's, from the scenario's skew."""
-        self._frames: list[deque[zenoh.Sample]] = [
-            deque(maxlen=FRAMES_MAX) for _ in config.neighbours
-        ]
+        self.now_ns: Callable[[], int] = time.monotonic_ns if self.rate == 1.0 else self._skewed_ns
+        """The board's clock."""
+        self.frames = [deque[zenoh.Sample](maxlen=FRAMES_MAX) for _ in config.neighbours]
+        """The buffered frames of each link."""
 
-    def now_ns(self) -> int:
-        """Return the time on the board's clock."""
+    def _skewed_ns(self) -> int:
         return int(time.monotonic_ns() * self.rate)
 
     def observation_handler(self) -> "zenoh.handlers.Callback[zenoh.Sample]":
         """Return the callback that stores observations with their arrival times."""
-
-        def store(sample: zenoh.Sample) -> None:
-            self.arrived.append((self.now_ns(), sample))
-
+        store = partial(append_with_time, self.arrived.append, time.monotonic_ns)
         return zenoh.handlers.Callback(store, indirect=False)
 
     def frame_handler(self, link: int) -> "zenoh.handlers.Callback[zenoh.Sample]":
         """Return the callback that stores one neighbour's frames, without arrival times."""
-        return zenoh.handlers.Callback(self._frames[link].append, indirect=False)
-
-    def take_frames(self) -> Iterator[tuple[int, bytes]]:
-        """Remove and yield the buffered link frames as (link, payload)."""
-        for link, frames in enumerate(self._frames):
-            while frames:
-                yield link, frames.popleft().payload.to_bytes()
+        return zenoh.handlers.Callback(self.frames[link].append, indirect=False)
 
     def clear(self) -> None:
         """Discard all unprocessed input."""
         while not self.events.empty():
             self.events.get()
-        for frames in self._frames:
+        for frames in self.frames:
             frames.clear()
         self.arrived.clear()
 
@@ -106,8 +110,8 @@ class BoardRealtimeLoop:
         self.config = config
         self.inbox = inbox
         self.membership = Membership(self, network, config, rig, problem=problem)
-        self.cycle: Cycle | None = None
-        self._requested_ns = self._observed_ns = inbox.now_ns()
+        self.cycle: MonitoredCycle | None = None
+        self._requested_ns = self._observed_ns = self._checked_ns = inbox.now_ns()
         self._iterations = 0
 
     def reconnect(self, network: BoardNetwork, inbox: RealtimeInbox, problem: str | None) -> None:
@@ -129,14 +133,13 @@ class BoardRealtimeLoop:
         """Return whether the reply assigns another run or, after an eviction, incarnation."""
         return (board.run_id, board.incarnation) != (reply.run_id, reply.incarnation)
 
-    def make_board(self, run_id: int, incarnation: int) -> Board:
+    def make_board(self, run_id: int, incarnation: int) -> Firmware:
         """Build the firmware and the cycle for a newly admitted incarnation."""
         if self.cycle is not None:
             self._flush_trace()
             self.membership.log("evicted by the plant; restarting")
-        board = assemble_realtime(self.config, run_id=run_id, incarnation=incarnation)
-        self.cycle = Cycle(board, self.config)
-        return self.cycle.board.board
+        self.cycle = build_cycle(self.config, run_id, incarnation)
+        return self.cycle.firmware
 
     def begin(self, _board: Firmware) -> None:
         """Discard earlier observations: they may be addressed to this joint's previous board."""
@@ -187,8 +190,6 @@ class BoardRealtimeLoop:
             return
         if (wait_ns := next_ns - self.inbox.now_ns()) > 0:
             time.sleep(wait_ns * 1e-9 / self.inbox.rate)
-        if self.inbox.now_ns() - self._observed_ns > SILENT_NS:
-            self._request_if_due(self.membership.request_enrolment)
 
     def _request_if_due(self, request: Callable[[], None]) -> None:
         now_ns = self.inbox.now_ns()
@@ -202,44 +203,58 @@ class BoardRealtimeLoop:
 
     def _process_input(self) -> None:
         """Process all input that has arrived since the last iteration."""
-        while not self.inbox.events.empty():
-            self._handle(self.inbox.events.get())
+        inbox = self.inbox
+        while not inbox.events.empty():
+            self._handle(inbox.events.get())
         cycle = self.cycle
         if cycle is None:
             return
-        for link, payload in self.inbox.take_frames():
-            cycle.board.receive(link, payload)
-        while self.inbox.arrived:
-            arrived_ns, sample = self.inbox.arrived.popleft()
+        for link, frames in enumerate(inbox.frames):
+            while frames:
+                cycle.receive(link, frames.popleft().payload.to_bytes())
+        while inbox.arrived:
+            host_ns, sample = inbox.arrived.popleft()
+            arrived_ns = host_ns if inbox.rate == 1.0 else int(host_ns * inbox.rate)
             try:
-                with suppress(RepeatedObservationError):
-                    cycle.observe(sample.payload.to_bytes(), arrived_ns)
-                self._observed_ns = arrived_ns
-            except ProtocolError as error:  # An invalid frame is no sign of life from the plant.
-                cycle.board.board.rejected[error.reason] += 1
+                cycle.observe(sample.payload.to_bytes(), arrived_ns)
+            except RepeatedObservationError:
+                pass
+            except ProtocolError as error:
+                cycle.firmware.count_rejected(error.reason)
+                continue  # An invalid frame is no sign of life from the plant.
             except ReplacedError:
                 line = "the plant has given this joint to another process"
                 raise FinishedError(ExitCode.REPLACED, line) from None
+            self._observed_ns = arrived_ns
 
-    def _run_iteration(self, cycle: Cycle) -> None:
-        started_ns = time.thread_time_ns()
-        iteration = cycle.wake(self.inbox.now_ns())
+    def _run_iteration(self, cycle: MonitoredCycle) -> None:
+        started_ns, clock = time.thread_time_ns(), self.inbox.now_ns
+        iteration = cycle.wake(now_ns := clock())
         if iteration is None:
             return
-        membership = self.membership
+        network = self.membership.network
         for slot in iteration.slots:
-            membership.send(cycle.board.step(slot))
-            membership.network.report_trace(cycle.record_slot(slot, self.inbox.now_ns()))
+            self.membership.send(cycle.step(slot))
+            if trace := cycle.record_slot(slot, now_ns := clock()):
+                network.report_trace(trace)
         for frame in cycle.received_frames():
-            membership.network.report_trace(frame)
+            network.report_trace(frame)
+        if now_ns - self._checked_ns > CHECK_INTERVAL_NS or cycle.is_troubled(now_ns):
+            self._check(cycle, time.thread_time_ns() - started_ns)
+
+    def _check(self, cycle: MonitoredCycle, computing_ns: int) -> None:
+        """Print the warnings that are due, and ask a silent plant whether the board is enrolled."""
+        membership = self.membership
+        self._checked_ns = now_ns = self.inbox.now_ns()
         for report in cycle.link_reports():
             membership.log(report)
-        warning = cycle.end_iteration(self.inbox.now_ns(), time.thread_time_ns() - started_ns)
-        if warning is not None:
+        if warning := cycle.end_iteration(now_ns, computing_ns):
             membership.log(warning)
         now_s = time.monotonic()
         if now_s > membership.floods.due_s:
-            membership.check_for_floods(cycle.board.board, now_s)
+            membership.check_for_floods(cycle.firmware, now_s)
+        if now_ns - self._observed_ns > SILENT_NS:
+            self._request_if_due(membership.request_enrolment)
 
     def _report_stuck(self, where: str) -> None:
         self.membership.report_stuck(where, None)

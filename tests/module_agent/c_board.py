@@ -13,7 +13,13 @@ from decmesh.conformance.script import Cue, Input, Reaction, Reply, Step
 from protocol.wire.enrolment import decode_request
 
 SOURCES = Path(__file__).parents[2] / "module_agent" / "c"
-EXCLUDED_SOURCES = ("hal_zenoh.c", "hal_zenoh_c.c", "hal_zenoh_pico.c", "python.c")
+EXCLUDED_SOURCES = (
+    "hal_zenoh.c",
+    "hal_zenoh_c.c",
+    "hal_zenoh_pico.c",
+    "python.c",
+    "python_cycle.c",
+)
 STRICT = ("-std=c11", "-pedantic", "-Wall", "-Wextra", "-Wshadow", "-Wconversion", "-Werror")
 SANITIZED = ("-O0", "-g", "-fsanitize=address,undefined", "-fno-sanitize-recover=all")
 NOTHING, OBSERVATION, END, REPLY, LINK = range(5)

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not 
     ("name", "settings", "backend", "reason"),
     [
         ("paper", [], "C", "all features"),
-        ("paper", ["run.mode=realtime"], "Python", "realtime mode"),
+        ("paper", ["run.mode=realtime"], "C", "all features"),
         ("paper", ["board.0.lumped_delay_ms=1000"], "Python", "lumped_delay_ticks"),
         ("hysteresis", [], "Python", "custom election rule"),
         ("computed-torque", [], "Python", "custom controller"),

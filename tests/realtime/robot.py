@@ -11,7 +11,7 @@ from random import Random
 from typing import Any
 
 from module_agent.assembly import assemble_realtime
-from module_agent.firmware.config import board_config
+from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.firmware.firmware import RepeatedObservationError
 from module_agent.firmware.realtime.cycle import Cycle
 from plant_server.session.config import plant_config
@@ -109,13 +109,15 @@ class RealtimeRobot:
         incarnation = self.plugged[board]
         module = self.running.plant.sockets.modules.get(board)
         config = board_config(self.scenario, self.scenario.joints[board], module)
-        firmware = assemble_realtime(config, run_id=self.run_id, incarnation=incarnation)
-        cycle = Cycle(firmware, config)
+        cycle = self.build_cycle(config, incarnation)
         boot_ns = self.random.randrange(10**12)
         node = SimulatedBoard(cycle, boot_ns, self.host.ppm.get(board, 0.0), incarnation)
         self.boards[board] = node
         self.all_boards.append(node)
         self.running.plant.admit(board, incarnation)
+
+    def build_cycle(self, config: BoardConfig, incarnation: int) -> Cycle:
+        return Cycle(assemble_realtime(config, run_id=self.run_id, incarnation=incarnation), config)
 
     def unplug(self, board: int) -> None:
         """Kill a board. The unsent part of its trace is lost."""
@@ -206,9 +208,9 @@ class RealtimeRobot:
         spent_ns = 0
         for slot in iteration.slots:
             spent_ns += self._draw_ns(self.host.iteration_ns)
-            actuation = node.cycle.board.step(slot)
+            actuation = node.cycle.step(slot)
             for neighbour, payload in zip(
-                node.cycle.board.board.config.neighbours, actuation.links, strict=True
+                node.cycle.firmware.config.neighbours, actuation.links, strict=True
             ):
                 self._send(
                     spent_ns + self._draw_ns(self.host.latency_ns),
@@ -235,9 +237,7 @@ class RealtimeRobot:
     def _receive(self, sender: int, receiver: int, payload: bytes) -> None:
         node = self.boards[receiver]
         if node is not None:
-            node.cycle.board.receive(
-                node.cycle.board.board.config.neighbours.index(sender), payload
-            )
+            node.cycle.receive(node.cycle.firmware.config.neighbours.index(sender), payload)
 
     def _answer(self, board: int, incarnation: int, payload: bytes) -> None:
         if self.running.plant.roster.incarnations[board] == incarnation:

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from module_agent.firmware.board import Board
 from module_agent.firmware.election.epochs import NO_MARKS
-from module_agent.firmware.firmware import Actuation, RepeatedObservationError
+from module_agent.firmware.firmware import Actuation, Firmware, RepeatedObservationError
 from module_agent.firmware.realtime.mailbox import Mailbox
 from module_agent.firmware.realtime.translator import SlotTranslator
 from protocol.wire.frames import NO_TICK, Neighbour, Observation, ProtocolError, Reason
@@ -30,6 +30,17 @@ class SlotInputs(NamedTuple):
     seen_tick: int
     taken: tuple[TakenFrames, ...]
     marks: Mark
+
+
+def check_newer(firmware: Firmware, observation: Observation, seen_tick: int) -> None:
+    """Raise unless an observation is newer than the latest one, and has the right roster."""
+    if observation.tick == seen_tick:
+        raise RepeatedObservationError
+    if observation.tick < seen_tick:
+        raise ProtocolError(
+            Reason.TICK, f"tick {observation.tick} is older than the latest observation"
+        )
+    firmware.check_roster(observation)
 
 
 class RealtimeBoard:
@@ -60,13 +71,7 @@ class RealtimeBoard:
         incarnation, or `RepeatedObservationError` if it repeats the latest one.
         """
         observation = self.board.decode_any(payload)
-        if observation.tick == self.seen_tick:
-            raise RepeatedObservationError
-        if observation.tick < self.seen_tick:
-            raise ProtocolError(
-                Reason.TICK, f"tick {observation.tick} is older than the latest observation"
-            )
-        self.board.check_roster(observation)
+        check_newer(self.board, observation, self.seen_tick)
         self._latest = observation
         if observation.command:
             self._commands.append(observation.command)

@@ -1,0 +1,178 @@
+"""The C cycle answers every input as the Python cycle does, in random robots on random hosts."""
+
+from random import Random
+
+import pytest
+
+from decmesh.scenario.load import resolved
+from decmesh.scenario.reading import read_scenario
+from module_agent.assembly import build_cycle
+from module_agent.firmware.board_in_c import C_AVAILABLE
+from module_agent.firmware.config import board_config
+from module_agent.firmware.firmware import RepeatedObservationError, ReplacedError
+from module_agent.firmware.realtime.cycle import Cycle
+from protocol.wire.frames import LinkFrame, Observation, ProtocolError, decode, encode
+from protocol.wire.trace_differences import decode_trace
+from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, SERVO_VARIANTS
+from tests.module_agent.firmware.failsafe.runs import BRAKES, MODE, event, sensor
+from tests.realtime.robot import MS, Host, RealtimeRobot
+
+pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not built")
+
+SOURCES = ("paper", "two-arms", "add-module")
+SETTINGS = (
+    ["realtime.rate_hz=1000"],
+    ["realtime.missed=catch-up"],
+    ["board.0.rate_hz=250"],
+    ["board.1.clock.skew_ppm=-400"],
+    [MODE, BRAKES],
+    [MODE, "failsafe.rules=1"],
+    ["run.arithmetic=portable"],
+    ["link=[{link='all',loss=0.2,duplicate=0.2,jitter_ms=5,reorder=0.1,corrupt=0.05}]"],
+    [*ESTIMATORS, OFF_AXIS],
+    SERVO_VARIANTS,
+)
+ELECTIONS = (
+    [],
+    ["election.protocol=quorum", "election.rounds=10"],
+    ["election.incomplete=keep-last"],
+    ["election.enabled=false"],
+)
+
+
+def outcome(method, *arguments):
+    try:
+        return method(*arguments)
+    except (ProtocolError, RepeatedObservationError, ReplacedError) as error:
+        return type(error), getattr(error, "reason", None)
+
+
+class PairedCycle:
+    """Gives each call to both cycles, and adds the input of a faulty network and neighbour."""
+
+    def __init__(self, python, config, run_id, incarnation, random):
+        self.python, self.in_c = python, build_cycle(config, run_id, incarnation)
+        assert not isinstance(self.in_c, Cycle)
+        self.firmware, self.random = python.firmware, random
+        self.traces, self.forwarded = ([], []), (set(), set())
+
+    def both(self, name, *arguments):
+        expected, actual = (
+            outcome(getattr(cycle, name), *arguments) for cycle in (self.python, self.in_c)
+        )
+        assert actual == expected, name
+        return expected
+
+    @property
+    def next_ns(self):
+        assert self.in_c.next_ns == self.python.next_ns
+        return self.python.next_ns
+
+    def observe(self, payload, arrived_ns):
+        self.both("observe", payload, arrived_ns)
+        if self.random.random() < 0.03:
+            seen = decode(Observation, payload)
+            changes = {"tick": seen.tick - 8}, {"run_id": 1}, {"incarnation": 0}, {}
+            for invalid in (payload[:-1], *(encode(seen._replace(**each)) for each in changes)):
+                assert self.both("observe", invalid, arrived_ns) is not None
+
+    def receive(self, link, payload):
+        self.both("receive", link, payload)
+        if self.random.random() < 0.02:
+            frame = decode(LinkFrame, payload)
+            changes = {"tick": frame.tick - 400}, {"tick": frame.tick + 400}, {"run_id": 1}, {}
+            for extra in (payload[1:], *(encode(frame._replace(**each)) for each in changes)):
+                self.both("receive", link, extra)
+
+    def wake(self, now_ns):
+        expected, actual = self.python.wake(now_ns), self.in_c.wake(now_ns)
+        assert actual[:3] == expected[:3]
+        return expected
+
+    def step(self, slot):
+        return self.both("step", slot)
+
+    def record_slot(self, slot, now_ns):
+        return self.keep_traces("record_slot", slot, now_ns)
+
+    def flush_trace(self):
+        frame = self.keep_traces("flush_trace")
+        assert self.traces[1] == self.traces[0]
+        return frame
+
+    def keep_traces(self, name, *arguments):
+        frames = [getattr(cycle, name)(*arguments) for cycle in (self.python, self.in_c)]
+        for trace, frame in zip(self.traces, frames, strict=True):
+            trace.extend(decode_trace(frame).lived if frame else ())
+        return frames[0]
+
+    def received_frames(self):
+        expected, actual = self.python.received_frames(), self.in_c.received_frames()
+        self.forwarded[0].update(expected[-16:])
+        self.forwarded[1].update(actual)
+        return expected
+
+    def end_iteration(self, now_ns, computing_ns):
+        self.both("link_reports")
+        self.both("is_troubled", now_ns)
+        return self.both("end_iteration", now_ns, computing_ns)
+
+
+class PairedRobot(RealtimeRobot):
+    def build_cycle(self, config, incarnation):
+        python = super().build_cycle(config, incarnation)
+        return PairedCycle(python, config, self.run_id, incarnation, self.random)
+
+
+def random_scenario(seed):
+    random, source = Random(seed), SOURCES[seed % len(SOURCES)]
+    written = read_scenario(source)
+    events = [
+        event("cut", 0.02, random.choice((0.03, 0.1)), link="ankle-knee"),
+        sensor("hip.imu", random.choice(("off", "garbage")), 0.05, 0.04),
+        event("reference", 0.1, joint="knee", reference_deg=5),
+        event("unplug", 0.14, 0.03, joint=random.choice(("ankle", "knee"))),
+    ]
+    written.tree["event"] = random.sample(events, 3)
+    if source == "add-module":
+        plug, *_ = read_scenario(source).tree["event"]
+        written.tree["event"].append(plug | {"at_s": 0.06})
+    settings = [setting for group in SETTINGS if random.random() < 0.35 for setting in group]
+    settings += ELECTIONS[seed % len(ELECTIONS)]
+    return resolved(written, ["run.mode=realtime", "run.duration_s=0.3", *settings])
+
+
+@pytest.mark.sampling
+@pytest.mark.parametrize("seed", range(15))
+def test_both_cycles_give_the_same_frames_traces_and_warnings(seed):
+    random = Random(seed)
+    busy = {"busy": random.choice((0.0, 0.05)), "busy_ns": random.choice((4, 30)) * MS}
+    host = Host(seed=seed, stall=0.003, loss=0.02, ppm={0: 500.0, 1: -400.0}, **busy)
+    robot = PairedRobot(random_scenario(seed), host)
+    robot.run()
+    for node in robot.all_boards:
+        node.cycle.flush_trace()
+        assert node.cycle.traces[0]
+        needed, forwarded = node.cycle.forwarded
+        assert needed <= forwarded
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("missed", "jitter_ms"), [("skip", 0), ("catch-up", 31)])
+def test_long_delays_and_stalls_give_the_same_frames(missed, jitter_ms):
+    """A board that wakes up late holds frames that are more than 64 periods apart."""
+    link = f"link=[{{link='all',delay_ms=31,jitter_ms={jitter_ms}}}]"
+    settings = ["realtime.rate_hz=1000", f"realtime.missed={missed}", link]
+    scenario = resolved(
+        read_scenario("paper"), ["run.mode=realtime", "run.duration_s=0.8", *settings]
+    )
+    records, _ = PairedRobot(scenario, Host(busy=0.03, busy_ns=80 * MS)).run()
+    assert records[-1].tick > 500
+
+
+def test_a_custom_controller_keeps_the_python_cycle():
+    scenario = resolved(read_scenario("computed-torque"), ["run.mode=realtime"])
+    configs = [board_config(scenario, joint) for joint in scenario.joints]
+    in_python = [isinstance(build_cycle(config, 1, 1), Cycle) for config in configs]
+    assert in_python == [config.controller is not None for config in configs]
+    assert any(in_python)
