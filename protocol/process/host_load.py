@@ -91,6 +91,7 @@ def load_between(before: Reading, after: Reading, quota_cores: float | None) -> 
         missed_share=max(missed, (last.slipped_s - first.slipped_s) / wall_s, 0.0),
         unseen_boards=float(max(last.boards - after.local_boards, 0)),
         priority=float(after.priority),
+        plant_share=(after.running_s - before.running_s) / wall_s,
     )
 
 

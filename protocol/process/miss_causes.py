@@ -25,6 +25,8 @@ FULL_SHARE = 0.7
 TARGET_SHARE = 0.55
 """The share of the free CPU time that the robot should need at the suggested rate."""
 OTHER_SHARE_MIN = 0.1
+PLANT_SHARE_MAX = 0.6
+"""Above this share, the physics is the limit, and it does not depend on the boards' rate."""
 FIXED_PART = 0.15
 """The part of the robot's CPU time that does not fall with the rate, such as the physics."""
 CONTENDED_RATE_HZ = 125.0
@@ -50,6 +52,8 @@ class HostLoad(NamedTuple):
     """Number of running boards whose process was not found on this host."""
     priority: float
     """1 if the plant had realtime priority, else 0."""
+    plant_share: float = 0.0
+    """CPU time of the plant's main thread, as a share of one core."""
 
 
 class Rates(NamedTuple):
@@ -99,6 +103,8 @@ def sustainable_rate_hz(load: HostLoad, rates: Rates) -> float | None:
         return None
     if cause == "stalls":
         return rates.current_hz
+    if load.plant_share > PLANT_SHARE_MAX:
+        return None
     # A robot that skips periods would need more CPU time than it has used.
     needed = max(load.robot_share, load.busiest_share) / max(1.0 - load.missed_share / 2.0, 0.5)
     free = max(1.0 - load.other_share, 1.0 - FULL_SHARE)
@@ -144,6 +150,8 @@ def _advice(cause: Cause, load: HostLoad, rate_hz: float | None) -> str:
         return "a lower rate does not prevent stalls, so check the hypervisor and power management"
     if cause == "unknown":
         return "look for short stalls, or for a board that blocks"
+    if cause == "robot" and load.plant_share > PLANT_SHARE_MAX:
+        return "the plant is the limit, so raise run.tick_ms, lower run.substeps or use lockstep"
     if cause == "robot":
         return f"try {lower}" if lower else "no valid rate is low enough, so use lockstep"
     options = [*([] if load.priority else ["--realtime-priority"]), *([lower] if lower else [])]

@@ -44,7 +44,7 @@ def run_trial(rate_hz: float) -> Trial:
         watch = LaunchWatch(lambda _tick: None, lambda _line: None)
         run(scenario, Path(folder), twin=False, watch=watch)
         records = read_spool(Path(folder) / SPOOL).realtime
-    lag = next((record for board, record in records if board == PLANT), {})
+    lag: dict[str, float] = next((record for board, record in records if board == PLANT), {})
     traces = (decode_trace_message(record) for board, record in records if board != PLANT)
     iterations = [
         iteration

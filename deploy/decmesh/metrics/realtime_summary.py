@@ -87,6 +87,8 @@ class HostKeys(TypedDict):
     """CPU time of the plant, the launcher and the local boards, as a fraction of these cores."""
     busiest_share: float
     """The robot's fraction of its busiest core."""
+    plant_share: float
+    """CPU time of the plant's main thread, as a fraction of one core."""
     other_share: float
     """CPU time of all other processes, as a fraction of these cores."""
     stalled_share: float
@@ -166,6 +168,7 @@ def _host(times: RealtimeTimes) -> HostKeys | None:
         "cores": load.cores,
         "robot_share": load.robot_share,
         "busiest_share": load.busiest_share,
+        "plant_share": load.plant_share,
         "other_share": load.other_share,
         "stalled_share": load.stalled_share,
         "unseen_boards": round(load.unseen_boards),

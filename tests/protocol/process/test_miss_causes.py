@@ -24,6 +24,7 @@ BOTH = frozenset({0, 1})
         (ROBOT, "robot", "the robot itself takes 90% of 2 cores; try --rate 333.3"),
         (QUIET._replace(busiest_share=1.0), "robot", "(100% of the busiest)"),
         (ROBOT._replace(stalled_share=0.01), "robot", "the robot itself"),
+        (ROBOT._replace(plant_share=0.8), "robot", "the plant is the limit"),
         (OTHERS, "other-processes", "stop them, or try --realtime-priority or --rate 125"),
         (STALLS, "stalls", "the machine stalled for 8.0% of the time"),
         (ROBOT._replace(stalled_share=0.08), "stalls", "does not prevent stalls"),

@@ -185,6 +185,7 @@ class PaceMessage(ChannelMessage):
     missed_share: Annotated[float | None, doc("share of deadlines missed under this load")] = None
     unseen_boards: Annotated[float | None, doc("boards not found on this host")] = None
     priority: Annotated[float | None, doc("1 with realtime priority, else 0")] = None
+    plant_share: Annotated[float | None, doc("the plant's main thread's share of a core")] = None
 
 
 class PartitionSide(ChannelMessage):
