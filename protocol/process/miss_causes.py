@@ -3,8 +3,9 @@
 The first rule that applies gives the cause:
 
 1. Stalls, if their time explains at least half of the misses.
-2. The robot, if it takes most of its cores, or of one core that it cannot leave.
-3. Other processes, if they fill the cores together with the robot.
+2. Other processes, if they fill the cores together with a robot that would fit alone, and that has
+   no realtime priority.
+3. The robot, if it takes most of its cores, or of one core that it cannot leave.
 
 Otherwise the cause is unknown. All functions are pure.
 """
@@ -22,6 +23,8 @@ MISSED_SHARE_MAX = 0.01
 """A host holds a rate if at most this share of the deadlines is missed."""
 FULL_SHARE = 0.7
 """Above this CPU share, processes that wake at the same time queue for longer than a period."""
+SATURATED_SHARE = 0.85
+"""Above this CPU share, the robot would miss deadlines on an idle host too."""
 TARGET_SHARE = 0.55
 """The share of the free CPU time that the robot should need at the suggested rate."""
 OTHER_SHARE_MIN = 0.1
@@ -89,11 +92,10 @@ def cause_of(load: HostLoad) -> Cause:
     if load.stalled_share > 0.0 and 2.0 * load.stalled_share >= load.missed_share:
         return "stalls"
     own = max(load.robot_share, load.busiest_share)
-    if own >= FULL_SHARE:
-        return "robot"
-    if load.other_share >= OTHER_SHARE_MIN and own + load.other_share >= FULL_SHARE:
+    contended = load.other_share >= OTHER_SHARE_MIN and own + load.other_share >= FULL_SHARE
+    if contended and own < SATURATED_SHARE and not load.priority:
         return "other-processes"
-    return "unknown"
+    return "robot" if own >= FULL_SHARE else "unknown"
 
 
 def sustainable_rate_hz(load: HostLoad, rates: Rates) -> float | None:
@@ -107,11 +109,11 @@ def sustainable_rate_hz(load: HostLoad, rates: Rates) -> float | None:
         return None
     # A robot that skips periods would need more CPU time than it has used.
     needed = max(load.robot_share, load.busiest_share) / max(1.0 - load.missed_share / 2.0, 0.5)
-    free = max(1.0 - load.other_share, 1.0 - FULL_SHARE)
+    free = 1.0 if load.priority else max(1.0 - load.other_share, 1.0 - FULL_SHARE)
     factor = (TARGET_SHARE * free / max(needed, 1e-3) - FIXED_PART) / (1.0 - FIXED_PART)
     limit_hz = rates.current_hz * min(factor, 0.99)
-    if cause == "other-processes" and not load.priority:
-        limit_hz = min(limit_hz, CONTENDED_RATE_HZ)
+    if cause == "other-processes":  # Time slices matter here, more than the CPU share.
+        limit_hz = min(max(limit_hz, rates.current_hz / 4.0), CONTENDED_RATE_HZ)
     if limit_hz <= 0.0:
         return None
     rate_hz = rates.tick_hz / math.ceil(rates.tick_hz / limit_hz - 1e-9)
@@ -154,5 +156,4 @@ def _advice(cause: Cause, load: HostLoad, rate_hz: float | None) -> str:
         return "the plant is the limit, so raise run.tick_ms, lower run.substeps or use lockstep"
     if cause == "robot":
         return f"try {lower}" if lower else "no valid rate is low enough, so use lockstep"
-    options = [*([] if load.priority else ["--realtime-priority"]), *([lower] if lower else [])]
-    return f"stop them, or try {' or '.join(options)}" if options else "stop them"
+    return "stop them, or try --realtime-priority" + (f" or {lower}" if lower else "")
