@@ -250,9 +250,7 @@ def _arguments() -> argparse.Namespace:
         help="JSON5 file with additional Zenoh settings, such as a router to connect to",
     )
     parser.add_argument(priority.FLAG, action="store_true", help=priority.HELP)
-    parser.add_argument(
-        "--lifeline", action="store_true", help="exit when standard input is closed"
-    )
+    parser.add_argument("--lifeline", action="store_true", help="exit when standard input closes")
     return parser.parse_args()
 
 
