@@ -41,14 +41,14 @@ int64_t time_wake(own_time_t *time, int64_t now_ns) {
     double now_tick = (double)(now_ns - zero_ns) / (double)time->tick_ns;
     double position = now_tick / (double)time->period_ticks, off = position - (double)slot;
     time->late_ns = now_ns - time->next_ns;
-    time->skipped = periods - 1;
+    time->skipped = 0;
     time->next_ns += periods * period_ns;
     if (!(off >= -EARLY_SLOTS_MAX && off < LATE_SLOTS_MAX)) slot = (int64_t)floor(position);
     if (slot <= time->last_slot) return NO_TICK;
     time->into_slot_ns = (int64_t)rint((position - (double)slot) * (double)period_ns);
     int64_t slots = time->catches_up && time->last_slot != NO_TICK ? slot - time->last_slot : 1;
     if (slots > CATCH_UP_MAX) slots = CATCH_UP_MAX;
-    time->skipped = periods > slots ? periods - slots : 0;
+    time->skipped = time->last_slot == NO_TICK ? periods - 1 : slot - slots - time->last_slot;
     time->last_slot = slot;
     return time->first_slot = slot - slots + 1;
 }

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from queue import Empty
-from typing import NoReturn
+from typing import NoReturn, TypeVar
 
 import zenoh
 
@@ -35,13 +35,15 @@ from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.frames import ProtocolError
 from protocol.wire.wiring import Rig
 
+_Item = TypeVar("_Item")
+
 try:
     from module_agent.firmware.board_core import append_with_time
 except ImportError:
 
     def append_with_time(
-        append: Callable[..., None], clock: Callable[[], int], item: object, /
-    ) -> None:  # type: ignore[misc]
+        append: Callable[[tuple[int, _Item]], None], clock: Callable[[], int], item: _Item, /
+    ) -> None:
         """Append an item with the present time. The C version needs no Python frame."""
         append((clock(), item))
 

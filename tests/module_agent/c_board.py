@@ -48,10 +48,20 @@ def compile_board(folder: Path, *options: str) -> Path:
 
 def run_records(program: Path, board_file: Path, records: bytes) -> Iterator[Output]:
     """Feed records to the C board. Yield its initial output, then its output per record."""
+    return _split_output(run_messages(program, board_file, records))
+
+
+def run_messages(program: Path, board_file: Path, records: bytes) -> list[tuple[int, bytes]]:
+    """Feed records to the C board. Return the destination and payload of all its messages."""
     result = subprocess.run([program, board_file], input=records, capture_output=True, check=False)
     assert b"Sanitizer" not in result.stderr, result.stderr.decode()
     assert b"runtime error" not in result.stderr, result.stderr.decode()
-    return _split_output(result.stdout)
+    messages, offset = [], 0
+    while offset < len(result.stdout):
+        destination, size = unpack_from("<BH", result.stdout, offset)
+        messages.append((destination, result.stdout[offset + 3 : offset + 3 + size]))
+        offset += 3 + size
+    return messages
 
 
 def record(kind: int, at_ns: int, payload: bytes = b"") -> bytes:
@@ -85,18 +95,15 @@ def _records(steps: Sequence[Step]) -> Iterator[bytes]:
             yield record(NOTHING, now_ns)
 
 
-def _split_output(stdout: bytes) -> Iterator[Output]:
+def _split_output(messages: list[tuple[int, bytes]]) -> Iterator[Output]:
     """Split the board's standard output at its requests for more input."""
-    offset = 0
     output: Output = {}
-    while offset < len(stdout):
-        destination, size = unpack_from("<BH", stdout, offset)
+    for destination, payload in messages:
         if destination == INPUT_REQUEST:
             yield output
             output = {}
         else:
-            output[destination] = stdout[offset + 3 : offset + 3 + size]
-        offset += 3 + size
+            output[destination] = payload
 
 
 def _reply(step: Step, output: Output, *, request: bytes, last: bytes) -> Reply:

@@ -26,7 +26,7 @@ from tests.module_agent.c_board import (
     TRACE,
     needs_compiler,
     record,
-    run_records,
+    run_messages,
 )
 from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, SERVO_VARIANTS
 from tests.realtime.robot import MS, Host, RealtimeRobot
@@ -107,17 +107,17 @@ def test_is_bit_identical_to_the_python_board(
         joint = node.cycle.board.board.config.joint
         file = tmp_path / "board.json"
         file.write_bytes(encode_board_file(board_file(scenario, joint)))
-        outputs = list(run_records(sanitized, file, b"".join(robot.inputs[node.cycle])))
-        torques = [decode(TorqueFrame, output[TORQUE]) for output in outputs if TORQUE in output]
+        outputs = run_messages(sanitized, file, b"".join(robot.inputs[node.cycle]))
+        torques = [decode(TorqueFrame, payload) for kind, payload in outputs if kind == TORQUE]
         assert torques == [decode(TorqueFrame, payload) for payload in robot.torques[node.cycle]], (
             joint
         )
         trace = [
             entry
-            for output in outputs
-            if TRACE in output
-            for entry in decode_trace(output[TRACE]).lived
+            for kind, payload in outputs
+            if kind == TRACE
+            for entry in decode_trace(payload).lived
         ]
         expected = [without_compute_time(entry) for entry in robot.entries[node.cycle]]
         assert len(expected) - 20 < len(trace), "all but the last frame's entries"
-        assert trace == expected[: len(trace)], joint
+        assert [*map(without_compute_time, trace)] == expected[: len(trace)], joint

@@ -7,6 +7,7 @@
 3. Slots number the board's periods by the plant's ticks: slot s begins with tick s * (ticks per
    period). The board advances one slot per period. Its clock drifts against the plant's, so when
    the count is half a slot early or late, it waits for one slot or skips one.
+4. Every slot that is not run is a missed deadline, even if the plant's lag or a drift caused that.
 
 This module reads no clock. The caller supplies monotonic time in nanoseconds and does the sleeping.
 """
@@ -85,7 +86,7 @@ class LoopIteration(NamedTuple):
     slots: tuple[int, ...]
     """The slots to run, in order. Only the last can be on time. Empty if the plant is behind."""
     skipped: int
-    """Number of missed periods that are not caught up."""
+    """Number of slots since the last iteration that are never run."""
     late_ns: int
     phase_ns: int
     """Time since the start of the last slot, on the plant's clock."""
@@ -132,11 +133,11 @@ class PeriodicLoop:
         before = self.slots.last
         slot = self.slots.after(due.periods, position)
         if slot is None:
-            return LoopIteration((), due.periods - 1, due.late_ns, 0)
+            return LoopIteration((), 0, due.late_ns, 0)
         first = slot
         if self._catches_up and before is not None:
             first = max(before + 1, slot - CATCH_UP_MAX + 1)
         slots = tuple(range(first, slot + 1))
-        skipped = max(0, due.periods - len(slots))
+        skipped = due.periods - 1 if before is None else first - before - 1
         phase_ns = round((position - slot) * self.period_ns)
         return LoopIteration(slots, skipped, due.late_ns, phase_ns)
