@@ -293,3 +293,14 @@ def test_hardware_effects_replay_exactly(tmp_path: Path) -> None:
     assert ready == 900
     result = replay(spool)
     assert (result.differences, result.unreplayed) == ((), 0)
+
+
+def test_a_lagging_plant_hides_no_election_and_no_slot() -> None:
+    """The boards run ahead of a stalled plant, wait for it, and then jump."""
+    robot = RealtimeRobot(load("paper", list(SECOND)), Host(stall=0.02, busy_ns=40 * MS))
+    summary = RunAnalysis(trajectory(robot.scenario, *robot.run())).summary
+    assert summary["consensus"]["epochs"] == 10
+    for board in range(3):
+        first, *later = robot.iterations(board)
+        assert sum(1 + iteration.skipped for iteration in later) == later[-1].slot - first.slot
+        assert any(iteration.skipped for iteration in later)

@@ -216,13 +216,19 @@ def _first(flags: NDArray[np.bool_]) -> Integers:
 def _in_realtime(trajectory: Trajectory, number: Integers) -> Epochs:
     """Find the epochs of a realtime run.
 
-    Boards estimate the plant's tick, so they may begin and leave an epoch a few ticks early.
+    Boards estimate the plant's tick, so they may begin and leave an epoch a few ticks early. If the
+    plant lags, they leave it earlier still, and are compared just before the first one does.
     """
     period = trajectory.scenario.election.period_ticks
     cadence = cadence_of(trajectory.scenario)
     assert cadence is not None
     early, start = cadence.ticks_per_round // 2, trajectory.start_tick
     latch = np.minimum((number + 1) * period - start, trajectory.ticks) - 1 - early
+    for row in np.flatnonzero((trajectory.epoch[latch] > number[:, None]).any(axis=1)):
+        first = max(0, latch[row] - period // 2)
+        has_left = (trajectory.epoch[first : latch[row] + 1] > number[row]).any(axis=1)
+        if not has_left[0]:
+            latch[row] = first + has_left.argmax() - 1
     members = trajectory.epoch[latch] == number[:, None]
     has_members = members.any(axis=1)
     number, latch, members = number[has_members], latch[has_members], members[has_members]

@@ -121,7 +121,7 @@ def test_every_period_is_run_or_skipped(catches_up: bool) -> None:
 @pytest.mark.parametrize("ppm", [500, -500, 0])
 def test_drifting_clock_slips_by_whole_slots(ppm: int) -> None:
     """60 s at 500 ppm is 30 ms, so the loop waits for or skips at most 15 slots of 2 ms."""
-    periodic, slots, idle = loop(phase=0.5), [], 0
+    periodic, slots, idle, skipped = loop(phase=0.5), [], 0, 0
     for n in range(30_000):
         local_ns = START_NS + 1_000_000 + n * PERIOD_NS
         plant_ns = round((local_ns - START_NS) / (1 + ppm * 1e-6))
@@ -129,13 +129,14 @@ def test_drifting_clock_slips_by_whole_slots(ppm: int) -> None:
         periodic.observe(tick, START_NS + round(tick * TICK_NS * (1 + ppm * 1e-6)))
         iteration = periodic.wake(local_ns)
         assert iteration is not None
-        assert iteration.skipped == 0, "no deadline was missed"
+        skipped += iteration.skipped
         idle += not iteration.slots
         for slot in iteration.slots:
             assert -0.6 < plant_ns / PERIOD_NS - slot < 1.6
             slots.append(slot)
     gaps = sum(b - a - 1 for a, b in pairwise(slots))
     assert (idle > 0, gaps > 0) == (ppm > 0, ppm < 0)
+    assert skipped == gaps
     assert idle + gaps in ({14, 15} if ppm else {0})
 
 
