@@ -35,6 +35,8 @@ DISTRIBUTIONS = {
 }
 FAILSAFE_RULES = "failsafe_rules"
 """The version of the fail-operational rules. A recording without this fact has version 1."""
+EPOCHS_FOLLOW_LAG = "epochs_follow_lag"
+"""Present if a realtime recording's epochs include those that ended ahead of a lagging plant."""
 
 _fingerprint = cache(fingerprint)
 """It takes longer than a short run, and a script may start thousands."""
@@ -54,6 +56,7 @@ def facts(mode: str, scenario: Scenario) -> dict[str, Any]:
         "portable_plant": scenario.run.portable_plant,
         **_libm_facts(mode, scenario),
         **({FAILSAFE_RULES: scenario.failsafe.rules} if scenario.failsafe.operational else {}),
+        **({} if scenario.realtime is None else {EPOCHS_FOLLOW_LAG: True}),
     }
 
 

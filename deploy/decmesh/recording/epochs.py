@@ -11,6 +11,7 @@
 """
 
 from dataclasses import dataclass, fields, replace
+from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
@@ -87,13 +88,18 @@ class Epochs:
         return failed
 
 
-def epochs(trajectory: Trajectory) -> Epochs | None:
-    """Find the epochs of a run; None if elections are disabled."""
+def epochs(trajectory: Trajectory, *, follows_lag: bool = True) -> Epochs | None:
+    """Find the epochs of a run; None if elections are disabled.
+
+    Without `follows_lag`, those that the boards left ahead of a lagging realtime plant are omitted,
+    as in the stored messages of release 0.3.0.
+    """
     election = trajectory.scenario.election
     if not election.enabled:
         return None
     numbers = epoch_numbers(trajectory)
-    find = _in_lockstep if trajectory.scenario.realtime is None else _in_realtime
+    in_realtime = partial(_in_realtime, follows_lag=follows_lag)
+    find = _in_lockstep if trajectory.scenario.realtime is None else in_realtime
     columns: dict[str, ColumnBuffer] = {}
     for block in blocks(len(numbers), max(1, BLOCK_ROWS // election.period_ticks)):
         part = _by_estimates(trajectory, find(trajectory, np.array(numbers[block], np.int64)))
@@ -213,7 +219,7 @@ def _first(flags: NDArray[np.bool_]) -> Integers:
     return np.where(flags.any(axis=1), flags.argmax(axis=1), NOT_KNOWN)
 
 
-def _in_realtime(trajectory: Trajectory, number: Integers) -> Epochs:
+def _in_realtime(trajectory: Trajectory, number: Integers, *, follows_lag: bool) -> Epochs:
     """Find the epochs of a realtime run.
 
     Boards estimate the plant's tick, so they may begin and leave an epoch a few ticks early. If the
@@ -224,7 +230,8 @@ def _in_realtime(trajectory: Trajectory, number: Integers) -> Epochs:
     assert cadence is not None
     early, start = cadence.ticks_per_round // 2, trajectory.start_tick
     latch = np.minimum((number + 1) * period - start, trajectory.ticks) - 1 - early
-    for row in np.flatnonzero((trajectory.epoch[latch] > number[:, None]).any(axis=1)):
+    left_early = (trajectory.epoch[latch] > number[:, None]).any(axis=1) & follows_lag
+    for row in np.flatnonzero(left_early).tolist():
         first = max(0, latch[row] - period // 2)
         has_left = (trajectory.epoch[first : latch[row] + 1] > number[row]).any(axis=1)
         if not has_left[0]:
