@@ -52,6 +52,7 @@ def measure_names(scenario: Scenario) -> list[str]:
         *RUN_MEASURES,
         *LATENCY_MEASURES,
         *hardware_measure_names(scenario),
+        *(REALTIME_MEASURES if scenario.realtime else ()),
         *FURTHER_MEASURES,
         *variable_measure_names(variables),
     ]
@@ -281,6 +282,13 @@ RUN_MEASURES = {
 }
 """Measures of one run. Indices refer to the worst controlled variable."""
 
+
+def _stale_ticks(run: RunMetrics) -> float | None:
+    if run.realtime is None:
+        return None
+    return max(board["torque_stale_ticks"] for board in run.realtime["boards"].values())
+
+
 LATENCY_MEASURES = {
     "leader_p50_ms": Measure(
         "Median time from the start of an epoch to the next correct decision, over all epochs.",
@@ -342,6 +350,21 @@ MCU_MEASURES = {
 }
 """Measures of a run with emulated boards. Each is that of the worst board."""
 
+REALTIME_MEASURES = {
+    "missed_share": Measure(
+        "Fraction of all deadlines that were missed. Needs realtime mode, as do the next two.",
+        lambda run: run.realtime["missed_share"] if run.realtime else None,
+    ),
+    "slipped_s": Measure(
+        "Wall time that the plant skipped because it lagged too far.",
+        lambda run: run.realtime["slipped_s"] if run.realtime else None,
+    ),
+    "stale_ticks": Measure(
+        "Ticks in which a board's torque had expired, on the worst board.", _stale_ticks
+    ),
+}
+"""Measures of a realtime run's timing."""
+
 BUS_MEASURES = {
     "bus_load": Measure(
         "Share of the time in which the bus was busy. Needs `[bus]`, as do the next three.",
@@ -375,5 +398,6 @@ MEASURES = (
     | LATENCY_MEASURES
     | MCU_MEASURES
     | BUS_MEASURES
+    | REALTIME_MEASURES
     | FURTHER_MEASURES
 )

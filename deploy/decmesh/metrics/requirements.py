@@ -17,6 +17,7 @@ from decmesh.metrics.measures import (
     BUS_MEASURES,
     FURTHER_MEASURES,
     MCU_MEASURES,
+    REALTIME_MEASURES,
     measure,
     measure_names,
 )
@@ -86,6 +87,8 @@ def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False
     requirement, available = parse_requirement(text), measure_names(scenario)
     name = requirement.measure
     if name not in available:
+        if name in REALTIME_MEASURES:
+            raise ValueError(f"{text!r}: {name} needs realtime mode; add --realtime or --rate")
         if name in MCU_MEASURES | BUS_MEASURES:
             table = "[bus]" if name in BUS_MEASURES else "[board.mcu]"
             raise ValueError(f"{text!r}: {name} needs {table}; add it, or remove the requirement")

@@ -21,6 +21,7 @@ from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_ev
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.motor_faults import unreached_limit_lines
 from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.metrics.silent_boards import silent_boards
 from decmesh.metrics.starved_joints import starvation_line, starved_joints
 from decmesh.metrics.toppling import toppling_capture_m
 from decmesh.metrics.undriven import safe_boards
@@ -48,7 +49,8 @@ class VerdictKind(StrEnum):
     DIVERGENCE = "divergence"
     """The integration diverged."""
     BOARD_DEATH = "board-death"
-    """A board exited or timed out without being unplugged."""
+    """A board exited or timed out without being unplugged. In realtime, this includes one that
+    sent no torque in the last 0.4 s of the run."""
     CONTROLLER_FAULT = "controller-fault"
     """A controller or election rule raised an exception or returned an invalid value."""
     SAFE_STATE = "safe-state"
@@ -232,6 +234,9 @@ def _deaths(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     for joint, tick, reason in run.lost.deaths:
         message = f"{joint} {'died' if reason == DIED else 'timed out'} {_at(run, tick)}"
+        yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
+    for joint, from_s in silent_boards(run):
+        message = f"{joint} sent no torque from {from_s:.2f} s to the end"
         yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
 
 

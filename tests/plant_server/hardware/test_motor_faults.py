@@ -48,7 +48,8 @@ def test_the_applied_torque_equals_a_simple_model(seed):
         for start in sorted(rng.sample(range(TICKS), 8))
     ]
     events = [
-        event("motor", start, ticks, fault=kind, **({"share": share} if kind == "weak" else {}))
+        event("motor", start, None if kind == "ok" else ticks, fault=kind)
+        | ({"share": share} if kind == "weak" else {})
         for start, ticks, kind, share in faults
     ]
     run = run_of(events, **{"board.knee.servo.torque_limit_nm": LIMIT_NM})
