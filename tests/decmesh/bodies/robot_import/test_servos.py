@@ -64,7 +64,7 @@ def assert_stands_within_limits(resolved):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("segments", "delay_ms"), [(TALL, 10), (LIGHT_LEGS, 1)])
+@pytest.mark.parametrize(("segments", "delay_ms"), [(TALL, 10), (LIGHT_LEGS, 2)])
 def test_the_delay_suits_the_body(segments, delay_ms, tmp_path):
     robot = standing_robot(chain(segments))
     resolved = loaded(robot, tmp_path)
@@ -175,5 +175,5 @@ def test_command_writes_a_falling_robot_and_suggests_a_working_delay(tmp_path):
     options = ["--out", str(result), "--joints", "j0,j1,j2", "--delay", "20ms", "--json"]
     facts = json.loads(CliRunner().invoke(app, ["import", str(source), *options]).stdout)
     assert not facts["stands"]
-    assert any("--delay 1ms" in note for note in facts["remarks"])
+    assert any("--delay 2ms" in note for note in facts["remarks"])
     assert {board.lumped_delay_ticks for board in load(str(result)).boards} == {20}
