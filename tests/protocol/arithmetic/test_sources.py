@@ -29,8 +29,11 @@ EXEMPT = {
     "plant_server/session/pose.py": "for display only",
     "plant_server/body/mujoco_model.py": "wraps MuJoCo; `portable_plant` is then false",
     "deploy/decmesh/scenario/conflicts.py": "validates input",
+    "protocol/process/host_load.py": "measures the host",
 }
 INTEGER_SUMS = {
+    "plant_server/process/realtime_loop.py": 3,
+    "protocol/wire/trace_differences.py": 2,
     "plant_server/bus/frame_times.py": 1,
     "plant_server/bus/response_times.py": 3,
     "plant_server/bus/scheduler.py": 3,
