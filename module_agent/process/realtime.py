@@ -30,6 +30,7 @@ from module_agent.process.membership import REQUEST_INTERVAL_S, Membership
 from module_agent.process.network import REPLY, BoardNetwork, Event
 from module_agent.process.watchdog import Watchdog
 from protocol.process.exit_codes import ExitCode
+from protocol.process.priority import defer_other_threads
 from protocol.process.receive_queue import ReceiveQueue
 from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.frames import ProtocolError
@@ -126,6 +127,7 @@ class BoardRealtimeLoop:
         self.membership.enrol()
         gc.freeze()  # Existing objects are long-lived, so exclude them from collections.
         with Watchdog(lambda: self._iterations, self._report_stuck):
+            defer_other_threads()
             try:
                 self._loop()
             finally:

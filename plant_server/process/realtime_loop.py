@@ -6,18 +6,21 @@ Rule 3: boards start, stop, join and leave while the body moves. A board has lef
         liveliness token disappears or its lease expires.
 Rule 4: plugs and unplugs of a joint keep their order. They wait while the launcher starts its
         board, and while its previous module is still attached.
-Rule 5: ticks and traces are recorded in batches, at most `BATCH_S` and one tick after they occur.
+Rule 5: ticks and traces are recorded in batches, every `BATCH_S`. This work, progress reports and
+        the measurement of the host wait while an election runs (`ElectionWindow`).
 """
 
 import time
 
 from plant_server.process.board_processes import BoardProcesses
 from plant_server.session.command_delivery import CommandDelivery
+from plant_server.session.election_window import ElectionWindow
 from plant_server.session.pace import Pace
 from plant_server.session.realtime import RealtimeDriver
 from plant_server.spool.spool import PLANT
 from protocol.process.host_load import HostMonitor, Progress, RobotProcesses
 from protocol.process.miss_causes import Rates
+from protocol.process.priority import defer_other_threads
 from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import Plug, StaleTorque, Unplug
 
@@ -30,7 +33,13 @@ class PlantRealtimeLoop:
     """Runs a plant that follows the wall clock."""
 
     def __init__(
-        self, driver: RealtimeDriver, boards: BoardProcesses, *, pace: Pace, rates: Rates
+        self,
+        driver: RealtimeDriver,
+        boards: BoardProcesses,
+        *,
+        pace: Pace,
+        rates: Rates,
+        elections: ElectionWindow,
     ) -> None:
         self.driver = driver
         self.boards = boards
@@ -39,6 +48,7 @@ class PlantRealtimeLoop:
         self._network = boards.network
         self._recorder = boards.recorder
         self._pace = pace
+        self._elections = elections
         self._warned_s = self._batch_due_s = 0.0
         self._commands = CommandDelivery() if self._network.datagram else None
         self._replugged: set[int] = set()
@@ -52,9 +62,13 @@ class PlantRealtimeLoop:
         """Wait until the next tick is due, apply its command and run it."""
         self._wait_until_due()
         self._between_ticks()
-        self._tick()
+        plant = self.driver.plant
+        if plant.tick == -plant.config.warm_up_ticks:
+            defer_other_threads()
+        electing = self._elections.covers(plant.tick)
+        self._tick(electing=electing)
         if self.released_s is not None:
-            self._host.tick(time.monotonic())
+            self._host.tick(time.monotonic(), may_read=not electing)
 
     def finish(self) -> None:
         """Record and log how far the host fell behind the wall clock."""
@@ -115,7 +129,7 @@ class PlantRealtimeLoop:
                 if not self.driver.plant.roster.present(board):
                     self.boards.start(board)
 
-    def _tick(self) -> None:
+    def _tick(self, *, electing: bool) -> None:
         driver, boards = self.driver, self.boards
         if driver.plant.tick == 0:
             self.released_s = time.monotonic()
@@ -133,7 +147,7 @@ class PlantRealtimeLoop:
         for event in record.events:
             if isinstance(event, StaleTorque):
                 self._warn_stale(event.board)
-        if record.events or closed_ns * 1e-9 >= self._batch_due_s:
+        if record.events or (closed_ns * 1e-9 >= self._batch_due_s and not electing):
             self._batch_due_s = closed_ns * 1e-9 + BATCH_S
             boards.record_buffered()
             boards.check_floods()

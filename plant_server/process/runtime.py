@@ -17,6 +17,7 @@ from plant_server.process.lockstep_loop import PlantLockstepLoop
 from plant_server.process.network import Event, PlantNetwork
 from plant_server.process.realtime_loop import PlantRealtimeLoop
 from plant_server.session.config import plant_config
+from plant_server.session.election_window import election_window
 from plant_server.session.enrolment import Enrolment
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.pace import Pace
@@ -185,6 +186,7 @@ def assemble(
     driver = RealtimeDriver(plant)
     boards = StoppableBoards(network, enrolment, driver, *parts)
     realtime = Pace(tick_s=config.run.tick_s, pace=pace or 1.0)
+    rates, elections = rates_of(scenario), election_window(scenario)
     return PlantRuntime(
-        boards, PlantRealtimeLoop(driver, boards, pace=realtime, rates=rates_of(scenario))
+        boards, PlantRealtimeLoop(driver, boards, pace=realtime, rates=rates, elections=elections)
     )

@@ -164,14 +164,14 @@ class HostMonitor:
         with suppress(OSError):
             processes.find()  # The first search is the slowest, so it precedes the run.
 
-    def tick(self, now_s: float) -> None:
+    def tick(self, now_s: float, *, may_read: bool = True) -> None:
         """Note the time of a tick since the release, and read the host if that is due."""
         if now_s - self._ticked_s > self._gap_s and self._last is not None:
             self._gaps_s += now_s - self._ticked_s
             latest_s = self._last.time_s + 2.0 * INTERVAL_S
             self._due_s = min(max(self._due_s, now_s + TRACE_DELAY_S), latest_s)
         self._ticked_s = now_s
-        if now_s >= self._due_s:
+        if may_read and now_s >= self._due_s:
             self._due_s = now_s + INTERVAL_S
             load = self._end_interval()
             if load is not None:

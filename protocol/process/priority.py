@@ -1,4 +1,7 @@
-"""Realtime scheduling (`SCHED_FIFO`) for all threads of a plant or board process.
+"""Scheduling of the threads of a plant or board process in realtime mode.
+
+By default, only the main thread preempts others when it wakes. On request, all threads get
+realtime scheduling.
 
 A `SCHED_FIFO` thread runs before every normal process, so two guards keep the machine usable:
 
@@ -85,6 +88,21 @@ def has_priority(pid: int = 0) -> bool:
         return False
 
 
+def defer_other_threads() -> None:
+    """Let the process's other threads wait for a free core when they wake (`SCHED_BATCH`).
+
+    A receiving thread only buffers a frame for the next period. If it preempts, it interrupts the
+    sender between two frames, and then waits for the GIL. Does nothing with realtime priority, or
+    where the system does not permit it.
+    """
+    if sys.platform != "linux" or os.sched_getscheduler(0) != os.SCHED_OTHER:
+        return
+    with suppress(OSError):
+        for thread in _other_threads():
+            with suppress(ProcessLookupError):
+                os.sched_setscheduler(thread, os.SCHED_BATCH, os.sched_param(0))
+
+
 @contextmanager
 def realtime_priority(name: str, *, requested: bool) -> Iterator[None]:
     """Run the block with realtime priority, after `check_priority`. New threads inherit it.
@@ -138,10 +156,14 @@ def _guard(ended: threading.Event, log: Callable[[str], None]) -> None:
 
 def _set_all_threads(priority: int, but: int | None = None) -> None:
     """Set the calling thread last, so that the others cannot preempt it halfway."""
-    threads = {int(path.name) for path in (cpu_times.PROC / "self/task").iterdir()}
-    for thread in (*(threads - {but, threading.get_native_id()}), 0):
+    for thread in (*(_other_threads() - {but}), 0):
         with suppress(ProcessLookupError):
             _set_priority(thread, priority)
+
+
+def _other_threads() -> set[int]:
+    threads = {int(path.name) for path in (cpu_times.PROC / "self/task").iterdir()}
+    return threads - {threading.get_native_id()}
 
 
 def _set_priority(thread: int, priority: int) -> None:

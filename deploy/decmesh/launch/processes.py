@@ -215,10 +215,8 @@ class Processes:
             on_line=self._handle_plant_line if lead else log,
             on_error=log if lead else on_error,
         )
-        # In realtime, the core that the plant shared with a board would be the first to saturate.
-        if self.scenario.realtime is None:
-            roles = (self._lead, *self._boards)
-            pin_to_core(pid, roles.index(name), len(roles))
+        roles = (self._lead, *self._boards)
+        pin_to_core(pid, roles.index(name), len(roles))
 
     def _handle_plant_line(self, line: str) -> None:
         """Handle a line from the plant: a progress report or a request to kill or start a board."""
