@@ -8,7 +8,7 @@ depend on these choices.
 from functools import partial
 from typing import Protocol
 
-from module_agent.backend import build_in_c, choose_backend
+from module_agent.backend import build_in_c, try_in_c
 from module_agent.custom.board_modules import one_board
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.board import Board, Parts
@@ -128,8 +128,11 @@ def build_native_board(
 
 def build_cycle(config: BoardConfig, run_id: int, incarnation: int) -> MonitoredCycle:
     """Build a realtime board and its loop, with the backend that `choose_backend` selects."""
-    if choose_backend(config).backend != "C":
-        return Cycle(assemble_realtime(config, run_id=run_id, incarnation=incarnation), config)
+    in_c = try_in_c(config, partial(_cycle_in_c, config, run_id, incarnation))
+    return in_c or Cycle(assemble_realtime(config, run_id=run_id, incarnation=incarnation), config)
+
+
+def _cycle_in_c(config: BoardConfig, run_id: int, incarnation: int) -> MonitoredCycle:
     from module_agent.firmware.realtime.cycle_in_c import CycleInC  # noqa: PLC0415 - it needs the C extension
 
     return CycleInC(config, run_id, incarnation)

@@ -4,11 +4,14 @@ Both give bit-identical results. C is faster, but runs no custom Python code.
 """
 
 import os
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, TypeVar
 
 from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
 from module_agent.firmware.config import BoardConfig
+
+T = TypeVar("T")
 
 BACKEND_VARIABLE = "DECMESH_BOARDS"
 """Environment variable: "python" disables the C boards, e.g. for debugging."""
@@ -34,9 +37,14 @@ def choose_backend(config: BoardConfig) -> BackendChoice:
 
 def build_in_c(config: BoardConfig, run_id: int, incarnation: int) -> BoardInC | None:
     """Build the C board, or return None if `choose_backend` selects Python."""
+    return try_in_c(config, lambda: BoardInC(config, run_id, incarnation))
+
+
+def try_in_c(config: BoardConfig, build: Callable[[], T]) -> T | None:
+    """Call `build`, which builds a C board; return None if `choose_backend` selects Python."""
     if _obstacle(config) is None:
         with suppress(ValueError):
-            return BoardInC(config, run_id, incarnation)
+            return build()
     return None
 
 

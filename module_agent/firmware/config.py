@@ -15,6 +15,7 @@ from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticNam
 from protocol.robot.bus import BusSettings
 from protocol.robot.cadence import Cadence, cadence_of
 from protocol.robot.events import LinkParameters
+from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.gains import constant_gains, load_stiffness_nm_rad
 from protocol.robot.hardware import (
     NO_ELEMENT,
@@ -185,6 +186,15 @@ class BoardConfig:
         """Indices of the child boards, whose joints are mounted on this segment."""
         cables = (other for other in self.neighbours if other not in self.no_cable_to)
         return tuple(other for other in cables if other in self.above)
+
+
+def incarnation_config(
+    scenario: Scenario, board: int, module: Module | None, failsafe: FailsafeSettings
+) -> BoardConfig:
+    """Return the configuration of a board whose failsafe settings may differ from the scenario."""
+    if failsafe != scenario.failsafe:
+        scenario = structs.replace(scenario, failsafe=failsafe)
+    return board_config(scenario, scenario.joints[board], module)
 
 
 def board_config(scenario: Scenario, joint: str, module: Module | None = None) -> BoardConfig:

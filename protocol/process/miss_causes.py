@@ -99,13 +99,9 @@ def cause_of(load: HostLoad) -> Cause:
 
 
 def sustainable_rate_hz(load: HostLoad, rates: Rates) -> float | None:
-    """Estimate the highest valid rate that the host can hold, apart from stalls."""
+    """Estimate the highest valid rate that the host can hold; None if no rate would help."""
     cause = cause_of(load)
-    if cause == "unknown":
-        return None
-    if cause == "stalls":
-        return rates.current_hz
-    if load.plant_share > PLANT_SHARE_MAX:
+    if cause in ("unknown", "stalls") or load.plant_share > PLANT_SHARE_MAX:
         return None
     # A robot that skips periods would need more CPU time than it has used.
     needed = max(load.robot_share, load.busiest_share) / max(1.0 - load.missed_share / 2.0, 0.5)

@@ -11,13 +11,11 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Generic, Protocol, TypeVar
 
-from msgspec.structs import replace
-
 from decmesh.launch.twin_reports import TwinReports
 from module_agent.assembly import SANDBOXED, CustomParts, assemble, build_board
 from module_agent.custom import sandbox
 from module_agent.firmware.board import Board
-from module_agent.firmware.config import BoardConfig, board_config
+from module_agent.firmware.config import BoardConfig, board_config, incarnation_config
 from module_agent.firmware.firmware import Actuation, Firmware
 from plant_server.session.config import plant_config
 from plant_server.session.lockstep import Lockstep
@@ -162,10 +160,8 @@ class Twin(Generic[F]):
         """Build the given incarnation of a joint's board, by default with the scenario's mode."""
         config, plant = self._configs[board], self.lockstep.plant
         module, scenario = plant.sockets.modules.get(board), self.scenario
-        if failsafe is not None and failsafe != scenario.failsafe:
-            scenario = replace(scenario, failsafe=failsafe)
-        if module or scenario is not self.scenario:
-            config = board_config(scenario, config.joint, module)
+        if module or failsafe not in (None, scenario.failsafe):
+            config = incarnation_config(scenario, board, module, failsafe or scenario.failsafe)
         return self._factory(config, plant.run_id, incarnation)
 
     def admit(self, firmware: F) -> None:

@@ -9,6 +9,7 @@ Each failed election is attributed to the faults of the first group that has one
 4. Loss, if it is frequent enough to have hit that many elections, and delay, if the rounds are too
    few for it.
 5. A cut or a missing board shortly before the election. This needs a built-in rule.
+6. In realtime, a deadline that a board missed during the election.
 
 Pushes and duplicated frames are never named. Faults of one group can share an election.
 """
@@ -24,11 +25,12 @@ from decmesh.metrics.bus import BusSummary
 from decmesh.metrics.event_timeline import LinkFilter, faulty_links, sensor_lane, sensor_spans
 from decmesh.metrics.faults import CAUSES_MAX, Fault, outages
 from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
+from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.election_network import epoch_timing, loss_rate
 from decmesh.stability.rounds import has_built_in_rounds, round_advice, set_options
 from decmesh.tabular.column_statistics import matching_spans
-from decmesh.tabular.columns import Flags
+from decmesh.tabular.columns import Flags, Integers, blocks
 from protocol.robot.events import PERFECT, Admission, BoardFault, LinkParameters
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
@@ -51,7 +53,9 @@ class _Suspect(NamedTuple):
     """For a random fault: the share of frames that it affects."""
 
 
-def explain_failed_elections(run: Trajectory, epochs: Epochs, bus: BusSummary | None) -> str:
+def explain_failed_elections(
+    run: Trajectory, epochs: Epochs, bus: BusSummary | None, times: RealtimeTimes | None = None
+) -> str:
     """Name the faults that made elections fail, and the settings that `check` would change."""
     scenario, failed = run.scenario, _FailedElections(run, epochs)
     election = scenario.election
@@ -80,6 +84,11 @@ def explain_failed_elections(run: Trajectory, epochs: Epochs, bus: BusSummary | 
     if not fix and not _has_custom_rule(scenario):
         effect_ticks = election.period_ticks
         failed.attribute(fault._replace(effect_ticks=effect_ticks) for fault in (*cuts, *absences))
+    if times is not None:
+        misses = _Suspect(Fault(0, run.end_tick, "missed deadlines"))
+        failed.attribute(
+            [misses], only=_missed_deadlines(run, times, epochs.first_tick[failed.rows])
+        )
 
     rest = int(failed.unexplained.sum())
     unexplained = _unexplained_text(scenario, rest if failed.counts else None) if rest else ""
@@ -197,6 +206,23 @@ def _sensor_faults(run: Trajectory) -> Iterator[_Suspect]:
             for fault in faults:
                 if fault.first_tick < end_tick and first_tick <= fault.end_tick + delay_ticks:
                     yield _Suspect(fault, effect_ticks=max(end_tick - fault.end_tick, 0))
+
+
+def _missed_deadlines(run: Trajectory, times: RealtimeTimes, first_tick: Integers) -> Flags:
+    """Return whether a period was late or skipped in the elections that start in these ticks."""
+    round_ticks = epoch_timing(run.scenario).round_ticks
+    decision_tick = first_tick + run.scenario.election.rounds * round_ticks
+    missed = np.zeros(len(first_tick), dtype=bool)
+    for settings, board in zip(run.scenario.boards, times.boards, strict=True):
+        period = settings.ticks_per_period or 1
+        for rows in blocks(len(board.late)):
+            late, skipped = board.late[rows], board.skipped[rows]
+            due = np.rint(board.due_s[rows] / run.tick_s)
+            spans = np.column_stack([due - skipped * period, due + late * period])
+            for start, end in spans[late | (skipped > 0)]:
+                affected = np.searchsorted(decision_tick, start), np.searchsorted(first_tick, end)
+                missed[slice(*affected)] = True
+    return missed
 
 
 def _has_custom_rule(scenario: Scenario) -> bool:

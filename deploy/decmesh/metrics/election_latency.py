@@ -3,7 +3,8 @@
 Both times start at the election's first tick. Simulated time counts ticks until the boards have
 reported the result, so it includes overruns and is the same in processes and in-process. In
 realtime it counts rounds, unless a report is more than one round late. Wall-clock time exists only
-where boards ran as processes.
+where boards ran as processes. In realtime it is read from the plant's ticks, so it is unknown for
+an election that the plant began more than a round late.
 """
 
 from collections.abc import Iterator
@@ -20,6 +21,8 @@ from decmesh.tabular.columns import BLOCK_ROWS, ColumnBuffer, Flags, Floats, Int
 from protocol.robot.scenario import Scenario
 
 NS_PER_MS = 1e6
+SCHEDULE_S = 0.5
+"""The least delayed tick within this time gives the plant's schedule, as it does on a board."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,6 +90,16 @@ def _window_ticks(run: Trajectory) -> int:
     election = run.scenario.election
     needed = (election.rounds + 1) * _ticks_per_round(run)
     return min(election.period_ticks, needed + LATE_TICKS_MAX)
+
+
+def _lag_ns(opened_ns: Integers, row: int, tick_s: float) -> int:
+    """Return how late a realtime plant opened a tick; 0 if that was not recorded."""
+    reach = round(SCHEDULE_S / tick_s)
+    first = max(row - reach, 0)
+    nearby_ns = np.asarray(opened_ns[first : row + reach + 1])
+    due_ns = nearby_ns - (np.arange(len(nearby_ns)) + first - row) * round(tick_s * 1e9)
+    own_ns = nearby_ns[row - first]
+    return int(own_ns - due_ns[nearby_ns > 0].min(initial=own_ns))
 
 
 class _ElectionBlock:
@@ -171,12 +184,21 @@ class _ElectionBlock:
             return np.full(len(ticks), np.nan)
         rows = self._first + np.maximum(ticks, 0)
         if self._run.scenario.realtime is not None:
-            end_ns = recording.opened_ns[rows]
-        else:
-            done_ns = recording.decided_ns if recording.clocks_shared else recording.answered_ns
-            end_ns = np.where(self._members, done_ns[rows], 0).max(axis=1)
+            return self._realtime_wall_ms(recording, ticks)
+        done_ns = recording.decided_ns if recording.clocks_shared else recording.answered_ns
+        end_ns = np.where(self._members, done_ns[rows], 0).max(axis=1)
         took_ns = between_ns(recording.opened_ns[self._first], end_ns)
         return np.where(ticks == NOT_KNOWN, np.nan, took_ns / NS_PER_MS)
+
+    def _realtime_wall_ms(self, recording: Recording, ticks: Integers) -> Floats:
+        """Count from the time at which the first tick was due, since the boards start then."""
+        opened_ns, tick_s = recording.opened_ns, self._run.tick_s
+        lag_ns = np.array([_lag_ns(opened_ns, row, tick_s) for row in self._first.tolist()])
+        took_ns = between_ns(opened_ns[self._first], opened_ns[self._first + np.maximum(ticks, 0)])
+        # Votes need time to travel, so a result in the first tick shows that the plant lagged.
+        lagged = (ticks == 0) & (self._members.sum(axis=1) > 1)
+        lagged |= lag_ns > _ticks_per_round(self._run) * tick_s * 1e9
+        return np.where(lagged | (ticks == NOT_KNOWN), np.nan, (lag_ns + took_ns) / NS_PER_MS)
 
     def _traffic(self) -> Floats:
         totals, traffic = self._run.election_traffic, np.zeros((len(self._number), 2))

@@ -16,7 +16,7 @@ from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS
 from protocol.robot.body_changes import Refit
-from protocol.robot.events import Admission, Departure, MidwayDeparture, Plug, Unplug
+from protocol.robot.events import Admission, Departure, Event, MidwayDeparture, Plug, Unplug
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.states import DRIVING
 
@@ -64,7 +64,6 @@ def plug_timings(run: Trajectory, epochs: Epochs | None) -> list[PlugTiming]:
 def plug_lines(plugs: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
     """Describe a summary's `plugs`, at most `SHOWN_MAX` of them."""
     for plug in (PlugTiming(**entry) for entry in plugs[:SHOWN_MAX]):
-        name = plug.joint if plug.module is None else f"{plug.joint} ({plug.module})"
         times = {"torque": plug.first_torque_s, "election": plug.first_election_s}
         result = ", ".join(
             f"no {milestone}" if time_s is None else f"first {milestone} after {1e3 * time_s:g} ms"
@@ -74,9 +73,25 @@ def plug_lines(plugs: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
             result += f", {delay_text(plug.correct_election_s)}"
         if plug.rejected is not None:
             result = f"rejected: {plug.rejected}"
-        yield f"{name} at {plug.tick * tick_s:.3f} s: {result}"
+        yield f"{_name(plug)} at {plug.tick * tick_s:.3f} s: {result}"
     if len(plugs) > SHOWN_MAX:
         yield f"{len(plugs) - SHOWN_MAX} more; see summary.json"
+
+
+def late_plug_lines(plugs: list[PlugTiming], tick_s: float) -> Iterator[tuple[str, str]]:
+    """Yield the joint and a warning for each accepted plug whose board never drove."""
+    for plug in plugs:
+        if plug.first_torque_s is None and plug.rejected is None:
+            message = (
+                f"{_name(plug)} was plugged in at {plug.tick * tick_s:.3f} s, but its board never"
+                " drove the joint; a board needs time to start in realtime, so plug it in earlier"
+                " or leave it in for longer (run.duration_s)"
+            )
+            yield plug.joint, message
+
+
+def _name(plug: PlugTiming) -> str:
+    return plug.joint if plug.module is None else f"{plug.joint} ({plug.module})"
 
 
 def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
@@ -85,7 +100,7 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
     waiting: dict[int, PlugTiming] = {}
     present: dict[int, tuple[PlugTiming, int]] = {}
     plug_at = partial(_plug_at, run, modules)
-    for tick, event in run.events:
+    for tick, event in _plug_events(run):
         if isinstance(event, Attach):
             name = decode_module(event.module).name
             waiting[event.board] = plug_at(tick, event.board)._replace(module=name)
@@ -94,7 +109,7 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
         elif isinstance(event, ModuleRejection):
             plug = waiting.pop(event.board, plug_at(tick, event.board))
             yield event.board, plug._replace(rejected=event.text), range(0)
-        elif isinstance(event, Plug | Unplug) and event.board not in present:
+        elif isinstance(event, Plug | Unplug):
             if event.board in waiting:  # The previously plugged board was never admitted.
                 yield event.board, waiting.pop(event.board), range(0)
             if isinstance(event, Plug):
@@ -107,6 +122,21 @@ def _plugs(run: Trajectory) -> Iterator[tuple[int, PlugTiming, range]]:
             yield event.board, plug, range(since, tick)
     yield from ((board, plug, range(0)) for board, plug in waiting.items())
     yield from ((i, plug, range(since, run.end_tick)) for i, (plug, since) in present.items())
+
+
+def _plug_events(run: Trajectory) -> Iterator[tuple[int, Event]]:
+    """Yield the events, except plugs of occupied joints.
+
+    In realtime, a plug can follow an unplug before the previous board has departed.
+    """
+    occupied: set[int] = set()
+    for tick, event in run.events:
+        if isinstance(event, Admission):
+            occupied.add(event.board)
+        elif isinstance(event, Unplug | Departure | MidwayDeparture):
+            occupied.discard(event.board)
+        if not (isinstance(event, Plug) and event.board in occupied):
+            yield tick, event
 
 
 def _plug_at(run: Trajectory, modules: dict[int, str | None], tick: int, board: int) -> PlugTiming:

@@ -122,7 +122,7 @@ class RealtimeKeys(TypedDict):
     """`robot`, `other-processes`, `stalls` or `unknown`; null without `host`, or if no board
     missed more than 1 % of its deadlines and the plant did not slip."""
     suggested_rate_hz: float | None
-    """Estimate of a rate that the host can hold, apart from stalls; null without a known cause
+    """Estimate of a rate that the host can hold; null for stalls, without a known cause,
     or if no valid rate is low enough."""
     miss_explanation: str | None
     """The cause and the advice as text; null without `miss_cause`."""

@@ -20,6 +20,7 @@ from decmesh.metrics.loose_joints import folding_joints, swinging_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.motor_faults import unreached_limit_lines
+from decmesh.metrics.plugs import late_plug_lines
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.silent_boards import silent_boards
 from decmesh.metrics.starved_joints import starvation_line, starved_joints
@@ -100,7 +101,8 @@ class VerdictKind(StrEnum):
     SHARED_IDENTIFIER = "shared-identifier"
     """Several step boards sent one identifier with different data, which collides on a real bus."""
     LOST_EVENT = "lost-event"
-    """An event of the scenario was not executed before the run completed, or had no effect."""
+    """An event of the scenario was not executed before the run completed, or had no effect.
+    In realtime, this includes a plugged board or module that never drove its joint."""
 
 
 POSTURE_KINDS = (
@@ -172,6 +174,9 @@ def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     for line in lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE):
         yield RunVerdict(VerdictKind.LOST_EVENT.value, line)
+    if run.scenario.realtime is not None and run.ending == COMPLETE:
+        for joint, line in late_plug_lines(metrics.plugs, run.tick_s):
+            yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
     for joint, line in unreached_limit_lines(run):
         yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
 
@@ -391,7 +396,9 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
             f"{rows.sum():,} {cause}" for cause, rows in causes.items() if rows.any()
         )
         message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
-        explanation = explain_failed_elections(metrics.trajectory, epochs, metrics.bus)
+        explanation = explain_failed_elections(
+            metrics.trajectory, epochs, metrics.bus, metrics.realtime_times
+        )
         yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, f"{message}; {explanation}")
 
 

@@ -26,6 +26,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.stability.linear_plant import LinearPlant, linear_plant
+from decmesh.stability.loop_delay import loop_delay_ticks
 from decmesh.tabular.columns import Floats, Integers
 from protocol.robot.gains import upright_gains, with_upright_gains
 from protocol.robot.scenario import Scenario
@@ -91,12 +92,10 @@ class ClosedLoop:
 
     @cached_property
     def tuning(self) -> Tuning:
-        """The nominal tuning. In realtime, holding a torque adds half a period of delay."""
-        boards = self.scenario.boards
-        held_ticks = [(board.ticks_per_period or 1) // 2 for board in boards]
-        delays = [board.lumped_delay_ticks for board in boards]
-        ones = np.ones(len(boards))
-        return Tuning(ones, ones, np.array(delays) + np.array(held_ticks))
+        """The nominal tuning, with the delays of the scenario's mode."""
+        delays = [loop_delay_ticks(self.scenario, i) for i in range(len(self.scenario.boards))]
+        ones = np.ones(len(delays))
+        return Tuning(ones, ones, np.array(delays))
 
     @cached_property
     def modes(self) -> list[LoopMode]:

@@ -21,6 +21,7 @@ from decmesh.stability.bus import starved_control_link, without_bus
 from decmesh.stability.closed_loop import ClosedLoop, Dominant, Tuning, unsupported
 from decmesh.stability.cuts import CutStability, cut_loops, cut_stability, skipped_cuts
 from decmesh.stability.frequency_response import stable
+from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max
 from decmesh.stability.margins import JointEdges, joint_edges
 from decmesh.stability.switched import switched_stability
 from decmesh.tabular.columns import Floats
@@ -210,12 +211,15 @@ def _margins(loop: ClosedLoop, board: int, edges: JointEdges) -> JointStability:
     """Return one joint's ranges in a stable loop, which extend to the nearest critical values."""
     settings = loop.scenario.boards[board]
     further_ticks = edges.further_delay_ticks
-    whole_ticks = ceil(further_ticks) - 1 if further_ticks < inf else inf
+    lumped_ticks = inf
+    if further_ticks < inf:
+        delay_ticks = int(loop.tuning.delay_ticks[board]) + ceil(further_ticks) - 1
+        lumped_ticks = lumped_ticks_max(loop.scenario, board, delay_ticks)
     return JointStability(
         settings.joint,
         _range_around(1.0, edges.gains),
         _scaled(_range_around(1.0, edges.dampings), settings.servo.kd_nm_s_rad),
-        (settings.lumped_delay_ticks + whole_ticks) * loop.scenario.run.tick_s,
+        lumped_ticks * loop.scenario.run.tick_s,
     )
 
 
@@ -283,15 +287,14 @@ def _shorter_delay_s(loop: ClosedLoop, board: int) -> float | None:
         delays[board] = ticks
         return stable(loop, tuning._replace(delay_ticks=delays))
 
-    high, lumped = int(tuning.delay_ticks[board]), loop.scenario.boards[board].lumped_delay_ticks
-    held = high - lumped
-    low = held + loop.scenario.structure.heights[board]
+    high = int(tuning.delay_ticks[board])
+    low = loop_delay_ticks(loop.scenario, board, loop.scenario.structure.heights[board])
     if low >= high or not is_stable(low):
         return None
     while high - low > 1:
         middle = (low + high) // 2
         low, high = (middle, high) if is_stable(middle) else (low, middle)
-    return (low - held) * loop.scenario.run.tick_s
+    return lumped_ticks_max(loop.scenario, board, low) * loop.scenario.run.tick_s
 
 
 def _culprit(scenario: Scenario, joints: tuple[JointStability, ...]) -> str | None:

@@ -91,6 +91,10 @@ def test_a_quota_limits_the_usable_cores():
     assert cause_of(shared) == "other-processes"
 
 
+def test_no_rate_is_suggested_for_stalls():
+    assert diagnose(STALLS, Rates(1000.0, 50.0, 1000.0)).rate_hz is None
+
+
 def test_a_gap_is_no_stall_if_the_plant_ran_or_waited_for_a_core():
     assert load_after_a_second([0.2], 0.9, gaps_s=0.3).stalled_share == 0.3
     assert load_after_a_second([0.2], 0.0, gaps_s=0.3, queued_s=0.3).stalled_share == 0.0

@@ -60,3 +60,21 @@ def test_a_busy_process_loses_its_priority():
         timeout=60,
     )
     assert "continuing without realtime priority" in result.stderr
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
+@pytest.mark.parametrize("has_priority", [False, True])
+def test_other_threads_are_deferred_unless_the_process_has_priority(monkeypatch, has_priority):
+    policies = {}
+
+    def set_policy(thread, policy, _parameters):
+        if thread == 11:
+            raise ProcessLookupError
+        policies[thread] = policy
+
+    own = os.SCHED_FIFO if has_priority else os.SCHED_OTHER
+    monkeypatch.setattr(os, "sched_getscheduler", lambda _thread: own)
+    monkeypatch.setattr(os, "sched_setscheduler", set_policy)
+    monkeypatch.setattr(priority, "_other_threads", lambda: [11, 12])
+    priority.defer_other_threads()
+    assert policies == ({} if has_priority else {12: os.SCHED_BATCH})

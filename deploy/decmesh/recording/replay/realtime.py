@@ -17,8 +17,6 @@ from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import NamedTuple, assert_never
 
-from msgspec.structs import replace
-
 from decmesh.recording.chunk import NO_FRAME, RecordChunk
 from decmesh.recording.replay.custom import NotRecordedError, RecordedParts
 from decmesh.recording.replay.deviation import Deviation, on_track
@@ -27,7 +25,7 @@ from decmesh.recording.replay.external_boards import FrameOrigin, forwarded_fram
 from decmesh.recording.replay.window import history_ticks
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import assemble_realtime
-from module_agent.firmware.config import board_config
+from module_agent.firmware.config import incarnation_config
 from module_agent.firmware.realtime.board import RealtimeBoard
 from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant
@@ -233,9 +231,7 @@ class BoardReplays:
         if instance not in self._boards and board not in scenario.external:
             module, run = self._plant.modules.get(instance), self._plant.running.plant.run_id
             failsafe = self._failsafe.get(instance) or self._origin.failsafe(scenario, board)
-            if failsafe != scenario.failsafe:
-                scenario = replace(scenario, failsafe=failsafe)
-            config = board_config(scenario, scenario.joints[board], module)
+            config = incarnation_config(scenario, board, module, failsafe)
             firmware = assemble_realtime(
                 config, run_id=run, incarnation=incarnation, custom=self._custom
             )

@@ -1,0 +1,112 @@
+"""`check`, warnings and election times agree with a realtime robot on a simulated wall clock."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.election_faults import explain_failed_elections
+from decmesh.metrics.election_latency import election_latency
+from decmesh.scenario.load import load
+from decmesh.stability.closed_loop import ClosedLoop
+from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max
+from protocol.robot.events import Departure, Plug, Unplug
+from tests.decmesh.recordings import read_back
+from tests.realtime.robot import MS, Host, RealtimeRobot
+
+HIP = 2
+EARLY = ("event.0.at_s=0.05", "event.1.at_s=0.15", "event.2.at_s=0.2")
+
+
+def realtime(*settings, name="paper"):
+    return load(name, ["run.mode=realtime", *settings])
+
+
+def recorded(scenario, host=None):
+    return read_back(RealtimeRobot(scenario, host).spool())
+
+
+def lost_joints(run):
+    return [each.joint for each in RunAnalysis(run).verdicts if each.kind == "lost-event"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rate_hz", "delay_ms", "stable"),
+    [(62.5, 10, False), (100, 10, False), (125, 10, True), (125, 24, False), (250, 15, True)],
+)
+def test_the_linear_loop_predicts_whether_the_knee_settles(rate_hz, delay_ms, stable):
+    scenario = realtime(
+        f"realtime.rate_hz={rate_hz}",
+        f"board.knee.lumped_delay_ms={delay_ms}",
+        "run.duration_s=2",
+        "election.enabled=false",
+        "board.ankle.initial_deg=0",
+        "board.knee.initial_deg=0.1",
+        "board.hip.initial_deg=0",
+    )
+    loop = ClosedLoop(scenario)
+    assert loop.worst(loop.tuning).stable == stable
+    steps_nm = np.abs(np.diff(recorded(scenario).trajectory.asked_nm[:, 1]))
+    assert (steps_nm[-300:].max() < steps_nm[100:400].max()) == stable
+
+
+@pytest.mark.parametrize("rate_hz", [62.5, 125, 500, 1000])
+def test_the_longest_lumped_delay_inverts_the_loop_delay(rate_hz):
+    scenario = realtime(f"realtime.rate_hz={rate_hz}")
+    for limit in range(loop_delay_ticks(scenario, 1), 80):
+        within = [ticks for ticks in range(120) if loop_delay_ticks(scenario, 1, ticks) <= limit]
+        assert lumped_ticks_max(scenario, 1, limit) == max(within)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("starts", [False, True])
+def test_a_module_that_never_drives_is_a_lost_event(starts):
+    scenario = realtime("run.duration_s=0.3", *EARLY, name="add-module")
+    robot = RealtimeRobot(scenario)
+    if not starts:
+        robot.plug = robot.unplug = lambda _board: None
+    joints = set(filter(None, lost_joints(read_back(robot.spool()))))
+    assert joints == (set() if starts else {scenario.joints[3]})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("departure_tick", [15, 25])
+def test_a_board_that_is_never_admitted_is_a_lost_event(departure_tick):
+    run = recorded(realtime("run.duration_s=0.1")).trajectory
+    events = [(10, Unplug(HIP)), (20, Plug(HIP)), (departure_tick, Departure(HIP, "unplugged"))]
+    events.sort(key=lambda entry: entry[0])
+    assert lost_joints(replace(run, events=[*run.events, *events])) == ["hip"]
+
+
+@pytest.mark.slow
+def test_wall_times_count_from_the_schedule_and_omit_a_lagging_plant():
+    recording = recorded(realtime("run.duration_s=0.4"))
+
+    def wall_ms(opened_ns):
+        timed = replace(recording, opened_ns=opened_ns)
+        return election_latency(timed.trajectory, timed.epochs, timed).wall_agreement_ms
+
+    opened_ns = 10**9 + MS * np.arange(400)
+    expected = wall_ms(opened_ns)
+    assert (expected > 0.0).all()
+    opened_ns[100:102] = opened_ns[102]
+    opened_ns[200:230] = opened_ns[230]
+    expected[2] = np.nan
+    np.testing.assert_array_equal(wall_ms(opened_ns), expected)
+
+
+@pytest.mark.slow
+def test_only_deadlines_missed_during_an_election_are_its_cause():
+    recording = recorded(realtime("run.duration_s=1"), Host(busy=0.1, busy_ns=20 * MS))
+    warnings = {each.kind: each.message for each in RunAnalysis(recording).verdicts}
+    assert warnings["failed-elections"].endswith("caused by missed deadlines")
+    times = recording.realtime
+    between = [
+        replace(board, skipped=0 * board.skipped, late=np.abs(board.due_s % 0.1 - 0.05) < 0.02)
+        for board in times.boards
+    ]
+    times = replace(times, boards=between)
+    text = explain_failed_elections(recording.trajectory, recording.epochs, None, times)
+    assert text.startswith("the cause is unknown")
