@@ -21,6 +21,8 @@ import msgspec
 from msgspec import Meta, Struct
 
 from protocol.robot.added_keys import ADDED, to_tables
+from protocol.robot.biped import ANKLES, LEGS, Biped, shape_conflicts, with_ankle_link
+from protocol.robot.biped_conflicts import feature_conflicts, unsupported_command
 from protocol.robot.bus import BusSettings, bus_conflicts
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.compact_limits import AGE_NONE, EPOCH_MAX, ROUND_MAX
@@ -66,7 +68,7 @@ from protocol.robot.settings import (
     Text,
 )
 from protocol.robot.step_conflicts import step_conflicts
-from protocol.robot.structure import NEIGHBOURS_MAX, Adjacency, Structure
+from protocol.robot.structure import GROUND, NEIGHBOURS_MAX, Adjacency, Structure
 
 __all__ = [
     "FRICTION_MAX",
@@ -149,6 +151,8 @@ class Scenario(
     bus: Annotated[BusSettings | None, ADDED] = None
     """None: links have unlimited bandwidth."""
     failsafe: Annotated[FailsafeSettings, ADDED] = BASIC
+    body: Annotated[Biped | None, ADDED] = None
+    """The 3D body of a robot with two legs; None for a planar one."""
 
     def __post_init__(self) -> None:
         """Raise ValueError for the first conflict between values."""
@@ -175,6 +179,26 @@ class Scenario(
         """Indices of the boards with which a run starts: all but the sockets."""
         return range(len(self.boards) - len(self.sockets))
 
+    @property
+    def legs(self) -> tuple[range, ...]:
+        """The boards of each leg, which elect among themselves. The first of each is its ankle."""
+        return (range(len(self.boards)),) if self.body is None else LEGS
+
+    @property
+    def ankles(self) -> tuple[int, ...]:
+        """The boards whose joint stands on a foot."""
+        return (0,) if self.body is None else ANKLES
+
+    @property
+    def holders(self) -> range:
+        """The boards that hold a roll or yaw joint. They have no links and do not elect."""
+        return range(self.legs[-1].stop, len(self.boards))
+
+    @property
+    def has_ankle_link(self) -> bool:
+        """Whether a cable connects the ankles of two legs."""
+        return self.body is not None and self.failsafe.operational
+
     @cached_property
     def external(self) -> frozenset[int]:
         """Boards whose output a replay cannot compute: external programs and mailbox ELF files."""
@@ -198,7 +222,9 @@ class Scenario(
 
     @cached_property
     def adjacency(self) -> Adjacency:
-        """Neighbour indices of each board, including those within wireless range."""
+        """Neighbour indices of each board, including the other ankle or those in radio range."""
+        if self.has_ankle_link:
+            return with_ankle_link(self.structure.adjacency)
         air = self.election.air
         return self.structure.adjacency if air is None else self.structure.within(air.reach)
 
@@ -291,6 +317,7 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
     """Yield each conflict as `path: reason`."""
     boards, joints = scenario.boards, scenario.joints
     misplaced = list(_parent_conflicts(scenario)) or list(_socket_conflicts(scenario))
+    misplaced = misplaced or list(_biped_conflicts(scenario))
     if misplaced:
         yield from misplaced
         return
@@ -310,12 +337,28 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
         yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, adjacency)
     for i, event in enumerate(scenario.events):
         yield from _command_conflicts(f"event.{i}", event.command, joints, adjacency)
-    if scenario.run.free_foot and boards[0].foot is None:
-        yield 'board.0.foot: required with run.engine = "mujoco"'
+    for ankle in scenario.ankles if scenario.run.free_foot else ():
+        if boards[ankle].foot is None:
+            yield f'board.{ankle}.foot: required with run.engine = "mujoco"'
     yield from _rig_conflicts(scenario, joints)
     yield from _mcu_conflicts(scenario)
     yield from _bus_conflicts(scenario)
     yield from _compact_conflicts(scenario)
+
+
+def _biped_conflicts(scenario: Scenario) -> Iterator[str]:
+    if scenario.body is None:
+        return
+    in_realtime = scenario.realtime is not None
+    yield from feature_conflicts(
+        scenario.boards, rig=scenario.rig, election=scenario.election, in_realtime=in_realtime
+    )
+    yield from shape_conflicts(scenario.body, scenario.joints, scenario.structure.parents)
+    if not scenario.run.free_foot:
+        yield 'run.engine: two legs need "mujoco"'
+    for i, event in enumerate(scenario.events):
+        if reason := unsupported_command(event.command):
+            yield f"event.{i}: {reason}"
 
 
 def _election_conflicts(scenario: Scenario) -> Iterator[str]:
@@ -347,6 +390,9 @@ def _parent_conflicts(scenario: Scenario) -> Iterator[str]:
     for i, board in enumerate(scenario.boards):
         if board.parent is not None and board.parent >= i:
             yield f"board.{i}.parent: board {board.parent} must be listed before its child"
+            return
+        if board.parent == GROUND and scenario.body is None:
+            yield f"board.{i}.parent: a second chain needs a body with two legs"
             return
     for i, neighbours in enumerate(scenario.structure.adjacency):
         if len(neighbours) > NEIGHBOURS_MAX:

@@ -292,16 +292,16 @@ class BoardSettings(
     actuator: MotorSpec
     passive: PassiveElement
     foot: FootSpec | None
-    """The sole, on the lowest board only; None: the ground supports any torque."""
+    """The sole, on an ankle only; None: the ground supports any torque."""
     ticks_per_period: PeriodTicks | None = None
     """Plant ticks per period of the board's loop; None in lockstep."""
     estimators: EstimatorSpec | None = None
     """None selects the paper's printed equation, which has no estimators."""
     stops: StopSpec | None = None
     """The joint's end stops; None: its range is unlimited."""
-    parent: Annotated[int, Meta(ge=0, lt=BOARDS_MAX)] | None = None
+    parent: Annotated[int, Meta(ge=-1, lt=BOARDS_MAX)] | None = None
     """Index of the earlier board whose segment carries this joint. None means the previous board,
-    or the ground for the first board.
+    or the ground for the first board. With two legs, -1 begins another chain.
     """
     socket: Annotated[bool, ADDED] = False
     """True for a free socket, whose entry is a placeholder (`protocol.robot.modules`)."""

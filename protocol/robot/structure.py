@@ -5,6 +5,8 @@
 
 Joint i, its board and the segment above it share the index i. A parent precedes its children, so
 ascending order visits a segment before those that it carries, and descending order after them.
+
+A planar body has one root. With two legs, each leg and each holder has its own (`biped`).
 """
 
 from collections.abc import Sequence
@@ -13,7 +15,7 @@ from functools import cache, cached_property
 from typing import Any
 
 GROUND = -1
-"""The parent of the joint on the ground."""
+"""The parent of a root: a joint that no board's segment carries."""
 NEIGHBOURS_MAX = 4
 """The largest roster with which the longest observation still fits into a frame."""
 Adjacency = tuple[tuple[int, ...], ...]
@@ -49,8 +51,8 @@ class Structure:
         """Number of hops from each joint to the farthest joint above it."""
         heights = [0] * len(self.parents)
         for joint in range(len(heights) - 1, 0, -1):
-            parent = self.parents[joint]
-            heights[parent] = max(heights[parent], heights[joint] + 1)
+            if (parent := self.parents[joint]) != GROUND:
+                heights[parent] = max(heights[parent], heights[joint] + 1)
         return tuple(heights)
 
     @cached_property
@@ -103,6 +105,10 @@ class Structure:
         while (joint := self.parents[joint]) != GROUND:
             path.append(joint)
         return path
+
+    def root_of(self, joint: int) -> int:
+        """Return the lowest joint of a joint's tree."""
+        return self.path_to_ground(joint)[-1]
 
     @cached_property
     def trunk(self) -> int:

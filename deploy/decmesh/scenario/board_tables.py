@@ -232,13 +232,15 @@ def sensor_names(board: BoardHardware) -> tuple[SensorName, ...]:
     return sensors_of(sensor_spec(board.sensors), imu=board.imu, force_plate=board.force_plate)
 
 
-def hardware_conflicts(i: int, board: BoardHardware, context: EventContext) -> Iterator[str]:
+def hardware_conflicts(
+    i: int, board: BoardHardware, context: EventContext, *, is_ankle: bool
+) -> Iterator[str]:
     """Yield the conflicts among the hardware values of board `i`, as `path: reason`."""
     path = f"board.{i}"
     yield from _clock_conflicts(f"{path}.clock", board.clock, context)
     yield from sensor_conflicts(f"{path}.sensors", board)
     yield from _estimator_conflicts(path, board, context)
-    if board.foot is not None and i > 0:
+    if board.foot is not None and not is_ankle:
         yield f"{path}.foot: only the lowest board can have a foot; move the table to board.0"
 
 

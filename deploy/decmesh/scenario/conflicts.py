@@ -23,6 +23,7 @@ from decmesh.scenario.event_tables import (
     commands,
     initial_link_change,
 )
+from decmesh.scenario.failsafe_table import FailsafeTable
 from decmesh.scenario.mcu_table import mcu_conflicts
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.parents import parent_conflicts, parent_entries, structure_from
@@ -39,6 +40,7 @@ from decmesh.scenario.tables import (
 )
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.process.certificates import certificate_name_conflicts
+from protocol.robot.biped import ANKLES, CHAIN_JOINTS, with_ankle_link
 from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
 from protocol.robot.events import Command
 from protocol.robot.hardware import Segment
@@ -49,10 +51,13 @@ MUJOCO_BOARDS_MAX = 100
 """MuJoCo's cost grows with the cube of a chain's length."""
 
 
-def find_conflicts(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[str]:
+def find_conflicts(
+    tree: dict[str, Any], folders: Sequence[Path], *, two_legs: bool = False
+) -> Iterator[str]:
     """Yield all conflicts in a scenario's tables, as `path: reason`.
 
-    Files that the scenario names are looked up in `folders`.
+    Files that the scenario names are looked up in `folders`. With `two_legs`, the tables are the
+    result of `split_legs`.
     """
     run = _if_valid(RunTable, tree.get("run", {}))
     election = _if_valid(ElectionTable, tree.get("election", {}))
@@ -71,9 +76,11 @@ def find_conflicts(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[st
         yield from _engine_conflicts(run, len(boards))
         for i, board in enumerate(boards):
             if board is not None:
-                yield from hardware_conflicts(i, board, event_context(run, [], folders))
+                is_ankle = i in ANKLES if two_legs else i == 0
+                context = event_context(run, [], folders)
+                yield from hardware_conflicts(i, board, context, is_ankle=is_ankle)
                 yield from mcu_conflicts(board.joint, board.mcu)
-    yield from _structure_conflicts(tree, boards, run, election)
+    yield from _structure_conflicts(tree, boards, run, election, two_legs=two_legs)
     if election is not None:
         yield from _wireless_conflicts(election)
     if run is not None and run.mode == "realtime":
@@ -84,6 +91,9 @@ def find_conflicts(tree: dict[str, Any], folders: Sequence[Path]) -> Iterator[st
         reach = 1 if election is None else election.reach
         sockets = len(with_all_sockets) - len(boards)
         context = event_context(run, with_all_sockets, folders, reach=reach, sockets=sockets)
+        if two_legs:
+            failsafe = _if_valid(FailsafeTable, tree.get("failsafe", {}))
+            context = with_two_legs(context, failsafe or FailsafeTable(mode="fail-operational"))
         yield from _event_conflicts(tree, context)
     yield from _posture_conflicts(valid_boards, run or RunTable())
     yield from _stop_conflicts(valid_boards)
@@ -107,10 +117,12 @@ def _structure_conflicts(
     boards: list[BoardTable | None],
     run: RunTable | None,
     election: ElectionTable | None,
+    *,
+    two_legs: bool,
 ) -> Iterator[str]:
     """Yield the conflicts with the body's structure: parents, delays, IMUs and rounds."""
     entries = parent_entries(tree)
-    errors = list(parent_conflicts(entries))
+    errors = list(parent_conflicts(entries, several_roots=two_legs))
     yield from errors
     if errors or not entries:
         return
@@ -120,8 +132,11 @@ def _structure_conflicts(
             continue
         if run is not None:
             yield from _delay_conflicts(i, board, run, hops_up=structure.heights[i])
-        if not structure.children[i] and not board.imu:
-            subject = "the top board" if structure.is_line else "the last board of a branch"
+        is_holder = two_legs and i >= len(CHAIN_JOINTS)
+        if not (structure.children[i] or board.imu or is_holder):
+            subject = (
+                "the top board" if structure.is_line or two_legs else "the last board of a branch"
+            )
             yield f"board.{i}.imu: {subject} must carry an IMU; set imu = true"
     if election is None or election.protocol == "quorum":  # See `quorum_conflicts`.
         return
@@ -299,6 +314,13 @@ def event_context(
         sockets=range(len(boards) - sockets, len(boards)),
         read_module=partial(read_module, tick_ms=run.tick_ms, folders=folders),
     )
+
+
+def with_two_legs(context: EventContext, failsafe: FailsafeTable) -> EventContext:
+    """Return the context of a robot whose boards are the result of `split_legs`."""
+    has_link = failsafe.resolved().operational
+    adjacency = with_ankle_link(context.adjacency) if has_link else context.adjacency
+    return context._replace(adjacency=adjacency, two_legs=True)
 
 
 def _joint_conflicts(entries: list[Any]) -> Iterator[str]:

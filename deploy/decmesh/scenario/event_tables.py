@@ -25,6 +25,8 @@ from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, resolve_sti
 from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
+from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SEGMENTS, SIDES
+from protocol.robot.biped_conflicts import unsupported_command
 from protocol.robot.body_changes import Load, Swap, segment_values
 from protocol.robot.events import DELAY_TICKS_MAX, Command, EventError, Pairs
 from protocol.robot.hardware import Segment
@@ -305,6 +307,8 @@ class EventContext(NamedTuple):
     read_module: Callable[[str | dict[str, Any]], str] | None = None
     """A function that resolves the `module` key of a plug event; None if modules are unsupported.
     """
+    two_legs: bool = False
+    """Whether a name without a side, such as knee, means that of both legs."""
 
 
 def directed_pairs(
@@ -318,6 +322,13 @@ def directed_pairs(
     if link == "all":
         return ()
     parts = link.split("-")
+    if set(parts) <= set(PITCH_JOINTS) and parts[1:] and tuple(joints[:6]) == CHAIN_JOINTS:
+        sided = ("-".join(f"{side}_{joint}" for joint in parts) for side in SIDES)
+        return tuple(
+            pair
+            for one in sided
+            for pair in directed_pairs(one, joints, adjacency, one_way=one_way)
+        )
     if len(parts) == 1:
         raise ResolutionError(
             f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"
@@ -385,6 +396,8 @@ def commands(
         )
     if isinstance(event, CutTable | LinkFaultEventTable):
         return _link_actions(event, tick, context, number)
+    if context.two_legs and (sided := _on_both_sides(event, context)):
+        return [entry for one in sided for entry in commands(one, context, number)]
     scheduled = [(tick, _command(event, context))]
     if isinstance(event, PlugTable) and event.link is not None:
         board = _index(event.joint, context.joints, "joint")
@@ -400,7 +413,27 @@ def commands(
     return scheduled
 
 
+def _on_both_sides(event: "AnyEvent", context: EventContext) -> "list[AnyEvent]":
+    """Return the events that one without a side stands for; empty if it names a side or nothing.
+
+    A push is shared between the two sides of a segment, but the trunk is one rigid body.
+    """
+    key, names = "joint", context.joints
+    if hasattr(event, "segment"):
+        key, names = "segment", context.segments
+    name = getattr(event, key, None)
+    sided = [f"{side}_{name}" for side in SIDES if f"{side}_{name}" in names]
+    if name == SEGMENTS[-1]:
+        sided = sided[:1]
+    share = (
+        {"force_n": event.force_n / len(sided)} if sided and isinstance(event, PushTable) else {}
+    )
+    return [event.model_copy(update={key: one, **share}) for one in sided]
+
+
 def _check(command: Command, context: EventContext, key: str) -> None:
+    if context.two_legs and (reason := unsupported_command(command)):
+        raise ResolutionError(f"{key}: {reason}")
     try:
         events.check_event(command, list(context.joints), context.adjacency)
     except EventError as error:

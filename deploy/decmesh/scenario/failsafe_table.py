@@ -28,11 +28,12 @@ def check_failsafe(scenario: Scenario) -> None:
     The lowest board's sway observer uses the torque of every tick. That of a late tick is never
     sent, and a replay does not execute a custom controller to recompute it.
     """
-    lowest = scenario.boards[0]
-    if not scenario.failsafe.operational or lowest.controller is None or scenario.realtime:
+    if not scenario.failsafe.operational or scenario.realtime:
         return
-    clock = lowest.clock
-    if clock.overrun_ticks or clock.skew_ppm < 0.0:
+    for lowest in (scenario.boards[ankle] for ankle in scenario.ankles):
+        clock = lowest.clock
+        if lowest.controller is None or not (clock.overrun_ticks or clock.skew_ppm < 0.0):
+            continue
         key = "overrun_at_s" if clock.overrun_ticks else "skew_ppm"
         raise ScenarioError(
             f"board.{lowest.joint}.clock.{key}: in fail-operational mode, the lowest board cannot"

@@ -28,7 +28,7 @@ from decmesh.scenario.board_tables import (
     with_rotor,
 )
 from decmesh.scenario.bus_table import resolve_bus
-from decmesh.scenario.conflicts import event_context, find_conflicts
+from decmesh.scenario.conflicts import event_context, find_conflicts, with_two_legs
 from decmesh.scenario.event_tables import EventContext
 from decmesh.scenario.failsafe_table import check_failsafe
 from decmesh.scenario.link_events import resolve_events
@@ -51,6 +51,7 @@ from decmesh.scenario.tables import (
     servo_gains,
 )
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
+from decmesh.scenario.two_legs.choice import choose_legs, with_joint_names
 from decmesh.scenario.units import in_ms, spec_of
 from decmesh.scenario.validation_errors import error_lines
 from module_agent.firmware.config import Source
@@ -59,6 +60,7 @@ from plant_server.session.engines import check_engine
 from plant_server.session.socket_rules import check_socket_events
 from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
+from protocol.robot.biped import Biped
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
 from protocol.robot.quorum import default_rounds
 from protocol.robot.scenario import (
@@ -143,6 +145,7 @@ def event_context_of(scenario: Scenario) -> EventContext:
         arithmetic=scenario.run.arithmetic,
         sockets=scenario.sockets,
         read_module=lambda keys: read_module(keys, tick_ms),
+        two_legs=scenario.body is not None,
     )
 
 
@@ -150,27 +153,40 @@ def _validate_and_resolve(
     source: WrittenScenario, overrides: Sequence[str], may_import: controllers.MayImport
 ) -> Scenario:
     path, tree, folders = source
-    errors = [line for override in overrides for line in apply_setting(tree, override)]
+    # The number of legs decides which boards the other settings can name.
+    ordered = sorted(overrides, key=lambda setting: not setting.strip().startswith("body.legs"))
+    errors = [line for override in ordered for line in apply_setting(tree, override)]
     resolve_here(tree, Path())
     resolve_keys_folder(tree, Path())
     resolve_firmware_paths(tree, Path())
     _check_size(path, tree, folders)
+    try:
+        tree, body = choose_legs(tree)
+    except ResolutionError as error:
+        errors += (f"{path}: {line}" for line in str(error).splitlines()[:ERRORS_MAX])
+        raise ScenarioError("\n".join(errors)) from error
     custom = controllers.find(tree, folders, may_import)
-    table = None
+    table, lines = None, list[str]()
     try:
         table = ScenarioTable.model_validate(tree)
     except ValidationError as error:
-        errors += (f"{path}: {line}" for line in error_lines(error, ScenarioTable))
-    errors += (f"{path}: {line}" for line in (*find_conflicts(tree, folders), *custom.errors))
+        lines += error_lines(error, ScenarioTable)
+    lines += (*find_conflicts(tree, folders, two_legs=body is not None), *custom.errors)
+    errors += (f"{path}: {line}" for line in (with_joint_names(lines, tree) if body else lines))
     if errors:
         omitted = len(errors) - ERRORS_MAX
         note = [f"{path}: and {omitted} more errors"] if omitted > 0 else []
         raise ScenarioError("\n".join([*errors[:ERRORS_MAX], *note]))
     assert table is not None
     try:
-        scenario = _resolve(path.stem, table, custom.sources, folders)
+        scenario = _resolve(path.stem, table, custom.sources, folders, body)
     except ConflictError as error:
         raise ScenarioError(f"{path}: {error}") from error
+    return _checked(path, table, scenario)
+
+
+def _checked(path: Path, table: ScenarioTable, scenario: Scenario) -> Scenario:
+    """Run the checks that need the resolved scenario. Raises `ScenarioError`."""
     try:
         msgspec.json.encode(scenario)
     except UnicodeEncodeError as error:
@@ -226,7 +242,11 @@ def _stimulus_files(tree: dict[str, Any]) -> Iterator[str]:
 
 
 def _resolve(
-    name: str, table: ScenarioTable, sources: dict[str, Source], folders: Sequence[Path]
+    name: str,
+    table: ScenarioTable,
+    sources: dict[str, Source],
+    folders: Sequence[Path],
+    body: Biped | None,
 ) -> Scenario:
     """Build the resolved scenario, in SI units and ticks, from validated tables."""
     built_in = len(table.board)
@@ -234,6 +254,8 @@ def _resolve(
     context = event_context(
         table.run, table.board, folders, reach=table.election.reach, sockets=len(table.socket)
     )
+    if body is not None:
+        context = with_two_legs(context, table.failsafe)
     link_faults, events, link_schedule = resolve_events(table.link, table.event, context)
     realtime, periods = _realtime(table)
     boards = [
@@ -274,11 +296,14 @@ def _resolve(
         realtime=realtime,
         bus=resolve_bus(table.bus),
         failsafe=table.failsafe.resolved(),
+        body=body,
     )
 
 
 def _with_substeps(path: Path, table: ScenarioTable, resolved: Scenario) -> Scenario:
     """Choose or validate the number of integration substeps. Raises `ScenarioError`."""
+    if resolved.body is not None:
+        return resolved  # Its integrator is implicit in the joints' damping.
     try:
         if table.run.substeps == AUTO:
             return with_enough_steps(resolved)

@@ -1,14 +1,15 @@
 """Validation of the `parent` keys, which define the tree structure of the body.
 
-Boards are listed from the ground up, so a parent precedes its children. Exactly one board stands on
-the ground. By default, the parent of any other board is the previous one.
+Boards are listed from the ground up, so a parent precedes its children. Exactly one board of a
+file stands on the ground; `two_legs.split` derives further roots. By default, the
+parent of any other board is the previous one.
 """
 
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from decmesh.scenario.tables import BoardTable
-from protocol.robot.structure import NEIGHBOURS_MAX, Structure, in_line
+from protocol.robot.structure import GROUND, NEIGHBOURS_MAX, Structure, in_line
 
 GROUND_NAME = "ground"
 """The value of `parent` that the first board may use."""
@@ -36,15 +37,19 @@ def parent_entries(tree: dict[str, Any]) -> list[ParentEntry]:
 def structure_from(boards: Sequence[BoardTable] | Sequence[ParentEntry]) -> Structure:
     """Return the body's structure, or a simple chain if `parent_conflicts` reports an error."""
     entries = [ParentEntry(board.joint, board.parent) for board in boards]
-    return in_line(len(boards)) if any(parent_conflicts(entries)) else _structure(entries)
+    is_invalid = any(parent_conflicts(entries, several_roots=True))
+    return in_line(len(boards)) if is_invalid else _structure(entries)
 
 
-def parent_conflicts(boards: Sequence[ParentEntry]) -> Iterator[str]:
+def parent_conflicts(
+    boards: Sequence[ParentEntry], *, several_roots: bool = False
+) -> Iterator[str]:
     """Yield the errors in the `parent` keys, as `path: reason`."""
     joints = [board.joint for board in boards]
     has_error = False
     for i, (joint, parent) in enumerate(boards):
-        if parent is None or parent in joints[:i] or (i == 0 and parent == GROUND_NAME):
+        may_be_root = i == 0 or several_roots
+        if parent is None or parent in joints[:i] or (may_be_root and parent == GROUND_NAME):
             continue
         has_error = True
         yield f"board.{i}.parent: {_reason(boards, joint, parent, joints)}"
@@ -58,7 +63,7 @@ def _reason(boards: Sequence[ParentEntry], joint: str, parent: str, joints: Sequ
     if parent == GROUND_NAME and parent not in joints:
         return (
             f"only one joint can stand on the ground, and {joints[0]} already does; model two legs"
-            " as one leg with their combined mass"
+            " as one leg with their combined mass, which body.legs=2 splits"
         )
     if parent not in joints:
         choices = ", ".join(other for other in joints if other != joint)
@@ -100,9 +105,10 @@ def _neighbour_limit_errors(boards: Sequence[ParentEntry], joints: Sequence[str]
 
 def _structure(boards: Sequence[ParentEntry]) -> Structure:
     joints = [joint for joint, _ in boards]
-    return Structure(
-        tuple(
-            i - 1 if parent is None or i == 0 else joints.index(parent)
-            for i, (_, parent) in enumerate(boards)
-        )
-    )
+    parents = []
+    for i, (_, parent) in enumerate(boards):
+        if parent is None:
+            parents.append(i - 1)
+        else:
+            parents.append(joints.index(parent) if parent in joints[:i] else GROUND)
+    return Structure(tuple(parents))

@@ -2,6 +2,7 @@
 
     run.duration_s=2                      a value in a table
     board.hip.servo.kp_nm_rad=150         one board, selected by its joint
+    board.left_hip.sensors.imu_bias_deg=1 one side of two legs; stored in `[body.board]`
     board.*.servo.ki_per_s=0              every board
     event.push.force_n=40                 every event of this type
     link.loss=0.2                         all links
@@ -29,6 +30,7 @@ NUMBER = r"[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?"
 QUOTED = r"""'[^']*'|"(?:\\.|[^"\\])*\""""
 _LITERAL = re.compile(rf"{QUOTED}|(?<![^\s\[,=])({NUMBER}|(?i:true|false))(?![^\s\],}}])")
 """A string, or else a number or boolean that is a whole value."""
+_ONE_OF_TWO_LEGS = re.compile(r"(left|right)_\w+|\w+_(roll|yaw)\d*")
 
 
 class KeyPathError(LookupError):
@@ -83,7 +85,7 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
     """Set a value in the tables of a scenario. Raises `KeyPathError`."""
     if key == "election" and isinstance(value, str | type):
         key = f"election.{protocol_key(value)}"
-    first, *inner = key.split(".")
+    first, *inner = _stored_path(tree, key)
     try:
         if first == LINK and inner and not _is_number(inner[0]):
             *link_names, parameter = inner
@@ -99,6 +101,17 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
         raise
     except (IndexError, ValueError, TypeError, AttributeError) as error:
         raise KeyPathError from error
+
+
+def _stored_path(tree: dict[str, Any], key: str) -> list[str]:
+    """Split a key. That of one side or of a holder leads to `[body.board]`."""
+    path, boards = key.split("."), tree.get("board")
+    match path:
+        case ["board", joint, _, *_] if "body" in tree and _ONE_OF_TWO_LEGS.fullmatch(joint):
+            entries = boards if isinstance(boards, list) else []
+            if not any(isinstance(e, dict) and e.get("joint") == joint for e in entries):
+                return ["body", *path]
+    return path
 
 
 def protocol_key(value: str | type) -> str:
@@ -117,7 +130,7 @@ def value_at(tree: dict[str, Any], key: str) -> Any:
     """Return a value as written. Raises KeyError if the key matches none or several."""
     try:
         ((container, last),) = _targets(
-            deepcopy(tree), key.split(".")
+            deepcopy(tree), _stored_path(tree, key)
         )  # The lookup creates tables.
         return container[last]
     except (LookupError, ValueError, TypeError, AttributeError) as error:

@@ -20,6 +20,7 @@ from pydantic import (
 
 from decmesh.scenario.addresses import Host, HostTemplate, Port
 from decmesh.scenario.board_tables import BoardHardware
+from decmesh.scenario.body_tables import BodyTable
 from decmesh.scenario.bus_table import BusTable
 from decmesh.scenario.controllers import ControllerReferences, ProtocolOrReference, Reference
 from decmesh.scenario.event_tables import (
@@ -312,6 +313,7 @@ class ScenarioTable(StrictTable):
     """[Requirements](stress.md#requirements) on the measures of a run, e.g. `"fell == 0"`. They
     are not part of the scenario digest."""
     run: RunTable = RunTable()
+    body: BodyTable = BodyTable()
     rig: RigTable = RigTable()
     election: ElectionTable = ElectionTable()
     realtime: RealtimeTable = RealtimeTable()

@@ -1,0 +1,1 @@
+"""The resolution of `[body] legs = 2`: one planar chain becomes two legs and their holders."""

@@ -1,0 +1,44 @@
+"""The features that a robot with two legs does not support."""
+
+from collections.abc import Iterator, Sequence
+
+from protocol.robot.body_changes import BodyCommand
+from protocol.robot.events import Scheduled, SupportCommand, Wrench
+from protocol.robot.modules import Attach
+from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
+
+TO_ONE_LEG = "set body.legs=1"
+
+
+def unsupported_command(command: Scheduled) -> str | None:
+    """Return why a robot with two legs cannot execute a command, or None if it can."""
+    kinds = {
+        "a moving support": isinstance(command, SupportCommand),
+        "a load or a replaced segment": isinstance(command, BodyCommand),
+        "a wrench": isinstance(command, Wrench),
+        "a module": isinstance(command, Attach),
+    }
+    kind = next((kind for kind, applies in kinds.items() if applies), None)
+    return None if kind is None else f"{kind} is not supported with two legs; {TO_ONE_LEG}"
+
+
+def feature_conflicts(
+    boards: Sequence[BoardSettings],
+    *,
+    rig: RigSettings,
+    election: ElectionSettings,
+    in_realtime: bool,
+) -> Iterator[str]:
+    """Yield each unsupported setting, as `path: reason`."""
+    features = {
+        "run.mode: realtime mode": in_realtime,
+        "election.medium: a wireless election": election.air is not None,
+        "election.protocol: a quorum election": election.has_quorum,
+        "board.source: step firmware": any(board.step for board in boards),
+        "board.mcu: an emulated microcontroller": any(board.mcu for board in boards),
+        "board.command: an external program": bool(rig.commands),
+        "socket: a socket": any(board.socket for board in boards),
+    }
+    for feature, is_used in features.items():
+        if is_used:
+            yield f"{feature} is not supported with two legs; remove it, or {TO_ONE_LEG}"
