@@ -15,7 +15,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from protocol.robot.hardware import Length, Mass, Offset
+from protocol.robot.hardware import FootSpec, Length, Mass, Offset
 from protocol.robot.settings import Name
 from protocol.robot.structure import GROUND, Adjacency
 
@@ -79,6 +79,18 @@ class Biped(Struct, frozen=True, forbid_unknown_fields=True):
     trunk: RigidPart
     legs: tuple[Leg, Leg]
     """The left leg and the right leg."""
+
+
+class BipedGeometry(Struct, frozen=True):
+    """A body with the further dimensions that a drawing needs."""
+
+    body: Biped
+    joints: list[str]
+    """The names of the boards."""
+    soles: list[FootSpec]
+    """The left sole and the right sole."""
+    trunk_m: float
+    """The length of the trunk."""
 
 
 def with_ankle_link(adjacency: Adjacency) -> Adjacency:

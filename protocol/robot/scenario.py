@@ -21,7 +21,14 @@ import msgspec
 from msgspec import Meta, Struct
 
 from protocol.robot.added_keys import ADDED, to_tables
-from protocol.robot.biped import ANKLES, LEGS, Biped, shape_conflicts, with_ankle_link
+from protocol.robot.biped import (
+    ANKLES,
+    LEGS,
+    Biped,
+    BipedGeometry,
+    shape_conflicts,
+    with_ankle_link,
+)
 from protocol.robot.biped_conflicts import feature_conflicts, unsupported_command
 from protocol.robot.bus import BusSettings, bus_conflicts
 from protocol.robot.canonical_json import canonical_json
@@ -188,6 +195,14 @@ class Scenario(
     def ankles(self) -> tuple[int, ...]:
         """The boards whose joint stands on a foot."""
         return (0,) if self.body is None else ANKLES
+
+    @property
+    def geometry(self) -> BipedGeometry | None:
+        """The dimensions for drawing a body with two legs; None for a planar one."""
+        if self.body is None:
+            return None
+        soles = [sole for ankle in ANKLES if (sole := self.boards[ankle].foot)]
+        return BipedGeometry(self.body, self.joints, soles, self.boards[LEGS[0][-1]].link.length_m)
 
     @property
     def holders(self) -> range:

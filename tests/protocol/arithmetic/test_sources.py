@@ -27,6 +27,7 @@ EXEMPT = {
     "protocol/process/fingerprint.py": "measures libm",
     "module_agent/c/fingerprint.c": "measures libm",
     "plant_server/session/pose.py": "for display only",
+    "plant_server/body/biped_kinematics.py": "for display only",
     "plant_server/body/mujoco_model.py": "wraps MuJoCo; `portable_plant` is then false",
     "deploy/decmesh/scenario/conflicts.py": "validates input",
     "protocol/process/host_load.py": "measures the host",
