@@ -5,7 +5,7 @@ an import cycle. Outputs use its subclass `RunAnalysis`, which adds them.
 """
 
 from functools import cached_property
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, Self
 
 import numpy as np
 
@@ -50,6 +50,7 @@ from decmesh.metrics.sole_needed import (
 from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
+from decmesh.recording.legs import leg_views
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_rows, parts
@@ -79,6 +80,17 @@ class RunMetrics:
         """
         self.trajectory = run.trajectory if isinstance(run, Recording) else run
         self.recording = run if isinstance(run, Recording) else None
+        self.whole: RunMetrics | None = None
+        """For one of the `legs`, the robot that it belongs to."""
+
+    @cached_property
+    def legs(self) -> dict[str, Self]:
+        """The planar analysis of the `left` and the `right` leg; empty for a planar robot."""
+        views = leg_views(self.recording or self.trajectory)
+        legs = {side: type(self)(view) for side, view in views.items()}
+        for leg in legs.values():
+            leg.whole = self
+        return legs
 
     # Execution
 

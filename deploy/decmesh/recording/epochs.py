@@ -89,13 +89,13 @@ class Epochs:
 
 
 def epochs(trajectory: Trajectory, *, follows_lag: bool = True) -> Epochs | None:
-    """Find the epochs of a run; None if elections are disabled.
+    """Find the epochs of a run; None if elections are disabled, or if each of two legs has its own.
 
     Without `follows_lag`, those that the boards left ahead of a lagging realtime plant are omitted,
     as in the stored messages of release 0.3.0.
     """
     election = trajectory.scenario.election
-    if not election.enabled:
+    if not election.enabled or trajectory.scenario.body is not None:
         return None
     numbers = epoch_numbers(trajectory)
     in_realtime = partial(_in_realtime, follows_lag=follows_lag)
