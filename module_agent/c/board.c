@@ -68,6 +68,10 @@ static void hear(board_t *board, int64_t slot) {
     for (int i = 0; i < board->file->neighbours.count; i++) {
         int count = link_take(&board->links[i], slot, &board->now.neighbours[i], arrived);
         for (int j = 0; j < count; j++) {
+            if (board->view.positions[i] == OTHER_ANKLE) {
+                ankle_receive(&board->failsafe.ankle_link, arrived[j]);
+                continue;
+            }
             view_hear(&board->view, i, arrived[j]);
             if (board->view.positions[i] == BELOW) ground_receive(&board->failsafe.ground, arrived[j]);
             election_hear(&board->election, i, arrived[j]);

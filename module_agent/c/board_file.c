@@ -92,6 +92,7 @@ static bool contains(const int64_t *boards, int64_t count, int64_t board) {
 position_t position_of(const board_file_t *file, int link) {
     int64_t other = file->neighbour_boards.at[link];
     if (contains(file->wireless_only.at, file->wireless_only.count, other)) return WIRELESS_ONLY;
+    if (contains(file->other_ankle.at, file->other_ankle.count, other)) return OTHER_ANKLE;
     if (contains(file->sockets.at, file->sockets.count, other)) return IN_SOCKET;
     return other > file->board ? ABOVE : BELOW;
 }

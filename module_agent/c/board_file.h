@@ -21,8 +21,9 @@ int64_t estimator_delay_periods(const board_file_t *file);
 typedef enum {
   BELOW,
   ABOVE,
-  IN_SOCKET,    /* above, and possibly absent */
-  WIRELESS_ONLY /* exchanges votes but no samples */
+  IN_SOCKET,     /* above, and possibly absent */
+  WIRELESS_ONLY, /* exchanges votes but no samples */
+  OTHER_ANKLE    /* exchanges neither, but its torque and the health of its leg */
 } position_t;
 
 position_t position_of(const board_file_t *file, int link);

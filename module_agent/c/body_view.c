@@ -113,7 +113,8 @@ void view_begin(view_t *view, const board_file_t *file) {
     view->pitch = file->realtime ? -floor_div(-file->longest_period, period) : 0;
     view->portable = file->portable != 0;
     view->has_imu = file->imu != 0;
-    view->bottom = file->board == 0;
+    view->bottom = file->board == 0 || file->grounded != 0;
+    view->holder = file->holder != 0;
     view->links = (int)file->neighbours.count;
     for (int link = 0, branch = 0; link < view->links; link++) {
         position_t position = view->positions[link] = position_of(file, link);
@@ -236,6 +237,7 @@ void view_sense(view_t *view, int64_t tick, const own_t *own, angle_t support) {
     int place = store(view, tick, own);
     if (view->bottom) store_lower(view, place, support);
     if (view_is_top(view) && view->has_imu) complete(view, place, own->imu, &(told_t){0}, true);
+    else if (view->holder) complete(view, place, own->joint, &(told_t){0}, false);
 }
 
 #if BRANCHES_MAX > 1

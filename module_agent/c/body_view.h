@@ -60,7 +60,7 @@ typedef struct {
     int64_t delay_ticks;
     int64_t hold_ticks_max; /* An own sample holds for so long; 0: none is ever missing. */
     int64_t pitch; /* How old the newest sample may be that comes from above; 0: all are in step. */
-    bool portable, has_imu, bottom;
+    bool portable, has_imu, bottom, holder;
     position_t positions[LINKS_MAX];
     int links, branch_of[LINKS_MAX];
     uint32_t branches, empty_branches; /* bit sets; a sample does not wait for empty sockets */

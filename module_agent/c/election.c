@@ -83,7 +83,7 @@ static void collect_votes(election_t *election, uint32_t count) {
 static void end_round(election_t *election, uint32_t voted, const neighbour_t *roster) {
   const board_file_t *file = election->file;
   for (int i = 0; i < file->neighbours.count; i++) {
-    if (roster[i].incarnation != 0 && !(voted >> i & 1))
+    if (roster[i].incarnation != 0 && !(voted >> i & 1) && position_of(file, i) != OTHER_ANKLE)
       election->complete = false;
   }
   if (++election->round < file->rounds)

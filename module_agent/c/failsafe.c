@@ -1,7 +1,5 @@
 #include "failsafe.h"
 
-#include "balance_guard.h"
-
 #define SUBSTITUTED_TICKS_MIN 20
 #define RECEIPT_TICKS 3
 #define SAG_RAD_MAX 0.3
@@ -24,10 +22,16 @@ void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view
                            .ground = ground,
                            .sample_state = SYNCING,
                            .complete_tick = NO_TICK};
+  failsafe->ankle_link = (ankle_link_t){
+      .tick_s = view->tick_s, .timeout_ticks = ground.timeout_ticks, .report_tick = NO_TICK};
 }
 
 bool waits_braked(const failsafe_t *failsafe) {
   return failsafe->file->failsafe_braked && failsafe->view->newest_complete_tick == NO_TICK;
+}
+
+static bool has_ankle_link(const failsafe_t *failsafe) {
+  return failsafe->file->other_ankle.count > 0;
 }
 
 static double passive_nm(const board_file_t *file, angle_t joint) {
@@ -107,7 +111,12 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
   if (sample == NULL) {
     failsafe->observes = false;
     failsafe->torque_nm = 0.0;
+    ankle_pause(&failsafe->ankle_link);
     return sample_state;
+  }
+  if (has_ankle_link(failsafe)) {
+    bool healthy = !substituted && sample_state != RECKONING;
+    ankle_trim(&failsafe->ankle_link, tick, sample, failsafe->torque_nm, healthy);
   }
   if (view->bottom)
     return observe(failsafe, sample);
@@ -161,6 +170,7 @@ void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input, bool enabled,
                       double reference_rad) {
   const board_file_t *file = failsafe->file;
   failsafe->guard_nm = guard_nm(failsafe, input, reference_rad);
+  failsafe->integral_rad_s = failsafe->servo->integral_rad_s;
   if (failsafe->view->bottom) {
     double force_n = usable_force_n(failsafe, input), limit_nm = file->torque_limit_nm;
     double spring_nm = passive_nm(file, input->body->joint);
@@ -204,6 +214,11 @@ double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm, bool enabled) 
     double share = failsafe->offset_share - failsafe->fade_per_tick;
     failsafe->offset_share = share > 0.0 ? share : 0.0;
     torque_nm += failsafe->offset_share * failsafe->offset_nm;
+  }
+  if (has_ankle_link(failsafe)) {
+    if (failsafe->ankle_link.share != 0.0)
+      failsafe->servo->integral_rad_s = failsafe->integral_rad_s;
+    torque_nm = ankle_blended_nm(&failsafe->ankle_link, clamp(torque_nm, low_nm, high_nm));
   }
   return failsafe->torque_nm = clamp(torque_nm, low_nm, high_nm);
 }

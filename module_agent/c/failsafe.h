@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "ankle_link.h"
 #include "ground_contact.h"
 #include "servo.h"
 #include "sway_observer.h"
@@ -13,6 +14,8 @@ typedef struct {
   view_t *view;
   servo_t *servo;
   ground_t ground;
+  ankle_link_t ankle_link;
+  double integral_rad_s; /* of the servo before this tick; it is kept while the ankle follows */
   observer_t observer;
   bool observes;
   bool goal_due; /* The board has become isolated and has yet to set its goal. */

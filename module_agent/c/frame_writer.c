@@ -87,8 +87,15 @@ void write_output(board_t *board, double torque_nm, double controlled_rad) {
   output->begun = true;
   output->current = !output->current;
   statement_t *statement = &output->statements[output->current];
-  for (int i = 0; i < board->file->neighbours.count; i++)
-    state_link(board, i, &statement->links[i]);
+  for (int i = 0; i < board->file->neighbours.count; i++) {
+    link_frame_t *frame = &statement->links[i];
+    if (board->view.positions[i] == OTHER_ANKLE) {
+      *frame = (link_frame_t){.run_id = board->run_id, .incarnation = board->incarnation};
+      ankle_report(&board->failsafe.ankle_link, board->next_slot - 1, torque_nm, frame);
+    } else {
+      state_link(board, i, frame);
+    }
+  }
   statement->torque = (torque_frame_t){.run_id = board->run_id,
                                        .incarnation = board->incarnation,
                                        .torque_nm = torque_nm,

@@ -54,7 +54,9 @@ double servo_torque_nm(servo_t *servo, const servo_input_t *input) {
   angle_t error = input->error;
   if (has_feature(file, FEATURE_ERROR_DERIVATIVE))
     error.rad_s = (error.rad - servo->last_error_rad) / servo->tick_s;
-  double integral_rad_s = servo->integral_rad_s + error.rad * servo->tick_s;
+  double integral_rad_s = servo->integral_rad_s, band_rad = file->integral_dead_band_rad;
+  if (!has_feature(file, FEATURE_TWO_LEGS) || !(-band_rad < error.rad && error.rad < band_rad))
+    integral_rad_s += error.rad * servo->tick_s;
   double torque_nm = control_law_nm(servo, error, integral_rad_s, &input->body->carried);
 
   bool winds_up = false; /* Anti-windup by conditional integration. */

@@ -110,6 +110,7 @@ typedef enum {
     FEATURE_CUSTOM_RULE,
     FEATURE_QUORUM,
     FEATURE_BUS,
+    FEATURE_TWO_LEGS,
 } feature_t;
 
 static const char *const FEATURE_NAMES[] = {
@@ -130,6 +131,7 @@ static const char *const FEATURE_NAMES[] = {
     "custom-rule",
     "quorum",
     "bus",
+    "two-legs",
     NULL,
 };
 
@@ -436,6 +438,10 @@ typedef struct {
     double failsafe_armature_kg_m2;
     int64_t failsafe_revised;
     double failsafe_guard_gain;
+    int64_t grounded;
+    int64_t holder;
+    struct { int64_t count; int64_t at[NEIGHBOURS_MAX]; } other_ankle;
+    double integral_dead_band_rad;
 } board_file_t;
 
 static const struct {
@@ -533,4 +539,8 @@ static const struct {
     {"failsafe_armature_kg_m2", REAL, 0, offsetof(board_file_t, failsafe_armature_kg_m2), true},
     {"failsafe_revised", INTEGER, 0, offsetof(board_file_t, failsafe_revised), true},
     {"failsafe_guard_gain", REAL, 0, offsetof(board_file_t, failsafe_guard_gain), true},
+    {"grounded", INTEGER, 0, offsetof(board_file_t, grounded), true},
+    {"holder", INTEGER, 0, offsetof(board_file_t, holder), true},
+    {"other_ankle", INTEGER, NEIGHBOURS_MAX, offsetof(board_file_t, other_ankle), true},
+    {"integral_dead_band_rad", REAL, 0, offsetof(board_file_t, integral_dead_band_rad), true},
 };

@@ -38,6 +38,7 @@ from protocol.robot.bus import BusOrder
 from protocol.robot.events import ANY, LinkOrder, ReferenceOrder, decode_board_command
 from protocol.robot.scenario import Controls
 from protocol.robot.states import COUNTERS, Counters, State, entered
+from protocol.wire.ankle_frame import AnkleReport
 from protocol.wire.compact import compact_urgency
 from protocol.wire.frames import (
     NO_EPOCH,
@@ -86,6 +87,10 @@ class Board(Firmware):
         self.missed_deadline = parts.missed_deadline
         self.support = parts.support
         self.supervisor = parts.supervisor
+        self._ankle_link = None if parts.supervisor is None else parts.supervisor.ankle_link
+        self._voting_links = [
+            link for link, other in enumerate(config.neighbours) if other != config.other_ankle
+        ]
         self._body_handlers = [self._body_handler(neighbour) for neighbour in config.neighbours]
         self._sockets = [
             (config.neighbours.index(socket), config.standing.index(socket))
@@ -111,6 +116,8 @@ class Board(Firmware):
         children = self.config.standing
         if neighbour in self.config.no_cable_to:
             return _ignore
+        if neighbour == self.config.other_ankle:
+            return _ignore if self._ankle_link is None else self._ankle_link.receive
         if neighbour not in children:
             return (self.supervisor or self.view).receive_from_below
         if len(children) == 1:
@@ -286,7 +293,7 @@ class Board(Firmware):
         for link, neighbour in enumerate(observation.neighbours):
             for frame in self.receivers[link].take(tick, neighbour):
                 self._body_handlers[link](frame)
-                if election_due:
+                if election_due and link in self._voting_links:
                     best = Candidate(frame.urgency, frame.candidate)
                     vote = frame.epoch, frame.round, best, frame.payload, bool(frame.silent)
                     received.append(ReceivedGossip(link, Gossip(*vote)))
@@ -315,8 +322,8 @@ class Board(Firmware):
         if election.due(round_):
             if self.config.compact_frames:
                 urgency = compact_urgency(urgency)
-            roster = enumerate(observation.neighbours)
-            present_links = [link for link, neighbour in roster if neighbour.incarnation]
+            roster = observation.neighbours
+            present_links = [link for link in self._voting_links if roster[link].incarnation]
             try:
                 election.tick(round_, urgency, received, present_links)
             except FaultError as fault:
@@ -363,6 +370,9 @@ class Board(Firmware):
 
     def _encode_output(self, tick: int, torque_nm: float, controlled_rad: float) -> Actuation:
         bodies, enabled = self.writer.bodies(self._sample_state), self.enabled
+        if self._ankle_link is not None:
+            report = AnkleReport(tick, torque_nm, self._ankle_link.healthy and self.fault is None)
+            bodies[self.writer.ankle_link] = tick, 0, report.body_values
         gossip, sent_gossip = self._gossip()
         output = TickOutput(
             gossip, sent_gossip, bodies, torque_nm, self.state, enabled, controlled_rad

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
+from module_agent.firmware.control.dead_band import integral_dead_band_rad
 from module_agent.firmware.failsafe.parameters import FailsafeConfig, failsafe_config
 from module_agent.firmware.superposition import Air
 from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName, ordered_sum
@@ -90,7 +91,7 @@ class BoardConfig:
 
     joint: str
     index: int
-    """Board index; 0 is the joint on the ground."""
+    """Board index, from the ground up."""
     boards: int
     """Number of boards in the body."""
     scenario_digest: bytes
@@ -165,6 +166,19 @@ class BoardConfig:
     step: StepConfig | None = None
     """None for a board that uses the built-in link frames."""
     bus: BusSettings | None = None
+    leg: range | None = None
+    """With two legs, the boards of this board's leg, which elect among themselves."""
+    holder: bool = False
+    """Whether the board holds a roll or yaw joint by its encoder, without links or elections."""
+    other_ankle: int | None = None
+    """The neighbour on the ankle link. Its frames contain no votes and no body samples."""
+    integral_dead_band_rad: float = 0.0
+    """The built-in servo does not integrate smaller errors, on which two legs could disagree."""
+
+    @property
+    def grounded(self) -> bool:
+        """Whether the joint stands on a foot."""
+        return self.index == (0 if self.leg is None else self.leg.start)
 
     @property
     def math(self) -> Arithmetic:
@@ -207,7 +221,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
     if module is not None:
         board = with_module(board, module)
     adjacent, air = scenario.adjacency[index], rule.air
-    cables = scenario.structure.adjacency[index]
+    cables = (scenario.structure.adjacency if air else scenario.adjacency)[index]
     config = BoardConfig(
         joint=joint,
         index=index,
@@ -254,9 +268,24 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         bus=scenario.bus,
         failsafe=failsafe_config(scenario, index, board),
     )
+    if scenario.body is not None:
+        config = _on_two_legs(config, scenario)
     # In realtime, the runtime owns the clock and its imperfections.
     for_firmware = config if config.cadence is None else replace(config, clock=STEADY)
     return replace(config, file=encode_board_file(file_fields(for_firmware, scenario)))
+
+
+def _on_two_legs(config: BoardConfig, scenario: Scenario) -> BoardConfig:
+    """Make a board a holder, or give it its place in a leg."""
+    leg = next((leg for leg in scenario.legs if config.index in leg), None)
+    if leg is None:
+        return replace(config, holder=True, election=None, rule=None, protocol="max-consensus")
+    return replace(
+        config,
+        leg=leg,
+        other_ankle=next((other for other in config.neighbours if other not in leg), None),
+        integral_dead_band_rad=integral_dead_band_rad(scenario),
+    )
 
 
 def board_file(scenario: Scenario, joint: str, *, session: str = "") -> BoardFile:
@@ -319,6 +348,7 @@ def extra_features(config: BoardConfig) -> list[Feature]:
         Feature.CUSTOM_CONTROLLER: config.controller is not None,
         Feature.CUSTOM_RULE: config.python_election,
         Feature.QUORUM: config.election is not None and config.election.voters > 0,
+        Feature.TWO_LEGS: config.holder or config.leg is not None,
     }
     return [feature for feature, is_used in used.items() if is_used]
 
@@ -371,7 +401,7 @@ def file_fields(config: BoardConfig, scenario: Scenario, session: str = "") -> B
         g_servo=gains.g_servo,
         gravity_nm_rad=gains.gravity_weight * load_nm_rad,
         torque_limit_nm=gains.torque_limit_nm,
-        period_ticks=election.period_ticks if election.enabled else 0,
+        period_ticks=election.period_ticks if election.enabled and not config.holder else 0,
         rounds=election.rounds,
         keeps_last=int(election.incomplete == "keep-last"),
         holds_orientation=int(config.holds_orientation),
@@ -394,6 +424,10 @@ def _feature_fields(config: BoardConfig) -> dict[str, Any]:
         "overrun_ticks": config.clock.overrun_ticks,
         "wireless_only": config.no_cable_to,
         "quorum_voters": 0 if config.election is None else config.election.voters,
+        "grounded": int(config.grounded and config.index > 0),
+        "holder": int(config.holder),
+        "other_ankle": () if config.other_ankle is None else (config.other_ankle,),
+        "integral_dead_band_rad": config.integral_dead_band_rad,
     }
     if Feature.LOAD_GRAVITY in features:
         values["gravity_weight"] = config.gains.gravity_weight

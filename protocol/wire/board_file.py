@@ -32,6 +32,7 @@ class Feature(StrEnum):
     CUSTOM_RULE = "custom-rule"
     QUORUM = "quorum"
     BUS = "bus"
+    TWO_LEGS = "two-legs"
 
 
 class BoardFile(NamedTuple):
@@ -207,16 +208,26 @@ class BoardFile(NamedTuple):
     ] = 0
     failsafe_braked: Annotated[int, field("1: a brake holds the joint while it is undriven")] = 0
     failsafe_sole_ahead_m: Annotated[
-        float, field("sole in front of the ankle; board 0 only", unit="m")
+        float, field("sole in front of the ankle; grounded board only", unit="m")
     ] = 0.0
     failsafe_sole_behind_m: Annotated[float, field("sole behind the ankle", unit="m")] = 0.0
-    failsafe_force_plate: Annotated[int, field("1: board 0 reads a force plate")] = 0
+    failsafe_force_plate: Annotated[int, field("1: the grounded board reads a force plate")] = 0
     failsafe_armature_kg_m2: Annotated[
-        float, field("rotor inertia in the sway observer; board 0 only", unit="kg m²")
+        float, field("rotor inertia in the sway observer; grounded board only", unit="kg m²")
     ] = 0.0
     failsafe_revised: Annotated[int, field("1: version 2 of the rules; 0: version 1")] = 0
     failsafe_guard_gain: Annotated[
-        float, field("gain of the balance guard; board 0 and version 2 only")
+        float, field("gain of the balance guard; grounded board and version 2 only")
+    ] = 0.0
+    grounded: Annotated[
+        int, field("1: the joint stands on a foot; board 0 always does, and omits this key")
+    ] = 0
+    holder: Annotated[int, field("1: the board holds its joint by its encoder alone")] = 0
+    other_ankle: Annotated[
+        tuple[int, ...], field("board index of the neighbour on the ankle link, if there is one")
+    ] = ()
+    integral_dead_band_rad: Annotated[
+        float, field("errors smaller than this are not integrated", unit="rad")
     ] = 0.0
 
 

@@ -146,6 +146,6 @@ def with_compensation(servo: Controller, config: BoardConfig) -> Controller:
 def estimated_support(servo: Controller, config: BoardConfig) -> TiltEstimate | None:
     """Return the bottom board's estimate of the foot's tilt, or None to assume a level foot."""
     spec = config.estimators
-    if config.index > 0 or spec is None or spec.tilt_gain == 0.0:
+    if not config.grounded or spec is None or spec.tilt_gain == 0.0:
         return None
     return servo.tilt if isinstance(servo, Compensation) else None

@@ -39,6 +39,7 @@ class Servo:
         """The range of the torque. A fail-operational ankle narrows it."""
         self.tick_s = config.tick_s
         self.integral_rad_s = 0.0
+        self._dead_band_rad = config.integral_dead_band_rad
         gains, load_nm_rad = config.gains, config.gains.load_stiffness_nm_rad
         self._uses_measured_load = gains.heard != "nothing"
         self._scales_gains = gains.heard == "gains"
@@ -52,7 +53,9 @@ class Servo:
         """
         error_rad = seen.error_rad
         gains = self.gains
-        integral = self.integral_rad_s + error_rad * self.tick_s
+        integral = self.integral_rad_s
+        if not -self._dead_band_rad < error_rad < self._dead_band_rad:
+            integral += error_rad * self.tick_s
         servo = (
             gains.kp_nm_rad * error_rad
             + gains.kd_nm_s_rad * seen.rate_rad_s

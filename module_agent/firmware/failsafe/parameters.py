@@ -56,9 +56,13 @@ class FailsafeConfig(NamedTuple):
 
 
 def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> FailsafeConfig | None:
-    """Derive the parameters of the board at a joint, or return None in the basic mode."""
-    if not scenario.failsafe.operational:
+    """Derive the parameters of the board at a joint, or return None in the basic mode.
+
+    A holder has no second sensor and no neighbour to fall back on, so it follows the basic rules.
+    """
+    if not scenario.failsafe.operational or index in scenario.holders:
         return None
+    grounded = index in scenario.ankles
     boards = [*scenario.boards[:index], board, *scenario.boards[index + 1 :]]
     loads = _loads(scenario, boards, index)
     load = _sum([loads[child] for child in scenario.structure.children[index]])
@@ -66,9 +70,9 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
     controls = [boards[child].controls for child in children]
     holds_angles = scenario.election.disabled_holds == "controlled-variable"
     inertia_kg_m2 = _segment_inertia_kg_m2(board.link, load) + board.link.armature_kg_m2
-    sole = board.foot or plausible_sole(boards[: len(scenario.built_in)]) if index == 0 else None
+    sole = board.foot or plausible_sole(boards[: len(scenario.built_in)]) if grounded else None
     delay_s, revised = _delay_s(board, scenario.run.tick_s), scenario.failsafe.rules != FIRST_RULES
-    guards = revised and index == 0 and board.controls is Controls.BODY_SWAY
+    guards = revised and grounded and board.controls is Controls.BODY_SWAY
     return FailsafeConfig(
         timeout_ticks=_timeout_ticks(scenario, index),
         kd_nm_s_rad=DAMPING_PER_DELAY * inertia_kg_m2 / delay_s,
@@ -78,7 +82,7 @@ def failsafe_config(scenario: Scenario, index: int, board: BoardSettings) -> Fai
         load_follows=holds_angles and controls == [Controls.JOINT_ANGLE],
         braked=board.unattended.how == "braked",
         sole=sole,
-        armature_kg_m2=board.link.armature_kg_m2 if index == 0 else 0.0,
+        armature_kg_m2=board.link.armature_kg_m2 if grounded else 0.0,
         revised=revised,
         guard_gain=_guard_gain(board.link, load, delay_s) if guards else 0.0,
     )

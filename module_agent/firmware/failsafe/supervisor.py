@@ -12,6 +12,7 @@ basic mode, apart from the sole limit. Under version 1 of the rules, no board be
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.control.servo import Servo, feedback_scale
 from module_agent.firmware.controller import Controller, ServoInput
+from module_agent.firmware.failsafe.ankle_link import AnkleLink
 from module_agent.firmware.failsafe.balance_guard import excess_m, is_near_edge, kept_lean_m
 from module_agent.firmware.failsafe.ground_contact import GroundContact
 from module_agent.firmware.failsafe.parameters import isolated_rate_factor
@@ -65,6 +66,9 @@ class Supervisor:
         self._alert = False
         self._enabled = False
         """The y of the previous torque."""
+        self.ankle_link = None
+        if config.other_ankle is not None:
+            self.ankle_link = AnkleLink(config.tick_s, config.failsafe.timeout_ticks)
 
     @property
     def waits_braked(self) -> bool:
@@ -88,7 +92,7 @@ class Supervisor:
         """Take the view's sample and its quality. Return the controller's, and the board state."""
         if self._observer is not None and self._view.newest_complete_tick != self._complete_tick:
             self._observer.end_prediction()
-        isolated = self._config.index > 0 and self._ground.lost
+        isolated = not self._config.grounded and self._ground.lost
         self._transfer_due = self._recovers(body, sample_state, isolated=isolated) and tick > 0
         self._goal_due = isolated and (self._goal_due or not self._view.isolated)
         self._view.isolated, self._sample_state = isolated, sample_state
@@ -100,8 +104,13 @@ class Supervisor:
             self._alert = self._failsafe.revised
         if body is None:
             self._observer, self._torque_nm = None, 0.0
+            if self.ankle_link is not None:
+                self.ankle_link.pause()
             return None, sample_state
-        if self._config.index == 0:
+        if self.ankle_link is not None:
+            healthy = not substituted and sample_state is not State.RECKONING
+            body = self.ankle_link.trimmed(tick, body, self._torque_nm, healthy=healthy)
+        if self._config.grounded:
             return self._observed(body)
         return body, State.ISOLATED if isolated else sample_state
 
@@ -139,7 +148,7 @@ class Supervisor:
             seen = self._with_fallback_gains(seen)
         elif self._view.isolated and self._config.controls is Controls.LINK_ORIENTATION:
             seen = self._with_isolated_damping(seen)
-        torque_nm = controller.torque_nm(seen)
+        torque_nm = self._own_nm(controller, seen)
         if getattr(controller, "gives_final_torque", False):  # Recorded torques, in a replay.
             self._torque_nm = torque_nm
             return torque_nm
@@ -153,8 +162,19 @@ class Supervisor:
             torque_nm = self._transfer.begin(previous_nm, torque_nm)
         else:
             torque_nm = self._transfer.fade(torque_nm)
+        if self.ankle_link is not None:
+            torque_nm = self.ankle_link.blended_nm(min(max(torque_nm, low_nm), high_nm))
         self._torque_nm = min(max(torque_nm, low_nm), high_nm)
         return self._torque_nm
+
+    def _own_nm(self, controller: Controller, seen: ServoInput) -> float:
+        """Run the controller. The built-in integrator is frozen while the ankle follows."""
+        if self._servo is None or self.ankle_link is None or not self.ankle_link.share:
+            return controller.torque_nm(seen)
+        integral_rad_s = self._servo.integral_rad_s
+        torque_nm = controller.torque_nm(seen)
+        self._servo.integral_rad_s = integral_rad_s
+        return torque_nm
 
     def _recovers(self, body: BodySample | None, sample_state: State, *, isolated: bool) -> bool:
         """Return whether a degraded state ends in this tick, on this board or on one above."""

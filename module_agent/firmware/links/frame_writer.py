@@ -32,6 +32,8 @@ from protocol.wire.frames import (
 )
 
 EMPTY_BODY_FIELDS = (0.0, 0.0, *NO_MASS, *UNLOADED)
+NO_VOTE = (NO_EPOCH, 0, 0.0, 0)
+NO_LINK = -1
 
 
 BodyData = tuple[int, int, tuple[float, ...]]
@@ -82,9 +84,12 @@ class FrameWriter:
         if config.compact_frames and translator is None and config.election is not None:
             self._decided_round = config.election.rounds
         self._reports_votes = config.python_election
+        other = config.other_ankle
+        self.ankle_link = NO_LINK if other is None else config.neighbours.index(other)
+        """The position of the link to the other ankle, whose frames contain no vote."""
         self._body_getters = [
             _no_body_data
-            if neighbour in config.no_cable_to
+            if neighbour in (*config.no_cable_to, other)
             else self._for_above
             if neighbour in config.standing
             else self._for_below
@@ -101,12 +106,15 @@ class FrameWriter:
         epoch = NO_EPOCH if gossip.round == self._decided_round else gossip.epoch
         vote = epoch, gossip.round, *gossip.best
         optional = gossip.payload, int(gossip.silent)
-        payloads = []
+        payloads: list[bytes] = []
         for link, (sample_tick, has_dynamics, values) in zip(
             self._links, output.bodies, strict=True
         ):
             head = self.run_id, self.incarnation, tick, link.newest_tick
-            frame = LinkFrame._make((*head, *vote, sample_tick, has_dynamics, *values, *optional))
+            cast, rest = (
+                (NO_VOTE, ((), 0)) if len(payloads) == self.ankle_link else (vote, optional)
+            )
+            frame = LinkFrame._make((*head, *cast, sample_tick, has_dynamics, *values, *rest))
             if self._translator is not None:
                 frame = self._translator.outgoing(frame)
             payloads.append(encode_link(frame, compact=self._compact))

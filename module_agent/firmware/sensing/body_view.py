@@ -112,6 +112,7 @@ class BodyView:
         lumped_delay_ticks: int,
         has_imu: bool,
         bottom: bool,
+        holder: bool = False,
         branches: int = 1,
         imu_height_m: float = 0.0,
         hold_ticks_max: int = 0,
@@ -124,6 +125,7 @@ class BodyView:
         self.tick_s = tick_s
         self.has_imu = has_imu
         self.bottom = bottom
+        self.holder = holder
         self.branches = branches
         """Number of child boards, whose joints are mounted on the segment's upper end."""
         self.empty_branches: set[int] = set()
@@ -176,7 +178,8 @@ class BodyView:
     def add_measurement(self, tick: int, measured: MeasuredAngles) -> None:
         """Store the local measurement of a tick, unless it is a repetition or too old.
 
-        With an IMU and no child boards, the measurement is a complete sample.
+        With an IMU and no child boards, the measurement is a complete sample. So is that of a
+        holder, whose segment has no other orientation than its joint angle.
         """
         if tick <= max(self._newest_tick, self._expired_tick):
             return
@@ -192,6 +195,8 @@ class BodyView:
             self._store_lower(tick, measured.support)
         if self.has_imu and self.branches == len(self.empty_branches):
             self._complete_sample(tick, measured.imu, NO_MASS, UNLOADED)
+        elif self.holder:
+            self._complete_sample(tick, measured.joint, NO_MASS, None)
 
     def receive_from_above(self, frame: LinkFrame, branch: int = 0) -> None:
         """Combine a child board's frame with the local measurement of the same tick.

@@ -309,7 +309,7 @@ class RecordedServo(_FromRecording):
 
     def __init__(self, answers: RecordedAnswers, config: BoardConfig, incarnation: int) -> None:
         super().__init__(answers, config, incarnation)
-        self._feeds_observer = config.failsafe is not None and config.index == 0
+        self._feeds_observer = config.failsafe is not None and config.grounded
         self._lacks_a_torque = False
 
     def torque_nm(self, seen: ServoInput) -> float:

@@ -1,0 +1,31 @@
+"""The content of the link between the two ankles of a robot with two legs (S35).
+
+Its frames are ordinary link frames without a vote. `sample_tick` is the tick of the report, whose
+two numbers take the place of the first two body values. Both encodings therefore carry it.
+"""
+
+from typing import NamedTuple
+
+from protocol.wire.link_frame import BODY_VALUES, LinkFrame
+
+_UNUSED = (0.0,) * (BODY_VALUES.stop - BODY_VALUES.start - 2)
+
+
+class AnkleReport(NamedTuple):
+    """One ankle's message to the other."""
+
+    tick: int
+    """The tick in which the torque was computed."""
+    torque_nm: float
+    healthy: bool
+    """Whether the sender's torque rests on measurements of all boards of its leg."""
+
+    @property
+    def body_values(self) -> tuple[float, ...]:
+        """The fields of the link frame from `lower_link_rad` to `moment_nm`."""
+        return self.torque_nm, float(self.healthy), *_UNUSED
+
+
+def ankle_report(frame: LinkFrame) -> AnkleReport:
+    """Return the report in a frame of the ankle link."""
+    return AnkleReport(frame.sample_tick, frame.lower_link_rad, frame.lower_link_rad_s == 1.0)
