@@ -17,11 +17,13 @@ NAME_KEYS = ("joint", "segment", "link")
 def with_role_names(tree: Table, planar_boards: list[Table]) -> Table:
     """Replace the file's own joint and segment names in events and links by the standard ones."""
     joints, segments = _own_names(planar_boards)
-    return _renamed(
-        tree,
-        dict(zip(joints, PITCH_JOINTS, strict=True)),
-        dict(zip(segments, SEGMENTS, strict=True)),
-    )
+    return _renamed(tree, _by_own_name(joints, PITCH_JOINTS), _by_own_name(segments, SEGMENTS))
+
+
+def _by_own_name(names: list[str], roles: tuple[str, ...]) -> dict[str, str]:
+    """Map names to roles. A name such as `left_knee` stays, so that it means only that side."""
+    sided = {f"{side}_{role}" for side in SIDES for role in roles}
+    return {name: name if name in sided else role for name, role in zip(names, roles, strict=True)}
 
 
 def with_planar_names(tree: Table) -> Table:
