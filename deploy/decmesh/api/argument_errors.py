@@ -9,7 +9,7 @@ from protocol.robot.scenario import ScenarioError
 
 ARGUMENTS = {
     **{name: name for name in ("runs", "only", "faults", "random", "tolerate", "out", "scheduler")},
-    **{name: name for name in ("set", "seed", "require", "allow")},
+    **{name: name for name in ("set", "seed", "require", "allow", "rows")},
     "longest": "longest_s",
     "push": "push_n",
 }

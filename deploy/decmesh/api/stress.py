@@ -33,6 +33,7 @@ def stress(
     runs: int | None = None,
     longest_s: float | None = None,
     only: Literal["table", "loss", "bursts"] | None = None,
+    rows: str | Iterable[str] = (),
     faults: int | None = None,
     push_n: float | None = None,
     random: int | None = None,
@@ -53,6 +54,7 @@ def stress(
         runs: The budget. Default: by the size of the robot, or the runs that confirm the claims.
         longest_s: The longest fault. Default: 1 s, or 0.3 s in a combination.
         only: Run only the tolerance table, the two loss curves, or that of bursts.
+        rows: Run only the rows of the table that match a pattern, e.g. `"unplug left_*"`.
         faults: Search for combinations of this many faults instead.
         push_n: Add a push of up to this force to each combination.
         random: Sample this many combinations, and estimate the share that fails.
@@ -74,7 +76,10 @@ def stress(
             require_tables(fspath(scenario))
         source = importable_tables(scenario, set, seed, _texts(require))
         allowed, claims = _kinds(allow), _claims(tolerate)
-        options = StressOptions(runs, allowed, longest_s, only, faults, push_n, random, claims)
+        patterns = tuple(map(str, _texts(rows) if isinstance(rows, Iterable) else [rows]))
+        options = StressOptions(
+            runs, allowed, longest_s, only, faults, push_n, random, claims, patterns
+        )
         return _run(StressTest(source, options), None if out is None else Path(out), scheduler)
 
 

@@ -78,6 +78,13 @@ OnlyOption = Annotated[
     Literal["table", "loss", "bursts"] | None,
     typer.Option(help="Run only the tolerance table, the two loss curves, or that of bursts."),
 ]
+RowsOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        metavar="PATTERN",
+        help="Run only these rows of the table, e.g. 'unplug left_*' or '*.imu'. Repeatable.",
+    ),
+]
 TolerateOption = Annotated[
     list[str] | None,
     typer.Option(
@@ -143,6 +150,7 @@ def stress(
     strict: StrictOption = False,
     junit: JunitOption = None,
     tolerate: TolerateOption = None,
+    rows: RowsOption = None,
 ) -> None:
     """Search for the smallest faults that make a scenario fail.
 
@@ -163,8 +171,10 @@ def stress(
     _check_strict(only, strict=strict)
     overrides = [*(settings or []), *([] if seed is None else [f"run.seed={seed}"])]
     allowed, claims = frozenset(allow or ()), tuple(map(parse_claim, dict.fromkeys(tolerate or ())))
-    options = StressOptions(runs, allowed, longest, only, faults, push, random, claims)
+    patterns = tuple(rows or ())
+    options = StressOptions(runs, allowed, longest, only, faults, push, random, claims, patterns)
     test = StressTest(_edited_scenario(scenario, overrides, require), options)
+    _check_strict_rows(test, strict=strict)
     _protect_input(test, junit)
     result = _run(test, out_folder, scheduler)
     files: list[Path] = []
@@ -190,6 +200,14 @@ def _check_strict(only: str | None, *, strict: bool) -> None:
         raise typer.BadParameter(
             "--strict does not judge bursts, so with --only bursts no finding could fail it; use"
             " e.g. --tolerate bursts=10% in place of both"
+        )
+
+
+def _check_strict_rows(test: "StressTest", *, strict: bool) -> None:
+    if strict and not test.has_basic_rows:
+        raise typer.BadParameter(
+            "--strict judges none of the selected rows, so no finding could fail it; use e.g."
+            " --tolerate motor=20ms in place of --strict and --rows"
         )
 
 

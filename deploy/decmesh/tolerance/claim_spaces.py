@@ -37,6 +37,7 @@ from decmesh.tolerance.faults import (
     outage_targets,
     period_ticks,
     push_target,
+    push_targets,
     push_ticks,
     seconds,
     sensor_targets,
@@ -116,11 +117,13 @@ class TimedSpace:
             for fault in faults
             if fault.lasting or fault.target.kind == "push" or fault.ticks == self.limit
         }
-        return [f"{target.kind} {target.name}" for target in self.targets if target not in tested]
+        missing = (target for target in self.targets if target not in tested)
+        return list(dict.fromkeys(f"{target.kind} {target.name}" for target in missing))
 
     def _required_of(self, target: Target) -> Iterator[Plan]:
         subject, variants = self.subject, _variants(target)
-        random = Random(f"{subject.scenario.run.seed} {target.kind} {target.name}")  # noqa: S311
+        name = f"{target.name}{target.direction_deg or ''}"
+        random = Random(f"{subject.scenario.run.seed} {target.kind} {name}")  # noqa: S311
         for variant in variants:
             at_limit = partial(self._plan, target, variant, 1.0, random)
             yield from early_starts(at_limit, subject.permits, subject.early_ticks, random)
@@ -236,7 +239,7 @@ def _targets(kind: str, scenario: Scenario) -> list[Target]:
     if fault in FAULTS:
         return _sensors_with(fault, part, scenario)
     if kind == "push":
-        return [push_target(scenario)]
+        return push_targets(push_target(scenario))
     return [
         target
         for target in outage_targets(scenario)

@@ -11,6 +11,16 @@ from decmesh.tolerance.faults import ALL_LINKS, BURST_S, Fault, Impairment, Plan
 from protocol.robot.sensors import SHIFTS, FaultKind, SensorName
 
 Table = dict[str, Any]
+DIRECTIONS = {
+    0: "forward",
+    45: "forward and to the left",
+    90: "to the left",
+    135: "backward and to the left",
+    180: "backward",
+    -135: "backward and to the right",
+    -90: "to the right",
+    -45: "forward and to the right",
+}
 
 
 def link_tables(plan: Plan, tick_s: float) -> list[Table]:
@@ -70,10 +80,19 @@ def _action(fault: Fault, tick_s: float) -> Table:
         case "delay":
             action = {"do": "faults", "link": name, "delay_ms": seconds(1e3 * fault.amount, tick_s)}
         case "push":
-            action = {"do": "push", "segment": name, "force_n": fault.amount}
+            action = {"do": "push", "segment": name, **_push_keys(fault)}
         case _:
             assert_never(kind)
     return action
+
+
+def _push_keys(fault: Fault) -> Table:
+    """Return the force of a push. On two legs it is positive, and has a direction."""
+    if (direction_deg := fault.target.direction_deg) is None:
+        return {"force_n": fault.amount}
+    if fault.amount < 0.0:
+        direction_deg += -180 if direction_deg > 0 else 180
+    return {"force_n": abs(fault.amount), "direction_deg": float(direction_deg)}
 
 
 def _sensor_keys(fault: Fault) -> Table:
@@ -124,6 +143,8 @@ def _subject(fault: Fault, tick_s: float) -> str:
     if kind in SHIFTS:
         unit = _size_key(fault).removeprefix(f"{kind}_").replace("_", "/").replace("nm", "Nm")
         return f"{amount:g} {unit} {kind} of {name}"
+    if fault.target.direction_deg is not None:
+        return f"{abs(amount):g} N push {DIRECTIONS[_push_keys(fault)['direction_deg']]} on {name}"
     subjects = {
         "cut-all": f"cut {name}",
         "one-way": f"cut {name} one way",

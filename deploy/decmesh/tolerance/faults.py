@@ -3,6 +3,7 @@
 from collections.abc import Container
 from typing import Literal, NamedTuple, assert_never
 
+from protocol.robot.biped import SEGMENTS
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import BoardSettings, Scenario
 from protocol.robot.sensors import FaultKind, SensorName
@@ -22,6 +23,8 @@ BURST_S, PUSH_S = 0.03, 0.1
 """The mean duration of a burst of loss, and the duration of a push."""
 FLAP_PERIODS_S = (0.1, 0.02, 0.05, 0.2)
 """A flapping link is cut for the first half of each period."""
+PUSH_AXES_DEG = (0, 90, 45, -45)
+"""The lines along which two legs are pushed, in either sense: 0 is forward and 90 to the left."""
 
 
 class Target(NamedTuple):
@@ -36,6 +39,13 @@ class Target(NamedTuple):
     """For a sensor, the fault types to test. The first one covers the whole scenario."""
     periods: tuple[int, ...] = ()
     """For a flapping link, the periods to test in the same way, in ticks."""
+    direction_deg: int | None = None
+    """For a push on two legs, the direction of a positive force."""
+
+    @property
+    def label(self) -> str:
+        """The kind and the name, e.g. `cut knee-hip`."""
+        return row_label(self.kind, self.name)
 
 
 class Fault(NamedTuple):
@@ -109,6 +119,11 @@ class Plan(NamedTuple):
     def first_tick(self) -> int | None:
         """The start of the first timed fault, if there is one."""
         return min((fault.start_tick for fault in self.faults), default=None)
+
+
+def row_label(kind: str, name: str) -> str:
+    """Name a row of the tolerance table."""
+    return "cut all links" if kind == "cut-all" else f"{kind} {name}"
 
 
 def used_boards(scenario: Scenario) -> list[int]:
@@ -203,8 +218,17 @@ def searched_faults(board: BoardSettings, sensor: SensorName) -> tuple[FaultKind
 
 def push_target(scenario: Scenario) -> Target:
     """Return the heaviest segment, which is the trunk of a humanoid."""
+    if scenario.body is not None:
+        return Target("push", SEGMENTS[-1], direction_deg=0)
     board = max(scenario.built_in, key=lambda board: (scenario.boards[board].link.mass_kg, board))
     return Target("push", scenario.link_names[board])
+
+
+def push_targets(target: Target) -> list[Target]:
+    """Return a push's target once for each line along which the body can be pushed."""
+    if target.direction_deg is None:
+        return [target]
+    return [target._replace(direction_deg=axis_deg) for axis_deg in PUSH_AXES_DEG]
 
 
 def push_ticks(tick_s: float) -> int:

@@ -20,6 +20,11 @@ BASIC_RUNS_MAX, RUNS_MAX = 3000, 1_000_000
 RUNS_PER_FURTHER_TARGET, FURTHER_RUNS_MAX = 40, 1000
 EARLY_SHARE = EARLY_RUNS + 14
 """The runs per row for early start times, and to shorten a failure among them."""
+BIPED_RUNS_PER_TARGET, BIPED_EARLY_SHARE = 28, 10
+"""The default runs per row with two legs, which have three times the rows and slower runs.
+
+Half of these runs cover 10 s with overlapping outages of 1 s.
+"""
 Part = Literal["table", "loss", "bursts"]
 
 
@@ -42,6 +47,13 @@ class StressOptions(NamedTuple):
     """Sample this many combinations at random, without guidance."""
     claims: tuple[Claim, ...] = ()
     """Test only these claims instead."""
+    rows: tuple[str, ...] = ()
+    """Run only the rows of the table that match one of these patterns, e.g. `unplug left_*`."""
+
+    @property
+    def part(self) -> Part | None:
+        """The only part to run, if `only` or `rows` selects one."""
+        return "table" if self.rows else self.only
 
     @property
     def combines(self) -> bool:
@@ -84,6 +96,11 @@ class StressOptions(NamedTuple):
                 "--tolerate tests only its claims; remove --only, --longest, --faults, --push"
                 " and --random"
             )
+        if self.rows and (self.claims or self.combines or self.only not in (None, "table")):
+            raise _invalid(
+                "--rows selects rows of the tolerance table; remove --only, --tolerate, --faults,"
+                " --push and --random"
+            )
         if self.only and self.combines:
             raise _invalid("--only cannot be combined with --faults, --push or --random; remove it")
         if self.faults == 0 and self.push_n is None:
@@ -103,6 +120,8 @@ class Shares(NamedTuple):
     """With `further`, the most runs for bursts and for all further rows; see `divide_rest`."""
     wanted: int = 0
     """The default of `total`."""
+    thorough: int = 0
+    """The budget that gives every row all early start times; above `wanted` with two legs."""
 
 
 class Rest(NamedTuple):
@@ -115,7 +134,9 @@ class Rest(NamedTuple):
     """The additional runs of every row for early start times."""
 
 
-def divide_runs(options: StressOptions, targets: int, loss_rates: int, further: int = 0) -> Shares:
+def divide_runs(
+    options: StressOptions, targets: int, loss_rates: int, further: int = 0, *, legs: int = 1
+) -> Shares:
     """Divide the budget as the defaults do. Raises `FailedError` if it is too small.
 
     The basic rows and random loss take all runs up to their default, so that the other parts never
@@ -126,23 +147,31 @@ def divide_runs(options: StressOptions, targets: int, loss_rates: int, further: 
         total = options.runs or BASELINE_RUNS + (options.random or 0) + SEARCH_RUNS
         _require(total, needed)
         return Shares(total, search=total - BASELINE_RUNS)
-    if options.only not in (None, "table"):
+    if options.part not in (None, "table"):
         targets = further = 0
-    burst_rates = 0 if options.only == "table" else loss_rates
-    loss_rates = 0 if options.only == "bursts" else burst_rates
-    basic = min(BASELINE_RUNS + _basic_default(targets, loss_rates), BASIC_RUNS_MAX)
-    further_runs = min(RUNS_PER_FURTHER_TARGET * further, max(FURTHER_RUNS_MAX, further))
+    burst_rates = 0 if options.part == "table" else loss_rates
+    loss_rates = 0 if options.part == "bursts" else burst_rates
+    per_row, per_further, early = (
+        (BIPED_RUNS_PER_TARGET, BIPED_RUNS_PER_TARGET, BIPED_EARLY_SHARE)
+        if legs > 1 and not options.rows
+        else (RUNS_PER_TARGET, RUNS_PER_FURTHER_TARGET, EARLY_SHARE)
+    )
+    basic = min(BASELINE_RUNS + _basic_default(per_row * targets, loss_rates), BASIC_RUNS_MAX)
+    further_runs = min(per_further * further, max(FURTHER_RUNS_MAX, further))
     burst_runs = LOSS_RUNS if burst_rates else 0
-    wanted = basic + EARLY_SHARE * (targets + further) + further_runs + burst_runs
+    wanted = basic + early * (targets + further) + further_runs + burst_runs
+    thorough = wanted + (EARLY_SHARE - early) * (targets + further)
     total = options.runs or wanted
-    _require(total, BASELINE_RUNS + (targets + loss_rates or burst_rates))
-    if total > wanted:  # Early start times need no more runs; all other parts grow in proportion.
-        growth = 1.0 + (total - wanted) / (basic - BASELINE_RUNS + further_runs + burst_runs)
+    _require(total, BASELINE_RUNS + (targets + loss_rates or burst_rates or further))
+    if total > thorough:  # Early start times need no more runs; all other parts grow in proportion.
+        growth = 1.0 + (total - thorough) / (basic - BASELINE_RUNS + further_runs + burst_runs)
         further_runs, burst_runs = int(growth * further_runs), int(growth * burst_runs)
         basic = total - EARLY_SHARE * (targets + further) - further_runs - burst_runs
     basic = max(min(basic, total), BASELINE_RUNS + targets + loss_rates)
-    rows, loss = _basic_shares(basic - BASELINE_RUNS, targets, loss_rates, is_cut=total <= basic)
-    return Shares(total, rows, loss, further=further_runs, bursts=burst_runs, wanted=wanted)
+    rows, loss = _basic_shares(
+        basic - BASELINE_RUNS, targets, per_row, loss_rates, is_cut=total <= basic
+    )
+    return Shares(total, rows, loss, 0, further_runs, burst_runs, wanted, thorough)
 
 
 def divide_rest(shares: Shares, left: int, further: int, loss_rates: int) -> Rest:
@@ -155,17 +184,17 @@ def divide_rest(shares: Shares, left: int, further: int, loss_rates: int) -> Res
     return Rest(rows, bursts, min(early, EARLY_SHARE))
 
 
-def _basic_default(targets: int, loss_rates: int) -> int:
-    return RUNS_PER_TARGET * targets + (LOSS_RUNS if loss_rates else 0)
+def _basic_default(row_runs: int, loss_rates: int) -> int:
+    return row_runs + (LOSS_RUNS if loss_rates else 0)
 
 
 def _basic_shares(
-    runs: int, targets: int, loss_rates: int, *, is_cut: bool
+    runs: int, targets: int, per_row: int, loss_rates: int, *, is_cut: bool
 ) -> tuple[tuple[int, ...], int]:
     """Divide runs between the basic rows and random loss."""
     if not loss_rates:
         return _evenly(runs, targets), 0
-    loss = runs * LOSS_RUNS // _basic_default(targets, loss_rates)
+    loss = runs * LOSS_RUNS // _basic_default(per_row * targets, loss_rates)
     # Unless the user has cut the budget, a large robot keeps enough runs to confirm a loss rate.
     loss = min(max(loss, loss_rates if is_cut else LOSS_RUNS), runs - targets)
     return _evenly(runs - loss, targets), loss

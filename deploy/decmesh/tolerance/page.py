@@ -24,6 +24,9 @@ from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressR
 from protocol.version import RELEASE
 
 NO_BREAK = "\N{NO-BREAK SPACE}"
+TWO_LEGS = (
+    "The robot has two legs, and a fault of a link, board, sensor or motor hits only that part."
+)
 
 
 def stress_page(result: StressResult) -> Page:
@@ -48,7 +51,7 @@ def stress_page(result: StressResult) -> Page:
         subtitle=(
             f"Faults were added to a scenario of {result_text.duration(result.duration_s)}. A"
             " run fails if the body falls, a requirement is violated, or it has a warning that is"
-            " not allowed."
+            f" not allowed. {result_text.ONE_LEG if result.legs == 1 else TWO_LEGS}"
         ),
         sections=sections,
         warnings=result.notes,
@@ -231,7 +234,7 @@ def _combinations(result: StressResult) -> Iterator[Block]:
         return
     space = result_text.search_space(search, result.longest_s)
     yield Remark(f"Each plan has {space}. {result_text.search_result(search)}")
-    yield from map(Remark, result_text.search_margin(search))
+    yield from map(Remark, result_text.search_margin(search, result.legs))
     if search.findings:
         yield _combination_table(search)
         yield _messages([(finding.scenario.name, finding.messages) for finding in search.findings])

@@ -3,7 +3,7 @@
 from random import Random
 from typing import NamedTuple
 
-from decmesh.tolerance.faults import Fault, Kind, Plan, Target
+from decmesh.tolerance.faults import Fault, Kind, Plan, Target, push_targets
 from decmesh.tolerance.start_times import StartTimes
 from protocol.robot.events import DELAY_TICKS_MAX
 
@@ -54,7 +54,8 @@ class PlanSpace:
             target, force_n, ticks = self._push
             share = random.choice((-1, 1)) * (1.0 if extreme else random.random())
             start_tick = self._near(random, tick) if faults else tick
-            faults.append(Fault(target, start_tick, ticks, round(share * force_n, 1)))
+            push = Fault(target, start_tick, ticks, round(share * force_n, 1))
+            faults.append(_turned(push, random))
         return Plan(tuple(faults))
 
     def vary(self, plan: Plan, random: Random) -> Plan:
@@ -70,7 +71,7 @@ class PlanSpace:
             faults[index] = fault._replace(start_tick=self._near(random, fault.start_tick))
         elif fault.target.kind == "push":
             assert isinstance(fault.value, float)
-            faults[index] = fault._replace(value=-fault.value)
+            faults[index] = _turned(fault._replace(value=-fault.value), random)
         else:
             faults[index] = self._fault(random, fault.start_tick, extreme=True)
         return Plan(tuple(faults))
@@ -92,3 +93,9 @@ class PlanSpace:
             delay_ticks = DELAY_TICKS_MAX if extreme else random.randint(1, DELAY_TICKS_MAX)
             return fault._replace(value=delay_ticks)
         return fault
+
+
+def _turned(push: Fault, random: Random) -> Fault:
+    """Draw the line of a push. A planar body has only one, and consumes no random number."""
+    targets = push_targets(push.target)
+    return push._replace(target=random.choice(targets)) if len(targets) > 1 else push

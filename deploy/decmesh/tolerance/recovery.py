@@ -3,10 +3,9 @@
 Most outages leave no trace, and a longer run would repeat the fault-free one. A recovery counts
 only after the last event, when the fault-free robot has no large movement left to make, and if the
 future follows from the motion: requirements cover the whole run, and custom code or firmware can
-hide state.
+hide state. With two legs, the motion includes the feet and the sideways sway (`stance`).
 """
 
-from itertools import starmap
 from math import ceil, radians
 
 import numpy as np
@@ -15,12 +14,13 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.verdicts import VerdictKind
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.tabular.columns import Floats
+from decmesh.tolerance.stance import STANCE_TOLERANCES, stance_states
 from plant_server.session.record import CUT_OFF
 from protocol.robot.scenario import Scenario
 from protocol.robot.states import State
 
 Checkpoints = tuple[tuple[float, ...], ...]
-"""The joint angles and then the joint rates of the fault-free run, every `INTERVAL_S`."""
+"""The joint angles, joint rates and any `stance_states` of the fault-free run, per `INTERVAL_S`."""
 INTERVAL_S, MATCHES = 0.125, 8
 """A run has recovered if this many consecutive checkpoints match, which takes a second."""
 ANGLE_RAD, RATE_RAD_S = radians(1.5), radians(15.0)
@@ -44,8 +44,8 @@ def checkpoints(run: Trajectory) -> Checkpoints:
 
 def deviates(run: Trajectory, expected: Checkpoints) -> bool:
     """Return whether a run differs from the fault-free one in its last second."""
-    pairs = list(zip(_states(run), expected, strict=False))
-    return not all(starmap(_matches, pairs[-MATCHES:]))
+    pairs, tolerances = list(zip(_states(run), expected, strict=False)), _tolerances(run.scenario)
+    return not all(_matches(*pair, tolerances) for pair in pairs[-MATCHES:])
 
 
 def has_recovered(analysis: RunAnalysis, end_tick: int, expected: Checkpoints) -> bool:
@@ -60,19 +60,22 @@ def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints
     """Run a scenario whose added faults end at `end_tick`. An early end is `CUT_OFF`."""
     simulation, interval = Simulation(scenario), _interval_ticks(scenario)
     plant = simulation.plant
-    matches = 0
+    matches, joints = 0, slice(2 * len(scenario.boards))
+    tolerances = _tolerances(scenario)[joints]
     for number in range(_first_checkpoint(scenario, end_tick, expected), len(expected)):
         simulation.run_until(number * interval)
         if plant.over:
             break
         state = np.hstack([plant.body.angles_rad, plant.body.rates_rad_s])
-        matches = matches + 1 if _matches(state, expected[number]) else 0
+        matches = matches + 1 if _matches(state, expected[number][joints], tolerances) else 0
         if matches == MATCHES:
             simulation.run_until(plant.tick + 1)
             if plant.over:
                 break
             analysis = RunAnalysis(simulation.trajectory(plant.outcome(0.0, CUT_OFF)))
-            if _is_settled(analysis):
+            if deviates(analysis.trajectory, expected):  # Only the joints have matched.
+                matches = 0
+            elif _is_settled(analysis):
                 return analysis
     simulation.run_until(scenario.run.ticks)
     return RunAnalysis(simulation.trajectory(plant.outcome(0.0)))
@@ -81,7 +84,7 @@ def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints
 def _first_checkpoint(scenario: Scenario, end_tick: int, expected: Checkpoints) -> int:
     """Return the number of the first checkpoint that counts towards a recovery."""
     quiet_tick = max([end_tick, *(event.tick for event in scenario.events)])
-    angles_rad = np.array(expected)[:, : len(expected[0]) // 2]
+    angles_rad = np.array(expected)[:, : len(scenario.boards)]
     moving = np.flatnonzero(np.abs(angles_rad - angles_rad[-1]).max(axis=1) > REMAINING_RAD)
     return max(quiet_tick // _interval_ticks(scenario), int(moving.max(initial=0))) + 1
 
@@ -91,13 +94,18 @@ def _interval_ticks(scenario: Scenario) -> int:
 
 
 def _states(run: Trajectory) -> Floats:
-    every = slice(None, None, _interval_ticks(run.scenario))
-    return np.hstack([run.angles_rad[every], run.rates_rad_s[every]])
+    interval = _interval_ticks(run.scenario)
+    stance = [] if run.scenario.body is None else [stance_states(run, interval)]
+    return np.hstack([run.angles_rad[::interval], run.rates_rad_s[::interval], *stance])
 
 
-def _matches(state: Floats, expected: tuple[float, ...]) -> bool:
-    angles_rad, rates_rad_s = np.abs(state - expected).reshape(2, -1)
-    return bool(np.all(angles_rad < ANGLE_RAD) and np.all(rates_rad_s < RATE_RAD_S))
+def _tolerances(scenario: Scenario) -> Floats:
+    joints = np.repeat([ANGLE_RAD, RATE_RAD_S], len(scenario.boards))
+    return joints if scenario.body is None else np.concatenate([joints, STANCE_TOLERANCES])
+
+
+def _matches(state: Floats, expected: tuple[float, ...], tolerances: Floats) -> bool:
+    return bool(np.all(np.abs(state - expected) < tolerances))
 
 
 def _is_settled(analysis: RunAnalysis) -> bool:

@@ -5,6 +5,7 @@ from math import ceil, floor
 from pathlib import Path
 from shlex import quote
 
+from decmesh.tolerance.faults import row_label
 from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY, RATES, LossPoint
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
 
@@ -18,6 +19,10 @@ UNTESTED_BECAUSE = {
     "at-rest": "tried only while the robot rests exactly",
 }
 AT_REST = "the robot rests exactly"
+ONE_LEG = (
+    "These verdicts assume that both legs fail alike. To test faults in one leg, add"
+    " --set body.legs=2, or import the robot with --legs 2."
+)
 LIVE = "Add --live to watch it in a browser."
 
 
@@ -43,7 +48,7 @@ def counted(count: int, noun: str) -> str:
 
 def row_name(row: ToleranceRow) -> str:
     """Name a row of the tolerance table, e.g. `cut knee-hip`."""
-    return "cut all links" if row.fault == "cut-all" else f"{row.fault} {row.target}"
+    return row_label(row.fault, row.target)
 
 
 def row_type(row: ToleranceRow) -> str:
@@ -58,10 +63,18 @@ def row_result(row: ToleranceRow, longest_s: float) -> str:
         return f"fails with {duration(row.fails_at_s)} at {row.start_s:.9g} s{fault_type}"
     if not row.runs:
         return f"not tested: {AT_REST if row.rested else 'no runs'}"
-    # The longest outage can be impossible, e.g. between two absences of a board.
-    tested_s = max((outage.duration_s for outage in row.outages), default=longest_s)
-    text = f"no failure up to {duration(tested_s)} in {counted(row.runs, 'run')}"
+    text = f"no failure up to {_longest_tested(row, longest_s)} in {counted(row.runs, 'run')}"
     return text if row.coverage >= 1.0 else f"{text}, {_coverage(row)} coverage"
+
+
+def extent_cells(row: ToleranceRow, longest_s: float) -> tuple[str, str, str]:
+    """Return the longest tested outage of a row, its runs and its coverage."""
+    return _longest_tested(row, longest_s), f"{row.runs:,}", _coverage(row)
+
+
+def _longest_tested(row: ToleranceRow, longest_s: float) -> str:
+    # The longest outage can be impossible, e.g. between two absences of a board.
+    return duration(max((outage.duration_s for outage in row.outages), default=longest_s))
 
 
 def _coverage(row: ToleranceRow) -> str:
@@ -171,17 +184,18 @@ def search_result(search: SearchResult) -> str:
     return f"No failure in {counted(search.plans, 'plan')}."
 
 
-def search_margin(search: SearchResult) -> Iterator[str]:
+def search_margin(search: SearchResult, legs: int = 1) -> Iterator[str]:
     """Yield the closest approach to a limit, if no plan failed."""
     if search.margin is None or search.findings:
         return
     if search.margin < 0.0:
         yield "No margin is left: a plan that passed reached beyond the sole or unloaded the foot."
     else:
-        yield (
-            f"The closest plan used {percent(1.0 - search.margin)} of a limit: the length of"
-            " the sole, or a requirement."
-        )
+        limits = "the length of the sole"
+        if legs > 1:
+            limits += ", the unloading, tilt or shift of a foot"
+        used = percent(1.0 - search.margin)
+        yield f"The closest plan used {used} of a limit: {limits}, or a requirement."
 
 
 def failure_kinds(finding: Finding) -> str:

@@ -180,6 +180,8 @@ class StressResult(NamedTuple):
     """The tolerated loss rate if frames are lost in bursts."""
     claims: Sequence[ClaimResult] = ()
     """The verdict on each claim of `tolerate`."""
+    legs: int = 1
+    """1: the verdicts assume that both legs fail alike. The JSON has this key only if it is 2."""
 
     @property
     def has_findings(self) -> bool:
@@ -206,4 +208,6 @@ class StressResult(NamedTuple):
     def as_json(self) -> dict[str, Any]:
         """Return the result as plain JSON values."""
         values: dict[str, Any] = to_json_types(self)
+        if self.legs == 1:
+            del values["legs"]
         return values | {"other_findings": self.other_findings}

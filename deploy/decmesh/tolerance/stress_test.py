@@ -11,6 +11,7 @@ from decmesh.tolerance.claim_search import ClaimTest, runs_to_confirm, search_cl
 from decmesh.tolerance.claim_spaces import claim_space
 from decmesh.tolerance.combinations import CombinationSearch
 from decmesh.tolerance.faults import (
+    BASIC_KINDS,
     Plan,
     Target,
     further_targets,
@@ -23,12 +24,20 @@ from decmesh.tolerance.faults import (
 from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.finding_folder import FindingFolder
 from decmesh.tolerance.loss import RATES, LossSearch
-from decmesh.tolerance.options import BASELINE_RUNS, Shares, StressOptions, divide_rest, divide_runs
+from decmesh.tolerance.options import (
+    BASELINE_RUNS,
+    EARLY_SHARE,
+    Shares,
+    StressOptions,
+    divide_rest,
+    divide_runs,
+)
 from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.plan_space import PlanSpace, Push
 from decmesh.tolerance.results import ClaimResult, StressResult
+from decmesh.tolerance.row_selection import selected_rows
 from decmesh.tolerance.runner import PlanRunner
-from decmesh.tolerance.start_times import StartTimes
+from decmesh.tolerance.start_times import EARLY_RUNS, EARLY_S, StartTimes
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
 from decmesh.tolerance.untested import LINKS, FaultType, plan_types, target_types, untested_faults
@@ -57,8 +66,10 @@ class StressTest:
                 " test an external program; remove the key, or run its firmware with [board.mcu]"
             )
         check_requirements(scenario)
-        self._targets = outage_targets(scenario)
-        self._further = further_targets(scenario, self.subject.longest_ticks)
+        rows = outage_targets(scenario) + further_targets(scenario, self.subject.longest_ticks)
+        self._row_count, selected = len(rows), selected_rows(rows, options.rows)
+        self._targets = [target for target in selected if target.kind in BASIC_KINDS]
+        self._further = [target for target in selected if target.kind not in BASIC_KINDS]
         has_links = bool(link_targets(scenario, "cut"))
         if options.only in ("loss", "bursts") and not has_links:
             raise ScenarioError(f"--only {options.only}: this robot has no links; remove --only")
@@ -68,10 +79,18 @@ class StressTest:
             self.shares = Shares(max(options.runs or wanted, BASELINE_RUNS))
         else:
             rates = len(RATES) * has_links
-            self.shares = divide_runs(options, len(self._targets), rates, len(self._further))
+            self.shares = divide_runs(
+                options, len(self._targets), rates, len(self._further), legs=len(scenario.legs)
+            )
         check_emulation(scenario)
         self.runs = 0
         """The number of runs that have finished."""
+        self._early_runs = EARLY_SHARE
+
+    @property
+    def has_basic_rows(self) -> bool:
+        """Whether the selected rows include one that `--strict` judges."""
+        return bool(self._targets)
 
     def run(self, sweep: Sweep[Trial, Outcome], on_run: Callable[[], object]) -> StressResult:
         """Run the test, and write its findings to the sweep's folder.
@@ -100,6 +119,7 @@ class StressTest:
             search=None,
             notes=[],
             untested=[],
+            legs=len(self.scenario.legs),
         )
         if baseline.failed:
             return result._replace(
@@ -152,7 +172,7 @@ class StressTest:
         further = rows(self._further, rest.further)
         bursts = LossSearch(Budget(rest.bursts), bursts=True)
         drive(together([*(row.run() for row in further), bursts.run()]), run_plans)
-        outages = [*basic, *further]
+        outages, self._early_runs = [*basic, *further], rest.early
         if rest.early:
             early = (row.search_early_starts(subject.early_ticks, rest.early) for row in outages)
             drive(together(early), run_plans)
@@ -197,11 +217,11 @@ class StressTest:
             if options.fault_count:
                 yield from (*target_types(self._targets), (LINKS, "loss"), (LINKS, "delay"))
         else:
-            if options.only in (None, "table"):
+            if options.part in (None, "table"):
                 yield from target_types([*self._targets, *self._further])
-            if options.only in (None, "loss"):
+            if options.part in (None, "loss"):
                 yield LINKS, "loss"
-            if options.only != "table":
+            if options.part != "table":
                 yield LINKS, "burst"
 
     def _share_notes(self) -> Iterator[str]:
@@ -213,6 +233,14 @@ class StressTest:
                 " of all links, flapping links, bursts and early start times get runs last, and"
                 " may have had few or none."
             )
+        elif shares.total < shares.thorough and self._early_runs < EARLY_RUNS:
+            yield (
+                f"With two legs, this budget gives a row up to {self._early_runs} further runs that"
+                f" start in the first {EARLY_S:g} s, so it can miss a failure at few start times."
+                f" For all {EARLY_RUNS}, use --runs {shares.thorough}, or select rows with --rows."
+            )
+        if omitted := self._row_count - len(self._targets) - len(self._further):
+            yield f"--rows left out {omitted} of {self._row_count} rows, which were not tested."
         if any(not test.failures and len(test.plans) < len(test.required) for test in tests):
             yield (
                 "The budget is too small to confirm every claim. Omit --runs, or use at least"

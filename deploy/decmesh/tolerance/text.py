@@ -11,6 +11,8 @@ from decmesh.tolerance.results import LossResult, SearchResult, StressResult, To
 
 KINDS_WIDTH = 24
 """Characters for the kinds of a failure. Further kinds are only counted; the page has them all."""
+NAME_AND_KINDS_WIDTH = 42
+"""Characters for a target and these kinds together, which long names take from the kinds."""
 TARGETS_SHOWN = 6
 """Targets that are named in a line of untested fault types. The page has them all."""
 Part = Table | Text | str
@@ -25,13 +27,14 @@ def stress_output(result: StressResult) -> Iterator[Part]:
         _baseline(result),
         _claims(result),
         _failing_rows(result),
-        _other_rows(result),
+        *_other_sections(result),
         result_text.table_notes(result),
         _loss(result.loss) if result.loss else (),
         _loss(result.bursts) if result.bursts else (),
-        _search(result.search, result.longest_s) if result.search else (),
+        _search(result.search, result) if result.search else (),
         _untested(result),
         (f"Note: {note}" for note in result.notes),
+        [result_text.ONE_LEG] if result.legs == 1 and result.baseline is None else (),
         _command(result),
     ]
     for section in sections:
@@ -70,23 +73,50 @@ def _failing_rows(result: StressResult) -> Iterator[Part]:
     if not rows:
         return
     table = _table("target", "fault", ">duration", ">start", "failure")
+    width = min(KINDS_WIDTH, NAME_AND_KINDS_WIDTH - max(len(row.target) for row in rows))
     for row in rows:
         assert row.fails_at_s is not None
         times = result_text.duration(row.fails_at_s), f"{row.start_s:.9g} s"
         period = f" {result_text.duration(row.period_s)}" if row.period_s else ""
-        table.add_row(row.target, (row.sensor_fault or row.fault) + period, *times, _kinds(row))
+        fault = (row.sensor_fault or row.fault) + period
+        table.add_row(row.target, fault, *times, _kinds(row, width))
     yield _heading("Shortest failing outages found, worst first")
     yield table
     for message in rows[0].messages[:1]:
         yield f"Worst ({result_text.row_name(rows[0])}): {message}"
 
 
-def _kinds(row: ToleranceRow) -> str:
+def _kinds(row: ToleranceRow, width: int) -> str:
     shown = len(row.kinds)
-    while shown > 1 and len(", ".join(row.kinds[:shown])) > KINDS_WIDTH:
+    while shown > 1 and len(", ".join(row.kinds[:shown])) > width:
         shown -= 1
     more = len(row.kinds) - shown
     return ", ".join(row.kinds[:shown]) + (f" +{more}" if more else "")
+
+
+def _other_sections(result: StressResult) -> list[Iterator[Part]]:
+    """Return the rows without a failure. The long names of two legs leave no room for sentences."""
+    if result.legs == 1:
+        return [_other_rows(result)]
+    return [_passed_rows(result), _untested_rows(result)]
+
+
+def _passed_rows(result: StressResult) -> Iterator[Part]:
+    if rows := [row for row in result.tolerance if row.fails_at_s is None and row.runs]:
+        table = _table("target", "fault", ">up to", ">runs", ">coverage")
+        for row in rows:
+            table.add_row(row.target, row.fault, *result_text.extent_cells(row, result.longest_s))
+        yield _heading("No failing outage found")
+        yield table
+
+
+def _untested_rows(result: StressResult) -> Iterator[Part]:
+    if rows := [row for row in result.tolerance if row.fails_at_s is None and not row.runs]:
+        table = _table("target", "fault", "result")
+        for row in rows:
+            table.add_row(row.target, row.fault, result_text.row_result(row, result.longest_s))
+        yield _heading("Rows that were not tested")
+        yield table
 
 
 def _other_rows(result: StressResult) -> Iterator[Part]:
@@ -108,10 +138,10 @@ def _loss(loss: LossResult) -> Iterator[Part]:
     yield result_text.loss_result(loss)
 
 
-def _search(search: SearchResult, longest_s: float) -> Iterator[Part]:
-    yield _heading(f"Plans with {result_text.search_space(search, longest_s)}")
+def _search(search: SearchResult, result: StressResult) -> Iterator[Part]:
+    yield _heading(f"Plans with {result_text.search_space(search, result.longest_s)}")
     yield result_text.search_result(search)
-    yield from result_text.search_margin(search)
+    yield from result_text.search_margin(search, result.legs)
     for finding in search.findings:
         yield ""
         yield f"{finding.scenario.name}: {result_text.failure_kinds(finding)}"

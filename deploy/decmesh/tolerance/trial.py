@@ -23,6 +23,7 @@ from decmesh.tolerance.recovery import (
     run_until_recovered,
 )
 from decmesh.tolerance.rest import first_motion_tick
+from decmesh.tolerance.stance import stance_load
 from plant_server.session.record import COMPLETE, CUT_OFF
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
@@ -67,7 +68,7 @@ class Outcome(NamedTuple):
     load: float = 0.0
     """The largest share of a limit that the run used, from its first fault on; 1 is the limit.
 
-    The limits are the edges of the sole, and those of the requirements.
+    The limits are those of the requirements, and the edges of the sole or those of `stance_load`.
     """
     onset_tick: int | None = None
     """The first tick that exceeded the sole, or else an early end of the run."""
@@ -163,6 +164,8 @@ def _simulate(trial: Trial) -> RunAnalysis:
 
 def _sole_load(analysis: RunAnalysis) -> Floats:
     """Return the share of the sole that each tick needs."""
+    if analysis.trajectory.scenario.body is not None:
+        return stance_load(analysis.trajectory)
     boards = analysis.trajectory.scenario.boards
     sole = boards[0].foot or plausible_sole(boards)
     cop_m, unloaded = analysis.pressure
