@@ -19,7 +19,7 @@ from protocol.robot.scenario import ScenarioError
 
 SCENARIOS = Path(__file__).parents[1] / "scenarios"
 EMULATED = frozenset({"cortex-m", "testbed"})
-FREE_FOOT = frozenset({"survivor", "testbed"})
+FREE_FOOT = frozenset({"biped", "survivor", "testbed"})
 """These load only if MuJoCo is installed."""
 EXTENDS_MAX = 8
 FILE_BYTES_MAX = 4 << 20

@@ -13,6 +13,7 @@ SUMMARIES = {
     "add-module": "A head is plugged into a free socket, then detached and replaced by a mast.",
     "backpack": "A 15 kg backpack is added to a standing body; automatic gains adapt to the load.",
     "bad-sensors": "Sensor faults in sequence: stuck, garbage, off, slow, delayed, intermittent.",
+    "biped": "Two legs rise from a bow in 3D, and stand although a cable in the left leg is cut.",
     "blackout": "The ankle-knee link is cut in both directions for 1 s during the movement.",
     "bursty": "Links lose frames in bursts of 25 ms on average (Gilbert-Elliott model).",
     "can-fd": "The paper's experiment with compact frames on a CAN-FD bus at 1/5 Mbit/s.",

@@ -68,14 +68,20 @@ BODY = tuple(
     Signal(field.name, 16, "float", field.unit.replace("²", "^2"))
     for field in fields(LinkFrame)[BODY_VALUES]
 )
+ANKLE_REPORT = Signal("torque_nm", 16, "float", "N m"), Signal("healthy", 16, "float")
 
 
-def dbc_text(layout: BusLayout, joints: Sequence[str], identifiers: Container[int]) -> str:
+def dbc_text(
+    layout: BusLayout,
+    joints: Sequence[str],
+    identifiers: Container[int],
+    ankles: Container[int] = (),
+) -> str:
     """Describe those of the identifiers that are background traffic or compact frames."""
     extended = are_extended(layout)
     messages = [
         message._replace(identifier=message.identifier | EXTENDED_FLAG * extended)
-        for message in _messages(layout, joints, identifiers)
+        for message in _messages(layout, joints, identifiers, ankles)
     ]
     lines = ['VERSION ""', "", "NS_ :", *(f"\t{word}" for word in KEYWORDS), "", "BS_:", ""]
     lines += [f"BU_: {' '.join(joints)}", ""]
@@ -100,14 +106,15 @@ def dbc_text(layout: BusLayout, joints: Sequence[str], identifiers: Container[in
 
 
 def _messages(
-    layout: BusLayout, joints: Sequence[str], identifiers: Container[int]
+    layout: BusLayout, joints: Sequence[str], identifiers: Container[int], ankles: Container[int]
 ) -> Iterator[Message]:
     if (background := background_identifier(layout)) in identifiers:
         yield Message(background, "background", BACKGROUND_BYTES)
     for (sender, receiver), first in first_identifiers(layout).items():
+        body = ANKLE_REPORT if sender in ankles and receiver in ankles else BODY
         for code in range(UNKNOWN):
             if first + code in identifiers:
-                ends, signals = (joints[sender], joints[receiver]), _signals(code)
+                ends, signals = (joints[sender], joints[receiver]), _signals(code, body)
                 name = f"{'_to_'.join(ends)}_{code:02X}"
                 if len(name) > NAME_LENGTH_MAX:
                     name = f"Board{sender}_to_{receiver}_{code:02X}"
@@ -115,13 +122,13 @@ def _messages(
                 yield Message(first + code, name, size_bytes, *ends, signals)
 
 
-def _signals(code: int) -> list[Signal]:
+def _signals(code: int, body: Sequence[Signal]) -> list[Signal]:
     election, payload_numbers, body_values = layout_parts(code)
     return [
         *HEADER,
         *{"none": (), "silent": ROUND, "vote": ROUND + VOTE}[election],
         *(Signal(f"payload_{index}", 32, "float") for index in range(payload_numbers)),
-        *BODY[:body_values],
+        *body[:body_values],
         Signal("crc", 32),
     ]
 

@@ -70,7 +70,7 @@ def export_can(
     if is_compact:
         files.append(folder / DBC)
         with atomic_text(files[-1]) as file:
-            file.write(dbc_text(layout, scenario.joints, counts))
+            file.write(dbc_text(layout, scenario.joints, counts, scenario.ankles))
     notes = [] if layout.user_frames else [*_notes(layout, counts, is_compact=is_compact)]
     return CanExport(files, notes)
 
