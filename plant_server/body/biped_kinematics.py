@@ -10,7 +10,15 @@ from math import cos, isfinite, nan, sin
 from typing import NamedTuple, Self
 
 from plant_server.body.stance import SoleContact, TrunkState
-from protocol.robot.biped import CHAIN_JOINTS, LEGS, BipedGeometry, Hinge
+from protocol.robot.biped import (
+    CHAIN_JOINTS,
+    LEGS,
+    PITCH_JOINTS,
+    SEGMENTS,
+    SIDES,
+    BipedGeometry,
+    Hinge,
+)
 
 Point = tuple[float, float, float]
 """Forward, left and up, in metres."""
@@ -72,6 +80,18 @@ class BipedPose(NamedTuple):
             points_m = [self.hinges_m[CHAIN_JOINTS[board]] for board in boards]
             lines += zip(points_m, [*points_m[1:], self.top_m], strict=True)
         return lines
+
+    @property
+    def lines_m(self) -> list[tuple[str, Point, Point]]:
+        """A stick figure: the segment's name and both ends of each line. The pelvis is `trunk`."""
+        lines = []
+        for side, foot_m in zip(SIDES, self.feet_m, strict=True):
+            points_m = [foot_m, *(self.hinges_m[f"{side}_{joint}"] for joint in PITCH_JOINTS)]
+            names = [f"{side}_{segment}" for segment in ("foot", *SEGMENTS[:-1])]
+            lines += [*zip(names, points_m, points_m[1:], strict=False)]
+        hips_m = [self.hinges_m[CHAIN_JOINTS[boards[-1]]] for boards in LEGS]
+        ends_m = [*hips_m, self.top_m]
+        return [*lines, *((SEGMENTS[-1], self.pelvis_m, end_m) for end_m in ends_m)]
 
     def cop_m(self, leg: int, contact: SoleContact) -> Point | None:
         """Return a foot's centre of pressure on the floor; None without contact."""

@@ -16,6 +16,7 @@ from plant_server.body.energy import EnergyBalance
 from plant_server.body.foot_state import FootState
 from plant_server.body.linkage import Linkage
 from plant_server.body.spring import Spring as Spring  # noqa: PLC0414 - part of the interface
+from plant_server.body.stance import Stance
 from plant_server.body.support import LEVEL, Support
 from protocol.arithmetic.functions import ordered_sum
 
@@ -53,6 +54,7 @@ class Body:
     """The support's state at the start of a tick. To move it, set it before each step."""
     impacts: Sequence[tuple[int, float]] = ()
     """Joints that hit a stop in the last tick, and the energy lost in J."""
+    stance: Stance | None = None
     foot_force_n: float
     """Mean force normal to the sole over the last tick, including the impact of a brake."""
     foot: FootState | None = None
@@ -244,6 +246,10 @@ class Body:
         """Return the torque of the joint's own spring, damper and sliding friction."""
         spring = self._joint_springs.get(joint)
         return 0.0 if spring is None else self._spring_nm(joint, spring)
+
+    def force_plate(self, _board: int) -> tuple[float, float]:
+        """Return the normal force on the sole, and the centre of pressure forward of the ankle."""
+        return self.foot_force_n, self.foot_cop_m
 
     @property
     def foot_cop_m(self) -> float:

@@ -55,11 +55,18 @@ class Contact(NamedTuple):
 class ExternalLoads:
     """The external loads on a body of n segments, constant during a tick."""
 
-    def __init__(self, forces_n: Sequence[float], contacts: Sequence[Contact] = ()) -> None:
+    def __init__(
+        self,
+        forces_n: Sequence[float],
+        contacts: Sequence[Contact] = (),
+        left_forces_n: Sequence[float] = (),
+    ) -> None:
         self.forces_n = list(forces_n)
         """Horizontal force at each segment's centre of mass, shape (n,), forward positive."""
+        self.left_forces_n = list(left_forces_n) or [0.0] * len(self.forces_n)
+        """The same to the left. Only a body with two legs can have these."""
         self.contacts = tuple(contacts)
-        self.acting = any(self.forces_n) or len(self.contacts) > 0
+        self.acting = any(self.forces_n) or any(left_forces_n) or len(self.contacts) > 0
         """Whether there is a non-zero push or any contact."""
 
     @property

@@ -5,12 +5,11 @@ after each step. The built-in `Linkage` supplies the kinematics for sensors and 
 """
 
 from collections.abc import Sequence
-from math import ceil, fabs, isfinite, nan, pi
+from math import fabs, isfinite, nan, pi
 
-from plant_server.body.body import TURN_MAX_RAD
-from plant_server.body.disturbances import ExternalLoads
 from plant_server.body.foot_state import FootState
 from plant_server.body.linkage import Linkage
+from plant_server.body.mujoco_body import FLAT_M, TIPPED_M, MujocoBody
 from plant_server.body.mujoco_model import (
     ANKLE,
     LIFT,
@@ -21,27 +20,23 @@ from plant_server.body.mujoco_model import (
     TRANSLATION,
     MujocoModel,
 )
-from plant_server.body.spring import NO_SPRING, Spring
+from plant_server.body.spring import Spring
+from plant_server.body.stance import Stance
 from plant_server.body.stops import Stops
 from plant_server.body.support import LEVEL
 from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.hardware import FootSpec
-from protocol.robot.scenario import SUBSTEPS_MAX
 
-STEP_MAX_S = 1e-3
-"""Contacts become softer with the step, so a longer tick is subdivided."""
-TIPPED_M, FLAT_M = 1e-4, 1e-5
-"""Tipping begins when heel or toes rise above the first height, and ends below the second."""
 OVERTURNED_RAD = pi / 2
 """A foot that has turned this far from the support counts as a fall."""
-STUCK_RAD_S = 1e-4
-"""A stuck joint creeps more slowly than this."""
-STABLE_RATE_STEP = 2.5
-"""Runge-Kutta is stable while an eigenvalue times the step is below 2.78."""
 
 
-class FreeBody:
+class FreeBody(MujocoBody[MujocoModel]):
     """A planar body whose foot rests on the support by contact and friction alone."""
+
+    STABLE_RATE_STEP = 2.5
+    """Runge-Kutta is stable while an eigenvalue times the step is below 2.78."""
+    stance: Stance | None = None
 
     def __init__(
         self,
@@ -57,26 +52,18 @@ class FreeBody:
         stops: Sequence[Stops | None] = (),
         friction_nm: Sequence[float] = (),
     ) -> None:
+        super().__init__(
+            initial_angles_rad,
+            tick_s=tick_s,
+            substeps=substeps,
+            passive=passive,
+            friction_nm=friction_nm,
+        )
         size, weight_n = chain.size, chain.mass_kg * chain.gravity_m_s2
-        self.angles_rad, self.rates_rad_s = list(initial_angles_rad), [0.0] * size
-        self.torques_nm, self.rotors_nm = [0.0] * size, [0.0] * size
         self.foot_force_n, self.foot_cop_m = weight_n, 0.0
         self.foot: FootState | None = FootState(force_n=weight_n)
-        self.impacts: Sequence[tuple[int, float]] = ()
-        """Always empty: a soft stop has no instant of impact."""
-        self.locked = self.fallen = self.diverged = self.tipping = False
-        self.loads, self.support = ExternalLoads([0.0] * size), LEVEL
         self._sole, self._friction, self._fallen_below = sole, friction, fallen_below
-        self._steps = self._steps_min = max(substeps, ceil(round(tick_s / STEP_MAX_S, 9)))
-        self._tick_s = tick_s
         self._stops = list(stops) or [None] * size
-        self._friction_nm = list(friction_nm) or [0.0] * size
-        self._joint_springs = [spring or NO_SPRING for spring in passive] or [NO_SPRING] * size
-        self._springs: dict[int, Spring] = {}
-        """Springs that replace a motor."""
-        self._braked: dict[int, float] = {}
-        """The angle of each braked joint."""
-        self._loaded = False
         self._in_space = list(initial_angles_rad), [0.0] * size, [0.0] * size
         """Joint angles, rates and accelerations, with the ankle's measured from the vertical."""
         self._ankle_m_s2 = 0.0, 0.0
@@ -84,35 +71,10 @@ class FreeBody:
         self.model.positions[self.model.joints] = initial_angles_rad
 
     def _compile(self, chain: Linkage) -> None:
-        self.chain = chain
         step_s = self._tick_s / self._steps_min
-        self.model = MujocoModel(
-            chain, self._sole, self._stops, friction=self._friction, step_s=step_s
-        )
-        self._coordinates: list[int] = self.model.joints.tolist()
+        model = MujocoModel(chain, self._sole, self._stops, friction=self._friction, step_s=step_s)
         self._fallen_below_m = self._fallen_below * chain.com_m([0.0] * chain.size)[1]
-        for joint in range(chain.size):
-            if self._friction_nm[joint]:
-                self.model.set_friction(self._coordinates[joint], self._friction_nm[joint])
-            self._configure(joint)
-
-    def _configure(self, joint: int) -> None:
-        """Pass a joint's brake and springs on to the model. Parallel springs act as one."""
-        built_in, passive = self._joint_springs[joint], self._springs.get(joint, NO_SPRING)
-        stiffness = built_in.stiffness_nm_rad + passive.stiffness_nm_rad
-        preload_nm = built_in.torque_nm(0.0, 0.0) + passive.torque_nm(0.0, 0.0)
-        rest_rad = preload_nm / stiffness if stiffness else 0.0
-        damping = built_in.damping_nm_s_rad + passive.damping_nm_s_rad
-        self.model.set_spring(self._coordinates[joint], rest_rad, stiffness, damping)
-        self.model.hold(self._coordinates[joint], held=joint in self._braked)
-        # Off the ground, a damper at the ankle acts on the light foot alone.
-        stable = ceil(self._tick_s * self.model.airborne_rate_per_s() / STABLE_RATE_STEP)
-        self._steps = min(max(self._steps_min, stable), SUBSTEPS_MAX)
-
-    @property
-    def ended(self) -> bool:
-        """Whether the body has fallen or diverged."""
-        return self.fallen or self.diverged
+        self._use(chain, model)
 
     def refit(self, chain: Linkage) -> float:
         """Continue with other segments; return the change of energy, seen from the ankle, in J."""
@@ -125,32 +87,6 @@ class FreeBody:
         self.model.positions[:], self.model.rates[:] = former.positions, former.rates
         return gained_j
 
-    def release(self, joint: int) -> None:
-        """Let the motor drive a joint."""
-        self._braked.pop(joint, None)
-        self._springs.pop(joint, None)
-        self._configure(joint)
-
-    def make_passive(self, joint: int, stiffness_nm_rad: float, damping_nm_s_rad: float) -> None:
-        """Replace the motor by a spring, at rest at the current angle, and a damper."""
-        self._braked.pop(joint, None)
-        self._springs[joint] = Spring(self.angles_rad[joint], stiffness_nm_rad, damping_nm_s_rad)
-        self._configure(joint)
-
-    def brake(self, joint: int) -> float:
-        """Lock a joint in a plastic impact; return the energy lost in J.
-
-        The impulse is internal. The contacts absorb their share during the following steps.
-        """
-        self.release(joint)
-        moving = self.rates_rad_s[joint] != 0.0 and not self.diverged
-        lost_j = self.model.stop(self._coordinates[joint]) if moving else 0.0
-        self._braked[joint] = self.angles_rad[joint]
-        self._configure(joint)
-        if moving:
-            self._read_state()
-        return lost_j
-
     def lock_straight(self, joint: int) -> None:
         """Lock the joint of an empty socket at angle 0, without an impact."""
         coordinate = self._coordinates[joint]
@@ -159,12 +95,9 @@ class FreeBody:
             values[joint] = 0.0
         self.brake(joint)
 
-    def passive_nm(self, joint: int) -> float:
-        """Return the torque of the joint's own spring, damper and sliding friction."""
-        rate_rad_s = self.rates_rad_s[joint]
-        direction = (rate_rad_s > STUCK_RAD_S) - (rate_rad_s < -STUCK_RAD_S)
-        spring_nm = self._joint_springs[joint].torque_nm(self.angles_rad[joint], rate_rad_s)
-        return spring_nm - direction * self._friction_nm[joint]
+    def force_plate(self, _board: int) -> tuple[float, float]:
+        """Return the normal force on the sole, and the centre of pressure forward of the ankle."""
+        return self.foot_force_n, self.foot_cop_m
 
     def orientations_rad(self) -> list[float]:
         """Return the segment angles from the vertical."""
@@ -200,19 +133,6 @@ class FreeBody:
         if not self.ended:
             rates_rad_s = self.rates_rad_s
             self.rotors_nm = self.chain.rotor_torques_nm(before_rad_s, rates_rad_s, self._tick_s)
-
-    def check_motion(self) -> None:
-        """Set `diverged` if a joint turns by more than a radian in a step."""
-        if max(map(fabs, self.rates_rad_s)) * self._tick_s / self._steps > TURN_MAX_RAD:
-            self.fallen, self.diverged = False, True
-
-    def _apply_torques(self, torques_nm: Sequence[float]) -> None:
-        motors_nm = list(torques_nm)
-        for joint in (*self._braked, *self._springs):
-            motors_nm[joint] = 0.0
-        self.model.forces[self.model.joints] = self.torques_nm = motors_nm
-        for joint, spring in self._springs.items():
-            motors_nm[joint] = spring.torque_nm(self.angles_rad[joint], self.rates_rad_s[joint])
 
     def _apply_loads(self) -> None:
         """Apply pushes and wrenches at the centres of mass, with the levers of mid-tick."""
@@ -254,8 +174,7 @@ class FreeBody:
     def _read_state(self) -> None:
         """Copy the state from the model, and detect a fall."""
         model, joints = self.model, self._coordinates
-        for joint, angle_rad in self._braked.items():  # Removes rounding errors.
-            model.positions[joints[joint]], model.rates[joints[joint]] = angle_rad, 0.0
+        self._pin_braked_joints()
         model.evaluate()
         state = q, v, a = (
             model.positions.tolist(),

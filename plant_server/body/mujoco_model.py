@@ -10,6 +10,7 @@ A coordinate with prescribed motion (the support, a braked joint) gets an armatu
 other force changes its rate beyond rounding. An equality constraint would be soft.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from typing import Any
 
@@ -42,40 +43,32 @@ FORWARD, SIDEWAYS, UP = (1, 0, 0), (0, 1, 0), (0, 0, 1)
 HINGE, SLIDE = mujoco.mjtJoint.mjJNT_HINGE, mujoco.mjtJoint.mjJNT_SLIDE
 
 
-class MujocoModel:
-    """A compiled model with its state. The arrays are views of MuJoCo's memory."""
+class CompiledModel(ABC):
+    """A compiled model with its state. The arrays are views of MuJoCo's memory.
 
-    def __init__(
-        self,
-        chain: Linkage,
-        sole: FootSpec,
-        stops: Sequence[Stops | None],
-        *,
-        friction: float,
-        step_s: float,
-    ) -> None:
+    `positions` and `rates` have the same index for a hinge, its coordinate.
+    """
+
+    def __init__(self, spec: Any, hinges: Sequence[Any], response: tuple[float, float]) -> None:
+        """Compile a model; `hinges` are those of the boards, and `response` is their `solref`."""
         if mujoco.get_mju_user_warning() is None:
             # The default handler writes a log file. The body detects divergence itself.
             mujoco.set_mju_user_warning(lambda _text: None)
-        spec = _empty_spec(chain, step_s)
-        # Two steps are the shortest time constant that MuJoCo allows.
-        response = (2.0 * step_s, 1.0)
-        foot = _add_foot(spec, sole, FOOT_MASS_SHARE * chain.mass_kg, friction, response)
-        segments = _add_segments(foot, chain, stops, response)
         self._model = model = spec.compile()
-        self._step_s, self._response = step_s, response
+        self._step_s, self._response = model.opt.timestep, response
         self._mobility = model.dof_invweight0.copy()
         self._rotors = model.dof_armature.copy()
         self._data = data = mujoco.MjData(model)
-        # The solver's tolerance is relative to the inertias, which include the armatures.
-        model.opt.tolerance = TOLERANCE * chain.mass_kg / PRESCRIBED_ARMATURE
-        self.joints = np.array([segment.joints[0].id for segment in segments])
+        self.joints = model.jnt_dofadr[[hinge.id for hinge in hinges]]
         """The coordinate of each joint. MuJoCo numbers the joints of a tree depth-first."""
-        self.segments = [segment.id for segment in segments]
-        """The row of each segment in `wrenches`."""
-        self.positions, self.rates, self.accelerations = data.qpos, data.qvel, data.qacc
+        extra = model.nq - model.nv  # A free base has four numbers for its three rotations.
+        self.positions, self._rests = data.qpos[extra:], model.qpos_spring[extra:]
+        self.rates, self.accelerations = data.qvel, data.qacc
         self.forces, self.wrenches = data.qfrc_applied, data.xfrc_applied
-        self.reactions = data.qfrc_constraint
+
+    @abstractmethod
+    def evaluate(self) -> None:
+        """Update the quantities that MuJoCo derives from the state, such as the mass matrix."""
 
     def hold(self, coordinate: int, *, held: bool = True) -> None:
         """Keep the rate of a coordinate constant, or free it again."""
@@ -84,8 +77,8 @@ class MujocoModel:
 
     def set_spring(self, coordinate: int, rest: float, stiffness: float, damping: float) -> None:
         """Set the spring and the damper of a coordinate."""
-        self._model.qpos_spring[coordinate] = rest
-        self._model.jnt_stiffness[coordinate] = stiffness
+        self._rests[coordinate] = rest
+        self._model.jnt_stiffness[self._model.dof_jntid[coordinate]] = stiffness
         self._model.dof_damping[coordinate] = damping
 
     def set_friction(self, coordinate: int, torque_nm: float) -> None:
@@ -98,20 +91,11 @@ class MujocoModel:
     def airborne_rate_per_s(self) -> float:
         """Return a bound on the eigenvalues that springs and dampers cause without contact."""
         model, mobility = self._model, self._mobility
-        damping, stiffness = model.dof_damping * mobility, model.jnt_stiffness * mobility
+        damping = model.dof_damping * mobility
+        stiffness = model.jnt_stiffness[model.dof_jntid] * mobility
         rate_per_s = float(damping.sum() + np.sqrt(np.abs(stiffness.sum())))
         # A singular model has no bound. Its first step diverges, whatever its length.
         return rate_per_s if np.isfinite(rate_per_s) else 0.0
-
-    def step(self, time_s: float, steps: int) -> None:
-        """Integrate over a time in equal steps of the classical Runge-Kutta method."""
-        if (step_s := time_s / steps) != self._step_s:
-            self._model.opt.timestep = self._step_s = step_s
-        mujoco.mj_step(self._model, self._data, steps)
-
-    def evaluate(self) -> None:
-        """Compute `accelerations` and `reactions` for the current state."""
-        mujoco.mj_forward(self._model, self._data)
 
     def stop(self, coordinate: int) -> float:
         """Stop a free coordinate by an impulse on it alone; return the kinetic energy lost in J."""
@@ -125,7 +109,43 @@ class MujocoModel:
         return 0.5 * size * rate
 
 
-def _empty_spec(chain: Linkage, step_s: float) -> Any:
+class MujocoModel(CompiledModel):
+    """The planar body on a free foot."""
+
+    def __init__(
+        self,
+        chain: Linkage,
+        sole: FootSpec,
+        stops: Sequence[Stops | None],
+        *,
+        friction: float,
+        step_s: float,
+    ) -> None:
+        spec = empty_spec(chain, step_s)
+        # Two steps are the shortest time constant that MuJoCo allows.
+        response = (2.0 * step_s, 1.0)
+        foot = _add_foot(spec, sole, FOOT_MASS_SHARE * chain.mass_kg, friction, response)
+        segments = _add_segments(foot, chain, stops, response)
+        super().__init__(spec, [segment.joints[0] for segment in segments], response)
+        # The solver's tolerance is relative to the inertias, which include the armatures.
+        self._model.opt.tolerance = TOLERANCE * chain.mass_kg / PRESCRIBED_ARMATURE
+        self.segments = [segment.id for segment in segments]
+        """The row of each segment in `wrenches`."""
+        self.reactions = self._data.qfrc_constraint
+
+    def step(self, time_s: float, steps: int) -> None:
+        """Integrate over a time in equal steps of the classical Runge-Kutta method."""
+        if (step_s := time_s / steps) != self._step_s:
+            self._model.opt.timestep = self._step_s = step_s
+        mujoco.mj_step(self._model, self._data, steps)
+
+    def evaluate(self) -> None:
+        """Compute `accelerations` and `reactions` for the current state."""
+        mujoco.mj_forward(self._model, self._data)
+
+
+def empty_spec(chain: Linkage, step_s: float) -> Any:
+    """Return a model without bodies, with the Runge-Kutta integrator."""
     spec = mujoco.MjSpec()
     spec.compiler.degree = False
     option = spec.option
@@ -193,8 +213,13 @@ def _add_segments(
         com_m = segment.com_forward_m, segment.com_m
         segments.append(_add_body(below, height_m, segment.mass_kg, com_m, segment.inertia_kg_m2))
         joint = segments[-1].add_joint(type=HINGE, axis=SIDEWAYS, armature=segment.armature_kg_m2)
-        if stop is not None:
-            joint.limited = mujoco.mjtLimited.mjLIMITED_TRUE
-            joint.range = max(stop.low_rad, -NO_STOP_RAD), min(stop.high_rad, NO_STOP_RAD)
-            joint.solref_limit, joint.solimp_limit = response, IMPEDANCE
+        set_stops(joint, stop, response)
     return segments
+
+
+def set_stops(joint: Any, stops: Stops | None, response: tuple[float, float]) -> None:
+    """Give a hinge its end stops, if it has any."""
+    if stops is not None:
+        joint.limited = mujoco.mjtLimited.mjLIMITED_TRUE
+        joint.range = max(stops.low_rad, -NO_STOP_RAD), min(stops.high_rad, NO_STOP_RAD)
+        joint.solref_limit, joint.solimp_limit = response, IMPEDANCE

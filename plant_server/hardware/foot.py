@@ -43,7 +43,7 @@ class Foot:
     def limit_torque(self, motor_nm: float, body: SimulatedBody) -> float:
         """Clip the motor's torque so that its sum with the passive torque is within limits."""
         passive_nm = body.passive_nm(0)
-        weight_n = max(body.foot_force_n, 0.0)  # An unloaded foot transmits no torque.
+        weight_n = max(body.force_plate(0)[0], 0.0)  # An unloaded foot transmits no torque.
         total_nm = motor_nm + passive_nm
         low_nm, high_nm = -weight_n * self._spec.ahead_m, weight_n * self._spec.behind_m
         self.tipping = not low_nm <= total_nm <= high_nm

@@ -99,7 +99,7 @@ def truth(
         imu_rad, imu_rad_s = body.orientation(board)
         across_m_s2, along_m_s2 = specific_force_m_s2(body, board, imu_height_m)
     if FOOT in has:
-        foot_force_n, foot_cop_m = body.foot_force_n, body.foot_cop_m
+        foot_force_n, foot_cop_m = body.force_plate(board)
     return (
         body.angles_rad[board],
         body.rates_rad_s[board],

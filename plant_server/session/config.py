@@ -9,6 +9,7 @@ from plant_server.body.body import Spring
 from plant_server.body.stops import Stops
 from plant_server.bus.links import BusLayout, bus_layout
 from plant_server.session.link_actions import link_actions
+from protocol.robot.biped import Biped
 from protocol.robot.cadence import Cadence, cadence_of
 from protocol.robot.events import Command, LinkChange, LinkParameters
 from protocol.robot.failsafe import BASIC, FailsafeSettings
@@ -90,6 +91,10 @@ class PlantConfig(NamedTuple):
     """The limits of user frames; None without step boards."""
     initial_link_actions: tuple[LinkChange, ...] = ()
     """The faults that give `initial_link_faults`."""
+    body: Biped | None = None
+    """None for a planar body."""
+    soles: tuple[FootSpec, ...] = ()
+    """The left and the right sole of `body`."""
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
@@ -130,6 +135,8 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         friction_nm=tuple(board.friction_nm for board in boards),
         failsafe=scenario.failsafe,
         frame_limits=frame_limits(scenario.bus, run.tick_s) if scenario.has_step_boards else None,
+        body=scenario.body,
+        soles=tuple(board.foot for board in boards if board.foot and scenario.body),
     )
 
 

@@ -10,6 +10,7 @@ from plant_server.body.friction import FrictionBody
 from plant_server.body.interface import SimulatedBody
 from plant_server.body.stops import StoppedBody
 from plant_server.session.config import PlantConfig
+from protocol.robot.biped import Biped
 from protocol.robot.scenario import RunSettings, ScenarioError
 
 MUJOCO_REQUIREMENT = "mujoco>=4.0"
@@ -34,12 +35,32 @@ def _engine(config: PlantConfig) -> Callable[..., SimulatedBody]:
             return partial(FrictionBody, stops=config.stops, friction_nm=config.friction_nm)
         return partial(StoppedBody, stops=config.stops) if any(config.stops) else Body
     check_engine(config.run)
+    if config.body is not None:
+        return _biped_engine(config, config.body)
     from plant_server.body.free_body import FreeBody  # noqa: PLC0415 - MuJoCo is optional
 
     assert config.foot is not None, "a scenario with a free foot has a sole"
     return partial(
         FreeBody,
         sole=config.foot,
+        friction=config.run.ground_friction,
+        stops=config.stops,
+        friction_nm=config.friction_nm,
+    )
+
+
+def _biped_engine(config: PlantConfig, shape: Biped) -> Callable[..., SimulatedBody]:
+    from plant_server.body.biped_body import BipedBody  # noqa: PLC0415 - MuJoCo is optional
+    from plant_server.body.biped_model import BipedHardware  # noqa: PLC0415
+
+    imu_heights_m = {
+        board: spec.imu_height_m
+        for board, spec in enumerate(config.sensor_specs)
+        if "imu" in config.sensors[board]
+    }
+    return partial(
+        BipedBody,
+        hardware=BipedHardware(shape, config.joints, config.soles, imu_heights_m),
         friction=config.run.ground_friction,
         stops=config.stops,
         friction_nm=config.friction_nm,

@@ -37,6 +37,7 @@ from plant_server.session.socket_rules import SocketPlan
 from plant_server.session.telemetry import Failure, Telemetry
 from plant_server.session.termination import BoardLosses, is_loss, losses
 from plant_server.session.undriven_joints import UndrivenJoints
+from protocol.robot.biped import LEGS
 from protocol.robot.body_changes import (
     BodyCommand,
     LoadError,
@@ -125,6 +126,7 @@ class Plant:
             config.initial_link_faults,
             config.references_rad,
             config.segment_specs,
+            legs := () if config.body is None else LEGS,
         )
         self.bus = None if config.bus is None else bus_of(config.bus)
         self.link_stack = LinkStack(config.adjacency, config.initial_link_actions)
@@ -146,7 +148,7 @@ class Plant:
         """Boards that left during the open tick without replying."""
         self.disturbances = Disturbances(self.size, config.run.tick_s, config.run.math)
         self.platform = Platform(config.run.tick_s, config.run.math)
-        self._sides = [list(range(self.size - len(self.sockets.boards)))]
+        self._sides = list(map(list, legs or [range(self.size - len(self.sockets.boards))]))
         self._tipping = False
         self._keep_final_state()
 
@@ -334,7 +336,8 @@ class Plant:
         `answers` holds each board's torque frame for the record, or empty bytes if it has none.
         """
         body, actuators, tick = self.body, self.actuators, self.tick
-        angles, rates, foot = tuple(body.angles_rad), tuple(body.rates_rad_s), body.foot
+        angles, rates = tuple(body.angles_rad), tuple(body.rates_rad_s)
+        feet = body.foot, body.stance
         undriven = self._undriven_joints.undriven_since
         if undriven or self._departed or self.config.failsafe.operational:
             self.update_joint_modes(answers)
@@ -361,7 +364,9 @@ class Plant:
             if lost_j > RECORDED_IMPACT_J_MIN:
                 self.events.append(EnergyLoss(joint, lost_j))
         self._finish_tick(tick)
-        return TickRecord._make((tick, angles, rates, tuple(applied), tuple(answers), events, foot))
+        return TickRecord._make(
+            (tick, angles, rates, tuple(applied), tuple(answers), events, *feet)
+        )
 
     def _finish_tick(self, tick: int) -> None:
         self.tick = tick + 1
@@ -376,7 +381,7 @@ class Plant:
         stops before that tick is recorded, a replay cannot reproduce their effect.
         """
         joints = self._undriven_joints
-        self._final_foot = self.body.foot
+        self._final_feet = self.body.foot, self.body.stance
         self._final_state = tuple(self.body.angles_rad), tuple(self.body.rates_rad_s)
         self._final_undriven = joints.undriven(self.roster) if joints.undriven_since else ()
 
@@ -425,7 +430,7 @@ class Plant:
         if self.body.ended:
             ending = FELL if self.body.fallen else DIVERGED
         state, undriven = self._final_state, self._final_undriven
-        return Outcome(self.tick, *state, ending, wall_s, undriven, self._final_foot)
+        return Outcome(self.tick, *state, ending, wall_s, undriven, *self._final_feet)
 
     def _step_on_moving_support(self, torques_nm: Sequence[float]) -> None:
         body, goal = self.body, self.platform.at(self.tick + 1)

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import Stance
 from protocol.robot.events import Event
 
 COMPLETE = "complete"
@@ -34,7 +35,9 @@ class TickRecord(NamedTuple):
     events: tuple[Event, ...]
     """Applied commands, admissions, departures, faults and other events of the tick."""
     foot: FootState | None = None
-    """None unless the foot is free."""
+    """None unless the body is planar and its foot is free."""
+    stance: Stance | None = None
+    """None unless the body has two legs."""
 
 
 class TickWallTimes(NamedTuple):
@@ -71,12 +74,20 @@ class Outcome(NamedTuple):
     """Wall time from the release of the body to the end."""
     undriven: tuple[UndrivenJoint, ...] = ()
     foot: FootState | None = None
-    """None unless the foot is free."""
+    stance: Stance | None = None
+    """As in `TickRecord`."""
 
     @property
     def stored(self) -> tuple[object, ...]:
         """The fields for spools and digests, which omit a fixed foot."""
-        return self[:-1] if self.foot is None else self
+        return (*self[:-2], *stored_feet(self))
+
+
+def stored_feet(state: TickRecord | Outcome) -> tuple[tuple[float, ...], ...]:
+    """Return the optional last field of a stored record: the free foot, or the stance as a row."""
+    if state.stance is not None:
+        return (state.stance.row,)
+    return () if state.foot is None else (state.foot,)
 
 
 def last_line(outcome: Outcome, tick_s: float) -> str:

@@ -36,10 +36,13 @@ class Roster:
         initial_faults: dict[tuple[int, int], LinkParameters],
         references_rad: Sequence[float],
         segments: Sequence[Segment],
+        legs: Sequence[range] = (),
     ) -> None:
         self.adjacency = adjacency
         """Neighbour indices of each board."""
         self.size = size = len(adjacency)
+        self._legs = legs or [range(size)]
+        """The boards that elect among themselves."""
         self.incarnations = [0] * size
         """The incarnation that drives each joint; 0 if there is none."""
         self.completed_ticks = [NO_TICK] * size
@@ -138,14 +141,18 @@ class Roster:
         return neighbours
 
     def sides(self) -> list[list[int]]:
-        """Return the present boards, grouped into the connected components of the network."""
+        """Return the present boards, grouped into the connected components of the network.
+
+        Each of two legs is a network of its own, so the link between the ankles and the holders do
+        not count.
+        """
         if self._sides is None:
-            self._sides = self._find_sides()
+            self._sides = [side for leg in self._legs for side in self._find_sides(leg)]
         return self._sides
 
-    def _find_sides(self) -> list[list[int]]:
+    def _find_sides(self, leg: range) -> list[list[int]]:
         sides: list[list[int]] = []
-        unvisited = {board for board in range(self.size) if self.present(board)}
+        unvisited = {board for board in leg if self.present(board)}
         while unvisited:
             side, reached = [], [min(unvisited)]
             unvisited.remove(reached[0])

@@ -16,7 +16,14 @@ import msgpack
 import msgspec
 
 from plant_server.body.foot_state import FootState
-from plant_server.session.record import Outcome, TickRecord, TickWallTimes, UndrivenJoint
+from plant_server.body.stance import Stance
+from plant_server.session.record import (
+    Outcome,
+    TickRecord,
+    TickWallTimes,
+    UndrivenJoint,
+    stored_feet,
+)
 from plant_server.spool.chunks import ChunkWriter, read_chunks
 from protocol.process.machine import UsageMeter
 from protocol.robot.canonical_json import canonical_json
@@ -94,8 +101,7 @@ class SpoolWriter:
     def append(self, record: TickRecord, wall_times: TickWallTimes | None) -> None:
         """Record one tick. An in-process run has no wall times."""
         if self._chunks.error is None:
-            fields = (TICK, *record[:-1], wall_times)
-            self._chunks.put(self._pack(fields if record.foot is None else (*fields, record.foot)))
+            self._chunks.put(self._pack((TICK, *record[:-2], wall_times, *stored_feet(record))))
         else:
             self._log_error(f"recording stopped at tick {record.tick}", "; the run continues")
 
@@ -203,7 +209,9 @@ def _part(scenario: Scenario, facts: dict[str, Any], records: Iterable[Sequence[
             tick, angles, rates, torques, answers, events, times, *foot = fields
             tick_events = tuple(map(event_of, events))
             ticks.append(
-                TickRecord(tick, angles, rates, torques, answers, tick_events, _foot(foot))
+                TickRecord(
+                    tick, angles, rates, torques, answers, tick_events, *_feet(scenario, foot)
+                )
             )
             walls.append(times and TickWallTimes._make(times))
         elif kind == REPORT:
@@ -213,7 +221,7 @@ def _part(scenario: Scenario, facts: dict[str, Any], records: Iterable[Sequence[
         elif kind == OUTCOME:
             tick, angles, rates, ending, wall_s, undriven, *foot = fields
             joints = tuple(map(UndrivenJoint._make, undriven))
-            outcome = Outcome(tick, angles, rates, ending, wall_s, joints, _foot(foot))
+            outcome = Outcome(tick, angles, rates, ending, wall_s, joints, *_feet(scenario, foot))
         elif kind == FACTS:
             facts = facts | json.loads(fields[0])
         elif kind == REALTIME:
@@ -225,9 +233,13 @@ def _part(scenario: Scenario, facts: dict[str, Any], records: Iterable[Sequence[
     return Spool(scenario, facts, ticks, walls, reports, outcome, complete, tuple(realtime))
 
 
-def _foot(optional: Sequence[Any]) -> FootState | None:
-    """Decode the last field of a record, which only a run with a free foot has."""
-    return FootState._make(*optional) if optional else None
+def _feet(scenario: Scenario, optional: Sequence[Any]) -> tuple[FootState | None, Stance | None]:
+    """Decode the last field of a record, which only a run with free feet has."""
+    if not optional:
+        return None, None
+    if scenario.body is None:
+        return FootState._make(*optional), None
+    return None, Stance.from_row(*optional)
 
 
 def recorded_scenario(payload: bytes) -> Scenario:

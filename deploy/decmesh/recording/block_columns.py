@@ -11,10 +11,10 @@ from decmesh.launch.native.block import Block
 from decmesh.recording.bus_history import BusColumns
 from decmesh.recording.chunk import NO_FRAME
 from decmesh.recording.election_traffic import ElectionTrafficBuilder
+from decmesh.recording.feet import feet_columns, rows_of
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS
 from decmesh.tabular.columns import ColumnBuffer, Floats
-from plant_server.body.foot_state import FootState
 from plant_server.session.plant import Plant
 from plant_server.session.record import Outcome, TickRecord
 from protocol.robot.events import Event, SupportCommand
@@ -42,8 +42,8 @@ class BlockColumns:
         self._columns = {name: ColumnBuffer(float, plant.size) for name in MOTION}
         for name, source in sources.items():
             self._columns[name] = ColumnBuffer(type(getattr(NO_FRAME, source)), plant.size)
-        if scenario.run.free_foot:
-            self._columns["foot"] = ColumnBuffer(float, len(FootState._fields))
+        for name, width in feet_columns(scenario).items():
+            self._columns[name] = ColumnBuffer(float, width)
         self._support = ColumnBuffer(float, len(SupportState._fields))
         self._traffic = ElectionTrafficBuilder(scenario, ALL_TICKS)
         self._bus = None if plant.bus is None else BusColumns(plant.bus)
@@ -71,6 +71,7 @@ class BlockColumns:
         block.frames = np.array(frames, FRAME_TYPE).tobytes()
         block.support = _doubles(*support)
         block.foot = _doubles(*record.foot or ())
+        block.stance = _doubles(*record.stance.row) if record.stance else b""
         if block.bus is not None and plant.bus is not None and plant.bus.last is not None:
             block.bus.append(plant.bus.last)
         self.add_block(block)
@@ -81,7 +82,7 @@ class BlockColumns:
         ticks, arrays = max(0, end.tick), dict[str, Any]()
         for name, column in self._columns.items():
             is_state = name in Outcome._fields
-            arrays[name] = column.snapshot([getattr(end, name)] if is_state else [])
+            arrays[name] = column.snapshot(rows_of([end], name) if is_state else [])
         return arrays | {
             "support": self._support_motion(ticks),
             "election_traffic": self._traffic.snapshot(),
@@ -105,8 +106,8 @@ class BlockColumns:
             self._columns[name].append(values)
         for name, source in self._sources.items():
             self._columns[name].append(_frame_column(frames, source))
-        if "foot" in self._columns:
-            self._columns["foot"].append(joined("foot"))
+        for name in feet_columns(self._scenario):
+            self._columns[name].append(joined(name))
         if self._plant.platform.moves:  # Earlier rows are zeros, which the column fills in.
             rows = np.arange(first_tick, first_tick + len(frames)) + 1
             self._support.put(rows, slice(None), joined("support"))

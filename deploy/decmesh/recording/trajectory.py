@@ -18,6 +18,7 @@ from decmesh.recording.block_columns import BlockColumns
 from decmesh.recording.bus_history import BusHistory, BusHistoryBuilder
 from decmesh.recording.chunk import NO_FRAME, RecordChunk, chunked
 from decmesh.recording.election_traffic import ElectionTrafficBuilder
+from decmesh.recording.feet import feet_columns, rows_of
 from decmesh.recording.mcu_load import McuLoad, McuLoadBuilder
 from decmesh.recording.receipts import RECEIPT_FIELDS, receipt_columns
 from decmesh.recording.sent_fields import SentFields
@@ -26,6 +27,7 @@ from decmesh.recording.time_range import ALL_TICKS, EXCERPT
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
 from module_agent.assembly import build_board
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import FOOT_COLUMNS
 from plant_server.session.plant import Plant
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord, UndrivenJoint
 from plant_server.session.termination import BoardLosses, losses
@@ -84,7 +86,9 @@ class Trajectory:
     support: Floats | None = None
     """Tilt, tilt rate, translation and velocity of the support, (T + 1, 4); None if at rest."""
     foot: Floats | None = None
-    """The fields of `FootState`, (T + 1, 8); None unless the foot is free."""
+    """The fields of `FootState`, (T + 1, 8); None unless the body is planar with a free foot."""
+    stance: Floats | None = None
+    """The rows of `Stance`, (T + 1, `STANCE_COLUMNS`); None unless the body has two legs."""
     start_tick: int = 0
     """The tick of row 0. It is positive only for a time range; events keep absolute ticks."""
     mcu: dict[str, McuLoad] = field(default_factory=dict)
@@ -120,6 +124,7 @@ class Trajectory:
             rates_rad_s=self.rates_rad_s[states],
             support=None if self.support is None else self.support[states],
             foot=None if self.foot is None else self.foot[states],
+            stance=None if self.stance is None else self.stance[states],
             start_tick=self.start_tick + block.start,
         )
 
@@ -155,28 +160,29 @@ class Trajectory:
     @property
     def orientations_rad(self) -> Floats:
         """Segment angles from the vertical, forward positive, (T + 1, N)."""
-        from_foot_rad, base = self._in_space(self.angles_rad), self._base
-        return from_foot_rad if base is None else from_foot_rad + base[:, :1]
+        return self._in_space(self.angles_rad, 0)
 
     @property
     def orientation_rates_rad_s(self) -> Floats:
         """Angular rates of the segments, (T + 1, N)."""
-        from_foot, base = self._in_space(self.rates_rad_s), self._base
-        return from_foot if base is None else from_foot + base[:, 1:2]
-
-    @property
-    def _base(self) -> Floats | None:
-        """States that begin with the foot's tilt and tilt rate; None if it stays level."""
-        return self.support if self.foot is None else self.foot
+        return self._in_space(self.rates_rad_s, 1)
 
     def foot_column(self, name: str) -> Floats:
         """Return one field of `FootState` of a run with a free foot, (T + 1,)."""
         assert self.foot is not None
         return self.foot[:, FootState._fields.index(name)]
 
-    def _in_space(self, joints: Floats) -> Floats:
-        """Sum a joint quantity over the joints below each segment, (T + 1, N)."""
-        return np.stack(self.scenario.structure.in_space([*joints.T]), axis=1)
+    def _in_space(self, joints: Floats, tilt_column: int) -> Floats:
+        """Sum a joint quantity from the foot's tilt (column 0) or tilt rate (1) up, (T + 1, N).
+
+        Each of two legs starts from its own foot. A holder keeps its joint's value.
+        """
+        segments = np.stack(self.scenario.structure.in_space([*joints.T]), axis=1)
+        if self.stance is not None:
+            for leg, foot in zip(self.scenario.legs, FOOT_COLUMNS, strict=True):
+                segments[:, leg.start : leg.stop] += self.stance[:, foot][:, [tilt_column]]
+        base = self.support if self.foot is None else self.foot
+        return segments if base is None else segments + base[:, [tilt_column]]
 
     @property
     def lost(self) -> BoardLosses:
@@ -210,8 +216,8 @@ class TrajectoryBuilder:
             self._telemetry |= {name: ColumnBuffer(np.int64, joints) for name in RECEIPT_FIELDS}
         self._previous = [NO_FRAME] * joints
         self._support = ColumnBuffer(float, len(SupportState._fields))
-        if scenario.run.free_foot:
-            self._motion["foot"] = ColumnBuffer(float, len(FootState._fields))
+        for name, width in feet_columns(scenario).items():
+            self._motion[name] = ColumnBuffer(float, width)
         self._states = [name for name in self._motion if name not in PER_TICK]
         self._events: list[tuple[int, Event]] = []
         self._bus = BusHistoryBuilder(scenario, ticks)
@@ -229,8 +235,8 @@ class TrajectoryBuilder:
         self._bus.add(chunk)
         self._traffic.add(chunk)
         self._support.append([state for at, state in chunk.support.items() if first <= at <= stop])
-        if self._scenario.run.free_foot:
-            _check_foot(records)
+        for name in feet_columns(self._scenario):
+            _check_feet(records, name)
         rows = chunk.rows(first, stop + 1)
         if records.ticks[rows]:
             self._append(chunk, rows)
@@ -240,14 +246,16 @@ class TrajectoryBuilder:
             last, wall_s = so_far[-1], max(0, opened_ns[-1] - self._opened_ns) / 1e9
             ending = EXCERPT if last.tick == stop else CUT_OFF
             state = last.angles_rad, last.rates_rad_s
-            self.end = Outcome(last.tick, *state, ending, wall_s, foot=last.foot)
+            self.end = Outcome(
+                last.tick, *state, ending, wall_s, foot=last.foot, stance=last.stance
+            )
         if (outcome := records.outcome) and outcome.tick <= stop:
             self.end = outcome._replace(wall_s=self.end.wall_s) if first and self.end else outcome
 
     def _append(self, chunk: RecordChunk, rows: slice) -> None:
         ticks = chunk.records.ticks[rows]
         for name, column in self._motion.items():
-            column.append([getattr(record, name) for record in ticks])
+            column.append(rows_of(ticks, name))
         frames: Sequence[Sequence[SentFields | None]] = (
             chunk.answers
             if "estimate" in self._sources
@@ -267,7 +275,7 @@ class TrajectoryBuilder:
         assert end is not None, "a chunk had a tick or the outcome"
         ticks = max(0, end.tick - first)
         for name in self._states:
-            self._motion[name].put(np.array([ticks]), slice(None), getattr(end, name))
+            self._motion[name].put(np.array([ticks]), slice(None), *rows_of([end], name))
         if self._support.rows not in (0, ticks + 1):
             raise ValueError("the state of the support is missing in some ticks")
         support: Floats | None
@@ -326,9 +334,9 @@ def frame_columns(
     return columns
 
 
-def _check_foot(records: Spool) -> None:
-    missing_at_end = records.outcome is not None and records.outcome.foot is None
-    if missing_at_end or any(record.foot is None for record in records.ticks):
+def _check_feet(records: Spool, name: str) -> None:
+    missing_at_end = records.outcome is not None and getattr(records.outcome, name) is None
+    if missing_at_end or any(getattr(record, name) is None for record in records.ticks):
         raise ValueError("the state of the foot is missing in some ticks")
 
 

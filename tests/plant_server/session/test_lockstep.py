@@ -229,7 +229,7 @@ def test_the_warm_up_leaves_no_trace() -> None:
         run_tick(with_warm_up, 30.0, -30.0, 30.0)
     for torques in TORQUES_NM * 5:
         record, other = run_tick(with_warm_up, *torques), run_tick(without, *torques)
-        assert record[:-2] == other[:-2]
+        assert record[:-3] == other[:-3]
         assert record.answers == other.answers
 
 

@@ -3,10 +3,12 @@
 from enum import IntEnum
 from functools import cached_property
 from itertools import repeat
+from struct import Struct
 from typing import NamedTuple
 
 from decmesh.launch.native.bus_log import BusLog
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import STANCE_COLUMNS, Stance
 from plant_server.body.table import layout, unpack
 from plant_server.bus.links import BusLayout
 from plant_server.session.record import TickRecord
@@ -14,6 +16,7 @@ from protocol.robot.events import Event
 
 Draw = tuple[tuple[int, ...], bool, bool]
 """As in `BoardInC.drawn`: the delays of the copies, and whether it is corrupt or the link cut."""
+_STANCE = Struct(f"{STANCE_COLUMNS}d")
 
 
 class Detail(IntEnum):
@@ -75,6 +78,8 @@ class Block:
         """Tilt, tilt rate, translation and velocity of the support after each tick, (T, 4)."""
         self.foot = b""
         """The `FootState` before each tick; empty unless the foot is free."""
+        self.stance = b""
+        """The `Stance` before each tick; empty unless the body has two legs."""
         self.bus = None if bus is None else BusLog(bus)
         self.answers: list[bytes] = []
         """The torque frames, (T N,); needs `Detail.RECORDS`."""
@@ -118,6 +123,7 @@ class Block:
             zip(*[iter(self.answers)] * self.joints, strict=True),
             events,
             unpack(FootState, self.foot) or repeat(None, self.ticks),
+            [*map(Stance.from_row, _STANCE.iter_unpack(self.stance))] or repeat(None, self.ticks),
             strict=True,
         )
         return list(map(TickRecord._make, columns))

@@ -79,6 +79,7 @@ class _ChunkDecoder:
             zip(*answers, strict=True),
             map(events.pop, numbers, repeat(())),
             [state.foot and _foot(state.foot) for state in states],
+            [None] * len(states),
         )
         ticks = [*map(TickRecord._make, zip(*columns, strict=True))]
         records = Spool(
