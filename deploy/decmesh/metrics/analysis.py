@@ -24,8 +24,8 @@ class RunAnalysis(RunMetrics):
 
     @cached_property
     def verdicts(self) -> list[RunVerdict]:
-        """All warnings; empty for a healthy run."""
-        return verdicts(self)
+        """All warnings; empty for a healthy run. Those of a leg are the whole robot's."""
+        return self.whole.verdicts if isinstance(self.whole, RunAnalysis) else verdicts(self)
 
     @cached_property
     def requirements(self) -> list[RequirementResult]:

@@ -60,6 +60,9 @@ def chatter(trajectory: Trajectory) -> list[Chatter]:
     for socket in trajectory.scenario.sockets:  # Use the heaviest module of each socket.
         loads = (load_stiffness_nm_rad(boards)[socket] for _, boards in bodies(trajectory))
         loads_nm_rad[socket] = max(loads)
+    for holder in trajectory.scenario.holders:  # It has no load, so use its own stiffness.
+        kp_nm_rad = trajectory.scenario.boards[holder].servo.kp_nm_rad
+        loads_nm_rad[holder] = min(loads_nm_rad[0], kp_nm_rad or loads_nm_rad[0])
     results = (_chatter(trajectory, i, SWING_LEAN * load) for i, load in enumerate(loads_nm_rad))
     return [joint for joint in results if joint is not None]
 

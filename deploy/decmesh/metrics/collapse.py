@@ -128,9 +128,10 @@ def _collapse(joints: SampledJoints, board: int) -> Collapse | None:
     if not (timers.expired or timers.running):
         return None
     run = joints.run
+    is_trunk = run.scenario.body is not None and any(board == leg[-1] for leg in run.scenario.legs)
     return Collapse(
         run.joints[board],
-        run.scenario.link_names[board],
+        "trunk" if is_trunk else run.scenario.link_names[board],
         run.start_tick + timers.first_row,
         Pose(timers.worst_pose).name.lower(),
         degrees(timers.peak_rad),

@@ -9,11 +9,13 @@ A path is an array of points, (S, 2), forward and up, joined by straight lines.
 """
 
 from collections.abc import Iterator
+from functools import partial
 from typing import NamedTuple
 
 import numpy as np
 
 from decmesh.metrics.indices import Samples
+from decmesh.metrics.stance import com_position_m
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory
@@ -42,8 +44,17 @@ class ComPath(NamedTuple):
 
 def com_path(trajectory: Trajectory, sampled: Samples) -> ComPath:
     """Measure the path of a run, up to its first non-finite state."""
-    points_m = measure_body(trajectory, sampled.states, sampled.orientations_rad, com_m)
+    if trajectory.stance is None:
+        points_m = measure_body(trajectory, sampled.states, sampled.orientations_rad, com_m)
+    else:
+        points_m = blockwise(len(sampled.states), partial(_sagittal_m, trajectory, sampled))
     return measure_path(blockwise(len(points_m), lambda block: CM_PER_M * points_m[block]))
+
+
+def _sagittal_m(run: Trajectory, sampled: Samples, block: slice) -> Floats:
+    """Return the recorded centre of mass of a robot with two legs in some samples, (S, 2)."""
+    rows = sampled.states[block]
+    return com_position_m(run.rows(slice(rows[0], rows[-1])))[rows - rows[0], ::2]
 
 
 def measure_path(points_cm: Floats) -> ComPath:

@@ -5,12 +5,14 @@ force on the foot, averaged over the previous tick. Both are derived from the re
 torques, so they need no channel of their own.
 """
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
 
 from decmesh.metrics.motor_faults import has_fault
 from decmesh.recording.changing_body import Boards, bodies
+from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
 from decmesh.tabular.columns import Floats, blockwise
@@ -45,6 +47,14 @@ def cop_m(run: Trajectory) -> Floats:
 
 
 def _cop_m(run: Trajectory) -> Floats:
+    if run.stance is not None:
+        forces_n, cops_m = (
+            np.array([sole_column(run, leg, name)[:-1] for leg in (0, 1)])
+            for name in ("force_n", "cop_m")
+        )
+        total_n = forces_n.sum(axis=0)
+        both_m: Floats = (cops_m * forces_n).sum(axis=0) / np.where(total_n > 0.0, total_n, np.nan)
+        return both_m
     if run.foot is not None:
         loaded = run.foot_column("force_n")[:-1] > 0.0
         return np.where(loaded, run.foot_column("cop_m")[:-1], np.nan)
@@ -98,6 +108,13 @@ def foot_margin(run: Trajectory) -> FootMargin | None:
     if least_m == np.inf:
         return FootMargin(None, ticks)
     return FootMargin(0.0 if ticks else max(0.0, float(least_m)), ticks)
+
+
+def worse_foot(feet: Sequence[FootMargin]) -> FootMargin:
+    """Return the smaller margin and the longer tipping time of two feet."""
+    margins_m = [foot.margin_min_m for foot in feet if foot.margin_min_m is not None]
+    least_m = min(margins_m) if len(margins_m) == len(feet) else None
+    return FootMargin(least_m, max(foot.tipping_ticks for foot in feet))
 
 
 def _tipping_ticks(run: Trajectory) -> int:

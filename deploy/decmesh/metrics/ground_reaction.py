@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from decmesh.recording.changing_body import Boards, bodies
+from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats
 from protocol.robot.events import Push, Wrench
@@ -34,6 +35,12 @@ class GroundReaction(NamedTuple):
 
 def ground_reaction(run: Trajectory) -> GroundReaction:
     """Compute the reaction for a run that fits in memory, such as one of `Trajectory.blocks`."""
+    if run.stance is not None:  # Both feet together.
+        forces_n, cops_m = (
+            np.array([sole_column(run, leg, name)[1:] for leg in (0, 1)])
+            for name in ("force_n", "cop_m")
+        )
+        return GroundReaction(-(cops_m * forces_n).sum(axis=0), forces_n.sum(axis=0))
     if run.foot is not None:  # A free foot records its contact force; it is not averaged.
         contact_n = run.foot_column("force_n")[1:]
         return GroundReaction(-run.foot_column("cop_m")[1:] * contact_n, contact_n)

@@ -4,7 +4,7 @@ An election is correct if it reached agreement and enabled exactly one board. Re
 agreement even in a quorum election, because a majority can elect a leader despite a cut link.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -50,6 +50,17 @@ def heal_timings(run: Trajectory, epochs: Epochs | None) -> list[HealTiming]:
             links = [f"{run.joints[lower]}-{run.joints[upper]}" for lower, upper in pairs]
             timings.append(HealTiming(links, tick, time_s))
     return timings
+
+
+def slower_heals(legs: Sequence[list[HealTiming]]) -> list[HealTiming]:
+    """Combine the heals of two legs. A command that healed both takes the longer time."""
+    by_tick: dict[int, HealTiming] = {}
+    for heal in (heal for heals in legs for heal in heals):
+        if (other := by_tick.setdefault(heal.tick, heal)) is not heal:
+            first_s, second_s = other.correct_election_s, heal.correct_election_s
+            time_s = None if first_s is None or second_s is None else max(first_s, second_s)
+            by_tick[heal.tick] = HealTiming(other.links + heal.links, heal.tick, time_s)
+    return [by_tick[tick] for tick in sorted(by_tick)]
 
 
 def decision_ticks(run: Trajectory) -> int:

@@ -23,6 +23,7 @@ from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_rows, parts
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers
+from protocol.robot.biped import SIDES
 from protocol.robot.scenario import BoardSettings, Scenario, structure_of
 from protocol.robot.structure import GROUND
 
@@ -154,6 +155,8 @@ def _variables(scenario: Scenario, evaluate: Callable[[Measure], Floats]) -> lis
             continue
         values_rad = evaluate(partial(_controlled_rad, board=i))
         name = _name(board.controls, board.joint, scenario.link_names[i], i)
+        if scenario.body is not None:
+            name = _sided_name(scenario, i)
         if name in variables:
             name = f"{board.joint}/{board.controls}"
         variables[name] = Variable(name, board.reference_rad, values_rad)
@@ -271,6 +274,20 @@ def _name(controls: str, joint: str, segment: str, board: int) -> str:
             return joint.upper()
         case _:
             return ABBREVIATIONS.get(segment, f"{joint.upper()}_LINK")
+
+
+def _sided_name(scenario: Scenario, board: int) -> str:
+    """Return the planar name of a variable of a robot with two legs, after its side."""
+    settings = scenario.boards[board]
+    side, _, joint = settings.joint.partition("_")
+    segment = scenario.link_names[board].partition("_")[2]
+    return f"{side}_{_name(settings.controls, joint, segment, int(board not in scenario.ankles))}"
+
+
+def split_side(name: str) -> tuple[str | None, str]:
+    """Split a name such as `left_TS` into its side and the rest; the side is None without one."""
+    side, _, rest = name.partition("_")
+    return (side, rest) if side in SIDES and rest else (None, name)
 
 
 def _finite_rows(values: Floats) -> int:

@@ -45,7 +45,7 @@ def saturated_joints(joints: SampledJoints) -> Iterator[AtLimit]:
             np.abs(commanded_nm[part.rows, board]) > AT_LIMIT * part.torque_limit_nm
             for part in joints.blocks(board)
         ]
-        yield from _longest_stay(joints, board, flags)
+        yield from longest_stay(joints, board, flags)
 
 
 def stopped_joints(joints: SampledJoints) -> Iterator[AtLimit]:
@@ -60,7 +60,7 @@ def stopped_joints(joints: SampledJoints) -> Iterator[AtLimit]:
             never_left = bool(since_start[-1])
             holds = since_start & (part.activity != Activity.TRACKING)
             flags.append(on_stop & ~holds & (part.error_rad > AT_REFERENCE_RAD))
-        yield from _longest_stay(joints, board, flags, BOUNCE_S)
+        yield from longest_stay(joints, board, flags, BOUNCE_S)
 
 
 def on_stops(settings: BoardSettings, angles_rad: Floats) -> tuple[Flags, Flags]:
@@ -71,7 +71,7 @@ def on_stops(settings: BoardSettings, angles_rad: Floats) -> tuple[Flags, Flags]
     return angles_rad <= low_rad + ON_STOP_RAD, angles_rad >= high_rad - ON_STOP_RAD
 
 
-def _longest_stay(
+def longest_stay(
     joints: SampledJoints, board: int, parts: list[Flags], gap_max_s: float = 0.0
 ) -> Iterator[AtLimit]:
     """Yield the longest stretch of overlapping windows at the limit, if there is one."""

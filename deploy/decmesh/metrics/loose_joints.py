@@ -59,7 +59,8 @@ class FoldingJoint(NamedTuple):
 def folding_joints(joints: SampledJoints) -> Iterator[FoldingJoint]:
     """Yield the joints to which rule 1 applies."""
     run = joints.run
-    for board in load_bearing(run.scenario) if run.scenario.run.fallen_below >= 0.0 else ():
+    bearing = [*load_bearing(run.scenario), *run.scenario.holders]
+    for board in bearing if run.scenario.run.fallen_below >= 0.0 else ():
         undriven = undriven_rows(run, board)
         if not (rows := undriven or _overpowered_rows(joints, board)):
             continue

@@ -2,9 +2,12 @@
 
 Each entry below is the whole definition of a measure; the manual's table is generated from them.
 The indices of each controlled variable are measures too, such as `TS_overshoot_deg`.
+
+With two legs, a measure of the elections, the board states or a controlled variable is that of the
+worse leg, and undefined if it is in either. The prefix `left_` or `right_` selects one leg.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from math import isfinite
 from typing import NamedTuple
@@ -14,11 +17,16 @@ import numpy as np
 from decmesh.metrics.bus import BusSummary
 from decmesh.metrics.consensus_summary import LatencySummary
 from decmesh.metrics.fault_free import without_faults
-from decmesh.metrics.indices import NEVER, Elections, Indices, samples, variables_of
+from decmesh.metrics.holders import holder_error_deg
+from decmesh.metrics.indices import NEVER, Elections, Indices, samples, split_side, variables_of
+from decmesh.metrics.lost_posture import SampledJoints
+from decmesh.metrics.plugs import PlugTiming
 from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.metrics.stance import sideways_cm, trunk_tilt_rad
 from decmesh.recording.mcu_load import McuLoad
 from decmesh.recording.trajectory import simulated
 from decmesh.tabular.columns import Floats
+from protocol.robot.biped import SIDES
 from protocol.robot.scenario import Scenario, canonical, decode
 from protocol.robot.states import State
 
@@ -47,6 +55,13 @@ def measure_names(scenario: Scenario) -> list[str]:
     """Return the names of all measures of a scenario's runs."""
     upright_rad = np.zeros((1, len(scenario.boards)))
     variables = [variable.name for variable in variables_of(scenario, upright_rad)]
+    sided = []
+    if scenario.body is not None:
+        in_legs = variables[len(scenario.holders) :]
+        sided = [f"{side}_{name}" for side in SIDES for name in WORSE_LEG]
+        sided += variable_measure_names(in_legs)
+        planar = [split_side(name)[1] for name in in_legs]
+        variables = [name for name in dict.fromkeys(planar) if planar.count(name) == len(SIDES)]
     return [
         *OUTCOME_MEASURES,
         *RUN_MEASURES,
@@ -55,12 +70,17 @@ def measure_names(scenario: Scenario) -> list[str]:
         *(REALTIME_MEASURES if scenario.realtime else ()),
         *FURTHER_MEASURES,
         *variable_measure_names(variables),
+        *sided,
     ]
 
 
 def hardware_measure_names(scenario: Scenario) -> list[str]:
-    """Return the names of the measures of a scenario's emulated boards and bus, if it has any."""
-    return [*(MCU_MEASURES if scenario.emulated else ()), *(BUS_MEASURES if scenario.bus else ())]
+    """Return the names of the measures of a scenario's emulated boards, bus and two legs."""
+    return [
+        *(MCU_MEASURES if scenario.emulated else ()),
+        *(BUS_MEASURES if scenario.bus else ()),
+        *(STANCE_MEASURES if scenario.body else ()),
+    ]
 
 
 def variable_measure_names(variables: Iterable[str]) -> dict[str, tuple[str, str]]:
@@ -70,6 +90,9 @@ def variable_measure_names(variables: Iterable[str]) -> dict[str, tuple[str, str
 
 def measure(run: RunMetrics, name: str) -> float | None:
     """Compute a measure; None if it is undefined or not finite. Raises KeyError if unknown."""
+    legs, planar = legs_of(run, name)
+    if legs:
+        return worse_value(planar, [measure(leg, planar) for leg in legs])
     if name in MEASURES:
         value = MEASURES[name].formula(run)
     else:
@@ -78,8 +101,27 @@ def measure(run: RunMetrics, name: str) -> float | None:
     return value if value is not None and isfinite(value) else None
 
 
+def legs_of(run: RunMetrics, name: str) -> tuple[list[RunMetrics], str]:
+    """Return the legs from which a measure comes, if any, and its name in them."""
+    if not run.legs or (name in MEASURES and name not in WORSE_LEG):
+        return [], name
+    side, planar = split_side(name)
+    if planar in MEASURES and planar not in WORSE_LEG:
+        raise KeyError(name)
+    return list(run.legs.values()) if side is None else [run.legs[side]], planar
+
+
+def worse_value(name: str, values: Sequence[float | None]) -> float | None:
+    """Combine the values of a measure in the legs; None if one is undefined."""
+    defined = [value for value in values if value is not None]
+    return WORSE_LEG.get(name, max)(defined) if len(defined) == len(values) else None
+
+
 def lower_bounds(run: RunMetrics) -> list[str] | None:
     """Return the measures that are only lower bounds in this run; None without elections."""
+    if run.legs and run.trajectory.scenario.election.enabled:
+        found = [(side, name) for side, leg in run.legs.items() for name in lower_bounds(leg) or ()]
+        return [*dict.fromkeys(name for _, name in found), *map("_".join, found)]
     if run.leader_summary is None:
         return None
     bounds = run.leader_summary.time_to_leader_lower_bound or {}
@@ -103,9 +145,17 @@ def _rms_of_largest_deg(angles_rad: Floats) -> float:
     return float(np.degrees(np.sqrt(np.mean(np.abs(angles_rad).max(axis=1) ** 2))))
 
 
+def _leans_rad(run: RunMetrics) -> Floats:
+    """Return the segment angles from the vertical. A rigid trunk can also lean sideways."""
+    if run.trajectory.stance is None:
+        return run.samples.orientations_rad
+    in_legs = run.samples.orientations_rad[:, : run.trajectory.scenario.holders.start]
+    return np.column_stack([in_legs, trunk_tilt_rad(run.trajectory, run.samples.states)])
+
+
 def _standing_deg(run: RunMetrics) -> float | None:
     standing = run.samples.times_s >= STANDING_FROM_S
-    return _rms_of_largest_deg(run.samples.orientations_rad[standing]) if standing.any() else None
+    return _rms_of_largest_deg(_leans_rad(run)[standing]) if standing.any() else None
 
 
 def _astray_deg(run: RunMetrics) -> float:
@@ -174,9 +224,15 @@ def _mean(values: Floats) -> float | None:
     return float(values.mean()) if len(values) else None
 
 
+def electing_plugs(run: RunMetrics) -> list[PlugTiming]:
+    """Return the accepted plugs, except those of holders, which take part in no election."""
+    holders = {run.trajectory.joints[board] for board in run.trajectory.scenario.holders}
+    return [plug for plug in run.plugs if not plug.rejected and plug.joint not in holders]
+
+
 def _recovery_ms(run: RunMetrics) -> float | None:
     heals_s = [heal.correct_election_s for heal in run.heals]
-    plugs_s = [plug.correct_election_s for plug in run.plugs if not plug.rejected]
+    plugs_s = [plug.correct_election_s for plug in electing_plugs(run)]
     time_s = _longest(heals_s + plugs_s)
     return None if time_s is None else round(1e3 * time_s, 6)
 
@@ -222,7 +278,7 @@ RUN_MEASURES = {
     ),
     "lean_deg": Measure(
         "RMS over the run of the largest segment angle from the vertical.",
-        lambda run: _rms_of_largest_deg(run.samples.orientations_rad),
+        lambda run: _rms_of_largest_deg(_leans_rad(run)),
     ),
     "standing_deg": Measure(
         "As `lean_deg`, but from 2 s onward; None for a shorter run.", _standing_deg
@@ -384,6 +440,30 @@ BUS_MEASURES = {
 }
 """Measures of a run with a bus."""
 
+STANCE_MEASURES = {
+    "foot_tilt_deg": Measure(
+        "Largest tilt of a foot in any direction. Needs two legs, as do the next three.",
+        lambda run: max((foot.tilt_deg for foot in run.feet.values()), default=None),
+    ),
+    "foot_shift_cm": Measure(
+        "Largest displacement of a sole by sliding, turning or lifting.",
+        lambda run: max((foot.shift_cm for foot in run.feet.values()), default=None),
+    ),
+    "sideways_cm": Measure(
+        "Maximum sideways distance of the centre of mass from the middle of the feet.",
+        lambda run: sideways_cm(run.trajectory) if run.feet else None,
+    ),
+    "holder_error_deg": Measure(
+        "Largest distance of a roll or yaw joint from its reference; 0 if they are rigid.",
+        lambda run: (
+            holder_error_deg(SampledJoints(run.trajectory, run.samples, run.variables))
+            if run.feet
+            else None
+        ),
+    ),
+}
+"""Measures of a robot with two legs."""
+
 FURTHER_MEASURES = {
     "astray_deg": Measure(
         "RMS of the largest segment angle difference from the same run without faults.", _astray_deg
@@ -399,5 +479,13 @@ MEASURES = (
     | MCU_MEASURES
     | BUS_MEASURES
     | REALTIME_MEASURES
+    | STANCE_MEASURES
     | FURTHER_MEASURES
 )
+WORSE_LEG: dict[str, Callable[[Iterable[float]], float]] = {
+    **dict.fromkeys(("several_enabled", "none_enabled", "holding", "extrapolating"), max),
+    **dict.fromkeys(("reckoning", "predicting", "isolated", "reconstructing"), max),
+    **{name: max for name in LATENCY_MEASURES if name != "recovery_ms"},
+    **dict.fromkeys(("epochs", "agreed", "latency_elections", "decision_elections"), min),
+}
+"""The measures that each of two legs has, and the function that selects the worse value."""

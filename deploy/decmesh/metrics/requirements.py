@@ -13,13 +13,18 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.consensus_summary import counted_percentiles
+from decmesh.metrics.indices import split_side
 from decmesh.metrics.measures import (
     BUS_MEASURES,
     FURTHER_MEASURES,
     MCU_MEASURES,
     REALTIME_MEASURES,
+    STANCE_MEASURES,
+    electing_plugs,
+    legs_of,
     measure,
     measure_names,
+    worse_value,
 )
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, exact_number, parse_requirement
@@ -89,6 +94,8 @@ def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False
     if name not in available:
         if name in REALTIME_MEASURES:
             raise ValueError(f"{text!r}: {name} needs realtime mode; add --realtime or --rate")
+        if scenario.body is None and (name in STANCE_MEASURES or split_side(name)[1] in available):
+            raise ValueError(f"{text!r}: {name} needs two legs; set body.legs=2, or remove it")
         if name in MCU_MEASURES | BUS_MEASURES:
             table = "[bus]" if name in BUS_MEASURES else "[board.mcu]"
             raise ValueError(f"{text!r}: {name} needs {table}; add it, or remove the requirement")
@@ -127,6 +134,9 @@ def required_value(run: RunMetrics, name: str) -> float | None:
             return None
     if name == RECOVERY and _has_nothing_to_recover_from(run):
         return 0.0
+    legs, planar = legs_of(run, name)
+    if legs:
+        return worse_value(planar, [required_value(leg, planar) for leg in legs])
     if name not in RANKED:
         return measure(run, name)
     family, rank = RANKED[name]
@@ -142,7 +152,7 @@ def judged(requirement: Requirement, value: float | None) -> RequirementResult:
         f" {value_text(requirement, value)}"
     )
     if infinite:
-        message += f", because of {INFINITE_BECAUSE[RANKED[requirement.measure][0]]}"
+        message += f", because of {INFINITE_BECAUSE[RANKED[split_side(requirement.measure)[1]][0]]}"
     return RequirementResult(str(requirement), *requirement, value, infinite, met, message)
 
 
@@ -177,7 +187,7 @@ def junit_cases(group: str, results: Iterable[RequirementResult]) -> list[JunitC
 def _has_nothing_to_recover_from(run: RunMetrics) -> bool:
     """Return whether a run with elections has neither a heal nor a plug."""
     has_elections = run.trajectory.scenario.election.enabled
-    return has_elections and not run.heals and all(plug.rejected for plug in run.plugs)
+    return has_elections and not run.heals and not electing_plugs(run)
 
 
 def _ranked_samples_ms(run: RunMetrics, family: str) -> Counter[float]:

@@ -2,6 +2,9 @@
 
 Verdicts, summary and measures are functions of `RunMetrics`, so they cannot be part of it without
 an import cycle. Outputs use its subclass `RunAnalysis`, which adds them.
+
+With two legs, each leg elects on its own: `epochs` and the results that derive from it are None,
+and `legs` has them. All other results describe the whole robot.
 """
 
 from functools import cached_property
@@ -21,8 +24,8 @@ from decmesh.metrics.consensus_summary import (
 )
 from decmesh.metrics.election_latency import ElectionLatency, election_latency
 from decmesh.metrics.event_timeline import EventEntry, Span, event_entries, timeline
-from decmesh.metrics.foot_margin import FootMargin, foot_margin
-from decmesh.metrics.heals import HealTiming, heal_timings
+from decmesh.metrics.foot_margin import FootMargin, foot_margin, worse_foot
+from decmesh.metrics.heals import HealTiming, heal_timings, slower_heals
 from decmesh.metrics.indices import (
     Elections,
     Energy,
@@ -34,6 +37,7 @@ from decmesh.metrics.indices import (
     count_elections,
     energy,
     samples,
+    split_side,
 )
 from decmesh.metrics.latency import Distribution, decisions_ns, spread
 from decmesh.metrics.link_counts import LinkCounts, counts
@@ -47,6 +51,7 @@ from decmesh.metrics.sole_needed import (
     sole_for,
     sole_needed,
 )
+from decmesh.metrics.stance import FootMotion, foot_motion
 from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
@@ -56,6 +61,7 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import matching_rows, parts
 from decmesh.tabular.columns import Floats, blocks
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
+from protocol.robot.biped import SIDES
 
 Mode = Literal["processes", "twin"]
 
@@ -133,6 +139,8 @@ class RunMetrics:
     def collapse(self) -> Collapse | None:
         """The first collapse; None without one, or if the plant saw a fall or a divergence."""
         run = self.trajectory
+        if self.whole is not None:
+            return self.whole.collapse
         if run.ending in (FELL, DIVERGED) or not run.ticks:
             return None
         return first_collapse(SampledJoints(run, self.samples, self.variables))
@@ -166,13 +174,23 @@ class RunMetrics:
     @cached_property
     def variables(self) -> list[Variable]:
         """The controlled variables in each of the `samples`, from the top down."""
-        return controlled_variables(self.trajectory, self.samples)
+        variables = controlled_variables(self.trajectory, self.samples)
+        if self.whole is None:
+            return variables
+        sided = self.whole.variables[::-1][
+            self.whole.trajectory.joints.index(self.trajectory.joints[0]) :
+        ]
+        return [
+            variable._replace(name=split_side(named.name)[1])
+            for variable, named in zip(variables[::-1], sided, strict=False)
+        ][::-1]
 
     @cached_property
     def indices(self) -> dict[str, Indices]:
-        """The indices of the paper's Table II, by controlled variable."""
+        """The indices of the paper's Table II, by controlled variable. Holders have none."""
         stood = not self.fell and self.ending != DIVERGED
-        return all_indices(self.samples.times_s, self.variables, stood=stood)
+        variables = self.variables[len(self.trajectory.scenario.holders) :]
+        return all_indices(self.samples.times_s, variables, stood=stood)
 
     @cached_property
     def energy(self) -> Energy:
@@ -203,8 +221,16 @@ class RunMetrics:
 
     @cached_property
     def foot(self) -> FootMargin | None:
-        """The margin on the scenario's sole; None without one."""
+        """The margin on the scenario's sole, or on the worse of two; None without one."""
+        if self.legs:
+            return worse_foot([leg.foot for leg in self.legs.values() if leg.foot])
         return foot_margin(self.trajectory)
+
+    @cached_property
+    def feet(self) -> dict[str, FootMotion]:
+        """The tilt and shift of the `left` and the `right` foot; empty for a planar robot."""
+        sides = SIDES if self.trajectory.scenario.body else ()
+        return {side: foot_motion(self.trajectory, leg) for leg, side in enumerate(sides)}
 
     @cached_property
     def degraded(self) -> list[DegradedBoard]:
@@ -230,7 +256,9 @@ class RunMetrics:
 
     @cached_property
     def failed_elections(self) -> int:
-        """The number of failed elections; 0 if elections are disabled."""
+        """The number of failed elections, in both legs together; 0 if elections are disabled."""
+        if self.legs:
+            return sum(leg.failed_elections for leg in self.legs.values())
         election = self.trajectory.scenario.election
         return 0 if self.epochs is None else int(self.epochs.failed(election).sum())
 
@@ -286,11 +314,15 @@ class RunMetrics:
     @cached_property
     def plugs(self) -> list[PlugTiming]:
         """The start-up times of the boards and modules that were plugged in."""
-        return plug_timings(self.trajectory, self.epochs)
+        plugs = plug_timings(self.trajectory, self.epochs)
+        in_legs = {plug[:3]: plug for leg in self.legs.values() for plug in leg.plugs}
+        return [in_legs.get(plug[:3], plug) for plug in plugs]
 
     @cached_property
     def heals(self) -> list[HealTiming]:
-        """The recovery times after links were healed."""
+        """The recovery times after links were healed. The link between the ankles has none."""
+        if self.legs:
+            return slower_heals([leg.heals for leg in self.legs.values()])
         return heal_timings(self.trajectory, self.epochs)
 
     @cached_property

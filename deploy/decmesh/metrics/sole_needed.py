@@ -84,8 +84,9 @@ def _withheld_nm(run: Trajectory, ankle_nm: Floats) -> Floats:
     for tick, event in run.events:
         if isinstance(event, Tipping):
             tipping[max(tick - run.start_tick, 0) :] = event.begins
-    if run.foot is not None:  # The motor's excess torque turns a free foot.
-        return np.where(tipping, run.torques_nm[:, 0] - ankle_nm, 0.0)
+    if run.scenario.run.free_foot:  # The motor's excess torque turns a free foot.
+        motors_nm = run.torques_nm[:, run.scenario.ankles].sum(axis=1)
+        return np.where(tipping, motors_nm - ankle_nm, 0.0)
     rows = np.arange(run.ticks)
     tipping &= ~has_fault(run, 0, rows, "stuck")  # A stuck motor ignores the command.
     limit_nm = run.scenario.boards[0].servo.torque_limit_nm * limit_shares(run, 0, rows)

@@ -8,7 +8,7 @@ import json
 from collections.abc import Iterable
 from math import isfinite
 from pathlib import Path
-from typing import Any, Literal, NamedTuple, TypedDict
+from typing import Any, Literal, NamedTuple, NotRequired, TypedDict
 
 from decmesh.atomic_file import atomic_file
 from decmesh.metrics.failsafe import failsafe_summary
@@ -64,7 +64,10 @@ class SummaryKeys(TypedDict):
     com_path: dict[str, Any]
     """Shape of the centre-of-mass path, sampled at 100 Hz."""
     consensus: dict[str, Any] | None
-    """Election statistics and latency; null if elections are disabled."""
+    """Election statistics and latency; null if elections are disabled, and with two legs."""
+    legs: NotRequired[dict[str, dict[str, Any]]]
+    """Only with [two legs](two-legs.md): for `left` and `right`, the leg's `consensus`, its number
+    of `failed_elections`, and its `foot` with the keys of the tipping margin and the motion."""
     realtime: RealtimeKeys | None
     """Timing statistics; null in lockstep."""
     mcu: dict[str, dict[str, Any]] | None
@@ -87,9 +90,9 @@ class SummaryKeys(TypedDict):
     failsafe: dict[str, Any]
     """The [failsafe mode](failsafe.md), and each board's time in each state."""
     foot: dict[str, Any] | None
-    """Tipping margin of the foot; null if the body has no foot."""
+    """Tipping margin of the foot, or of the worse of two; null if the body has no foot."""
     sole_needed: dict[str, Any]
-    """The smallest sole on which the foot would have stayed flat."""
+    """The smallest sole on which the foot would have stayed flat. Two feet count as one."""
     arithmetic: str
     """The value of `run.arithmetic`."""
     portable_plant: bool
@@ -140,6 +143,8 @@ def summary(
         "portable_plant": run.scenario.run.portable_plant,
         "versions": versions(),
     }
+    if metrics.legs:
+        values["legs"] = {side: _leg_keys(metrics, side) for side in metrics.legs}
     finite: Summary = _finite(values)
     return finite
 
@@ -149,6 +154,15 @@ def consensus_keys(metrics: RunMetrics) -> dict[str, Any] | None:
     groups = metrics.elections, metrics.latency_summary, metrics.leader_summary
     keys = {key: value for group in groups if group for key, value in group._asdict().items()}
     return keys or None
+
+
+def _leg_keys(metrics: RunMetrics, side: str) -> dict[str, Any]:
+    leg = metrics.legs[side]
+    return {
+        "consensus": consensus_keys(leg),
+        "failed_elections": leg.failed_elections,
+        "foot": (leg.foot._asdict() if leg.foot else {}) | metrics.feet[side]._asdict(),
+    }
 
 
 def write_summary(path: Path, values: Summary) -> None:

@@ -28,9 +28,10 @@ class SafeBoard(NamedTuple):
     """None if it lasted until the end of the run."""
 
 
-def safe_boards(run: Trajectory) -> Iterator[SafeBoard]:
+def safe_boards(run: Trajectory, boards: Sequence[int] | None = None) -> Iterator[SafeBoard]:
     """Yield the boards that stayed safe without a sensor fault, a cut or a missing board."""
-    for board, joint in enumerate(run.joints):
+    for board in range(len(run.joints)) if boards is None else boards:
+        joint = run.joints[board]
         stays = matching_spans(run.state[:, board], State.SAFE)
         faults = _fault_ticks(run, board) if stays else []
         for first, end in ((run.start_tick + first, run.start_tick + end) for first, end in stays):
@@ -46,10 +47,11 @@ def _fault_ticks(run: Trajectory, board: int) -> Sequence[tuple[int, int]]:
     settings = run.scenario.boards[board]
     readings = HOLD_TICKS_MAX + RECOVERY_TICKS
     recovery_ticks = readings * (settings.ticks_per_period or 1) + settings.lumped_delay_ticks
+    has_links = board not in run.scenario.holders
     faults = [
         Fault.of(span)
         for span in commanded_spans(run)
-        if span.kind is SpanKind.CUT or span.lane == sensor_lane(settings.joint)
+        if (has_links and span.kind is SpanKind.CUT) or span.lane == sensor_lane(settings.joint)
     ]
-    faults += outages(run)
+    faults += (fault for fault in outages(run) if has_links or fault.absent_joint == settings.joint)
     return [(fault.first_tick, fault.end_tick + recovery_ticks) for fault in faults]

@@ -6,6 +6,7 @@ report shows its numbers too, compute them in `RunMetrics`.
 
 from collections.abc import Callable, Iterable, Iterator
 from enum import StrEnum
+from itertools import chain
 from math import ceil
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ from decmesh.metrics.chatter import chatter_line
 from decmesh.metrics.election_faults import explain_failed_elections
 from decmesh.metrics.faults import collapse_cause, fall_cause, part_faults
 from decmesh.metrics.growing_sway import growing_sway
+from decmesh.metrics.holders import dead_ankle_link, strayed_holders, undriven_holders
 from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.loose_joints import folding_joints, swinging_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
@@ -23,6 +25,7 @@ from decmesh.metrics.motor_faults import unreached_limit_lines
 from decmesh.metrics.plugs import late_plug_lines
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.silent_boards import silent_boards
+from decmesh.metrics.stance import failing_feet, topple
 from decmesh.metrics.starved_joints import starvation_line, starved_joints
 from decmesh.metrics.toppling import toppling_capture_m
 from decmesh.metrics.undriven import safe_boards
@@ -30,6 +33,7 @@ from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
 from plant_server.session.termination import DIED
+from protocol.robot.biped import ANKLES
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import SUBSTEPS_MAX
 from protocol.robot.sole import plausible_sole
@@ -61,7 +65,7 @@ class VerdictKind(StrEnum):
     """A controlled variable stayed more than 15° from its reference for 2 s, swung freely
     through it, or had collapsed or was giving way when the run ended. A board that holds is judged
     against its held value, unless its motor is off, stuck or jammed, or a sensor's offset or drift
-    misleads it by more than 15°."""
+    misleads it by more than 15°. The limit for a holder of a roll or yaw joint is 5°."""
     SATURATION = "saturation"
     """A joint's commanded torque stayed at its limit, or that of its weak motor, for 2 s."""
     END_STOP = "end-stop"
@@ -75,9 +79,17 @@ class VerdictKind(StrEnum):
     """A joint's torque oscillated regularly without decaying."""
     SOLE_EXCEEDED = "sole-exceeded"
     """The run needed more than the scenario's sole or, without one, a plausible sole. This
-    includes a free foot that tipped or lifted, and a body that was toppling when the run ended."""
+    includes a free foot that tipped or lifted, and a body that was toppling when the run ended.
+    With two legs: a foot tilted by 5° in any direction, or the body was toppling."""
     FOOT_SLIP = "foot-slip"
-    """A free foot moved along the support by more than 2 % of its length."""
+    """A free foot moved along the support by more than 2 % of its length. With two legs: a foot
+    slid, turned or lifted by 2 cm."""
+    UNDRIVEN_HOLDER = "undriven-holder"
+    """With two legs, a roll or yaw joint had no driving board or no working motor when the run
+    ended."""
+    ANKLE_LINK = "ankle-link"
+    """With two legs, the link between the ankles lost all frames of one direction for 0.5 s, or
+    until the run ended."""
     FAILED_ELECTIONS = "failed-elections"
     """At least one election ended without agreement, or without exactly one winner. A quorum
     election with one winner needs no agreement. The message names the faults or settings that
@@ -112,6 +124,8 @@ POSTURE_KINDS = (
     VerdictKind.STARVED_JOINT,
 )
 """A robot with one of these warnings does not stand, even if it did not fall."""
+OUTAGE_KINDS = (VerdictKind.FAILED_ELECTIONS, VerdictKind.UNDRIVEN_HOLDER, VerdictKind.ANKLE_LINK)
+"""These warnings follow from an injected fault alone, even if the robot tolerates it."""
 
 
 class RunVerdict(NamedTuple):
@@ -189,6 +203,7 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
     joints = SampledJoints(run, metrics.samples, metrics.variables)
     lost = list(lost_postures(joints))
     lost += [new for new in swinging_joints(joints) if all(new.joint != old.joint for old in lost)]
+    lost += [new for new in strayed_holders(joints) if all(new.joint != old.joint for old in lost)]
     for joint, from_s, turned_deg, rate_deg_s, saturated in folding_joints(joints):
         if all(posture.joint != joint for posture in lost):
             message = (
@@ -217,7 +232,10 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
                 f"{part_faults(run, [stay.joint], stay.from_s, stay.until_s)}"
             )
             yield RunVerdict(kind.value, message, stay.joint)
-    for starved in starved_joints(joints):
+    legs = [
+        SampledJoints(leg.trajectory, leg.samples, leg.variables) for leg in metrics.legs.values()
+    ]
+    for starved in chain.from_iterable(map(starved_joints, legs or [joints])):
         causes = part_faults(run, run.joints, starved.from_s, starved.until_s)
         message = starvation_line(starved) + causes
         yield RunVerdict(VerdictKind.STARVED_JOINT.value, message, starved.joint)
@@ -225,7 +243,9 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
 
 def _safe_boards(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
-    for joint, from_s, until_s in safe_boards(run):
+    in_legs = [safe_boards(leg.trajectory) for leg in metrics.legs.values()]
+    others = safe_boards(run, run.scenario.holders if in_legs else None)
+    for joint, from_s, until_s in chain(*in_legs, others):
         causes = part_faults(run, run.joints, from_s, until_s)
         until = "the end" if until_s is None else f"{until_s:.2f} s"
         message = (
@@ -346,6 +366,8 @@ def _chatter(metrics: RunMetrics) -> Iterator[RunVerdict]:
 
 
 def _sole(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if metrics.feet:
+        return
     boards, needed = metrics.trajectory.scenario.boards, metrics.sole_needed
     sole = boards[0].foot or plausible_sole(boards)
     findings = []
@@ -387,7 +409,71 @@ def _slip(metrics: RunMetrics) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.FOOT_SLIP.value, f"the foot slipped by {100 * slip_m:.1f} cm")
 
 
+def _stance(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if not metrics.feet:
+        return
+    run, found = metrics.trajectory, []
+    for ankle, (side, foot) in zip(ANKLES, metrics.feet.items(), strict=True):
+        for kind, tick, motion, limit in (
+            (VerdictKind.SOLE_EXCEEDED, foot.tilted_tick, f"tilted by {foot.tilt_deg:.1f}°", "5°"),
+            (
+                VerdictKind.FOOT_SLIP,
+                foot.shifted_tick,
+                f"shifted by {foot.shift_cm:.1f} cm",
+                "2 cm",
+            ),
+        ):
+            if tick is not None:
+                message = f"the {side} foot {motion}; it reached {limit} {_at(run, tick)}"
+                found.append(RunVerdict(kind.value, message, run.joints[ankle]))
+    yield from found or _unfinished_failures(run)
+
+
+def _unfinished_failures(run: Trajectory) -> Iterator[RunVerdict]:
+    if toppling := topple(run):
+        message = (
+            f"the body was toppling {toppling.direction} when the run ended: its capture point was"
+            f" {100 * toppling.beyond_m:,.1f} cm beyond the feet; increase run.duration_s"
+        )
+        yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, message)
+        return
+    for side, tilts in failing_feet(run):
+        kind = VerdictKind.SOLE_EXCEEDED if tilts else VerdictKind.FOOT_SLIP
+        message = (
+            f"the {side} foot was {'tilting' if tilts else 'shifting'} towards its limit when the"
+            " run ended; increase run.duration_s"
+        )
+        yield RunVerdict(kind.value, message, f"{side}_ankle")
+
+
+def _undriven_holders(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if run.ending in (FELL, DIVERGED) or not (joints := list(undriven_holders(run))):
+        return
+    checks = _deaths, _faults, _safe_boards, posture_verdicts
+    reported = {verdict.joint for check in checks for verdict in check(metrics)}
+    for joint in (joint for joint in joints if joint not in reported):
+        causes = part_faults(run, [joint], (run.end_tick - 1) * run.tick_s, None)
+        message = f"{joint} was not driven when the run ended{causes}"
+        yield RunVerdict(VerdictKind.UNDRIVEN_HOLDER.value, message, joint)
+
+
+def _ankle_link(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if ticks := dead_ankle_link(run):
+        first, end = ticks
+        until = "the end" if end >= run.end_tick else f"{end * run.tick_s:.2f} s"
+        message = (
+            f"link left_ankle-right_ankle lost all frames from {first * run.tick_s:.2f} s to"
+            f" {until}, so a degraded leg could not follow the other"
+        )
+        yield RunVerdict(VerdictKind.ANKLE_LINK.value, message)
+
+
 def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    for side, leg in metrics.legs.items():
+        for verdict in _elections(leg):
+            yield verdict._replace(message=f"{side} leg: {verdict.message}")
     if (epochs := metrics.epochs) is None:
         return
     if failed := metrics.failed_elections:
@@ -397,7 +483,7 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
         )
         message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
         explanation = explain_failed_elections(
-            metrics.trajectory, epochs, metrics.bus, metrics.realtime_times
+            metrics.trajectory, epochs, (metrics.whole or metrics).bus, metrics.realtime_times
         )
         yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, f"{message}; {explanation}")
 
@@ -442,6 +528,9 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _chatter,
     _sole,
     _slip,
+    _stance,
+    _undriven_holders,
+    _ankle_link,
     _elections,
     _leases,
     _lost_events,

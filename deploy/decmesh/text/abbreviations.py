@@ -15,6 +15,9 @@ DETAILS = {"BS": ", the angle of the body's centre of mass from the vertical at 
 
 def spelled_out(name: str) -> str:
     """Describe a segment's angle or a controlled variable, given its name in the results."""
+    if name.startswith(("left_", "right_")) and "/" not in name:
+        side, _, planar = name.partition("_")
+        return f"{spelled_out(planar)}, {side} leg"
     if name in MEANINGS:
         return MEANINGS[name]
     if name.startswith("BS_"):

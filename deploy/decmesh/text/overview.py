@@ -35,11 +35,13 @@ def overview(run: Summary, title: str = "Result") -> Table:
         grid.add_row("Requirement", Text(entry["message"]), style=None if entry["met"] else "red")
     for label, line in _failsafe_rows(run):
         grid.add_row(label, Text(line))
-    for label, line in _consensus_rows(run):
+    legs = run.get("legs", {})
+    for label, line in _leg_rows(legs) if legs else _consensus_rows(run):
         grid.add_row(label, line)
+    has_elections = any(part["consensus"] for part in (run, *legs.values()))
     for line in plug_lines(run.get("plugs", []), tick_s):
         grid.add_row("Plug", Text(line))
-    for line in heal_lines(run.get("heals", []) if run["consensus"] else [], tick_s):
+    for line in heal_lines(run.get("heals", []) if has_elections else [], tick_s):
         grid.add_row("Heal", Text(line))
     for line in bus_lines(run.get("bus")):
         grid.add_row("Bus", Text(line))
@@ -63,6 +65,23 @@ def _failsafe_rows(run: Summary) -> Iterator[tuple[str, str]]:
     yield from (("Note", line) for line in fallback_lines(failsafe))
     for number, line in enumerate(state_lines(failsafe)):
         yield "" if number else "Degraded", line
+
+
+def _leg_rows(legs: dict[str, Summary]) -> Iterator[tuple[str, str]]:
+    """Yield the rows of each foot, and then of each leg's elections unless both are equal."""
+    for side, leg in legs.items():
+        foot = leg["foot"]
+        line = (
+            f"tilted by up to {foot['tilt_deg']:.2f}°, shifted by up to {foot['shift_cm']:.2f} cm"
+        )
+        if foot["load_share"] is not None:
+            line += f", {100 * foot['load_share']:.0f} % of the load"
+        yield f"{side.capitalize()} foot", line
+    rows = {f"{side.capitalize()} leg": list(_consensus_rows(leg)) for side, leg in legs.items()}
+    left, right = rows.values()
+    for title, ((_, first), *rest) in ({"Each leg": left} if left == right else rows).items():
+        yield title, first
+        yield from ((f"  {label}" if label else "", line) for label, line in rest)
 
 
 def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:
