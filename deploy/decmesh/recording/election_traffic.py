@@ -8,6 +8,8 @@ has room for.
 
 A wireless election is analogue: each broadcast is one message, and it has no size. With step
 boards, each user frame sent in those rounds is one message, of the size of its data.
+
+Each of two legs is counted on its own. The link between the ankles carries no votes.
 """
 
 from collections.abc import Sequence
@@ -38,7 +40,9 @@ class ElectionTrafficBuilder:
 
     def __init__(self, scenario: Scenario, ticks: range) -> None:
         self._scenario, self._ticks = scenario, ticks
-        self._totals = ColumnBuffer(np.int64, 2)
+        self._width = 2 * len(scenario.legs)
+        self._totals = ColumnBuffer(np.int64, self._width)
+        self._adjacency = scenario.structure.adjacency if scenario.body else scenario.adjacency
         self._open: dict[int, list[int]] = {}
         """Messages and bytes of the epochs that may continue in the next chunk."""
         self._previous = [NO_FRAME] * len(scenario.boards)
@@ -84,10 +88,14 @@ class ElectionTrafficBuilder:
         else:
             messages, size = self._broadcast_flags(frames, rows, boards), np.zeros_like(rows)
         numbers, groups = np.unique(frames["epoch"][rows, boards], return_inverse=True)
-        totals = np.stack([np.bincount(groups, messages), np.bincount(groups, size)], axis=1)
+        in_legs = [(boards >= leg.start) & (boards < leg.stop) for leg in self._scenario.legs]
+        totals = np.stack(
+            [np.bincount(groups, part * own) for own in in_legs for part in (messages, size)],
+            axis=1,
+        )
         for number, sums in zip(numbers.tolist(), totals.astype(np.int64).tolist(), strict=True):
-            earlier = self._open.get(number, [0, 0])
-            self._open[number] = [earlier[0] + sums[0], earlier[1] + sums[1]]
+            earlier = self._open.get(number, [0] * self._width)
+            self._open[number] = [a + b for a, b in zip(earlier, sums, strict=True)]
         self._previous = [
             TorqueFrame._make(row + NO_FRAME[len(row) :]) for row in frames[-1].tolist()
         ]
@@ -109,8 +117,8 @@ class ElectionTrafficBuilder:
         """Return the messages and bytes that go with the selected frames, as `_count` does."""
         scenario, votes = self._scenario, frames[rows, boards]
         neighbours, below = np.zeros((2, len(rows)), np.int64)
-        for place in range(max(map(len, scenario.adjacency))):
-            table = [near[place] if place < len(near) else -1 for near in scenario.adjacency]
+        for place in range(max(map(len, self._adjacency))):
+            table = [near[place] if place < len(near) else -1 for near in self._adjacency]
             others = np.array(table)[boards]
             receives = (others >= 0) & (frames["incarnation"][rows, others] > 0)
             if scenario.bus is not None:
@@ -146,14 +154,14 @@ class ElectionTrafficBuilder:
         return flags
 
     def finish(self) -> Integers:
-        """Return messages and bytes by epoch number, (E, 2); trailing epochs may be missing."""
+        """Return messages and bytes by epoch number, (E, 2) per leg; the last may be missing."""
         return self._totals.finish()
 
     def _count(self, board: int, frames: Sequence[TorqueFrame], origin: Origin) -> None:
         frame, previous = frames[board], self._previous[board]
         if frame.epoch < 0 or frame.tick == previous.tick:  # Realtime: the same frame is in force.
             return
-        sums = self._open.setdefault(frame.epoch, [0, 0])
+        sums = self._open.setdefault(frame.epoch, [0] * self._width)
         if self._scenario.election.air is not None:
             sums[0] += _broadcasts(frame, previous)
             return
@@ -164,16 +172,15 @@ class ElectionTrafficBuilder:
         bus = self._scenario.bus
         if frame.silent or (bus is not None and frame.tick % bus.every_ticks):
             return
-        receivers = [
-            other for other in self._scenario.adjacency[board] if frames[other] is not NO_FRAME
-        ]
+        receivers = [other for other in self._adjacency[board] if frames[other] is not NO_FRAME]
         payload = self._payload(frame)
-        sums[0] += len(receivers)
+        first = 2 * (board not in self._scenario.legs[0])
+        sums[first] += len(receivers)
         if self._scenario.run.link_frame == "compact":
             size = partial(link_frame_bytes, compact=True, payload=len(payload))
-            sums[1] += sum(size(downward=other < board) for other in receivers)
+            sums[first + 1] += sum(size(downward=other < board) for other in receivers)
         else:
-            sums[1] += len(receivers) * len(origin.link_frame(_link_frame(frame, payload)))
+            sums[first + 1] += len(receivers) * len(origin.link_frame(_link_frame(frame, payload)))
 
     def _payload(self, frame: TorqueFrame) -> tuple[float, ...]:
         """Return a payload of the length that was sent; quorum boards do not report theirs."""

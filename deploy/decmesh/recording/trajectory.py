@@ -100,7 +100,7 @@ class Trajectory:
     tolerance: Floats | None = None
     """`Vote.tolerance` of each board, negative without an estimate, (T, N); None like `silent`."""
     election_traffic: Integers = field(default_factory=lambda: np.zeros((0, 2), np.int64))
-    """Messages and bytes of each election, by epoch number."""
+    """Messages and bytes of each election, by epoch number; with two legs, those of each."""
     bus: BusHistory | None = None
     """The traffic on the bus; None without one. Views made by `rows` keep all of it."""
     mcu_load: Floats | None = None
