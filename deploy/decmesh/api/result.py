@@ -23,6 +23,7 @@ from decmesh.metrics.requirements import (
     violations,
 )
 from decmesh.metrics.results import FinishedRun, write
+from decmesh.metrics.stance import FootMotion
 from decmesh.metrics.summary import Summary, write_summary
 from decmesh.metrics.time_to_leader import TimeToLeader
 from decmesh.metrics.verdicts import RunVerdict
@@ -60,6 +61,19 @@ class RecordedEvent(NamedTuple):
     """The event's fields, with joints and segments given by name."""
 
 
+class LegResult(NamedTuple):
+    """The elections and the foot of one of two legs. Its boards are numbered from its ankle."""
+
+    joints: list[str]
+    epochs: Epochs | None
+    latency: ElectionLatency | None
+    time_to_leader: TimeToLeader | None
+    """These three are as in `Result`; None if elections are disabled."""
+    failed_elections: int
+    foot: FootMotion
+    """The largest `tilt_deg` and `shift_cm` of the foot, and its `load_share`."""
+
+
 class Result:
     """The result of a run of T ticks of a body with N joints.
 
@@ -71,13 +85,14 @@ class Result:
         result.epochs           arrays per election: `w_rad`, `rounds_to_agreement`, `enabled`, …
         result.latency          arrays per election: `agreement_ms`, `decision_ms`, `messages`, …
         result.time_to_leader   arrays per epoch, including failed ones: `time_ms`, `lower_bound`
+        result.legs             with two legs: those three and `foot`, for "left" and "right"
         result.events           recorded events
         result.log              lines that the firmware printed: `time_s`, `joint`, `text`
         result.indices          overshoot, rise time and settling time of each controlled variable
         result.summary          the contents of `summary.json`
 
     A notebook displays it as `figure()`. Accessing the data raises `ValueError` if the run has no
-    ticks after warm-up.
+    ticks after warm-up. With two legs, so do `epochs`, `latency` and `time_to_leader`; see `legs`.
     """
 
     def __init__(
@@ -158,7 +173,7 @@ class Result:
     @cached_property
     def epochs(self) -> Epochs | None:
         """Data per election, or None if elections are disabled."""
-        return self._motion.epochs
+        return self._one_election(self._motion, "epochs").epochs
 
     @cached_property
     def latency(self) -> ElectionLatency | None:
@@ -166,7 +181,7 @@ class Result:
 
         `summary["consensus"]` has their percentiles.
         """
-        return self._analysis.latency
+        return self._one_election(self._analysis, "latency").latency
 
     @cached_property
     def time_to_leader(self) -> TimeToLeader | None:
@@ -174,7 +189,30 @@ class Result:
 
         `summary["consensus"]["time_to_leader_ms"]` has the percentiles.
         """
-        return self._analysis.time_to_leader
+        return self._one_election(self._analysis, "time_to_leader").time_to_leader
+
+    @cached_property
+    def legs(self) -> dict[str, LegResult]:
+        """The elections and the foot of the `left` and the `right` leg; empty with one leg."""
+        if self.scenario.body is None:
+            return {}
+        return {
+            side: LegResult(
+                leg.trajectory.joints,
+                leg.epochs,
+                leg.latency,
+                leg.time_to_leader,
+                leg.failed_elections,
+                self._analysis.feet[side],
+            )
+            for side, leg in self._analysis.legs.items()
+        }
+
+    def _one_election(self, analysis: RunAnalysis, name: str) -> RunAnalysis:
+        """Return `analysis`, unless None would wrongly mean that elections are disabled."""
+        if self.scenario.body is not None and self.scenario.election.enabled:
+            raise ValueError(f'each of two legs has its own election; use legs["left"].{name}')
+        return analysis
 
     @cached_property
     def events(self) -> list[RecordedEvent]:

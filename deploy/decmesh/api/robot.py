@@ -27,6 +27,7 @@ from module_agent.assembly import SANDBOXED, SandboxedParts, build_board
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.controller import Controller, ElectionRule
+from plant_server.body.stance import Stance
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.watch import PlantWatch
@@ -157,6 +158,11 @@ class Robot:
     def orientations_rad(self) -> Floats:
         """Current segment angles from the vertical, positive forward, shape (N,)."""
         return np.array(self._plant.body.orientations_rad())
+
+    @property
+    def stance(self) -> Stance | None:
+        """The current pose of the `trunk` and of the `left` and `right` foot; None with one leg."""
+        return self._plant.outcome(0.0, STOPPED).stance
 
     @property
     def torques_nm(self) -> Floats:
@@ -309,4 +315,7 @@ class Robot:
     @property
     def _event_context(self) -> EventContext:
         """The context for resolving an event, with the segments as they are now."""
-        return event_context_of(self.scenario)._replace(links=self._plant.body.chain.segments)
+        context = event_context_of(self.scenario)
+        return (
+            context if context.two_legs else context._replace(links=self._plant.body.chain.segments)
+        )

@@ -143,8 +143,9 @@ def _print_report(
 def _scripted_robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
     from decmesh.conformance.script_builders import ScriptedRobot
     from decmesh.scenario.load import load
+    from decmesh.studies.planar_only import planar
 
-    resolved = load(scenario, settings)
+    resolved = planar(load(scenario, settings), "conform")
     if joint not in resolved.joints:
         choices = ", ".join(resolved.joints)
         raise typer.BadParameter(

@@ -53,9 +53,10 @@ def te(
     from decmesh.studies.election_period.figure import te_figure
     from decmesh.studies.election_period.table import te_table
     from decmesh.studies.legacy_outputs import te_runs, write_te_csv
+    from decmesh.studies.planar_only import planar
     from decmesh.studies.study.files import write_rows
 
-    scenario = load(period_study.SCENARIO, settings or [])
+    scenario = planar(load(period_study.SCENARIO, settings or []), "measure te")
     tick_s: float = scenario.run.tick_s
     try:
         periods_s = period_study.periods_s(values, tick_s=tick_s)

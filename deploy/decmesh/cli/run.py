@@ -173,12 +173,13 @@ def paper(
     Example: decmesh paper
     """
     from decmesh.scenario.load import load
+    from decmesh.studies.planar_only import planar
 
     scenarios = [
         load(scenario, [*(settings or []), f"election.enabled={enabled}"])
         for enabled in ("false", "true")
     ]
-    required(scenarios[0], None, recorded=True)
+    required(planar(scenarios[0], "decmesh paper"), None, recorded=True)
     check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
     run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]

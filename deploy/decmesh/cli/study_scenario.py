@@ -233,7 +233,7 @@ def _needs_further_runs(request: StudyRequest) -> bool:
 
     Raises `ScenarioError` or `typer.BadParameter`.
     """
-    from decmesh.metrics.measures import FURTHER_MEASURES, measure_names
+    from decmesh.metrics.measures import FURTHER_MEASURES, STANCE_MEASURES, measure_names
     from decmesh.scenario.load import load
     from decmesh.scenario.settings import hint
     from protocol.robot.scenario import lockstep_overrides
@@ -246,6 +246,9 @@ def _needs_further_runs(request: StudyRequest) -> bool:
         )
     available = measure_names(scenario)
     for name in request.measured:
+        if name in STANCE_MEASURES and scenario.body is None:
+            line = f"{name} needs two legs; add --set body.legs=2, also if you vary body.legs"
+            raise typer.BadParameter(line, param_hint="--measure")
         if name not in available:
             line = f"unknown measure {name!r}; {hint(name, available)}"
             raise typer.BadParameter(line, param_hint="--measure")

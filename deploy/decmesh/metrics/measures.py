@@ -33,7 +33,8 @@ from protocol.robot.states import State
 STANDING_FROM_S = 2.0
 """The time by which the paper's body has risen. Later samples count as standing."""
 COVERED_BY = {
-    f"{name}_{rank}_ms": f"{name}_elections"
+    f"{side}{name}_{rank}_ms": f"{side}{name}_elections"
+    for side in ("", "left_", "right_")
     for name in ("latency", "decision")
     for rank in ("p50", "p99", "max")
 }
@@ -53,15 +54,6 @@ class Measure(NamedTuple):
 
 def measure_names(scenario: Scenario) -> list[str]:
     """Return the names of all measures of a scenario's runs."""
-    upright_rad = np.zeros((1, len(scenario.boards)))
-    variables = [variable.name for variable in variables_of(scenario, upright_rad)]
-    sided = []
-    if scenario.body is not None:
-        in_legs = variables[len(scenario.holders) :]
-        sided = [f"{side}_{name}" for side in SIDES for name in WORSE_LEG]
-        sided += variable_measure_names(in_legs)
-        planar = [split_side(name)[1] for name in in_legs]
-        variables = [name for name in dict.fromkeys(planar) if planar.count(name) == len(SIDES)]
     return [
         *OUTCOME_MEASURES,
         *RUN_MEASURES,
@@ -69,9 +61,21 @@ def measure_names(scenario: Scenario) -> list[str]:
         *hardware_measure_names(scenario),
         *(REALTIME_MEASURES if scenario.realtime else ()),
         *FURTHER_MEASURES,
-        *variable_measure_names(variables),
-        *sided,
+        *part_measure_names(scenario),
     ]
+
+
+def part_measure_names(scenario: Scenario) -> list[str]:
+    """Return the names of the measures of a scenario's controlled variables and of each leg."""
+    upright_rad = np.zeros((1, len(scenario.boards)))
+    variables = [variable.name for variable in variables_of(scenario, upright_rad)]
+    if scenario.body is None:
+        return [*variable_measure_names(variables)]
+    sided = variables[len(scenario.holders) :]
+    planar = [split_side(name)[1] for name in sided]
+    in_both = [name for name in planar if planar.count(name) == len(SIDES)]
+    of_legs = (f"{side}_{name}" for side in SIDES for name in WORSE_LEG)
+    return [*variable_measure_names([*in_both, *sided]), *of_legs]
 
 
 def hardware_measure_names(scenario: Scenario) -> list[str]:

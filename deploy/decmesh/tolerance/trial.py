@@ -8,7 +8,7 @@ import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.requirements import violations
-from decmesh.metrics.verdicts import VerdictKind
+from decmesh.metrics.verdicts import OUTAGE_KINDS, VerdictKind
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment, journal_key
@@ -86,6 +86,8 @@ class Outcome(NamedTuple):
     """The first tick in which a joint moves; None if the robot rests throughout."""
     rested: bool = False
     """Whether the run passed only in exact rest, where its faults could have no effect."""
+    holders_move_from_tick: int | None = None
+    """The same as `moves_from_tick` for the roll and yaw joints of two legs."""
 
     @property
     def failed(self) -> bool:
@@ -98,8 +100,8 @@ class Outcome(NamedTuple):
         return self.deviates and not self.failed
 
     def without(self, allowed: Iterable[str]) -> Self:
-        """Drop failed elections and, if the run is complete, the allowed warnings."""
-        dropped = {VerdictKind.FAILED_ELECTIONS, *(allowed if self.complete else ())}
+        """Drop the `OUTAGE_KINDS` and, if the run is complete, the allowed warnings."""
+        dropped = {*OUTAGE_KINDS, *(allowed if self.complete else ())}
         problems = (problem for problem in self.problems if problem.kind not in dropped)
         return self._replace(problems=tuple(problems))
 
@@ -145,6 +147,7 @@ def run_trial(trial: Trial) -> Outcome:
         recovered=end_tick is not None and has_recovered(analysis, end_tick, trial.expected),
         length=plan.length,
         moves_from_tick=first_motion_tick(run),
+        holders_move_from_tick=first_motion_tick(run, run.scenario.holders),
     )
 
 
@@ -192,7 +195,10 @@ def _key(trial: Trial) -> str:
 
 def _encode(outcome: Outcome) -> Entry | None:
     crashed = any(problem.kind == ERROR for problem in outcome.problems)
-    return None if crashed else outcome._asdict()
+    entry = outcome._asdict()
+    if outcome.holders_move_from_tick is None:
+        del entry["holders_move_from_tick"]
+    return None if crashed else entry
 
 
 def _decode(_trial: Trial, entry: Entry) -> Outcome:

@@ -12,6 +12,7 @@ import numpy as np
 
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.load import load
+from decmesh.studies.planar_only import planar
 from decmesh.scenario.reading import tree_of
 from decmesh.scenario.ticks import whole_ticks
 from decmesh.studies.posture.cycles import STATE_S, StimulusCycle, cycle_of
@@ -128,7 +129,7 @@ def settings_of(source: str, settings: Sequence[str], request: MotionRequest) ->
 
     Raises `ScenarioError`.
     """
-    scenario = load(source, list(settings))
+    scenario = planar(load(source, list(settings)), "a posture study")
     motion, tick_s = support_motion(scenario), scenario.run.tick_s
     if motion is None:
         raise ScenarioError(f"{scenario.name}: {NO_MOTION}")

@@ -21,6 +21,7 @@ from decmesh.metrics.indices import SAMPLES_PER_S
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.load import load
+from decmesh.studies.planar_only import planar
 from decmesh.studies.posture.excitation import (
     CM,
     NO_MOTION,
@@ -75,7 +76,7 @@ def grid(
     """Return every scenario and body, with a motion that takes `out_s`. Raises `ScenarioError`."""
 
     def cases(scenario: str) -> Iterator[PostureCase]:
-        base = load(scenario, list(settings))
+        base = planar(load(scenario, list(settings)), "a posture study")
         motion, tick_s = support_motion(base), base.run.tick_s
         if motion is None:
             raise ScenarioError(f"{base.name}: {NO_MOTION}")

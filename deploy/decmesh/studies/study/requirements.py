@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import inf, isinf
 from typing import Any, NamedTuple
 
+from decmesh.metrics.indices import split_side
 from decmesh.metrics.measures import COVERED_BY
 from decmesh.metrics.requirements import (
     RANKED,
@@ -50,7 +51,7 @@ def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | Non
     In a percentile, None is infinite. An undefined recovery time is always included, so that a row
     without it can be recognised as one of an earlier release.
     """
-    values = {name: required_value(run, name) for name in RANKED}
+    values = {name: required_value(run, name) for name in row if _is_ranked(name)}
     changed = {
         name: None if isinf(value) else value
         for name, value in values.items()
@@ -132,11 +133,15 @@ def _tally(results: Sequence[RequirementResult]) -> RequirementTally:
     )
 
 
+def _is_ranked(name: str) -> bool:
+    return split_side(name)[1] in RANKED
+
+
 def _stored_value(row: dict[str, Any], name: str) -> float | None:
     value: float | None = row[name]
     if name == RECOVERY and value is None:
         value = row[RANKED_VALUES][name]
-    if name not in RANKED:
+    if not _is_ranked(name):
         return value
     if RANKED_VALUES not in row:
         return _inferred_value(row, name)

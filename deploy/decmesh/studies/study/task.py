@@ -10,7 +10,7 @@ from decmesh.metrics.measures import (
     RUN_MEASURES,
     hardware_measure_names,
     lower_bounds,
-    variable_measure_names,
+    part_measure_names,
 )
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.requirements import parse_requirement
@@ -68,7 +68,7 @@ def _row(task: StudyTask, run: RunAnalysis) -> Row:
         "ending": status.ending,
         **measured(*OUTCOME_MEASURES, *RUN_MEASURES, *LATENCY_MEASURES),
         LOWER_BOUNDS: None if bounds is None else " ".join(bounds),
-        **measured(*hardware_measure_names(task.scenario), *variable_measure_names(run.indices)),
+        **measured(*hardware_measure_names(task.scenario), *part_measure_names(task.scenario)),
         **(measured(*FURTHER) if task.needs_further else {}),
         **({SUMMARY: run.summary} if task.summarise else {}),
         "state_sha256": run.trajectory.state_sha256,
