@@ -27,7 +27,12 @@ ANGLE_RAD, RATE_RAD_S = radians(1.5), radians(15.0)
 """The largest differences that match. Another order of elections causes nearly as much."""
 REMAINING_RAD = radians(5.0)
 """The fault-free robot has done its task when no joint will move further than this."""
-FINAL_KINDS = (VerdictKind.SOLE_EXCEEDED, VerdictKind.FOOT_SLIP, VerdictKind.FAILED_ELECTIONS)
+FINAL_KINDS = (
+    VerdictKind.SOLE_EXCEEDED,
+    VerdictKind.FOOT_SLIP,
+    VerdictKind.FAILED_ELECTIONS,
+    VerdictKind.ANKLE_LINK,
+)
 """Warnings that the rest of a run cannot take back. Any other makes the run continue."""
 
 

@@ -3,6 +3,9 @@
 A simulated body can balance in an unstable equilibrium without any torque. It then survives every
 fault that does not disturb it, although a real robot would fall. Such runs are still made, since
 they can fail, but their passes do not count.
+
+A body on two legs can also rest sideways while it moves forward, if its legs are mirror images. A
+fault of a holder therefore counts only if the roll or yaw joints move.
 """
 
 from math import inf
@@ -11,17 +14,39 @@ import numpy as np
 
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tolerance.faults import Plan
+from protocol.robot.scenario import Scenario
 
 REST_RAD_S = 1e-9
 """Slower joints move only by rounding errors."""
+BIPED_REST_RAD = 1e-4
+"""Joints of two legs that stay this close to their start only follow the settling of the soles."""
+DISTURBING_KINDS = ("sensor", "offset", "drift", "push")
+"""The faults that can move a body at rest. All others only take something from its control."""
 START_S = 0.05
 """A robot that moves by then has only waited for its boards' first commands."""
 
 
-def first_motion_tick(run: Trajectory) -> int | None:
+def first_motion_tick(run: Trajectory, boards: range | None = None) -> int | None:
     """Return the first tick at whose start a joint moves; None if none ever does."""
-    moves = (np.abs(run.rates_rad_s) > REST_RAD_S).any(axis=1)
+    joints = slice(None) if boards is None else slice(boards.start, boards.stop)
+    if run.scenario.body is None:
+        moving = np.abs(run.rates_rad_s[:, joints]) > REST_RAD_S
+    else:
+        moving = np.abs(run.angles_rad[:, joints] - run.angles_rad[0, joints]) > BIPED_REST_RAD
+    moves = moving.any(axis=1)
     return int(moves.argmax()) if moves.any() else None
+
+
+def hits_only_holders(plan: Plan, scenario: Scenario) -> bool:
+    """Return whether all faults of a plan are those of boards that hold a roll or yaw joint."""
+    boards = [fault.target.boards for fault in plan.faults]
+    return bool(boards) and all(each and each[0] in scenario.holders for each in boards)
+
+
+def only_amplifies(plan: Plan, scenario: Scenario) -> bool:
+    """Return whether any motion that a plan causes at rest grows from the settling of the soles."""
+    disturbs = any(fault.target.kind in DISTURBING_KINDS for fault in plan.faults)
+    return scenario.body is not None and not disturbs
 
 
 def has_rested(plan: Plan, moves_from: int | None, fault_free: int | None, tick_s: float) -> bool:

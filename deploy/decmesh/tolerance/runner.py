@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Iterator
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
-from decmesh.tolerance.rest import has_rested
+from decmesh.tolerance.rest import has_rested, hits_only_holders, only_amplifies
 from decmesh.tolerance.result_text import counted
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
@@ -67,8 +67,14 @@ class PlanRunner:
         return [outcomes[plan] for plan in plans]
 
     def _with_rest(self, plan: Plan, outcome: Outcome) -> Outcome:
-        fault_free = self._fault_free["own"].moves_from_tick
-        rested = has_rested(plan, outcome.moves_from_tick, fault_free, self._subject.tick_s)
+        scenario = self._subject.scenario
+        fault_free, moves_from = (
+            run.holders_move_from_tick if hits_only_holders(plan, scenario) else run.moves_from_tick
+            for run in (self._fault_free["own"], outcome)
+        )
+        if only_amplifies(plan, scenario):
+            moves_from = fault_free
+        rested = has_rested(plan, moves_from, fault_free, self._subject.tick_s)
         return outcome._replace(rested=rested and not outcome.failed)
 
     def with_late_effects(self, plan: Plan, outcome: Outcome) -> Outcome:
@@ -87,8 +93,12 @@ class PlanRunner:
         for length, outcome in self._fault_free.items():
             if outcome.failed:
                 yield self._fault_free_note(length, outcome)
-        if self.rested_plans:
-            yield self._rest_note()
+        scenario = self._subject.scenario
+        holders = sum(hits_only_holders(plan, scenario) for plan in self.rested_plans)
+        if others := len(self.rested_plans) - holders:
+            yield self._rest_note(others)
+        if holders:
+            yield self._holders_note(holders)
         if self._unrecovered:
             yield (
                 f"{counted(self._unrecovered, 'run')} passed without returning to the fault-free"
@@ -96,14 +106,27 @@ class PlanRunner:
                 " deviation fail, add a requirement."
             )
 
-    def _rest_note(self) -> str:
-        subject, tick = self._subject, self._fault_free["own"].moves_from_tick
-        until = "throughout" if tick is None else f"until {seconds(tick, subject.tick_s):g} s"
+    def _rest_note(self, runs: int) -> str:
+        until = self._until(self._fault_free["own"].moves_from_tick)
         return (
-            f"Not counted: {counted(len(self.rested_plans), 'run')} in which the fault could have"
+            f"Not counted: {counted(runs, 'run')} in which the fault could have"
             f" no effect, because the robot rests exactly {until}. Start it off balance, e.g. with"
-            f" --set board.{subject.scenario.joints[0]}.initial_deg=0.5, or add sensor noise."
+            f" --set board.{self._subject.lowest_joint}.initial_deg=0.5, or add sensor noise."
         )
+
+    def _holders_note(self, runs: int) -> str:
+        scenario = self._subject.scenario
+        joints = [scenario.joints[board] for board in scenario.holders]
+        joint = next((joint for joint in joints if joint.endswith("hip_roll")), joints[0])
+        until = self._until(self._fault_free["own"].holders_move_from_tick)
+        return (
+            f"Not counted: {counted(runs, 'run')} in which a holder's fault could have no effect,"
+            f" because the roll and yaw joints rest exactly {until}. Load them, e.g. with --set"
+            f" board.{joint}.sensors.encoder_offset_deg=0.5."
+        )
+
+    def _until(self, tick: int | None) -> str:
+        return "throughout" if tick is None else f"until {seconds(tick, self._subject.tick_s):g} s"
 
     def _fault_free_note(self, length: Length, outcome: Outcome) -> str:
         duration_s = seconds(self._subject.ticks_of(length), self._subject.tick_s)

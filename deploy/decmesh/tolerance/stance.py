@@ -8,13 +8,13 @@ from math import radians
 
 import numpy as np
 
+from decmesh.metrics.stance import limit_shares
 from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats
 from plant_server.body.stance import TrunkState
 from protocol.robot.biped import SIDES
 
-FOOT_TILT_MAX_RAD, FOOT_SHIFT_MAX_M = radians(5.0), 0.02
 FOOT_POSE = {
     **dict.fromkeys(("tilt_rad", "roll_rad", "yaw_rad"), (radians(0.5), radians(0.1))),
     **dict.fromkeys(("forward_m", "left_m"), (2e-3, 3e-4)),
@@ -57,15 +57,11 @@ def stance_load(run: Trajectory) -> Floats:
     for leg, ankle in enumerate(scenario.ankles):
         sole = scenario.boards[ankle].foot
         assert sole is not None
-        tilt, roll, forward, left, force_n, cop_m = (
-            sole_column(run, leg, name)[:-1]
-            for name in ("tilt_rad", "roll_rad", "forward_m", "left_m", "force_n", "cop_m")
-        )
+        force_n, cop_m = (sole_column(run, leg, name)[:-1] for name in ("force_n", "cop_m"))
         reach_m = np.maximum(np.where(cop_m > 0.0, sole.ahead_m, sole.behind_m), 1e-6)
         forces_n.append(force_n)
         pressing_n.append(force_n * cop_m / reach_m)
-        shares.append(np.hypot(tilt, roll) / FOOT_TILT_MAX_RAD)
-        shares.append(np.hypot(forward, left) / FOOT_SHIFT_MAX_M)
+        shares.append(limit_shares(run, leg)[:, :-1].max(axis=0))
     total_n = np.maximum(forces_n[0] + forces_n[1], 1e-9)
     shares.append(np.abs(pressing_n[0] + pressing_n[1]) / total_n)
     shares.append(np.abs(forces_n[0] - forces_n[1]) / total_n)

@@ -54,6 +54,13 @@ class Subject:
         """The scenario's file, if it has one."""
         return self._source.path if self._source.path.is_file() else None
 
+    @property
+    def lowest_joint(self) -> str:
+        """The name of the first board in overrides. With two legs, it means both ankles."""
+        if self.scenario.body is None:
+            return self.scenario.joints[0]
+        return str(self._source.tree["board"][0]["joint"])
+
     def start_times(self, motion: Sequence[float]) -> StartTimes:
         """Return the distribution of start times, given the fault-free `Outcome.motion`."""
         return StartTimes(self.ticks, motion, self._event_ticks, self.busy_ticks)
