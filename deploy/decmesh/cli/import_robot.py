@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from os.path import lexists
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal
@@ -13,6 +14,7 @@ from rich.table import Table
 from decmesh.atomic_file import atomic_new
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.cli.control.faults import quantity
+from decmesh.cli.legs_option import LegsOption, OthersOption, roll_and_yaw
 from decmesh.cli.parts_option import PartsOption
 from decmesh.cli.terminal import JsonOption, out, print_json, print_table
 from decmesh.extras import missing_extra
@@ -62,6 +64,8 @@ def import_robot(
     xacro_arg: XacroArgOption = None,
     overlay: OverlayOption = None,
     parts: PartsOption = "ideal",
+    legs: LegsOption = 1,
+    others: OthersOption = None,
 ) -> None:
     """Create a scenario from a URDF or MuJoCo file.
 
@@ -69,7 +73,8 @@ def import_robot(
     one and takes the sole from the feet's collision shapes. Compares mass and
     centre of mass with the source, and names everything that is omitted or
     changed. Simulations check that the robot stands, with ideal and with
-    typical sensors and motors.
+    typical sensors and motors. With --legs 2, each leg has its own boards, and
+    the exit code is 3 if the robot does not stand.
 
     Example: decmesh import my_robot.urdf --out my_robot.toml
     """
@@ -80,13 +85,16 @@ def import_robot(
     except ImportError as error:
         raise missing_extra("import", "decmesh import") from error
     _check_options(file, overlay, has_stray_arguments=bool(xacro_arg) and not xacro)
+    convert = conversion.convert
+    if others := roll_and_yaw(legs, others):
+        convert = partial(conversion.convert_two_legs, others=others)
     delay_ms = None if delay is None else round(1e3 * quantity(delay, "time"), 9)
     with _reading(robot):
         source = _read_source(robot, (xacro_arg or []) if xacro else None)
         robot_model = model.read(source, forward, up=up, folder=robot.parent)
         names = None if joints is None else [name.strip() for name in joints.split(",")]
         tuning.require_new(file)
-        result = conversion.convert(robot_model, robot.name, names, delay_ms, parts)
+        result = convert(robot_model, robot.name, names, delay_ms, parts)
     verdicts = tuning.verify(result.text, file)
     if overlay is not None:
         _write_overlay(robot_model, result, overlay)
@@ -97,6 +105,8 @@ def import_robot(
     else:
         _print_conversion(result, overlay)
         tuning.print_written(file, verdicts, was_tuned=False)
+    if verdicts.two_legs and not verdicts.written.stands:
+        raise typer.Exit(ExitCode.FELL)
 
 
 def _check_options(file: Path, overlay: Path | None, *, has_stray_arguments: bool) -> None:

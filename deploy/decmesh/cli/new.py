@@ -6,10 +6,12 @@ from typing import Annotated
 import typer
 
 from decmesh.bodies.anthropometry.segments import Source
+from decmesh.cli.legs_option import LegsOption, OthersName, OthersOption, roll_and_yaw
 from decmesh.cli.parts_option import PartsName, PartsOption
 from decmesh.cli.terminal import JsonOption, print_json
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
+from protocol.robot.biped import PITCH_JOINTS
 
 MASS_KG_MAX, STATURE_M_MAX = 1000.0, 10.0
 
@@ -42,13 +44,16 @@ def new(
     as_json: JsonOption = False,
     *,
     parts: PartsOption = "ideal",
+    legs: LegsOption = 1,
+    others: OthersOption = None,
 ) -> None:
     """Create a scenario for a human body of a given mass and height.
 
     The scenario sets no K_p: each board derives its gains from the mass above
     its joint, as reported by its neighbours. The sole is scaled to the body,
     and simulations check that the body stands on it, with ideal and with
-    typical sensors and motors.
+    typical sensors and motors. With --legs 2, each leg has its own boards, and
+    the exit code is 3 if the body does not stand.
 
     Tables: winter is Winter (2009), table 4.1; de-leva is de Leva (1996), table
     4, males.
@@ -56,7 +61,21 @@ def new(
     Example: decmesh new --mass 80 --height 1.80 --joints ankle,knee,hip,neck
     """
     names = [name.strip() for name in joints.split(",")]
-    _create(file, mass_kg, stature_m, names, table, parts=parts, tune=tune, as_json=as_json)
+    others = roll_and_yaw(legs, others)
+    if others and names != list(PITCH_JOINTS):
+        line = f"--joints {joints}: two legs need {','.join(PITCH_JOINTS)}; omit --joints or --legs"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    _create(
+        file,
+        mass_kg,
+        stature_m,
+        names,
+        table,
+        parts=parts,
+        tune=tune,
+        as_json=as_json,
+        others=others,
+    )
 
 
 def _create(
@@ -69,6 +88,7 @@ def _create(
     parts: PartsName,
     tune: bool,
     as_json: bool,
+    others: OthersName | None,
 ) -> None:
     from decmesh.bodies.anthropometry import bodies
     from decmesh.bodies.anthropometry.scaling import scaled_scenario
@@ -83,11 +103,12 @@ def _create(
     render = scaled_scenario(
         links, mass_kg=mass_kg, stature_m=stature_m, source=source, parts=parts
     )
-    text = render()
+    body = "" if others is None else bodies.two_legs_table(stature_m, others)
+    text = render() + body
     result = tuning.tune_with_progress(tuning.parse_generated(text, file)) if tune else None
     if result is not None:
         gains = {board["joint"]: board["servo"] for board in result.tree["board"]}
-        text = f"{tuning.tuning_comment(result)}\n{render(gains=gains)}"
+        text = f"{tuning.tuning_comment(result)}\n{render(gains=gains)}{body}"
     verdicts = tuning.verify(text, file) if result is None else tuning.tuned_verdicts(result)
     tuning.write_new(file, text)
     if as_json:
@@ -98,5 +119,5 @@ def _create(
         if result is not None:
             tuning.print_tuning(result)
         tuning.print_written(file, verdicts, was_tuned=tune)
-    if tune and not verdicts.written.stands:
+    if (tune or others) and not verdicts.written.stands:
         raise typer.Exit(ExitCode.FELL)

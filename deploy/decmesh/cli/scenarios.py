@@ -21,6 +21,7 @@ from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.wire.wiring import rig_of
 
 if TYPE_CHECKING:
+    from decmesh.stability.advice import LegStability
     from decmesh.stability.stability import Stability
     from module_agent.backend import BackendChoice
     from module_agent.firmware.config import Source
@@ -81,7 +82,8 @@ def check(
     Reports every error with its key, then the gain and delay margins of each
     joint, and the stability with elections and with each link cut. Link delays
     that make elections fail, an overloaded bus and host addresses that are not
-    local to this machine are warnings.
+    local to this machine are warnings. The analysis is planar: it assumes that
+    both legs move and fail alike.
 
     Custom controllers are imported, which executes them, and step boards run
     until the first tick. Use --no-import for a scenario that you do not trust.
@@ -113,17 +115,17 @@ def check(
     if resolved:
         print(printable_json(canonical(loaded).decode()))
         return
-    from decmesh.stability.advice import stability_with_advice
+    from decmesh.stability.advice import least_stable_leg
 
-    loop = stability_with_advice(
+    analysis = least_stable_leg(
         loaded,
         lambda overrides: load(scenario, [*(settings or []), *overrides], lambda _source: False),
     )
-    _print_report(scenario, loaded, loop, imported, as_json=as_json)
+    _print_report(scenario, loaded, analysis, imported, as_json=as_json)
 
 
 def _print_report(
-    name: str, scenario: Scenario, loop: "Stability", imported: list[str], *, as_json: bool
+    name: str, scenario: Scenario, analysis: "LegStability", imported: list[str], *, as_json: bool
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.launch.native.choice import choose_loop
@@ -138,7 +140,8 @@ def _print_report(
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
     warnings += firmware_notes(scenario)
-    robot, forecast = fixed_robot(bus.without_bus(scenario)), bus.bus_forecast(scenario)
+    robot, forecast = fixed_robot(bus.without_bus(analysis.robot)), bus.bus_forecast(scenario)
+    loop, scope = analysis.result, stability_text.scope_note(scenario, analysis.legs)
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)
     warnings += stability_text.friction_notes(robot)
@@ -154,7 +157,7 @@ def _print_report(
         details |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
         details |= {"backends": backends, "recording": size, "bus": forecast}
         details |= {"requirements": scenario.requirements, "tick_loop": tick_loop}
-        details |= {"portable_plant": scenario.run.portable_plant}
+        details |= {"portable_plant": scenario.run.portable_plant, "scope": scope}
         print_json({"scenario": name, "fine": True, **details})
         return
     status = "valid, with warnings" if warnings else "valid"
@@ -177,6 +180,7 @@ def _print_report(
         *_arithmetic_lines(scenario),
         *_backend_lines(backends),
         *([] if scenario.realtime else [loop_line]),
+        scope,
     ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     _print_stability(scenario, robot, loop)

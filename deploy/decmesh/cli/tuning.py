@@ -30,6 +30,7 @@ from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts
 from decmesh.tuning.standing import StandingVerdict, Verification
 from decmesh.tuning.tune import Progress, TuningResult, tune_gains
 from protocol.process.streams import one_line
+from protocol.robot.biped import SIDES
 from protocol.robot.modules import Attach
 
 PROGRESS_LINES = 5
@@ -42,6 +43,7 @@ class Verdicts(NamedTuple):
 
     written: StandingVerdict
     parts: dict[Parts, PartsVerdict]
+    two_legs: bool = False
 
     @property
     def warnings(self) -> list[str]:
@@ -78,12 +80,13 @@ def verify(text: str, file: Path) -> Verdicts:
     scenario, verification = resolved(parse_generated(text, file)), Verification(processes=cores())
     retain_freed_memory()
     parts = verify_parts(scenario, verification)  # The scenario usually has one of these sets.
-    return Verdicts(verification.standing(scenario), parts)
+    return Verdicts(verification.standing(scenario), parts, two_legs=scenario.body is not None)
 
 
 def tuned_verdicts(result: TuningResult) -> Verdicts:
     """Return the verdicts on tuned gains."""
-    return Verdicts(result.standing, result.parts)
+    two_legs = result.tree.get("body", {}).get("legs") == len(SIDES)
+    return Verdicts(result.standing, result.parts, two_legs)
 
 
 def tune_with_progress(
@@ -171,19 +174,20 @@ def _verdict_lines(verdicts: Verdicts) -> Iterator[str]:
     written = verdicts.written
     if written.stands:
         decay = ", and small deviations decay" if written.stable_with_elections else ""
-        yield f"The robot stands in a simulation of {written.simulated_s:g} s{decay}."
+        feet = " on two legs" if verdicts.two_legs else ""
+        yield f"The robot stands{feet} in a simulation of {written.simulated_s:g} s{decay}."
     else:
         yield "The robot does not stand safely with these gains:"
         yield from (f"- {problem}" for problem in written.problems)
     for parts, verdict in verdicts.parts.items():
-        yield f"With {parts} parts: {_outcome(verdict)}."
+        yield f"With {parts} parts: {_outcome(verdict, two_legs=verdicts.two_legs)}."
     yield from (f"Note: {note}." for note in written.notes)
     for parts, verdict in verdicts.parts.items():
         is_listed = parts == "ideal" and written.problems and verdict.problems == written.problems
         yield from (f"Warning: {warning}." for warning in verdict.warnings[bool(is_listed) :])
 
 
-def _outcome(verdict: PartsVerdict) -> str:
+def _outcome(verdict: PartsVerdict, *, two_legs: bool) -> str:
     if not verdict.stands:
         return "does not stand"
     foot = {
@@ -192,6 +196,9 @@ def _outcome(verdict: PartsVerdict) -> str:
         None: "stands (the free foot was not tested; it needs MuJoCo)",
     }
     cuts = {True: "; stable with any link cut", False: "; unstable with a link cut", None: ""}
+    if two_legs:
+        alike = "" if verdict.stable_with_cuts is None else " in both legs alike"
+        return f"stands, and both feet stay in place{cuts[verdict.stable_with_cuts]}{alike}"
     return foot[verdict.stands_on_free_foot] + cuts[verdict.stable_with_cuts]
 
 

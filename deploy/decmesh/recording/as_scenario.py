@@ -142,7 +142,7 @@ def _without_custom_code(text: str) -> Scenario:
     tree.pop(EXTENDS, None)
     if tree["election"].pop("rule", None):
         tree["election"].pop("params", None)
-    for board in tree["board"]:
+    for board in (*tree["board"], *tree.get("body", {}).get("board", {}).values()):
         for key in ("controller", "params", "command", "source"):
             board.pop(key, None)
         board.get("mcu", {}).pop("elf", None)
@@ -159,6 +159,7 @@ def _differences(loaded: Scenario, recorded: Scenario) -> Iterator[str]:
             replace(election, rule=None, params={}) if election.rule else election,
         ),
         "bus": (loaded.bus, recorded.bus),
+        "body": (loaded.body, recorded.body),
         "link": (loaded.initial_link_faults, recorded.initial_link_faults),
     }
     for loaded_board, recorded_board in zip(loaded.boards, recorded.boards, strict=True):

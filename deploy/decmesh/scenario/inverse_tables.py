@@ -17,6 +17,7 @@ from decmesh.scenario.tables import (
     ServoTable,
     UnattendedTable,
 )
+from decmesh.scenario.two_legs.inverse import two_leg_tables
 from decmesh.scenario.units import Table, duration, in_ms, preimage, table_of
 from module_agent.firmware.superposition import FULL
 from protocol.robot.added_keys import to_tables
@@ -32,7 +33,7 @@ def scenario_tables(scenario: Scenario) -> Table:
     """Return all tables but the events. Addresses and pace are omitted: they affect no motion."""
     run, tick_ms = scenario.run, in_ms(scenario.run.tick_s)
     names = scenario.link_names
-    tables = {
+    tables: Table = {
         "format": CURRENT_FORMAT,
         "description": scenario.description,
         "require": list(scenario.requirements),
@@ -48,6 +49,9 @@ def scenario_tables(scenario: Scenario) -> Table:
         ],
         "link": _initial_link_tables(scenario),
     }
+    if scenario.body is not None:
+        tables["run"].pop("engine")  # Two legs imply it.
+        tables |= two_leg_tables(scenario.body, tables["board"], tick_ms)
     return {key: value for key, value in tables.items() if value}
 
 

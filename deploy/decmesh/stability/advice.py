@@ -9,6 +9,7 @@ switching is then combined with changes that help the elections. Disabling them 
 from collections.abc import Iterator, Sequence
 from functools import partial
 from math import inf, sqrt
+from typing import NamedTuple
 
 import numpy as np
 
@@ -18,6 +19,7 @@ from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.cut_advice import with_cut_fixes
 from decmesh.stability.frequency_response import stable
 from decmesh.stability.overrides import Apply, Overrides, damping_overrides, servo_overrides
+from decmesh.stability.planar_robots import BOTH_LEGS, fault_free_robots, planar_robot
 from decmesh.stability.stability import Bounds, Stability, stability
 from decmesh.stability.switched import LARGE_STATES, switched_stability
 from protocol.robot.gains import load_stiffness_nm_rad, upright_gains, with_upright_gains
@@ -38,8 +40,42 @@ WORK_MAX = 1000.0
 """Work limit of the search. A unit is roughly 5 ms."""
 
 
+class LegStability(NamedTuple):
+    """The analysis of a planar robot that stands for one leg of two, or for both."""
+
+    legs: str
+    """Its name in `planar_robots`."""
+    robot: Scenario
+    result: Stability
+
+
+def least_stable_leg(scenario: Scenario, apply: Apply) -> LegStability:
+    """Analyse each of two legs as a planar robot, and return the one with the worse verdicts."""
+    if scenario.body is None:
+        return LegStability(BOTH_LEGS, scenario, stability_with_advice(scenario, apply))
+
+    def analysed(leg: int, name: str, robot: Scenario) -> LegStability:
+        result = stability_with_advice(robot, lambda keys: planar_robot(apply(keys), leg))
+        return LegStability(name, robot, result)
+
+    def rank(leg: LegStability) -> list[int]:
+        result = leg.result
+        cuts = [cut.stable for cut in result.cuts]
+        agrees = result.agreement is None or not result.agreement.fails
+        groups = [result.stable], [result.stable_with_elections], [agrees], cuts
+        return [group.count(verdict) for verdict in (False, None) for group in groups]
+
+    robots = fault_free_robots(scenario).items()
+    return max((analysed(leg, *entry) for leg, entry in enumerate(robots)), key=rank)
+
+
 def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
-    """Analyse a scenario and, if it is unstable, search for overrides that stabilise it."""
+    """Analyse a scenario and, if it is unstable, search for overrides that stabilise it.
+
+    With two legs, the result is that of `least_stable_leg`.
+    """
+    if scenario.body is not None:
+        return least_stable_leg(scenario, apply).result
     result = with_cut_fixes(scenario, stability(scenario), apply)
     robot, to_robot = fixed_robot(without_bus(scenario)), partial(_without_sockets, apply)
     verdicts = result.stable, result.stable_with_elections, _stable_once_fixed(result, to_robot)

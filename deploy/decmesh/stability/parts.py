@@ -10,6 +10,8 @@ from typing import Any, Literal, TypeVar, get_args
 from msgspec import Struct, structs
 
 from decmesh.scenario.board_tables import SensorTable, sensor_spec
+from decmesh.scenario.two_legs.split import nearest_pitch_joint, scaled
+from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SIDES
 from protocol.robot.events import SensorFault
 from protocol.robot.gains import load_stiffness_nm_rad
 from protocol.robot.hardware import MotorSpec
@@ -38,10 +40,15 @@ TORQUE_STEP_RAD = 3e-4
 def typical_tables(scenario: Scenario) -> list[PartTables]:
     """Return the keys that give each board, without the sockets, its missing typical parts."""
     loads_nm_rad = load_stiffness_nm_rad(scenario.boards)
+    legs = 1
+    if scenario.body is not None:  # A holder has the motor of the nearest pitch joint.
+        legs, joints = len(SIDES), scenario.joints
+        nearest = (nearest_pitch_joint(scenario.body, name) for name in joints[len(CHAIN_JOINTS) :])
+        loads_nm_rad[len(CHAIN_JOINTS) :] = [loads_nm_rad[joints.index(name)] for name in nearest]
     return [
         {
             "sensors": dict(_sensor_keys(scenario, i)),
-            "actuator": dict(_motor_keys(scenario.boards[i].actuator, loads_nm_rad[i])),
+            "actuator": dict(_motor_keys(scenario.boards[i].actuator, loads_nm_rad[i], legs)),
         }
         for i in scenario.built_in
     ]
@@ -49,8 +56,26 @@ def typical_tables(scenario: Scenario) -> list[PartTables]:
 
 def add_typical_parts(tree: dict[str, Any], scenario: Scenario) -> None:
     """Write typical parts into the tables from which `scenario` was resolved."""
-    for board, tables in zip(tree["board"], typical_tables(scenario), strict=True):
-        board |= {name: board.get(name, {}) | keys for name, keys in tables.items() if keys}
+    missing = typical_tables(scenario)
+    if scenario.body is not None:
+        by_joint = dict(zip(scenario.joints, missing, strict=True))
+        missing = [_add_to_legs(tree["body"], joint, by_joint) for joint in PITCH_JOINTS]
+    for board, tables in zip(tree["board"], missing, strict=True):
+        _add(board, tables)
+
+
+def _add(board: dict[str, Any], tables: PartTables) -> None:
+    board |= {name: board.get(name, {}) | keys for name, keys in tables.items() if keys}
+
+
+def _add_to_legs(body: dict[str, Any], joint: str, missing: dict[str, PartTables]) -> PartTables:
+    """Return the keys for both legs together if they lack the same parts; else add to each."""
+    left, right = (missing[f"{side}_{joint}"] for side in SIDES)
+    if left == right:
+        return scaled(left, 2.0)
+    for name in (f"{side}_{joint}" for side in SIDES):
+        _add(body.setdefault("board", {}).setdefault(name, {}), missing[name])
+    return {}
 
 
 def with_parts(scenario: Scenario, parts: Parts) -> Scenario:
@@ -77,11 +102,11 @@ def _sensor_keys(scenario: Scenario, index: int) -> Iterator[tuple[str, Any]]:
         yield from IMU.items()
 
 
-def _motor_keys(motor: MotorSpec, load_nm_rad: float) -> Iterator[tuple[str, float]]:
+def _motor_keys(motor: MotorSpec, load_nm_rad: float, legs: int) -> Iterator[tuple[str, float]]:
     if not motor.lag_s:
         yield "lag_ms", MOTOR_LAG_MS
     if not motor.torque_step_nm:
-        yield "torque_step_nm", float(f"{TORQUE_STEP_RAD * load_nm_rad:.2g}")
+        yield "torque_step_nm", float(f"{TORQUE_STEP_RAD * (legs * load_nm_rad):.2g}") / legs
 
 
 def _ideal(board: BoardSettings) -> BoardSettings:

@@ -68,6 +68,19 @@ def failures(scenario: Scenario, result: Stability) -> list[str]:
     return failed
 
 
+def scope_note(scenario: Scenario, legs: str) -> str:
+    """Return what the planar verdicts cover; `legs` names the legs that were analysed."""
+    if scenario.body is None:
+        return (
+            "scope: the verdicts assume that both legs fail alike; for a fault in one leg, use"
+            " --legs 2 with decmesh import or new"
+        )
+    return (
+        f"scope: the verdicts are those of the planar robot with the boards of {legs}, and assume"
+        " that both legs move and fail alike; decmesh stress tests one-sided faults and the holders"
+    )
+
+
 def friction_notes(scenario: Scenario) -> list[str]:
     """Return a note that the analysis omits dry friction, if any joint has some."""
     joints = ", ".join(board.joint for board in scenario.boards if board.friction_nm)

@@ -10,7 +10,7 @@ from decmesh.scenario.conflicts import MUJOCO_BOARDS_MAX
 from decmesh.stability.cuts import CutStability, fallback_stability
 from decmesh.stability.parts import PARTS, Parts, with_parts
 from decmesh.stability.stability_text import cut_growth
-from decmesh.tuning.standing import Lines, StandingVerdict, Verification
+from decmesh.tuning.standing import Lines, StandingVerdict, Verification, analysed_robots
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 
@@ -45,7 +45,9 @@ def verify_parts(scenario: Scenario, verification: Verification) -> dict[Parts, 
 def _verdict(
     robot: Scenario, parts: Parts, standing: StandingVerdict, free_problems: Lines | None
 ) -> PartsVerdict:
-    cuts = fallback_stability(robot) if standing.stable_with_elections is not False else ()
+    planar = [robot] if robot.body is None else analysed_robots(robot)
+    analysed = planar if standing.stable_with_elections is not False else []
+    cuts = tuple(cut for each in analysed for cut in fallback_stability(each))
     stable = {cut.stable for cut in cuts} or {None}
     return PartsVerdict(
         stands=standing.stands,

@@ -12,6 +12,7 @@ from decmesh.metrics.verdicts import RunVerdict, VerdictKind
 from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, driving_joint
+from decmesh.stability.planar_robots import fault_free_robots
 from decmesh.stability.stability_text import friction_notes
 from decmesh.stability.switched import switched_stability
 from decmesh.sweep.user_inputs import custom_folder
@@ -145,8 +146,10 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     problems = simulated_problems = tuple(_problems(run, warnings))
     notes = [warning.message for warning in warnings if warning.kind in NOTED_KINDS]
     notes += _limits_reached(run)
-    robot = fixed_robot(scenario)
-    stability = switched_stability(robot)
+    robot, stability = min(
+        ((robot, switched_stability(robot)) for robot in analysed_robots(scenario)),
+        key=lambda entry: (False, None, True).index(entry[1].stable),
+    )
     if stability.stable is False:
         where = _oscillation(robot) or (stability.joint and f": {stability.joint} deviates most")
         problems += (f"small deviations do not decay ({stability.basis}){where or ''}",)
@@ -164,6 +167,11 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
         stability_basis=stability.basis,
     )
     return verdict, simulated_problems
+
+
+def analysed_robots(scenario: Scenario) -> list[Scenario]:
+    """Return the planar robots, without sockets, whose linear models stand for a scenario."""
+    return [fixed_robot(robot) for robot in fault_free_robots(scenario).values()]
 
 
 def run_problems(run: Trajectory) -> tuple[str, ...]:
@@ -198,7 +206,7 @@ def _problems(run: Trajectory, warnings: Sequence[RunVerdict]) -> Iterator[str]:
     for kind, message, joint in warnings:
         if kind in (VerdictKind.FALL, VerdictKind.GROWING_SWAY) and run.ticks and joint is None:
             yield f"{message}; {_origin(run)}"
-        elif kind in (VerdictKind.SOLE_EXCEEDED, VerdictKind.FOOT_SLIP):
+        elif kind in (VerdictKind.SOLE_EXCEEDED, VerdictKind.FOOT_SLIP) and run.stance is None:
             yield f"under {run.joints[0]}, {message}"
         elif kind not in NOTED_KINDS:
             yield message

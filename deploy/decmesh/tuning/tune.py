@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from decmesh.metrics.fault_free import without_faults
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts, with_parts
+from decmesh.stability.planar_robots import planar_robots
 from decmesh.tuning.cost import (
     FELL,
     INVALID,
@@ -32,6 +33,7 @@ from decmesh.tuning.parts import parts_penalty
 from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts
 from decmesh.tuning.search import Search
 from decmesh.tuning.standing import StandingVerdict, Verification, is_pure
+from plant_server.session.step_check import with_enough_steps
 from protocol.robot.modules import Attach, ModuleError
 from protocol.robot.scenario import Scenario, ScenarioError
 
@@ -43,6 +45,10 @@ VERIFY_MIN_S, VERIFY_MAX_S = 15.0, 30.0
 """The verification run lasts as long as the scenario, within these limits."""
 VERIFIED_MAX, VERIFY_BUDGET = 3, 400_000
 """No further candidate is verified after this many, or after this much work."""
+TUNED_PLANAR = (
+    "the gains were searched on the planar robot and verified with two legs; keys in [body.board]"
+    " were not tuned"
+)
 
 
 class Progress(NamedTuple):
@@ -111,6 +117,7 @@ def tune_gains(
         f"{socket} was tuned as an empty socket only; add --module {socket}=FILE"
         for socket in unused_sockets(initial, modules)
     ]
+    untried += [] if initial.body is None else [TUNED_PLANAR]
     return TuningResult(
         tree_with(source.tree, gains, best),
         [(gain, value) for gain, value in zip(gains, best, strict=True) if value != gain.start],
@@ -139,6 +146,8 @@ def _evaluate(
     try:
         scenario = resolve(values)
         check_modules(scenario, modules)
+        if scenario.body is not None:  # Only the verification runs in 3D.
+            return _worst(list(map(with_enough_steps, planar_robots(scenario).values())), to_beat)
         return _worst(list(fixed_robots(scenario, modules).values()), to_beat)
     except (ScenarioError, ModuleError):  # For example, too stiff for `run.substeps`.
         return Evaluation(INVALID, RESOLVE_WORK)

@@ -36,6 +36,8 @@ DAMPING_S: dict[str, float] = {"knee": 0.025}
 """K_d/K_p of joints that would oscillate with the default value."""
 TORQUE_LIMIT_NM = 1000.0
 """Default of `servo.torque_limit_nm`. A body whose sole can bear more gets a higher limit."""
+STANCE_PER_STATURE, SOLE_WIDTH_PER_STATURE = 0.1, 0.055
+"""The distance between the ankles and the width of a foot, as fractions of the body's height."""
 
 
 class BodyError(ValueError):
@@ -172,6 +174,18 @@ mode = "fail-operational"
         boards.append(_board(segment, keys, servo, sole))
         boards += [f"[board.{name}]\n{toml(table)}" for name, table in tables.items()]
     return head + "".join(boards)
+
+
+def two_legs_table(stature_m: float, others: str) -> str:
+    """Return the `[body]` table that gives a body of ankle, knee and hip two legs."""
+    return f"""
+# The boards above hold the values of both legs together. The 3D body is derived from them.
+[body]
+legs = 2
+others = "{others}"
+stance_width_m = {STANCE_PER_STATURE * stature_m:.4g}
+sole_width_m = {SOLE_WIDTH_PER_STATURE * stature_m:.4g}
+"""
 
 
 def _board(

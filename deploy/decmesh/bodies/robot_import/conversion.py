@@ -1,23 +1,41 @@
 """The steps from a robot's model to the text of its scenario."""
 
+import tomllib
 from collections.abc import Sequence
+from pathlib import Path
 from typing import NamedTuple
 
 from decmesh.bodies.robot_import import choice, diagnostics
+from decmesh.bodies.robot_import.chain import SagittalChain
 from decmesh.bodies.robot_import.comparison import (
     Comparison,
     RestingBody,
     compare_totals,
     stance_of,
 )
-from decmesh.bodies.robot_import.model import RobotModel
+from decmesh.bodies.robot_import.model import RobotError, RobotModel
 from decmesh.bodies.robot_import.scenario import (
     StandingRobot,
     scenario,
     simplifications,
     standing_robot,
 )
+from decmesh.bodies.robot_import.two_legs.body_text import (
+    Others,
+    body_text,
+    leg_notes,
+    leg_warnings,
+)
+from decmesh.bodies.robot_import.two_legs.joints import TO_PLANAR, select_legs
+from decmesh.bodies.robot_import.two_legs.reference_pose import posed
+from decmesh.scenario.load import resolved
+from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts
+from protocol.robot.scenario import ScenarioError
+
+BOTH_LEGS_ALIKE = (
+    "both legs are merged, so every verdict assumes that they fail alike; --legs 2 imports each leg"
+)
 
 
 class Conversion(NamedTuple):
@@ -44,13 +62,57 @@ def convert(
     chain, conflicts = (
         choice.detect_chain(model) if joints is None else (choice.named_chain(model, joints), [])
     )
-    robot = standing_robot(chain, delay_ms)
-    notes = [*conflicts, *diagnostics.import_notes(model, chain), *simplifications(chain)]
+    notes = [*conflicts, *diagnostics.import_notes(model, chain)]
+    notes += [BOTH_LEGS_ALIKE] if model.legs else []
+    return _conversion(model, chain, standing_robot(chain, delay_ms), source, parts, (notes, []))
+
+
+def convert_two_legs(
+    model: RobotModel,
+    source: str,
+    joints: Sequence[str] | None = None,
+    delay_ms: float | None = None,
+    parts: Parts = "ideal",
+    *,
+    others: Others = "boards",
+) -> Conversion:
+    """Convert a biped with both of its legs, as `convert` does. Raises `RobotError`."""
+    legs = select_legs(model, joints)
+    body, chain = posed(model, legs), legs.chain
+    robot = standing_robot(chain, delay_ms, two_legs=True)
+    assert robot.sole is not None
+    sole = robot.sole.extent
+    notes = [
+        *leg_notes(legs, body, sole, others),
+        *diagnostics.import_notes(model, chain, legs.holders),
+    ]
+    warnings = list(leg_warnings(model, legs, body, sole))
+    planar = _conversion(model, chain, robot, source, parts, (notes, warnings))
+    text = f"{planar.text}\n{body_text(legs, body, sole, others)}"
+    try:
+        resolved(WrittenScenario(Path("robot"), tomllib.loads(text), []))
+    except ScenarioError as error:
+        problem = str(error).splitlines()[0].removeprefix("robot: ").partition(";")[0]
+        raise RobotError(f"{problem}; check the value in the file, or {TO_PLANAR}") from error
+    return planar._replace(text=text)
+
+
+def _conversion(
+    model: RobotModel,
+    chain: SagittalChain,
+    robot: StandingRobot,
+    source: str,
+    parts: Parts,
+    remarks: tuple[list[str], list[str]],
+) -> Conversion:
+    """Return the planar scenario. `remarks` are the first notes and the first warnings."""
+    notes = [*remarks[0], *simplifications(chain)]
     notes += [] if robot.sole is None else [robot.sole.note]
     notes += robot.notes
     stance = stance_of(scenario(robot, source, []))
     comparison = compare_totals(model, chain, stance)
-    warnings = [*diagnostics.import_warnings(model, chain), *comparison.warnings(), *robot.warnings]
+    warnings = [*remarks[1], *diagnostics.import_warnings(model, chain)]
+    warnings += [*comparison.warnings(), *robot.warnings]
     notes += [f"Warning: {warning}" for warning in warnings]
     text = scenario(robot, source, notes, parts)
     return Conversion(robot, text, notes, warnings, stance, comparison)

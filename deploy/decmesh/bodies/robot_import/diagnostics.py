@@ -4,7 +4,7 @@ A note reports a simplification that is inherent in a planar model. A warning re
 likely to change results, or a probable error in the file.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from math import acos, copysign, degrees, sqrt, tau
 
 from decmesh.bodies.robot_import.chain import (
@@ -23,14 +23,18 @@ TILT_DEG = 2.0
 SIZE_MAX_M = 20.0
 
 
-def import_notes(model: RobotModel, chain: SagittalChain) -> Iterator[str]:
-    """Yield the notes, one line for each kind."""
+def import_notes(
+    model: RobotModel, chain: SagittalChain, holders: Sequence[ModelJoint] | None = None
+) -> Iterator[str]:
+    """Yield the notes, one line for each kind. `holders` is None unless there are two legs."""
     moving, included, notes = _joints(chain), {*chain.feet, *_carried(chain)}, DiagnosticGroups()
     notes.add("standing on the ground", [body.name for body in chain.feet if body.mass_kg])
     carriers = floating_base(model)
+    base = [joint for joint in model.joints if joint.body in carriers]
+    free = moving if holders is None else [*moving, *holders, *base]
     for joint in model.joints:
         body = model.bodies[joint.body]
-        if joint not in moving and body in included and joint.kind != "flex":
+        if joint not in free and body in included and joint.kind != "flex":
             notes.add(_lock_reason(joint, carriers), [joint.name])
             if joint.range_rad and not joint.range_rad[0] <= 0.0 <= joint.range_rad[1]:
                 notes.add("joints locked at zero, outside their limits", [joint.name])

@@ -20,6 +20,7 @@ from decmesh.bodies.robot_import.legs import Limb, find_legs
 from decmesh.bodies.robot_import.motors import torque_limits_nm
 from decmesh.bodies.robot_import.pitch_axes import SAGITTAL, oblique_hinges, pitch_hinges
 from decmesh.bodies.robot_import.series import SeriesKind, series_hinges
+from decmesh.bodies.robot_import.solids import Geometry, geometry_of
 from decmesh.tabular.columns import Floats
 
 WORLD = 0
@@ -93,6 +94,8 @@ class RobotModel(NamedTuple):
     """Whether the file has closed kinematic chains."""
     orientation: str = ""
     """A note on the forward and up directions."""
+    geometry: Geometry | None = None
+    """The same bodies and joints in 3D."""
 
 
 def read(
@@ -127,6 +130,7 @@ def read(
         tuple(leg.bodies[0] for leg in legs or ()),
         robot.has_loops,
         frame.note,
+        geometry_of(robot, frame),
     )
 
 

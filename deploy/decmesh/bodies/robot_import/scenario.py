@@ -27,6 +27,7 @@ from decmesh.scenario.writing import toml
 from decmesh.stability.damping import MARGIN
 from decmesh.stability.parts import Parts, add_typical_parts
 from protocol.process.streams import one_line
+from protocol.robot.biped import PITCH_JOINTS, SEGMENTS
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.wire.access import ROLES
@@ -64,7 +65,9 @@ class StandingRobot(NamedTuple):
     """Motors, sole and stops that leave too little margin to stand."""
 
 
-def standing_robot(chain: SagittalChain, delay_ms: float | None = None) -> StandingRobot:
+def standing_robot(
+    chain: SagittalChain, delay_ms: float | None = None, *, two_legs: bool = False
+) -> StandingRobot:
     """Choose names, posture, sole, gains and, unless it is given, the lumped delay.
 
     If no stable gains are found, the best attempt is returned with advice in its notes.
@@ -75,6 +78,8 @@ def standing_robot(chain: SagittalChain, delay_ms: float | None = None) -> Stand
     segment_names = _names(
         max(segment.bodies, key=lambda part: part.mass_kg).name for segment in chain.segments
     )
+    if two_legs:
+        joints, segment_names = PITCH_JOINTS, SEGMENTS
     count = len(joints)
     if count > JOINTS_MAX:
         raise RobotError(f"{count} joints exceed the limit of {JOINTS_MAX}; select with --joints")

@@ -35,6 +35,8 @@ FOOT_MASS_SHARE = 0.0145
 LIMB_TWIST_SHARE, TRUNK_TWIST_SHARE = 0.1, 0.3
 """The inertia about a segment's long axis, as a fraction of its pitch inertia."""
 LENGTH_TOLERANCE = 0.02
+ROUNDING = 1e-12
+"""Values that agree to this fraction are kept as written, so a saved body resolves exactly."""
 FORWARD, LEFT, UP = (1.0, 0.0, 0.0), (0.0, 1.0, 0.0), (0.0, 0.0, 1.0)
 
 
@@ -140,7 +142,8 @@ def _vector(values: Sequence[float], divisor: float = 1.0) -> Vector:
 
 def _hinge(table: HingeTable, side: str) -> Hinge:
     part = None if table.part is None else _part(table.part, f"body.{side}.{table.joint}.part")
-    axis = _vector(table.axis, sqrt(ordered_sum(value * value for value in table.axis)))
+    length = sqrt(ordered_sum(value * value for value in table.axis))
+    axis = _vector(table.axis, 1.0 if abs(length - 1.0) < ROUNDING else length)
     return Hinge(f"{side}_{table.joint}", _vector(table.anchor_m), axis, part)
 
 
@@ -171,7 +174,10 @@ def _check_hinges(side: str, hinges: Sequence[Hinge]) -> None:
 
 
 def _fitted(body: Biped, segments: Sequence[Segment]) -> Biped:
-    """Make the parts of each segment agree with its boards. Differences between the sides stay."""
+    """Make the parts of each segment agree with its boards.
+
+    If the boards of both sides have equal segments, the written differences between the sides stay.
+    """
     places = [
         [leg.hinges.index(leg.hinge(f"{side}_{joint}")) for joint in PITCH_JOINTS] + [0]
         for side, leg in zip(SIDES, body.legs, strict=True)
@@ -191,8 +197,12 @@ def _fitted(body: Biped, segments: Sequence[Segment]) -> Biped:
         if {k for k, _ in parts} != {0, 1} and not is_trunk:
             raise ResolutionError(f"body: the segment above {name} has no mass; add a part")
         for (k, i), part in parts.items():
-            target = combined(wanted if is_trunk else [wanted[k]] * 2)
-            hinges[k][i] = replace(hinges[k][i], part=_fitted_part(part, given, target, name))
+            if is_trunk or wanted[0] == wanted[1]:
+                fitted = _fitted_part(part, given, combined(wanted), name)
+            else:
+                own = [other for (leg, _), other in parts.items() if leg == k]
+                fitted = _fitted_part(part, own, wanted[k], f"{SIDES[k]}_{name}")
+            hinges[k][i] = replace(hinges[k][i], part=fitted)
         if is_trunk:
             trunk = _fitted_part(trunk, given, combined(wanted), name)
     left, right = (replace(leg, hinges=tuple(h)) for leg, h in zip(body.legs, hinges, strict=True))
@@ -223,6 +233,9 @@ def _fitted_part(
     whole = combined(
         [PlanarMass(p.mass_kg, p.com_m[0], p.com_m[2], p.inertia_kg_m2[1]) for p in given]
     )
+    sizes = wanted.mass_kg, wanted.z_m, wanted.z_m, wanted.inertia_kg_m2
+    if all(abs(a - b) <= ROUNDING * abs(s) for a, b, s in zip(whole, wanted, sizes, strict=True)):
+        return part
     own_kg_m2 = ordered_sum(p.inertia_kg_m2[1] for p in given)
     mass_factor = wanted.mass_kg / whole.mass_kg
     spread_kg_m2 = mass_factor * (whole.inertia_kg_m2 - own_kg_m2)

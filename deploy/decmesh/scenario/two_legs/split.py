@@ -13,7 +13,7 @@ from decmesh.scenario.body_tables import BodyTable
 from decmesh.scenario.parents import structure_from
 from decmesh.scenario.settings import hint
 from decmesh.scenario.strict_table import StrictTable
-from decmesh.scenario.tables import BoardTable, RunTable
+from decmesh.scenario.tables import BoardTable, RunTable, ServoTable
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.two_legs.holders import default_rotor_kg_m2, holder_gains, holder_table
 from decmesh.scenario.two_legs.shape import PlanarMass, biped_of, combined
@@ -84,6 +84,20 @@ def scaled(board: Table, factor: float) -> Table:
     return board
 
 
+def with_torque_limit(board: Table) -> Table:
+    """Return a board's table with its torque limit, so that the default is shared as well."""
+    servo = board.get("servo", {})
+    limit_nm = servo.get("torque_limit_nm", ServoTable().torque_limit_nm)
+    return board | {"servo": servo | {"torque_limit_nm": limit_nm}}
+
+
+def nearest_pitch_joint(body: Biped, holder: str) -> str:
+    """Return the joint whose parts a holder has: the hip above the knee, and else the ankle."""
+    side = holder.partition("_")[0]
+    names = [hinge.joint for hinge in body.legs[SIDES.index(side)].hinges]
+    return f"{side}_hip" if names.index(holder) < names.index(f"{side}_knee") else f"{side}_ankle"
+
+
 def validated(kind: type[AnyTable], values: object, path: str) -> AnyTable:
     """Return a validated table. Raises `ResolutionError` with one line per error."""
     try:
@@ -125,7 +139,7 @@ def _planar_boards(tree: Table) -> list[Table]:
 def _leg_board(tree: Table, planar: list[Table], side: str, role: int) -> Table:
     default = {"unattended": tree["unattended"]} if "unattended" in tree else {}
     _validated_board(default | planar[role], f"board.{role}")
-    board = scaled(default | planar[role], 0.5)
+    board = scaled(with_torque_limit(default | planar[role]), 0.5)
     board["joint"] = f"{side}_{PITCH_JOINTS[role]}"
     board["parent"] = f"{side}_{PITCH_JOINTS[role - 1]}" if role else "ground"
     board["link"]["name"] = f"{side}_{SEGMENTS[role]}"
@@ -134,11 +148,11 @@ def _leg_board(tree: Table, planar: list[Table], side: str, role: int) -> Table:
 
 def _holders(body: Biped, table: BodyTable, chain: list[Table], tick_ms: float) -> list[Table]:
     holders = []
-    for side, leg in zip(SIDES, body.legs, strict=True) if table.others == "boards" else ():
+    for leg in body.legs if table.others == "boards" else ():
         names = [hinge.joint for hinge in leg.hinges]
         for joint in (name for name in reversed(names) if name not in CHAIN_JOINTS):
-            role = "hip" if names.index(joint) < names.index(f"{side}_knee") else "ankle"
-            holder = holder_table(joint, chain[CHAIN_JOINTS.index(f"{side}_{role}")], tick_ms)
+            nearest = chain[CHAIN_JOINTS.index(nearest_pitch_joint(body, joint))]
+            holder = holder_table(joint, nearest, tick_ms)
             if table.trunk is None:
                 holder.setdefault("actuator", {})["armature_kg_m2"] = default_rotor_kg_m2(body)
             holders.append(_with_own_keys(holder, table))
