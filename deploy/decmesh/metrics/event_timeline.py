@@ -320,7 +320,12 @@ def _side_spans(trajectory: Trajectory) -> Iterator[Span]:
     for tick, sides in [*changes, (trajectory.end_tick, ())]:
         if label and tick > since:
             yield Span(PARTITIONED, since, tick, SpanKind.PARTITIONED, label)
-        since, label = max(tick, 0), describe_sides(sides, joints) if len(sides) > 1 else ""
+        in_legs = (
+            [side for side in sides if any(i in leg for i in side)]
+            for leg in trajectory.scenario.legs
+        )
+        split = tuple(side for in_leg in in_legs if len(in_leg) > 1 for side in in_leg)
+        since, label = max(tick, 0), describe_sides(split, joints) if split else ""
 
 
 def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:

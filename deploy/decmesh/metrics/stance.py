@@ -180,7 +180,8 @@ def _position_m(run: Trajectory, leg: int) -> Points:
     """Return a foot's position on the floor, from the middle of the ankles, (T + 1,)."""
     ankles_m = _ankles_m(run)
     x_m, y_m, _ = ankles_m[leg] - ankles_m.mean(axis=0)
-    return x_m + sole_column(run, leg, "forward_m") + 1j * (y_m + sole_column(run, leg, "left_m"))
+    position_m: Points = sole_column(run, leg, "forward_m") + 1j * sole_column(run, leg, "left_m")
+    return position_m + complex(x_m, y_m)
 
 
 def _corners_m(run: Trajectory, leg: int) -> Points:

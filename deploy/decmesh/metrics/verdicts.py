@@ -410,7 +410,7 @@ def _slip(metrics: RunMetrics) -> Iterator[RunVerdict]:
 
 
 def _stance(metrics: RunMetrics) -> Iterator[RunVerdict]:
-    if not metrics.feet:
+    if not metrics.feet or metrics.trajectory.ending == DIVERGED:
         return
     run, found = metrics.trajectory, []
     for ankle, (side, foot) in zip(ANKLES, metrics.feet.items(), strict=True):

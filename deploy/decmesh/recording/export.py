@@ -16,12 +16,16 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import Epochs
+from decmesh.recording.legs import leg_recording
 from decmesh.recording.mcap.channels import EVENT
 from decmesh.recording.posture import com_m
 from decmesh.recording.support_motion import SupportState
 from decmesh.recording.table_files import Column, Table, sparse
 from decmesh.tabular.columns import Integers, blocks
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import SoleContact, TrunkState
+from protocol.robot.biped import PITCH_JOINTS
+from protocol.robot.biped import SIDES as SIDE_NAMES
 from protocol.robot.events import LinkParameters, MotorFault, tag_of, values_of
 from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, fields_with_names
 from protocol.robot.states import State
@@ -40,6 +44,10 @@ EVENT_COLUMNS = {
 """The event columns, each with its fill value."""
 ABSENT = "absent"
 """The state of a joint without a board."""
+STANCE_NAMES = [
+    *(f"stance_{name}" for name in TrunkState._fields),
+    *(f"{side}_foot_{name}" for side in SIDE_NAMES for name in SoleContact._fields),
+]
 
 
 def tables(
@@ -58,6 +66,11 @@ def tables(
         if elections is not None:
             for rows in blocks(len(elections.number), size):
                 yield dict(_epochs(elections, run.joints, rows))
+        for leg, side in enumerate(SIDE_NAMES if run.scenario.body else ()):
+            if (in_leg := leg_recording(recording, leg).epochs) is not None:
+                for rows in blocks(len(in_leg.number), size):
+                    sides = np.full(rows.stop - rows.start, side, "U5")
+                    yield {"leg": sides, **dict(_epochs(in_leg, list(PITCH_JOINTS), rows))}
 
     return {"ticks": ticks(), "epochs": epochs(), "events": iter([_events(recording)])}
 
@@ -91,10 +104,13 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
     if any(isinstance(event, MotorFault) for _, event in recording.trajectory.events):
         for board, joint in enumerate(run.joints):
             yield f"{joint}_commanded_nm", run.asked_nm[:, board]
-    com_x_m, com_y_m = measure_body(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
-    yield "com_x_m", com_x_m
-    yield "com_y_m", com_y_m
-    for link, name in enumerate(run.scenario.link_names):
+    if run.stance is None:
+        com_x_m, com_y_m = measure_body(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
+        yield "com_x_m", com_x_m
+        yield "com_y_m", com_y_m
+    else:
+        yield from zip(STANCE_NAMES, run.stance[:-1].T, strict=True)
+    for link, name in enumerate(run.scenario.link_names[: run.scenario.holders.start]):
         yield f"{name}_orientation_rad", orientations_rad[:-1, link]
     yield "plant_opened_ns", recording.opened_ns[rows]
     yield "plant_closed_ns", recording.closed_ns[rows]

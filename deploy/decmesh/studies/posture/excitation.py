@@ -12,9 +12,9 @@ import numpy as np
 
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.load import load
-from decmesh.studies.planar_only import planar
 from decmesh.scenario.reading import tree_of
 from decmesh.scenario.ticks import whole_ticks
+from decmesh.studies.planar_only import planar
 from decmesh.studies.posture.cycles import STATE_S, StimulusCycle, cycle_of
 from decmesh.studies.posture.frequency_response import Band
 from decmesh.tabular.columns import Floats
