@@ -11,6 +11,7 @@ fault of a holder therefore counts only if the roll or yaw joints move.
 from math import inf
 
 import numpy as np
+from numpy.typing import NDArray
 
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tolerance.faults import Plan
@@ -18,21 +19,31 @@ from protocol.robot.scenario import Scenario
 
 REST_RAD_S = 1e-9
 """Slower joints move only by rounding errors."""
-BIPED_REST_RAD = 1e-4
-"""Joints of two legs that stay this close to their start only follow the settling of the soles."""
+SEGMENT_REST_RAD, HOLDER_REST_RAD = 5e-4, 1e-4
+"""With two legs, smaller changes of a segment's pitch or a holder's angle come from soft soles."""
 DISTURBING_KINDS = ("sensor", "offset", "drift", "push")
 """The faults that can move a body at rest. All others only take something from its control."""
 START_S = 0.05
 """A robot that moves by then has only waited for its boards' first commands."""
 
 
-def first_motion_tick(run: Trajectory, boards: range | None = None) -> int | None:
+def first_motion_tick(run: Trajectory) -> int | None:
     """Return the first tick at whose start a joint moves; None if none ever does."""
-    joints = slice(None) if boards is None else slice(boards.start, boards.stop)
     if run.scenario.body is None:
-        moving = np.abs(run.rates_rad_s[:, joints]) > REST_RAD_S
-    else:
-        moving = np.abs(run.angles_rad[:, joints] - run.angles_rad[0, joints]) > BIPED_REST_RAD
+        return _first_tick(np.abs(run.rates_rad_s) > REST_RAD_S)
+    segments_rad = run.orientations_rad[:, : run.scenario.holders.start]
+    pitching = np.abs(segments_rad - segments_rad[0]) > SEGMENT_REST_RAD
+    ticks = _first_tick(pitching), first_holder_motion_tick(run)
+    return min((tick for tick in ticks if tick is not None), default=None)
+
+
+def first_holder_motion_tick(run: Trajectory) -> int | None:
+    """Return the same for the roll and yaw joints of two legs."""
+    angles_rad = run.angles_rad[:, run.scenario.holders.start :]
+    return _first_tick(np.abs(angles_rad - angles_rad[0]) > HOLDER_REST_RAD)
+
+
+def _first_tick(moving: NDArray[np.bool_]) -> int | None:
     moves = moving.any(axis=1)
     return int(moves.argmax()) if moves.any() else None
 

@@ -22,7 +22,7 @@ from decmesh.tolerance.recovery import (
     has_recovered,
     run_until_recovered,
 )
-from decmesh.tolerance.rest import first_motion_tick
+from decmesh.tolerance.rest import first_holder_motion_tick, first_motion_tick
 from decmesh.tolerance.stance import stance_load
 from plant_server.session.record import COMPLETE, CUT_OFF
 from protocol.robot.scenario import Scenario
@@ -147,7 +147,7 @@ def run_trial(trial: Trial) -> Outcome:
         recovered=end_tick is not None and has_recovered(analysis, end_tick, trial.expected),
         length=plan.length,
         moves_from_tick=first_motion_tick(run),
-        holders_move_from_tick=first_motion_tick(run, run.scenario.holders),
+        holders_move_from_tick=first_holder_motion_tick(run),
     )
 
 
