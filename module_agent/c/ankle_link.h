@@ -1,17 +1,20 @@
-/* An ankle's use of the other ankle's reports (S35): a degraded leg follows a healthy one, and two
- * healthy legs trim their measured leans until their torques agree. */
+/* An ankle's use of the other ankle's reports (S35): a degraded leg follows a healthy one while both
+ * pause, and two healthy legs trim their measured leans until their torques agree. */
 #pragma once
 
 #include "balance_guard.h"
 #include "body_view.h"
 
 #define FOLLOW_FADE_S 0.05
+#define PAUSE_TICKS 3
+#define PAUSE_REQUEST 1.0 /* `mass_kg` of an upward frame */
 #define TRIM_PER_S 0.1
 #define TRIM_RAD_MAX 0.02
 
 typedef struct {
   double tick_s;
   int64_t timeout_ticks, report_tick;
+  int unequal_ticks; /* for which exactly one leg has been degraded, up to PAUSE_TICKS */
   bool other_healthy, healthy, follows;
   double followed_nm; /* the last torque of a healthy leg */
   double share;       /* of the other ankle's torque in this one's */
@@ -28,6 +31,12 @@ static inline void ankle_receive(ankle_link_t *link, const link_frame_t *frame) 
     link->followed_nm = frame->lower_link_rad;
 }
 
+/* The other ankle has no board, so its leg is degraded. */
+static inline void ankle_note_absence(ankle_link_t *link, int64_t tick) {
+  link->report_tick = tick - 1;
+  link->other_healthy = false;
+}
+
 /* Fill a frame for the other ankle. */
 static inline void ankle_report(const ankle_link_t *link, int64_t tick, double torque_nm,
                                 link_frame_t *frame) {
@@ -38,15 +47,18 @@ static inline void ankle_report(const ankle_link_t *link, int64_t tick, double t
 }
 
 /* The board does not drive its joint in this tick. */
-static inline void ankle_pause(ankle_link_t *link) {
+static inline void ankle_stop(ankle_link_t *link) {
   link->healthy = false;
   link->share = 0.0;
+  link->unequal_ticks = 0;
 }
 
 /* Start a tick in which the board drives, and turn its sample by the trim. */
 static inline void ankle_trim(ankle_link_t *link, int64_t tick, sample_t *sample,
                               double previous_nm, bool healthy) {
-  bool usable = link->other_healthy && tick - link->report_tick <= link->timeout_ticks;
+  bool recent = link->report_tick > 0 && tick - link->report_tick <= link->timeout_ticks;
+  bool usable = recent && link->other_healthy, unequal = recent && link->other_healthy != healthy;
+  link->unequal_ticks = unequal ? link->unequal_ticks + (link->unequal_ticks < PAUSE_TICKS) : 0;
   link->healthy = healthy;
   link->follows = usable && !healthy;
   carried_t *mass = &sample->carried;

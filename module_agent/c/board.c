@@ -67,13 +67,16 @@ static void hear(board_t *board, int64_t slot) {
     const link_frame_t *arrived[2 * LATE_FRAMES];
     for (int i = 0; i < board->file->neighbours.count; i++) {
         int count = link_take(&board->links[i], slot, &board->now.neighbours[i], arrived);
+        if (board->view.positions[i] == OTHER_ANKLE && board->now.neighbours[i].incarnation == 0) {
+            ankle_note_absence(&board->failsafe.ankle_link, slot);
+        }
         for (int j = 0; j < count; j++) {
             if (board->view.positions[i] == OTHER_ANKLE) {
                 ankle_receive(&board->failsafe.ankle_link, arrived[j]);
                 continue;
             }
             view_hear(&board->view, i, arrived[j]);
-            if (board->view.positions[i] == BELOW) ground_receive(&board->failsafe.ground, arrived[j]);
+            if (board->view.positions[i] == BELOW) failsafe_hear_below(&board->failsafe, arrived[j]);
             election_hear(&board->election, i, arrived[j]);
         }
     }
@@ -104,7 +107,7 @@ static double drive(board_t *board, int64_t slot, angle_t controlled, const samp
     if (!enabled && !board->holds) board->held_rad = target.rad;
     if (board->failsafe.goal_due) hold_shared_posture(board, slot, *sample);
     board->holds = !enabled;
-    double held_rad = board->state == ISOLATED ? board->isolated_rad : board->held_rad;
+    double held_rad = board->failsafe.holds_posture ? board->isolated_rad : board->held_rad;
     angle_t error = {target.rad - (enabled ? board->reference_rad : held_rad), target.rad_s};
     servo_input_t input = {slot, error, sample, board->sample_state, &board->now.readings};
     if (supervised) failsafe_prepare(&board->failsafe, &input, enabled, board->reference_rad);
@@ -152,12 +155,14 @@ void board_play(board_t *board, int64_t slot) {
     if (take_sample(board, slot, safe, &sample)) {
         bool isolated = board->state == ISOLATED;
         controlled = controlled_variable(board, &sample);
-        double urgency = isolated ? 0.0 : fabs(controlled.rad - board->reference_rad);
+        double urgency = fabs(controlled.rad - board->reference_rad);
+        if (board->failsafe.holds_posture) urgency = 0.0;
         if (has_feature(board->file, FEATURE_COMPACT_FRAME)) urgency = compact_urgency(urgency);
         election_step(election, slot, urgency, now->neighbours);
         if (board->file->period_ticks == 0 || (isolated && !board->view.revised)) {
             election->enabled = !isolated;
         }
+        if (board->failsafe.paused && board->file->period_ticks != 0) election->enabled = false;
         torque = drive(board, slot, controlled, &sample);
     } else if (board->state == SAFE) {
         election_step(election, slot, 0.0, now->neighbours);

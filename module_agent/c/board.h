@@ -59,7 +59,7 @@ typedef struct {
 
 /* The enabling variable y. */
 static inline bool board_is_enabled(const board_t *board) {
-    return board->election.enabled && board->state != ISOLATED;
+    return board->election.enabled && board->state != ISOLATED && !board->failsafe.paused;
 }
 
 /* `file` comes from `read_board_file`, and must outlive the board. */

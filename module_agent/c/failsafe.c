@@ -21,6 +21,7 @@ void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view
                            .servo = servo,
                            .ground = ground,
                            .sample_state = SYNCING,
+                           .request_tick = NO_TICK,
                            .complete_tick = NO_TICK};
   failsafe->ankle_link = (ankle_link_t){
       .tick_s = view->tick_s, .timeout_ticks = ground.timeout_ticks, .report_tick = NO_TICK};
@@ -32,6 +33,30 @@ bool waits_braked(const failsafe_t *failsafe) {
 
 static bool has_ankle_link(const failsafe_t *failsafe) {
   return failsafe->file->other_ankle.count > 0;
+}
+
+static bool is_one_of_two_legs(const board_file_t *file) {
+  return has_feature(file, FEATURE_TWO_LEGS) && file->fail_operational;
+}
+
+void failsafe_hear_below(failsafe_t *failsafe, const link_frame_t *frame) {
+  ground_receive(&failsafe->ground, frame);
+  if (!is_one_of_two_legs(failsafe->file) || frame->tick <= failsafe->request_tick)
+    return;
+  failsafe->request_tick = frame->tick;
+  failsafe->paused = frame->mass_kg == PAUSE_REQUEST;
+}
+
+void failsafe_tell(const failsafe_t *failsafe, position_t recipient, link_frame_t *frame) {
+  if (!is_one_of_two_legs(failsafe->file) || frame->sample_tick == NO_TICK)
+    return;
+  if (recipient == ABOVE && (failsafe->paused || failsafe->ankle_link.unequal_ticks == PAUSE_TICKS))
+    frame->mass_kg = PAUSE_REQUEST;
+  if (recipient == BELOW && failsafe->view->isolated) {
+    frame->felt = 0;
+    frame->lower_link_rad_s2 = frame->joint_x_m_s2 = frame->joint_y_m_s2 = 0.0;
+    frame->force_x_n = frame->force_y_n = frame->moment_nm = 0.0;
+  }
 }
 
 static double passive_nm(const board_file_t *file, angle_t joint) {
@@ -56,7 +81,7 @@ static double isolated_rate_factor(const failsafe_t *failsafe, const carried_t *
 }
 
 /* Whether a degraded state ends in this tick, on this board or on one above. */
-static bool recovers(failsafe_t *failsafe, const sample_t *sample, state_t state, bool isolated) {
+static bool recovers(failsafe_t *failsafe, const sample_t *sample, state_t state, bool holds) {
   bool measured = sample != NULL && sample->felt;
   bool substituted = failsafe->substituted_ticks == SUBSTITUTED_TICKS_MIN;
   bool bridges = failsafe->view->revised && state == EXTRAPOLATING;
@@ -69,7 +94,7 @@ static bool recovers(failsafe_t *failsafe, const sample_t *sample, state_t state
   if (failsafe->view->revised && before == EXTRAPOLATING)
     was_degraded = state == RECKONING;
   return (was_degraded && (reshaped || state != before)) ||
-         (failsafe->view->isolated && !isolated) || (measured && substituted);
+         (failsafe->holds_posture && !holds) || (measured && substituted);
 }
 
 /* Run the observer, and replace a dead-reckoned sway with its estimate. */
@@ -98,20 +123,23 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
   if (view->newest_complete_tick != failsafe->complete_tick)
     observer_end_prediction(&failsafe->observer);
   bool isolated = !view->bottom && ground_lost(&failsafe->ground);
-  failsafe->transfer_due = recovers(failsafe, sample, sample_state, isolated) && tick > 0;
-  failsafe->goal_due = isolated && (failsafe->goal_due || !view->isolated);
+  failsafe->paused &= !isolated;
+  bool holds = isolated || failsafe->paused;
+  failsafe->transfer_due = recovers(failsafe, sample, sample_state, holds) && tick > 0;
+  failsafe->goal_due = holds && (failsafe->goal_due || !failsafe->holds_posture);
+  failsafe->holds_posture = holds;
   view->isolated = isolated;
   failsafe->sample_state = sample_state;
   /* The transfer cancels this substitute's error, so it must not outlast the substitute. */
   if (view->revised && failsafe->transfer_due && (sample == NULL || !sample->felt))
     failsafe->substituted_ticks = SUBSTITUTED_TICKS_MIN;
   bool substituted = failsafe->substituted_ticks == SUBSTITUTED_TICKS_MIN;
-  if (tick > 0 && (failsafe->transfer_due || isolated || substituted))
+  if (tick > 0 && (failsafe->transfer_due || holds || substituted))
     failsafe->alert = view->revised;
   if (sample == NULL) {
     failsafe->observes = false;
     failsafe->torque_nm = 0.0;
-    ankle_pause(&failsafe->ankle_link);
+    ankle_stop(&failsafe->ankle_link);
     return sample_state;
   }
   if (has_ankle_link(failsafe)) {
@@ -124,7 +152,7 @@ state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample,
 }
 
 void failsafe_shared(const failsafe_t *failsafe, int64_t tick, sample_t *sample) {
-  int64_t age = failsafe->ground.timeout_ticks + RECEIPT_TICKS;
+  int64_t age = (1 + failsafe->paused) * failsafe->ground.timeout_ticks + RECEIPT_TICKS;
   sample_t shared;
   if (age > failsafe->view->delay_ticks && view_at(failsafe->view, tick - age, &shared) != SAFE)
     *sample = shared;
@@ -179,7 +207,7 @@ void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input, bool enabled,
     failsafe->servo->high_nm =
         clamp(force_n * file->failsafe_sole_behind_m - spring_nm, -limit_nm, limit_nm);
   }
-  if (failsafe->view->isolated && failsafe->view->revised &&
+  if (failsafe->holds_posture && failsafe->view->revised &&
       file->controls == CONTROLS_LINK_ORIENTATION)
     input->error.rad_s *= isolated_rate_factor(failsafe, &input->body->carried);
   if (failsafe->sample_state != RECKONING || file->controls != CONTROLS_BODY_SWAY)
@@ -205,7 +233,7 @@ double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm, bool enabled) 
   failsafe->enabled = enabled;
   if (switches || failsafe->transfer_due) {
     double previous_nm = clamp(failsafe->torque_nm, low_nm, high_nm);
-    double fade_s = switches && !failsafe->view->isolated ? SWITCH_FADE_S : FADE_S;
+    double fade_s = switches && !failsafe->holds_posture ? SWITCH_FADE_S : FADE_S;
     failsafe->offset_nm = previous_nm - torque_nm;
     failsafe->offset_share = 1.0;
     failsafe->fade_per_tick = failsafe->view->tick_s / fade_s;

@@ -19,6 +19,9 @@ typedef struct {
   observer_t observer;
   bool observes;
   bool goal_due; /* The board has become isolated and has yet to set its goal. */
+  bool paused;        /* The board holds its posture because the ankle asks for that (S35). */
+  bool holds_posture; /* It is paused or isolated. */
+  int64_t request_tick;
   bool transfer_due;
   bool alert;   /* The board has seen a sign of a fault; never under version 1 of the rules. */
   bool enabled; /* the y of the previous torque */
@@ -33,6 +36,10 @@ typedef struct {
 void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view, servo_t *servo);
 /* Whether a new board leaves its joint to the brake, because it knows nothing above. */
 bool waits_braked(const failsafe_t *failsafe);
+/* Consume a frame of the board below. */
+void failsafe_hear_below(failsafe_t *failsafe, const link_frame_t *frame);
+/* Two legs: add the request to pause to an upward frame, or hide an isolated board's forces. */
+void failsafe_tell(const failsafe_t *failsafe, position_t recipient, link_frame_t *frame);
 /* Turn the view's sample, if there is one, into the servo's. Returns the board's state. */
 state_t failsafe_assess(failsafe_t *failsafe, int64_t tick, sample_t *sample, state_t sample_state);
 /* Replace the servo's sample with the posture to hold: the last one that the ankle knows. */

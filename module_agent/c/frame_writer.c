@@ -76,6 +76,7 @@ static void state_link(const board_t *board, int link, link_frame_t *frame) {
     frame->epoch = NO_EPOCH; /* In lockstep no round is left to consume this vote. */
   election_write_payload(election, frame);
   view_tell(&board->view, link, board->sample_state, frame);
+  failsafe_tell(&board->failsafe, board->view.positions[link], frame);
   if (frame->sample_tick != NO_TICK)
     frame->sample_tick *= board->file->ticks_per_period;
 }

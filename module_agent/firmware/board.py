@@ -128,8 +128,16 @@ class Board(Firmware):
     def enabled(self) -> bool:
         """The enabling variable y: whether the board moves to its reference or holds."""
         if self.election is not None:
-            return self.election.enabled and self.state is not ISOLATED
-        return self.state not in DISABLED_STATES
+            return self.election.enabled and self.state is not ISOLATED and not self._paused
+        return self.state not in DISABLED_STATES and not self._paused
+
+    @property
+    def _paused(self) -> bool:
+        return self.supervisor is not None and self.supervisor.paused
+
+    @property
+    def _holds_posture(self) -> bool:
+        return self.supervisor is not None and self.supervisor.holds_posture
 
     @property
     def counters(self) -> Counters:
@@ -204,7 +212,7 @@ class Board(Firmware):
         if body is not None:
             controlled = self._controlled(body)
             controlled_rad = controlled.rad
-            urgency = 0.0 if state is ISOLATED else fabs(controlled_rad - self.reference_rad)
+            urgency = 0.0 if self._holds_posture else fabs(controlled_rad - self.reference_rad)
             self._run_election(tick, round_, urgency, gossip, observation)
             if self.fault is None:
                 torque_nm = self._run_servo(tick, controlled, body, observation)
@@ -329,7 +337,8 @@ class Board(Firmware):
             except FaultError as fault:
                 self._fail(tick, fault)
                 election.tick(round_, 0.0, received, present_links)
-        if self.state in DISABLED_STATES and not (self._resumes and self.state is ISOLATED):
+        resumes = self._resumes and self.state is ISOLATED
+        if self._paused or (self.state in DISABLED_STATES and not resumes):
             election.enabled = False
 
     def _run_servo(
@@ -348,7 +357,7 @@ class Board(Firmware):
                     self.held_rad = self._isolated_rad
             elif self.held_rad is None:  # Newly disabled: hold the value of this sample.
                 self.held_rad = target.rad
-            goal_rad = self._isolated_rad if self.state is ISOLATED else self.held_rad
+            goal_rad = self._isolated_rad if self._holds_posture else self.held_rad
         error_rad, rate_rad_s = target.rad - goal_rad, target.rad_s
         control_fields = tick, enabled, self.reference_rad, error_rad, rate_rad_s
         servo_input = ServoInput(*control_fields, controlled, body, self._sample_state, observation)

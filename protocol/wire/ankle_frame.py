@@ -2,12 +2,17 @@
 
 Its frames are ordinary link frames without a vote. `sample_tick` is the tick of the report, whose
 two numbers take the place of the first two body values. Both encodings therefore carry it.
+
+An ankle can also ask the boards of its leg to pause. That request is in the upward frames, whose
+`mass_kg` is otherwise 0.
 """
 
 from typing import NamedTuple
 
 from protocol.wire.link_frame import BODY_VALUES, LinkFrame
 
+PAUSE_REQUEST = 1.0
+"""The value of `mass_kg` in an upward frame that requests a pause."""
 _UNUSED = (0.0,) * (BODY_VALUES.stop - BODY_VALUES.start - 2)
 
 

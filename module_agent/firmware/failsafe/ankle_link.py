@@ -3,7 +3,9 @@
 1. A degraded leg cannot estimate the sway, because its observer knows only one of the two ankle
    torques, and the other leg keeps moving the body. Its ankle therefore follows the other one's
    torque, as long as that leg is healthy and its report is recent.
-2. Two healthy legs measure one body with different sensors. Each ankle slowly trims its measured
+2. The degraded leg may be unable to move. The other one would then twist the body, so both ankles
+   ask the boards above them to pause while exactly one leg is degraded.
+3. Two healthy legs measure one body with different sensors. Each ankle slowly trims its measured
    lean until the torques agree. The trims are opposite, so the body sees the mean of both errors.
 """
 
@@ -14,6 +16,8 @@ from protocol.wire.frames import NO_TICK, LinkFrame
 
 FOLLOW_FADE_S = 0.05
 """The time in which an ankle changes between its own torque and the other one's."""
+PAUSE_TICKS = 3
+"""A briefer difference in health is only the latency of the link."""
 TRIM_PER_S = 0.1
 """The trim's rate, as a multiple of the lean at which the load needs the torque difference."""
 TRIM_RAD_MAX = 0.02
@@ -28,6 +32,7 @@ class AnkleLink:
         self._followed_nm = 0.0
         """The last torque of a healthy leg."""
         self._follows = False
+        self._unequal_ticks = 0
         self.healthy = False
         """The health of this ankle's own leg."""
         self.share = 0.0
@@ -41,15 +46,27 @@ class AnkleLink:
             if self._report.healthy:
                 self._followed_nm = self._report.torque_nm
 
-    def pause(self) -> None:
+    def note_absence(self, tick: int) -> None:
+        """Take note that the other ankle has no board, so that its leg is degraded."""
+        self._report = AnkleReport(tick - 1, 0.0, healthy=False)
+
+    @property
+    def requests_pause(self) -> bool:
+        """Whether exactly one of the legs is degraded."""
+        return self._unequal_ticks == PAUSE_TICKS
+
+    def stop(self) -> None:
         """Take note that the board does not drive its joint in this tick."""
-        self.healthy, self.share = False, 0.0
+        self.healthy, self.share, self._unequal_ticks = False, 0.0, 0
 
     def trimmed(
         self, tick: int, body: BodySample, previous_nm: float, *, healthy: bool
     ) -> BodySample:
         """Start a tick in which the board drives. Return its sample, turned by the trim."""
-        usable = self._report.healthy and tick - self._report.tick <= self._timeout_ticks
+        report = self._report
+        recent = report.tick > 0 and tick - report.tick <= self._timeout_ticks
+        usable, unequal = recent and report.healthy, recent and report.healthy != healthy
+        self._unequal_ticks = min(self._unequal_ticks + 1, PAUSE_TICKS) if unequal else 0
         self.healthy, self._follows = healthy, usable and not healthy
         mass = body.supported
         load_nm_rad = GRAVITY_M_S2 * mass.mass_kg * mass.y_m

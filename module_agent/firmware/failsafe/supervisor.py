@@ -24,6 +24,7 @@ from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX, BodySample
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Controls
 from protocol.robot.states import State
+from protocol.wire.ankle_frame import PAUSE_REQUEST
 from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour
 
 SUBSTITUTED_TICKS_MIN = 20
@@ -66,8 +67,14 @@ class Supervisor:
         self._alert = False
         self._enabled = False
         """The y of the previous torque."""
+        self.paused = False
+        """Whether the board holds its posture because the ankle asks for that (S35)."""
+        self.holds_posture = False
+        """Whether it is paused or isolated."""
+        self._request_tick = NO_TICK
         self.ankle_link = None
         if config.other_ankle is not None:
+            self._other_link = config.neighbours.index(config.other_ankle)
             self.ankle_link = AnkleLink(config.tick_s, config.failsafe.timeout_ticks)
 
     @property
@@ -80,11 +87,15 @@ class Supervisor:
         self._ground.advance(tick)
         if self._failsafe.load_braked and not roster[self._child_links[0]].incarnation:
             self._view.note_absent_child()
+        if self.ankle_link is not None and not roster[self._other_link].incarnation:
+            self.ankle_link.note_absence(tick)
 
     def receive_from_below(self, frame: LinkFrame) -> None:
         """Pass a frame to the view, and to the watchdog of its link."""
         self._view.receive_from_below(frame)
         self._ground.receive(frame)
+        if self._config.leg is not None and frame.tick > self._request_tick:
+            self._request_tick, self.paused = frame.tick, frame.mass_kg == PAUSE_REQUEST
 
     def assess(
         self, tick: int, body: BodySample | None, sample_state: State
@@ -93,23 +104,27 @@ class Supervisor:
         if self._observer is not None and self._view.newest_complete_tick != self._complete_tick:
             self._observer.end_prediction()
         isolated = not self._config.grounded and self._ground.lost
-        self._transfer_due = self._recovers(body, sample_state, isolated=isolated) and tick > 0
-        self._goal_due = isolated and (self._goal_due or not self._view.isolated)
-        self._view.isolated, self._sample_state = isolated, sample_state
+        self.paused = self._view.requests_pause = self.paused and not isolated
+        holds = isolated or self.paused
+        self._transfer_due = self._recovers(body, sample_state, holds=holds) and tick > 0
+        self._goal_due = holds and (self._goal_due or not self.holds_posture)
+        self._view.isolated, self.holds_posture, self._sample_state = isolated, holds, sample_state
+        self._view.hides_forces = isolated and self._config.leg is not None
         if self._failsafe.revised and self._transfer_due and (body is None or not body.dynamics):
             # The transfer cancels this substitute's error, so it must not outlast the substitute.
             self._substituted_ticks = SUBSTITUTED_TICKS_MIN
         substituted = self._substituted_ticks == SUBSTITUTED_TICKS_MIN
-        if tick > 0 and (self._transfer_due or isolated or substituted):
+        if tick > 0 and (self._transfer_due or holds or substituted):
             self._alert = self._failsafe.revised
         if body is None:
             self._observer, self._torque_nm = None, 0.0
             if self.ankle_link is not None:
-                self.ankle_link.pause()
+                self.ankle_link.stop()
             return None, sample_state
         if self.ankle_link is not None:
             healthy = not substituted and sample_state is not State.RECKONING
             body = self.ankle_link.trimmed(tick, body, self._torque_nm, healthy=healthy)
+            self._view.requests_pause = self.ankle_link.requests_pause
         if self._config.grounded:
             return self._observed(body)
         return body, State.ISOLATED if isolated else sample_state
@@ -117,12 +132,13 @@ class Supervisor:
     def take_shared_body(self, tick: int, body: BodySample) -> BodySample | None:
         """Once per isolation, return the posture to hold: the last one that the ankle knows.
 
-        That is the sample from one timeout ago, or else the servo's present one, `body`.
+        That is the sample from one timeout ago, or else the servo's present one, `body`. A pause
+        begins about one timeout later than the isolation in the other leg that has caused it.
         """
         if not self._goal_due:
             return None
         self._goal_due = False
-        shared_tick = tick - self._ground.timeout_ticks - RECEIPT_TICKS
+        shared_tick = tick - (1 + self.paused) * self._ground.timeout_ticks - RECEIPT_TICKS
         if shared_tick >= tick - self._config.lumped_delay_ticks:
             return body
         if not self._view.has_measurement(shared_tick):
@@ -146,7 +162,7 @@ class Supervisor:
             self._servo.low_nm, self._servo.high_nm = low_nm, high_nm
         if self._sample_state is State.RECKONING and self._config.controls is Controls.BODY_SWAY:
             seen = self._with_fallback_gains(seen)
-        elif self._view.isolated and self._config.controls is Controls.LINK_ORIENTATION:
+        elif self.holds_posture and self._config.controls is Controls.LINK_ORIENTATION:
             seen = self._with_isolated_damping(seen)
         torque_nm = self._own_nm(controller, seen)
         if getattr(controller, "gives_final_torque", False):  # Recorded torques, in a replay.
@@ -156,7 +172,7 @@ class Supervisor:
             torque_nm += guard_nm
         previous_nm = min(max(self._torque_nm, low_nm), high_nm)
         switches, self._enabled = self._alert and seen.enabled != self._enabled, seen.enabled
-        if switches and not self._view.isolated:
+        if switches and not self.holds_posture:
             torque_nm = self._transfer.begin(previous_nm, torque_nm, SWITCH_FADE_S)
         elif switches or self._transfer_due:
             torque_nm = self._transfer.begin(previous_nm, torque_nm)
@@ -176,7 +192,7 @@ class Supervisor:
         self._servo.integral_rad_s = integral_rad_s
         return torque_nm
 
-    def _recovers(self, body: BodySample | None, sample_state: State, *, isolated: bool) -> bool:
+    def _recovers(self, body: BodySample | None, sample_state: State, *, holds: bool) -> bool:
         """Return whether a degraded state ends in this tick, on this board or on one above."""
         substituted_ticks = self._substituted_ticks
         measured = body is not None and body.dynamics is not None
@@ -192,7 +208,7 @@ class Supervisor:
             was_degraded = sample_state is State.RECKONING
         return (
             (was_degraded and (reshaped or sample_state is not self._sample_state))
-            or (self._view.isolated and not isolated)
+            or (self.holds_posture and not holds)
             or (measured and substituted_ticks == SUBSTITUTED_TICKS_MIN)
         )
 

@@ -17,6 +17,7 @@ from module_agent.firmware.sensing.body_view import BodyView
 from module_agent.firmware.sensing.dynamics import UNLOADED
 from module_agent.firmware.sensing.kinematics import NO_MASS
 from protocol.robot.states import State
+from protocol.wire.ankle_frame import PAUSE_REQUEST
 from protocol.wire.frames import (
     CRC_BYTES,
     FAULT_PARTS_MAX,
@@ -171,12 +172,14 @@ class FrameWriter:
             return NO_TICK, 0, EMPTY_BODY_FIELDS
         joint, link, supported, dynamics = sample
         lower = link.rad - joint.rad, link.rad_s - joint.rad_s
-        if dynamics is None:
+        if dynamics is None or self.view.hides_forces:
             return tick, 0, (*lower, *supported, *UNLOADED)
         return tick, 1, (*lower, *supported, *dynamics)
 
     def _for_above(self, _state: State) -> BodyData:
         tick, link = self.view.for_above()
+        if self.view.requests_pause and tick != NO_TICK:
+            return tick, 0, (*link, *NO_MASS._replace(mass_kg=PAUSE_REQUEST), *UNLOADED)
         return tick, 0, (*link, *NO_MASS, *UNLOADED)
 
 

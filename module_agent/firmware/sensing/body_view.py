@@ -126,6 +126,10 @@ class BodyView:
         self.has_imu = has_imu
         self.bottom = bottom
         self.holder = holder
+        self.requests_pause = False
+        """Whether the upward frames ask the boards above to pause (S35)."""
+        self.hides_forces = False
+        """Whether the downward frames omit the forces, which marks the leg as degraded (S35)."""
         self.branches = branches
         """Number of child boards, whose joints are mounted on the segment's upper end."""
         self.empty_branches: set[int] = set()
