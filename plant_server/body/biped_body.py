@@ -114,14 +114,14 @@ class BipedBody(MujocoBody[BipedModel]):
 
     def orientation(self, segment: int) -> tuple[float, float]:
         """Return the pitch from the vertical and the pitch rate that a segment's IMU measures."""
-        readings, imu = self._readings, self._imus[segment]
+        readings, imu = self.model.readings, self._imus[segment]
         pitch_rad = atan2(-readings[imu + FORWARD_AXIS + Z], readings[imu + UP_AXIS + Z])
-        return pitch_rad, readings[imu + GYRO + Y]
+        return pitch_rad, float(readings[imu + GYRO + Y])
 
     def specific_force_m_s2(self, segment: int, _at_m: float, /) -> tuple[float, float]:
         """Return acceleration minus gravity at a segment's IMU: across it and along it."""
-        accelerometer = self._imus[segment] + ACCELEROMETER
-        return self._readings[accelerometer + X], self._readings[accelerometer + Z]
+        force_m_s2 = self.model.readings[self._imus[segment] + ACCELEROMETER :]
+        return float(force_m_s2[X]), float(force_m_s2[Z])
 
     def step(self, torques_nm: Sequence[float]) -> None:
         """Integrate one tick with constant motor torques."""
@@ -150,9 +150,7 @@ class BipedBody(MujocoBody[BipedModel]):
     def _read_state(self) -> None:
         self._pin_braked_joints()
         model = self.model
-        q, v = model.positions.tolist(), model.rates.tolist()
-        self._readings: list[float] = model.readings.tolist()
-        readings = self._readings
+        q, v, readings = model.positions.tolist(), model.rates.tolist(), model.readings.tolist()
         if not isfinite(ordered_sum(q) + ordered_sum(v) + ordered_sum(readings)):
             self.angles_rad = self.rates_rad_s = [nan] * self.chain.size
             self.fallen, self.diverged = False, True

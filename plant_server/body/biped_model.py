@@ -19,11 +19,12 @@ from plant_server.body.linkage import Linkage
 from plant_server.body.mujoco_model import (
     CONTACT_RADIUS_M,
     HINGE,
-    OVERLAP_M,
+    IMPEDANCE,
     CompiledModel,
     empty_spec,
     set_stops,
 )
+from plant_server.body.native_rows import LoadShare
 from plant_server.body.stops import Stops
 from protocol.robot.biped import LEGS, Biped, Leg, RigidPart, Vector
 from protocol.robot.hardware import FootSpec
@@ -39,11 +40,16 @@ FORWARD_AXIS, UP_AXIS, GYRO, ACCELEROMETER, IMU_READINGS = range(0, 13, 3)
 FIRST_IMU = TRUNK_READINGS + len(LEGS) * SOLE_READINGS
 X, Y, Z = range(3)
 
-RESPONSE_STEPS = 4.0
+RESPONSE_STEPS = 2.0
 """The time constant of contacts, stops and joint friction, in integration steps."""
-CONTACT_IMPEDANCE = (0.999, 0.999, 0.001, 0.5, 2.0)
-"""A sole sinks in by about a micrometre. Harder contacts make its four corners chatter."""
-FRICTION_HARDNESS = 10.0
+CONTACT_IMPEDANCE = 0.99
+SINK_PER_RESPONSE = 2.0
+"""The depth of the loaded soles, in g times the time constant squared: 0.08 mm at steps of 1 ms.
+
+MuJoCo's contacts omit the centripetal acceleration that the moving trunk and legs give a foot. If
+it exceeds this many g, the foot loses contact for a step, so harder soles chatter.
+"""
+FRICTION_HARDNESS = 100.0
 """MuJoCo's `impratio`. It keeps a foot from creeping under a force inside the friction cone."""
 NET_CONTACT = (0b10110, 3, 1)
 """Options of a contact sensor: force, torque and position of the sum of the contacts."""
@@ -58,14 +64,6 @@ class BipedHardware(NamedTuple):
     soles: Sequence[FootSpec]
     imu_heights_m: Mapping[int, float]
     """The distance of each IMU from its board's joint, by board."""
-
-
-class LoadShare(NamedTuple):
-    """A rigid part's share of its segment's mass, and therefore of a push on that segment."""
-
-    segment: int
-    wrench_row: int
-    share: float
 
 
 class _Placed(NamedTuple):
@@ -103,6 +101,12 @@ class BipedModel(CompiledModel):
         ]
         self._frames = [placed.body.id for placed in builder.frames]
         self.mass_kg = float(self._model.body_subtreemass[0])
+        # A contact's compliance is proportional to this mobility, which is otherwise the foot's.
+        corner_kg = self.mass_kg / len(self.corners_m)
+        mobility = SINK_PER_RESPONSE / ((1.0 - CONTACT_IMPEDANCE) * corner_kg)
+        self._model.body_invweight0[1:, 0] = mobility
+        time_s, _damping_ratio = builder.response
+        self._sink_m = SINK_PER_RESPONSE * chain.gravity_m_s2 * time_s * time_s
         self.evaluate()
 
     def evaluate(self) -> None:
@@ -133,7 +137,7 @@ class BipedModel(CompiledModel):
         mujoco.mju_mat2Quat(base[3:7], from_space)
         self.evaluate()
         base[:2] += (place_m - soles[:, POSITION:TOES].mean(axis=0))[:2]
-        base[Z] += CONTACT_RADIUS_M - OVERLAP_M - self.corners_m[:, Z].min()
+        base[Z] += CONTACT_RADIUS_M - self._sink_m - self.corners_m[:, Z].min()
         self.evaluate()
         self._read_as_at_rest()
 
@@ -248,7 +252,7 @@ class _Builder:
                     condim=3,
                     friction=(self._friction, self._friction, 0.0, 0.0, 0.0),
                     solref=self.response,
-                    solimp=CONTACT_IMPEDANCE,
+                    solimp=(CONTACT_IMPEDANCE, CONTACT_IMPEDANCE, *IMPEDANCE[2:]),
                 )
         axes = SENSOR.mjSENS_FRAMEXAXIS, SENSOR.mjSENS_FRAMEYAXIS, SENSOR.mjSENS_FRAMEZAXIS
         kinds = SENSOR.mjSENS_FRAMEPOS, *axes, SENSOR.mjSENS_GYRO

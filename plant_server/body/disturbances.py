@@ -11,7 +11,7 @@ from typing import NamedTuple, assert_never
 
 from plant_server.body.linkage import Linkage
 from protocol.arithmetic.functions import LIBM, Arithmetic, ordered_sum
-from protocol.robot.events import Disturbance, Push, Wrench
+from protocol.robot.events import Disturbance, Push, SidewaysPush, Wrench
 
 
 class Contact(NamedTuple):
@@ -110,16 +110,17 @@ class Disturbances:
         self._arithmetic = arithmetic
         self._no_loads = ExternalLoads([0.0] * segments)
         self._tick_s = tick_s
-        self._pushes: list[tuple[int, float, int]] = []
-        """Segment, force in N and remaining ticks."""
+        self._pushes: list[tuple[int, float, int, float]] = []
+        """Segment, forward force in N, remaining ticks and force to the left in N."""
         self._wrenches: list[tuple[Wrench, int]] = []
         """Wrench and elapsed ticks."""
 
     def begin(self, disturbance: Disturbance) -> None:
         """Apply a disturbance from the next call of `next_loads`."""
         match disturbance:
-            case Push():
-                self._pushes.append((disturbance.link, disturbance.force_n, disturbance.ticks))
+            case Push(segment, force_n, ticks):
+                left_n = disturbance.left_n if isinstance(disturbance, SidewaysPush) else 0.0
+                self._pushes.append((segment, force_n, ticks, left_n))
             case Wrench():
                 self._wrenches.append((disturbance, 0))
             case _:
@@ -130,14 +131,17 @@ class Disturbances:
         if not (self._pushes or self._wrenches):
             return self._no_loads
         forces_n = [0.0] * len(self._no_loads.forces_n)
-        for segment, force_n, _ticks in self._pushes:
+        left_forces_n = forces_n.copy()
+        for segment, force_n, _ticks, left_n in self._pushes:
             forces_n[segment] += force_n
+            left_forces_n[segment] += left_n
         self._pushes = [
-            (segment, force_n, ticks - 1) for segment, force_n, ticks in self._pushes if ticks > 1
+            (segment, force_n, ticks - 1, left_n)
+            for segment, force_n, ticks, left_n in self._pushes
+            if ticks > 1
         ]
-        if not self._wrenches:
-            return ExternalLoads(forces_n)
-        return ExternalLoads(forces_n, self._next_contacts())
+        contacts = self._next_contacts() if self._wrenches else ()
+        return ExternalLoads(forces_n, contacts, left_forces_n)
 
     def _next_contacts(self) -> list[Contact]:
         """Return the wrenches' contacts for one tick and advance by that tick."""

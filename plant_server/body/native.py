@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple, cast
 from plant_server.body.body import Body
 from plant_server.body.disturbances import Contact, Disturbances, ExternalLoads
 from plant_server.body.interface import SimulatedBody
-from plant_server.body.native_engines import BuiltInEngine, FreeEngine
+from plant_server.body.native_engines import BipedEngine, BuiltInEngine, Engine, FreeEngine
 from plant_server.body.native_rows import DriveRow, JointRow, PushRow, Status, WrenchRow
 from plant_server.body.platform import Axis, Platform
 from plant_server.body.spring import NO_SPRING, Spring
@@ -24,6 +24,7 @@ from plant_server.body.table import blank, pack, unpack
 from plant_server.body.waveforms import Waveforms
 
 if TYPE_CHECKING:
+    from plant_server.body.biped_body import BipedBody
     from plant_server.body.free_body import FreeBody
 
 try:
@@ -35,7 +36,7 @@ else:
 
 
 class BodyTables(NamedTuple):
-    """The state that both engines have, in the order of `take_body` in `c/load.c`."""
+    """The state that all engines have, in the order of `take_body` in `c/load.c`."""
 
     status: bytearray
     angles_rad: "array[float]"
@@ -57,6 +58,7 @@ class LoadTables(NamedTuple):
     pushes: bytearray
     wrenches: bytearray
     forces_n: "array[float]"
+    left_forces_n: "array[float]"
     contacts: bytearray
     tilt_drives: bytearray
     translation_drives: bytearray
@@ -75,9 +77,7 @@ class NativeBody:
     """Holds the `simulated_body_t` of `c/interface.h`."""
 
     def __init__(self, body: SimulatedBody, disturbances: Disturbances, platform: Platform) -> None:
-        self._engine = engine = (
-            BuiltInEngine(body) if isinstance(body, Body) else FreeEngine(cast("FreeBody", body))
-        )
+        self._engine = engine = _engine_of(body)
         self._disturbances = disturbances
         self._wrenches = [wrench for wrench, _ticks in disturbances._wrenches]
         loads = engine.body.loads
@@ -99,7 +99,6 @@ class NativeBody:
         body, tables = self._engine.body, self._tables
         (status,) = unpack(Status, tables.status)
         body.fallen, body.diverged = bool(status.fallen), bool(status.diverged)
-        body.foot_force_n = status.foot_force_n
         *support, moves = tables.support
         body.support = Support._make(support) if moves else LEVEL
         body.angles_rad = tables.angles_rad.tolist()
@@ -114,7 +113,7 @@ class NativeBody:
         if not (tables.pushes or tables.wrenches or self._engine.body.loads.acting):
             return
         contacts = unpack(Contact, tables.contacts)[:contact_count]
-        self._engine.body.loads = ExternalLoads(tables.forces_n, contacts)
+        self._engine.body.loads = ExternalLoads(tables.forces_n, contacts, tables.left_forces_n)
         pushes = unpack(PushRow, tables.pushes)
         disturbances._pushes = [push for push in pushes if push.remaining_ticks > 0]
         disturbances._wrenches = [
@@ -124,10 +123,18 @@ class NativeBody:
         ]
 
 
-def _body_tables(engine: BuiltInEngine | FreeEngine) -> BodyTables:
+def _engine_of(body: SimulatedBody) -> Engine:
+    if isinstance(body, Body):
+        return BuiltInEngine(body)
+    if body.stance is None:
+        return FreeEngine(cast("FreeBody", body))
+    return BipedEngine(cast("BipedBody", body))
+
+
+def _body_tables(engine: Engine) -> BodyTables:
     body = engine.body
     flags = body.fallen, body.diverged, body.tipping
-    status = Status(body.foot_force_n, body.foot_cop_m, *flags, 0, len(body.loads.contacts))
+    status = Status(*body.force_plate(0), *flags, 0, len(body.loads.contacts))
     return BodyTables(
         pack(Status, [status]),
         array("d", body.angles_rad),
@@ -161,6 +168,7 @@ def _load_tables(
         pack(PushRow, pushes),
         pack(WrenchRow, wrenches),
         array("d", loads.forces_n),
+        array("d", loads.left_forces_n),
         pack(Contact, loads.contacts) + blank(Contact, len(wrenches)),
         _drive_table(platform._tilt, waveforms),
         _drive_table(platform._translation, waveforms),

@@ -1,7 +1,8 @@
-"""The parts of `NativeBody` that differ between the built-in engine and the free foot."""
+"""The parts of `NativeBody` that differ between the engines."""
 # ruff: noqa: SLF001 - the tables mirror the private state of the Python classes
 
 from array import array
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from plant_server.body.body import Body
@@ -14,13 +15,16 @@ from plant_server.body.native_rows import (
     History,
     ImpactRow,
     JointRow,
+    LoadShare,
     Status,
 )
 from plant_server.body.spring import NO_SPRING, Spring
+from plant_server.body.stance import Stance
 from plant_server.body.stops import StoppedBody
 from plant_server.body.table import blank, layout, pack, unpack
 
 if TYPE_CHECKING:
+    from plant_server.body.biped_body import BipedBody
     from plant_server.body.free_body import FreeBody
 
 
@@ -45,6 +49,23 @@ class FreeTables(NamedTuple):
     forces: Any
     reactions: Any
     wrenches: Any
+
+
+class BipedTables(NamedTuple):
+    """In the order of `take_biped_body`. The last six are views of MuJoCo's memory."""
+
+    stance: "array[float]"
+    loaded: "array[int]"
+    joints: bytearray
+    imus: "array[int]"
+    load_shares: bytearray
+    places_m: "array[float]"
+    positions: Any
+    rates: Any
+    forces: Any
+    wrenches: Any
+    readings: Any
+    corners_m: Any
 
 
 class BuiltInEngine:
@@ -82,6 +103,7 @@ class BuiltInEngine:
     ) -> None:
         """Copy the engine's own state back to the body."""
         body, tables, energy = self.body, self.tables, self.body._energy
+        body.foot_force_n = status.foot_force_n
         (history,) = unpack(History, tables.history)
         has_stepped, body._ticks = history.ticks > body._ticks, history.ticks
         body._momentum_kg_m_s = history.momentum_kg_m_s if history.has_momentum else None
@@ -112,12 +134,10 @@ def _joint_row(body: Body, i: int) -> JointRow:
     return row
 
 
-class FreeEngine:
-    """A `FreeBody` as tables."""
+class _MujocoEngine:
+    """The joints of a `MujocoBody` as tables."""
 
-    def __init__(self, body: "FreeBody") -> None:
-        assert body.foot is not None
-        self.body, model, sole = body, body.model, body._sole
+    def __init__(self, body: "FreeBody | BipedBody") -> None:
         self.braked = [i in body._braked for i in range(body.chain.size)]
         self.springs = body._joint_springs
         self.joints = [
@@ -125,6 +145,15 @@ class FreeEngine:
             for i, friction_nm in enumerate(body._friction_nm)
         ]
         self.settings = body._tick_s, body._steps, body._fallen_below_m, 0, False
+
+
+class FreeEngine(_MujocoEngine):
+    """A `FreeBody` as tables."""
+
+    def __init__(self, body: "FreeBody") -> None:
+        assert body.foot is not None
+        super().__init__(body)
+        self.body, model, sole = body, body.model, body._sole
         self.model_methods = model.step, model.evaluate
         ankle = AnkleRow(sole.ahead_m, sole.behind_m, body._loaded, *body._ankle_m_s2)
         motions = map(FreeJointRow, body._coordinates, model.segments, *body._in_space)
@@ -140,7 +169,37 @@ class FreeEngine:
         """Copy the engine's own state back to the body."""
         body, tables = self.body, self.tables
         (body.foot,), (ankle,) = unpack(FootState, tables.foot), unpack(AnkleRow, tables.ankle)
-        body.tipping, body.foot_cop_m = bool(status.tipping), status.foot_cop_m
+        body.tipping = bool(status.tipping)
+        body.foot_force_n, body.foot_cop_m = status.foot_force_n, status.foot_cop_m
         body._loaded, body._ankle_m_s2 = bool(ankle.loaded), (ankle.forward_m_s2, ankle.up_m_s2)
         *_, angles, rates, accelerations = zip(*unpack(FreeJointRow, tables.joints), strict=True)
         body._in_space = list(angles), list(rates), list(accelerations)
+
+
+class BipedEngine(_MujocoEngine):
+    """A `BipedBody` as tables."""
+
+    def __init__(self, body: "BipedBody") -> None:
+        assert body.stance is not None
+        super().__init__(body)
+        self.body, model = body, body.model
+        self.model_methods = (model.step,)
+        self.tables = BipedTables(
+            array("d", body.stance.row),
+            array("q", [body._loaded]),
+            pack(FreeJointRow, [FreeJointRow(i, 0, 0.0, 0.0, 0.0) for i in body._coordinates]),
+            array("q", [body._imus.get(board, 0) for board in range(body.chain.size)]),
+            pack(LoadShare, model.load_shares),
+            array("d", chain.from_iterable(body._places_m)),
+            *(model.positions, model.rates, model.forces),
+            *(model.wrenches, model.readings, model.corners_m),
+        )
+
+    def store(self, status: Status, *_unchanged: bytearray) -> None:
+        """Copy the engine's own state back to the body."""
+        body, tables = self.body, self.tables
+        body.stance, body.tipping = Stance.from_row(tables.stance), bool(status.tipping)
+        body._loaded = bool(tables.loaded[0])
+
+
+Engine = BuiltInEngine | FreeEngine | BipedEngine

@@ -53,6 +53,7 @@ class PushRow(NamedTuple):
     segment: int
     force_n: float
     remaining_ticks: int
+    left_n: float
 
 
 class WrenchRow(NamedTuple):
@@ -110,6 +111,14 @@ class AnkleRow(NamedTuple):
     loaded: bool
     forward_m_s2: float
     up_m_s2: float
+
+
+class LoadShare(NamedTuple):
+    """`load_share_t`: a rigid part's share of its segment's mass, and so of a push on it."""
+
+    segment: int
+    wrench_row: int
+    share: float
 
 
 class FreeJointRow(NamedTuple):

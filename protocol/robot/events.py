@@ -139,6 +139,14 @@ class Push(_Array, frozen=True, tag="push"):
 
 
 Force = Annotated[float, Meta(ge=-FORCE_N_MAX, le=FORCE_N_MAX)]
+
+
+class SidewaysPush(Push, frozen=True, tag="sideways_push"):
+    """Command that pushes a segment of a robot with two legs in any horizontal direction."""
+
+    left_n: Annotated[Force, Meta(description="force to the left", extra=_unit("N"))]
+
+
 StartedStimulus = Annotated[
     Stimulus,
     Meta(
@@ -377,6 +385,7 @@ Command = (
     | BodyCommand
     | Plugging
     | Attach
+    | SidewaysPush
 )
 """The events that scenarios and control clients may request."""
 Scheduled = Command | Ready

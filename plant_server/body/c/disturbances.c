@@ -14,11 +14,12 @@ static contact_t next_contact(const disturbances_t *all, wrench_t *wrench, bool 
 
 void disturbances_next_loads(disturbances_t *disturbances, const linkage_t *chain, loads_t *loads) {
   for (int i = 0; i < chain->size; i++)
-    loads->forces_n[i] = 0.0;
+    loads->forces_n[i] = loads->left_forces_n[i] = 0.0;
   for (int i = 0; i < disturbances->push_count; i++) {
     push_t *push = &disturbances->pushes[i];
     if (push->remaining_ticks > 0) {
       loads->forces_n[push->segment] += push->force_n;
+      loads->left_forces_n[push->segment] += push->left_n;
       push->remaining_ticks--;
     }
   }
@@ -30,7 +31,7 @@ void disturbances_next_loads(disturbances_t *disturbances, const linkage_t *chai
   }
   loads->acting = loads->contact_count > 0;
   for (int i = 0; i < chain->size; i++)
-    loads->acting |= loads->forces_n[i] != 0.0;
+    loads->acting |= loads->forces_n[i] != 0.0 || loads->left_forces_n[i] != 0.0;
 }
 
 pair_t loads_total_n(const loads_t *loads, int size) {

@@ -11,7 +11,7 @@ typedef struct { /* `Contact` */
 
 typedef struct {
   int acting;
-  double *forces_n;
+  double *forces_n, *left_forces_n;
   int contact_count;
   contact_t *contacts; /* With room for every wrench. */
 } loads_t;
@@ -20,6 +20,7 @@ typedef struct { /* `PushRow` */
   int64_t segment;
   double force_n;
   int64_t remaining_ticks;
+  double left_n;
 } push_t;
 
 typedef struct { /* `WrenchRow` */

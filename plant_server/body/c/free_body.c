@@ -1,8 +1,6 @@
 #include "free_body.h"
 
 #define PRESCRIBED_ARMATURE 1e20
-#define TIPPED_M 1e-4
-#define FLAT_M 1e-5
 #define OVERTURNED_RAD (3.141592653589793 / 2)
 #define STUCK_RAD_S 1e-4
 
@@ -19,7 +17,7 @@ static void motion_in_space(const free_body_t *body, double *q, double *v, doubl
   }
 }
 
-static void apply_torques(free_body_t *body, const double *torques_nm) {
+void mujoco_apply_torques(free_body_t *body, const double *torques_nm) {
   body_t *base = &body->base;
   simulated_body_t *public = &base->public;
   for (int i = 0; i < public->size; i++) {
@@ -55,7 +53,7 @@ static void apply_loads(free_body_t *body) {
   body->ankle->loaded = loads->acting;
 }
 
-static bool step_model(free_body_t *body, double time_s) {
+bool mujoco_step(free_body_t *body, double time_s) {
   return succeeded(PyObject_CallFunction(body->model.step, "di", time_s, body->base.substeps));
 }
 
@@ -71,7 +69,7 @@ static bool step_with_support(free_body_t *body) {
   double tick_s = body->base.tick_s;
   for (int k = 0; k < 2; k++) {
     accelerate_support(body, SHARES[k] * tick_s);
-    if (!step_model(body, 0.5 * tick_s))
+    if (!mujoco_step(body, 0.5 * tick_s))
       return false;
   }
   support_t end = *body->base.support = accelerate_support(body, tick_s);
@@ -135,27 +133,34 @@ static void read_state(free_body_t *body) {
   read_foot(body);
 }
 
-static bool integrate(body_t *base, const double *torques_nm) {
-  free_body_t *body = (free_body_t *)base;
-  simulated_body_t *public = &base->public;
-  apply_torques(body, torques_nm);
-  if (base->loads.acting || body->ankle->loaded)
-    apply_loads(body);
-  if (!(base->support->moves ? step_with_support(body) : step_model(body, base->tick_s)))
-    return false;
-  for (int i = 0; i < public->size; i++) {
-    if (base->braked[i]) { /* Removes rounding errors. */
-      body->model.positions[body->joints[i].coordinate] = public->angles_rad[i];
+void mujoco_pin_braked_joints(free_body_t *body) {
+  for (int i = 0; i < body->base.public.size; i++) {
+    if (body->base.braked[i]) {
+      body->model.positions[body->joints[i].coordinate] = body->base.public.angles_rad[i];
       body->model.rates[body->joints[i].coordinate] = 0.0;
     }
   }
+}
+
+void mujoco_check_motion(body_t *body) {
+  if (body_fastest_rad_s(body) * body->tick_s / body->substeps > TURN_MAX_RAD) {
+    body->public.status->fallen = false;
+    body->public.status->diverged = true;
+  }
+}
+
+static bool integrate(body_t *base, const double *torques_nm) {
+  free_body_t *body = (free_body_t *)base;
+  mujoco_apply_torques(body, torques_nm);
+  if (base->loads.acting || body->ankle->loaded)
+    apply_loads(body);
+  if (!(base->support->moves ? step_with_support(body) : mujoco_step(body, base->tick_s)))
+    return false;
+  mujoco_pin_braked_joints(body);
   if (!succeeded(PyObject_CallNoArgs(body->model.evaluate)))
     return false;
   read_state(body);
-  if (body_fastest_rad_s(base) * base->tick_s / base->substeps > TURN_MAX_RAD) {
-    public->status->fallen = false;
-    public->status->diverged = true;
-  }
+  mujoco_check_motion(base);
   return true;
 }
 

@@ -7,6 +7,8 @@
 
 enum { TRANSLATION, TILT, SLIP, LIFT, TIP, ANKLE };
 #define WRENCH_SIZE 6
+#define TIPPED_M 1e-4
+#define FLAT_M 1e-5
 
 /* `MujocoModel`: two bound methods, and views of MuJoCo's memory. */
 typedef struct {
@@ -32,6 +34,12 @@ typedef struct {
   free_joint_t *joints;
   ankle_t *ankle;
 } free_body_t;
+
+/* `MujocoBody`, which the body with two legs shares. */
+void mujoco_apply_torques(free_body_t *body, const double *torques_nm);
+bool mujoco_step(free_body_t *body, double time_s);
+void mujoco_pin_braked_joints(free_body_t *body);
+void mujoco_check_motion(body_t *body);
 
 bool free_body_step(simulated_body_t *public, int64_t tick, const double *torques_nm);
 imu_truth_t free_body_imu(simulated_body_t *public, int segment, double at_m);

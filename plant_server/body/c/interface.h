@@ -1,12 +1,13 @@
 /* The body as the native tick loop uses it; the counterpart of `interface.py`.
  *
- * `native.NativeBody.capsule` holds a pointer to a `simulated_body_t`. Both engines implement it,
- * so the loop includes only this header and links none of their code. With a free foot, `step`
+ * `native.NativeBody.capsule` holds a pointer to a `simulated_body_t`. All engines implement it,
+ * so the loop includes only this header and links none of their code. With MuJoCo, `step`
  * calls Python, so the caller must hold the GIL.
  */
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define SIMULATED_BODY_CAPSULE "plant_server.body.simulated_body_t"
@@ -14,6 +15,23 @@
 typedef struct { /* `FootState` */
   double tilt_rad, tilt_rad_s, forward_m, up_m, slip_m, force_n, shear_n, cop_m;
 } foot_state_t;
+
+#define TRUNK_COLUMNS 10
+#define BOARDS_PER_LEG 3
+
+typedef struct { /* `SoleContact` */
+  double tilt_rad, tilt_rad_s, roll_rad, yaw_rad, forward_m, left_m, up_m;
+  double force_n, shear_n, cop_m, cop_left_m;
+} sole_contact_t;
+
+typedef struct { /* `Stance` */
+  double trunk[TRUNK_COLUMNS];
+  sole_contact_t feet[2];
+} stance_t;
+
+typedef struct {
+  double force_n, cop_m;
+} force_plate_t;
 
 typedef struct { /* `Status` */
   double foot_force_n, foot_cop_m;
@@ -44,7 +62,8 @@ struct simulated_body {
   int size;
   double *angles_rad, *rates_rad_s, *torques_nm, *rotors_nm;
   status_t *status;
-  foot_state_t *foot; /* NULL unless the foot is free. */
+  foot_state_t *foot; /* NULL unless the body is planar and its foot is free. */
+  stance_t *stance;   /* NULL unless the body has two legs. */
   const support_t *support;
   impact_t *impacts; /* Those of the last tick. */
 
@@ -56,3 +75,11 @@ struct simulated_body {
   imu_truth_t (*imu)(simulated_body_t *body, int segment, double at_m);
   double (*passive_nm)(const simulated_body_t *body, int joint);
 };
+
+/* `force_plate` */
+static inline force_plate_t body_force_plate(const simulated_body_t *body, int board) {
+  if (body->stance == NULL)
+    return (force_plate_t){body->status->foot_force_n, body->status->foot_cop_m};
+  const sole_contact_t *sole = &body->stance->feet[board >= BOARDS_PER_LEG];
+  return (force_plate_t){sole->force_n, sole->cop_m};
+}

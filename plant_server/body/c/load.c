@@ -1,6 +1,6 @@
 /* Points a body to the tables that `native.py` has filled. */
 #include "binding.h"
-#include "free_body.h"
+#include "biped_body.h"
 
 int load_linkage(PyObject *fields, linkage_t *chain) {
   tables_t tables = {.tuple = fields};
@@ -59,6 +59,7 @@ static void take_loads(body_t *body, PyObject *tuple) {
   TAKE(disturbances->wrenches, ANY_ROWS);
   disturbances->wrench_count = tables.rows;
   TAKE(body->loads.forces_n, body->chain.size);
+  TAKE(body->loads.left_forces_n, body->chain.size);
   TAKE(body->loads.contacts, body->loads.contact_count + disturbances->wrench_count);
   TAKE(platform->tilt.drives, ANY_ROWS);
   platform->tilt.drive_count = tables.rows;
@@ -104,6 +105,31 @@ static void take_free_body(free_body_t *body, PyObject *tuple) {
   public->passive_nm = free_body_passive_nm;
 }
 
+/* `BipedTables` */
+static void take_biped_body(biped_body_t *body, PyObject *tuple) {
+  tables_t tables = {.tuple = tuple};
+  simulated_body_t *public = &body->free.base.public;
+  model_t *model = &body->free.model;
+  TAKE(public->stance, 1);
+  TAKE(body->loaded, 1);
+  TAKE(body->free.joints, public->size);
+  TAKE(body->imus, public->size);
+  TAKE(body->shares, ANY_ROWS);
+  body->share_count = tables.rows;
+  TAKE(body->places_m, 2);
+  TAKE(model->positions, BASE_COORDINATES + public->size);
+  TAKE(model->rates, BASE_COORDINATES + public->size);
+  TAKE(model->forces, BASE_COORDINATES + public->size);
+  TAKE(model->wrenches, ANY_ROWS);
+  model->wrench_size = tables.rows;
+  TAKE(body->readings, ANY_ROWS);
+  body->reading_count = tables.rows;
+  TAKE(body->corners_m, SOLE_CORNERS);
+  public->step = biped_body_step;
+  public->imu = biped_body_imu;
+  public->passive_nm = free_body_passive_nm;
+}
+
 static void unload_body(PyObject *capsule) {
   body_t *body = PyCapsule_GetPointer(capsule, SIMULATED_BODY_CAPSULE);
   Py_XDECREF(PyCapsule_GetContext(capsule));
@@ -111,8 +137,10 @@ static void unload_body(PyObject *capsule) {
   PyMem_Free(body);
 }
 
-/* The arguments are those of `body_core.load`. Only a free body has the last two. */
-static int read_body(free_body_t *free_body, PyObject *arguments) {
+/* The arguments are those of `body_core.load`. The last two are methods of a MuJoCo model: a free
+ * foot has both, and a body with two legs the first. */
+static int read_body(biped_body_t *biped, PyObject *arguments) {
+  free_body_t *free_body = &biped->free;
   body_t *body = &free_body->base;
   platform_t *platform = &body->platform;
   PyObject *linkage, *joints, *loads, *engine;
@@ -128,13 +156,15 @@ static int read_body(free_body_t *free_body, PyObject *arguments) {
   take_loads(body, loads);
   if (free_body->model.evaluate != NULL)
     take_free_body(free_body, engine);
+  else if (free_body->model.step != NULL)
+    take_biped_body(biped, engine);
   else
     take_built_in(body, engine);
   return !PyErr_Occurred();
 }
 
 PyObject *load_body(PyObject *Py_UNUSED(module), PyObject *arguments) {
-  free_body_t *body = PyMem_Calloc(1, sizeof *body); /* It begins with a `body_t`. */
+  biped_body_t *body = PyMem_Calloc(1, sizeof *body); /* It begins with the other kinds. */
   if (body == NULL)
     return PyErr_NoMemory();
   PyObject *capsule = PyCapsule_New(body, SIMULATED_BODY_CAPSULE, unload_body);

@@ -48,6 +48,7 @@ class Stretch(NamedTuple):
     frames: bytes
     support: bytes
     foot: bytes
+    stance: bytes
     events: bytes
     draws: bytes
     bus_ticks: bytes
@@ -95,6 +96,7 @@ class Block:
         self.frames += stretch.frames
         self.support += stretch.support
         self.foot += stretch.foot
+        self.stance += stretch.stance
         self.answers = _joined(self.answers, stretch.answers)
         self.observations = _joined(self.observations, stretch.observations)
         self.links = _joined(self.links, stretch.links)

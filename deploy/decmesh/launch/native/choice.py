@@ -27,8 +27,6 @@ def loop_obstacle(scenario: Scenario) -> str | None:
         return "the C extension is not built"
     if scenario.realtime is not None:
         return "realtime mode needs processes"
-    if scenario.body is not None:
-        return "the body has two legs"
     if scenario.has_step_boards:
         return "the boards are step boards"
     if emulated := [board.joint for board in scenario.boards if board.mcu is not None]:

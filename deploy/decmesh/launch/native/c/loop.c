@@ -37,6 +37,8 @@ static void open_tick(loop_t *loop) {
   log_joints(loop, body->rates_rad_s);
   if (body->foot != NULL)
     log_append(&loop->logs[FOOT_LOG], body->foot, sizeof *body->foot);
+  if (body->stance != NULL)
+    log_append(&loop->logs[STANCE_LOG], body->stance, sizeof *body->stance);
   step_boards(loop);
 }
 

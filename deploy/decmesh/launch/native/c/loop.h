@@ -15,6 +15,7 @@ typedef enum { /* The results, in the order of `Stretch`. */
                TORQUE_FRAME_LOG,
                SUPPORT_LOG,
                FOOT_LOG,
+               STANCE_LOG,
                EVENT_LOG,
                DRAW_LOG,
                BUS_TICK_LOG,

@@ -19,8 +19,9 @@ static readings_t truth(const board_sensors_t *own, simulated_body_t *body, int 
     readings.imu_along_m_s2 = imu.along_m_s2;
   }
   if (own->has_foot) {
-    readings.foot_force_n = body->status->foot_force_n;
-    readings.foot_cop_m = body->status->foot_cop_m;
+    force_plate_t plate = body_force_plate(body, board);
+    readings.foot_force_n = plate.force_n;
+    readings.foot_cop_m = plate.cop_m;
   }
   return readings;
 }
