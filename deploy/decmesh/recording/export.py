@@ -21,11 +21,13 @@ from decmesh.recording.mcap.channels import EVENT
 from decmesh.recording.posture import com_m
 from decmesh.recording.support_motion import SupportState
 from decmesh.recording.table_files import Column, Table, sparse
+from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Integers, blocks
 from plant_server.body.foot_state import FootState
 from plant_server.body.stance import SoleContact, TrunkState
 from protocol.robot.biped import PITCH_JOINTS
 from protocol.robot.biped import SIDES as SIDE_NAMES
+from plant_server.body.stance import STANCE_NAMES
 from protocol.robot.events import LinkParameters, MotorFault, tag_of, values_of
 from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, fields_with_names
 from protocol.robot.states import State
@@ -34,6 +36,8 @@ CELLS_PER_BLOCK = 24_576
 """Rows times joints."""
 CHANGES = "changes"
 """The only event field that is expanded into one column per entry."""
+SIDEWAYS = "left_n"
+"""The event field that only a robot with two legs has a column for."""
 FILL_VALUES: dict[str, Any] = {"boolean": -1, "integer": -1, "number": nan}
 """Fill value for missing cells in npz, by field type. Other types use the empty string."""
 EVENT_COLUMNS = {
@@ -95,16 +99,12 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
         yield f"{joint}_taken_up_ns", recording.taken_up_ns[rows, board]
         yield f"{joint}_decided_ns", recording.decided_ns[rows, board]
         yield f"{joint}_said_ns", recording.all_sent_ns[rows, board]
-    if run.support is not None:
-        for name, values in zip(SupportState._fields, run.support[:-1].T, strict=True):
-            yield f"support_{name}", values
-    if run.foot is not None:
-        for name, values in zip(FootState._fields, run.foot[:-1].T, strict=True):
-            yield f"foot_{name}", values
+    yield from _ground_contact(run)
     if any(isinstance(event, MotorFault) for _, event in recording.trajectory.events):
         for board, joint in enumerate(run.joints):
             yield f"{joint}_commanded_nm", run.asked_nm[:, board]
     if run.stance is None:
+        if run.stance is None:
         com_x_m, com_y_m = measure_body(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
         yield "com_x_m", com_x_m
         yield "com_y_m", com_y_m
@@ -121,6 +121,15 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
         yield f"{link_name}_size_bytes", frames.frame_bytes[rows]
         yield f"{link_name}_sent_ns", frames.sent_ns[rows]
         yield f"{link_name}_arrived_ns", frames.arrived_ns[rows]
+
+
+def _ground_contact(run: Trajectory) -> Iterator[tuple[str, Column]]:
+    if run.support is not None:
+        for name, values in zip(SupportState._fields, run.support[:-1].T, strict=True):
+            yield f"support_{name}", values
+    if run.foot is not None:
+        for name, values in zip(FootState._fields, run.foot[:-1].T, strict=True):
+            yield f"foot_{name}", values
 
 
 def _epochs(epochs: Epochs, joints: list[str], rows: slice) -> Iterator[tuple[str, Column]]:
@@ -149,6 +158,7 @@ def _events(recording: Recording) -> Table:
         **{
             name: sparse([fields.get(name) for fields in named_fields], fill)
             for name, fill in EVENT_COLUMNS.items()
+            if name != SIDEWAYS or run.scenario.body is not None
         },
         "event_json": np.array([json.dumps(values_of(event)) for _, event in events], np.str_),
     }
