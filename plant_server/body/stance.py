@@ -54,6 +54,11 @@ FOOT_COLUMNS = tuple(
 )
 """The columns of the left and of the right foot in a row."""
 STANCE_COLUMNS = FOOT_COLUMNS[-1].stop
+STANCE_NAMES = (
+    *(name if name.startswith("com_") else f"trunk_{name}" for name in TrunkState._fields),
+    *(f"{side}_foot_{name}" for side in ("left", "right") for name in SoleContact._fields),
+)
+"""The name of each column."""
 
 
 class Stance(NamedTuple):

@@ -5,7 +5,8 @@ It covers the following, in order, each as one msgpack array:
     scenario   the resolved scenario without its rig, as canonical JSON
     ticks      for each tick, including warm-up: tick, angles, rates, applied torques, torque
                frames as lists of their fields (nil: none), events
-    foot       after each tick and within the outcome, only if the foot is free
+    foot       after each tick and within the outcome, only if the foot is free; with two legs, the
+               stance as one row
     outcome    ticks, last angles, last rates, ending, 0.0, undriven joints; nil if cut off
 
 Wall times and host details are excluded. Counts of rejected frames depend on the network and are
@@ -20,7 +21,7 @@ import msgspec
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.replay.torque_comparison import REJECTION_COUNTERS
 from decmesh.recording.sent_fields import COUNTED, COUNTER, SentFields
-from plant_server.session.record import Outcome
+from plant_server.session.record import Outcome, stored_feet
 from protocol.robot.scenario import Scenario, digest_input
 
 _encoder = msgspec.msgpack.Encoder()
@@ -40,8 +41,8 @@ class LogicalDigest:
         by_tick = zip(*map(_hashed, chunk.sent_fields), strict=True)
         for record, frames in zip(chunk.records.ticks, by_tick, strict=True):
             _pack_into((*record[:4], frames, record.events), packed, -1)
-            if record.foot is not None:
-                _pack_into(record.foot, packed, -1)
+            for feet in stored_feet(record):
+                _pack_into(feet, packed, -1)
         self._hash.update(packed)
         self._outcome = chunk.records.outcome or self._outcome
 

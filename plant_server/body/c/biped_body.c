@@ -58,7 +58,7 @@ static void read_state(biped_body_t *body) {
   if (finite)
     read_stance(body);
   else
-    public->status->diverged = true;
+  public->status->diverged = true;
 }
 
 static bool integrate(body_t *base, const double *torques_nm) {

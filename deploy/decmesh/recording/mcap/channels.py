@@ -83,7 +83,49 @@ class FootMessage(ChannelMessage):
     cop_m: Annotated[float, doc("centre of pressure, forward of the ankle; 0 without contact")]
 
 
-FreeFoot = Annotated[FootMessage | None, doc("present with the mujoco engine")]
+FreeFoot = Annotated[FootMessage | None, doc("present with the mujoco engine and one leg")]
+
+
+class TrunkMessage(ChannelMessage):
+    """The rigid motion of the trunk from the reference pose. x is forward, y left and z up."""
+
+    x_m: Annotated[float, doc("translation, applied after the rotation")]
+    y_m: Annotated[float, doc("translation")]
+    z_m: Annotated[float, doc("translation")]
+    quaternion_w: Annotated[float, doc("rotation")]
+    quaternion_x: Annotated[float, doc("rotation")]
+    quaternion_y: Annotated[float, doc("rotation")]
+    quaternion_z: Annotated[float, doc("rotation")]
+    com_x_m: Annotated[float, doc("centre of mass of the whole body")]
+    com_y_m: Annotated[float, doc("centre of mass of the whole body")]
+    com_z_m: Annotated[float, doc("centre of mass of the whole body")]
+
+
+class SoleMessage(ChannelMessage):
+    """One of two feet. Its position is that of the sole's middle line below the ankle."""
+
+    tilt_rad: Annotated[float, doc("pitch from the horizontal, positive with the toes down")]
+    tilt_rad_s: Annotated[float, doc("pitch rate")]
+    roll_rad: Annotated[float, doc("positive with the left edge up")]
+    yaw_rad: Annotated[float, doc("positive with the toes to the left")]
+    forward_m: Annotated[float, doc("forward displacement")]
+    left_m: Annotated[float, doc("displacement to the left")]
+    up_m: Annotated[float, doc("upward displacement")]
+    force_n: Annotated[float, doc("vertical ground reaction")]
+    shear_n: Annotated[float, doc("forward ground reaction")]
+    cop_m: Annotated[float, doc("centre of pressure, forward of the position; 0 without contact")]
+    cop_left_m: Annotated[float, doc("centre of pressure, left of the position; 0 without contact")]
+
+
+class StanceMessage(ChannelMessage):
+    """A body with two legs in space."""
+
+    trunk: Annotated[TrunkMessage, doc("the upper body")]
+    left: Annotated[SoleMessage, doc("the left foot")]
+    right: Annotated[SoleMessage, doc("the right foot")]
+
+
+TwoLegs = Annotated[StanceMessage | None, doc("present with two legs")]
 
 
 class TickMessage(ChannelMessage):
@@ -95,6 +137,7 @@ class TickMessage(ChannelMessage):
     torques_nm: Annotated[dict[str, float], doc("applied joint torques", joints="all")]
     support: MovingSupport = None
     foot: FreeFoot = None
+    stance: TwoLegs = None
 
 
 class EpochMessage(ChannelMessage):
@@ -141,6 +184,7 @@ class OutcomeMessage(ChannelMessage):
     undriven: Annotated[list[UndrivenMessage], doc("joints without a driving board")]
     support: MovingSupport = None
     foot: FreeFoot = None
+    stance: TwoLegs = None
 
 
 class LinkEnds(ChannelMessage):

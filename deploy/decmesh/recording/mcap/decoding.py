@@ -14,6 +14,7 @@ from decmesh.recording.mcap import channels, topics
 from decmesh.recording.mcap.container import StoredMessage
 from decmesh.recording.mcap.reader import Batch
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import Stance
 from plant_server.session.record import Outcome, TickRecord, TickWallTimes, UndrivenJoint
 from plant_server.spool.spool import PLANT, Spool, recorded_scenario
 from protocol.robot.canonical_json import canonical_json
@@ -79,7 +80,7 @@ class _ChunkDecoder:
             zip(*answers, strict=True),
             map(events.pop, numbers, repeat(())),
             [state.foot and _foot(state.foot) for state in states],
-            [None] * len(states),
+            [state.stance and _stance(state.stance) for state in states],
         )
         ticks = [*map(TickRecord._make, zip(*columns, strict=True))]
         records = Spool(
@@ -147,7 +148,8 @@ class _ChunkDecoder:
             for joint in end.undriven
         )
         state = self._by_joint(end.angles_rad), self._by_joint(end.rates_rad_s)
-        return Outcome(end.tick, *state, end.ending, end.wall_s, undriven, _foot(end.foot))
+        feet = _foot(end.foot), _stance(end.stance)
+        return Outcome(end.tick, *state, end.ending, end.wall_s, undriven, *feet)
 
     def _realtime(self, messages: list[StoredMessage]) -> Iterator[tuple[int, Any]]:
         for topic, _, data in messages:
@@ -170,6 +172,12 @@ class _ChunkDecoder:
 
 def _foot(message: channels.FootMessage | None) -> FootState | None:
     return None if message is None else FootState._make(astuple(message))
+
+
+def _stance(message: channels.StanceMessage | None) -> Stance | None:
+    if message is None:
+        return None
+    return Stance.from_row([value for part in astuple(message) for value in astuple(part)])
 
 
 def _torque_frames(messages: Sequence[bytes], rows: Sequence[int], ticks: int) -> list[bytes]:

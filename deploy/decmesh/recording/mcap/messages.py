@@ -13,6 +13,7 @@ from decmesh.recording.mcap.channel import encode_all, mirror
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
 from decmesh.recording.sent_fields import SentFields, non_canonical_rows, unchecked_fields
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import Stance
 from plant_server.session.record import Outcome
 from plant_server.spool.spool import PLANT
 from protocol.robot.events import Event, tag_of
@@ -72,12 +73,14 @@ def tick_series(chunk: RecordChunk, regenerated: Sequence[Series]) -> Iterator[S
     yield from regenerated
     if not records.ticks:
         return
-    ticks, *motion, answers, _, feet = zip(*records.ticks, strict=True)
+    ticks, *motion, answers, _, feet, stances = zip(*records.ticks, strict=True)
     for joint, *frames in zip(joints, zip(*answers, strict=True), chunk.sent_fields, strict=True):
         yield topics.torque(joint), *_torques(ticks, *frames)
     named = (map(dict, map(zip, repeat(joints), values)) for values in motion)
     supports = map(support_at, repeat(chunk), ticks) if chunk.support else repeat(None)
-    states = map(channels.TickMessage, ticks, *named, supports, map(_foot, feet))
+    states = map(
+        channels.TickMessage, ticks, *named, supports, map(_foot, feet), map(_stance, stances)
+    )
     yield topics.PLANT_TICK, [*ticks], encode_all([*states])
     times = [
         channels.WallTimeMessage(
@@ -235,12 +238,26 @@ def _outcome(outcome: Outcome, joints: Sequence[str], support: SupportMessage | 
         channels.UndrivenMessage(*joint[:-1], int(joint.has_board)) for joint in outcome.undriven
     ]
     return channels.OutcomeMessage(
-        outcome.tick, *state, outcome.ending, outcome.wall_s, undriven, support, _foot(outcome.foot)
+        outcome.tick,
+        *state,
+        outcome.ending,
+        outcome.wall_s,
+        undriven,
+        support,
+        _foot(outcome.foot),
+        _stance(outcome.stance),
     )
 
 
 def _foot(foot: FootState | None) -> channels.FootMessage | None:
     return None if foot is None else channels.FootMessage(*foot)
+
+
+def _stance(stance: Stance | None) -> channels.StanceMessage | None:
+    if stance is None:
+        return None
+    feet = channels.SoleMessage(*stance.left), channels.SoleMessage(*stance.right)
+    return channels.StanceMessage(channels.TrunkMessage(*stance.trunk), *feet)
 
 
 def _mirrored(frame: Any) -> Iterator[Any]:

@@ -13,6 +13,7 @@ from decmesh.recording.replay.engine import ImpossibleRunError, Replay
 from decmesh.recording.replay.replayed_tick import ReplayedTick
 from decmesh.recording.replay.torque_comparison import NOTHING, Pair, answer_values, first_pair
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import STANCE_NAMES, Stance
 from plant_server.session.record import NATURAL_ENDINGS, Outcome, TickRecord
 from protocol.robot.events import BoardFault
 
@@ -94,6 +95,7 @@ def _same(recorded: TickRecord, replayed: TickRecord) -> bool:
 
 def _bits(record: TickRecord) -> bytes:
     numbers = (*record.angles_rad, *record.rates_rad_s, *record.torques_nm, *(record.foot or ()))
+    numbers += record.stance.row if record.stance else ()
     return pack(f"<{len(numbers)}d", *numbers)
 
 
@@ -107,6 +109,7 @@ def _tick_values(
     for name in ("angles_rad", "rates_rad_s"):
         yield from _by_joint(name, getattr(recorded, name), getattr(replayed, name), joints)
     yield from _foot_values(recorded.foot, replayed.foot)
+    yield from _stance_values(recorded.stance, replayed.stance)
     answers = zip_longest(joints, recorded.answers, replayed.answers, fillvalue=b"")
     for joint, recorded_frame, frame in answers:
         yield from answer_values(str(joint), bytes(recorded_frame), bytes(frame))
@@ -117,6 +120,15 @@ def _foot_values(recorded: FootState | None, replayed: FootState | None) -> Iter
     if recorded or replayed:
         values = zip_longest(FootState._fields, recorded or (), replayed or (), fillvalue=NOTHING)
         yield from ((f"{name} of the foot", expected, actual) for name, expected, actual in values)
+
+
+def _stance_values(recorded: Stance | None, replayed: Stance | None) -> Iterator[Pair]:
+    if recorded or replayed:
+        rows = (stance.row if stance else () for stance in (recorded, replayed))
+        values = zip_longest(STANCE_NAMES, *rows, fillvalue=NOTHING)
+        yield from (
+            (f"{name} of the stance", expected, actual) for name, expected, actual in values
+        )
 
 
 def _without_text(event: object) -> object:
