@@ -23,6 +23,7 @@ from plant_server.session.status import newest_events, status
 from plant_server.session.step_check import check_body
 from plant_server.session.timed_faults import TimedFaults
 from plant_server.session.watch import PlantWatch
+from protocol.robot.biped_conflicts import unsupported_command
 from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
 from protocol.robot.events import (
     Command,
@@ -187,6 +188,8 @@ def schedule(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> in
 
 
 def _check_effect(plant: Plant, watch: PlantWatch, command: Command, tick: int) -> None:
+    if reason := unsupported_command(command, two_legs=plant.config.body is not None):
+        raise EventError(reason)
     queued = QueuedState(plant, watch.plugs, tick)
     _check_sockets(plant, command, queued)
     if isinstance(command, LinkCommand | Disturbance | SupportCommand | MotorFault | Attach):

@@ -3,15 +3,20 @@
 from collections.abc import Iterator, Sequence
 
 from protocol.robot.body_changes import BodyCommand
-from protocol.robot.events import Scheduled, SupportCommand, Wrench
+from protocol.robot.events import Scheduled, SidewaysPush, SupportCommand, Wrench
 from protocol.robot.modules import Attach
 from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
 
 TO_ONE_LEG = "set body.legs=1"
+SIDEWAYS_ON_ONE_LEG = (
+    "a sideways push needs two legs; use a direction of 0° or 180°, or set body.legs=2"
+)
 
 
-def unsupported_command(command: Scheduled) -> str | None:
-    """Return why a robot with two legs cannot execute a command, or None if it can."""
+def unsupported_command(command: Scheduled, *, two_legs: bool = True) -> str | None:
+    """Return why a robot with this number of legs cannot execute a command, or None if it can."""
+    if not two_legs:
+        return SIDEWAYS_ON_ONE_LEG if isinstance(command, SidewaysPush) else None
     kinds = {
         "a moving support": isinstance(command, SupportCommand),
         "a load or a replaced segment": isinstance(command, BodyCommand),

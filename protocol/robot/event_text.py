@@ -7,6 +7,7 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Self, assert_never
 
+from protocol.robot.biped import CHAIN_JOINTS, LEGS, SEGMENTS
 from protocol.robot.body_changes import BodyCommand, Load, Refit, Swap
 from protocol.robot.events import (
     IN_TICKS,
@@ -35,6 +36,7 @@ from protocol.robot.events import (
     ReferenceChange,
     SensorFault,
     Sides,
+    SidewaysPush,
     StaleTorque,
     SupportCommand,
     Tilt,
@@ -100,7 +102,10 @@ class EventFormatter:
         links: Mapping[Pair, LinkParameters] | None = None,
     ) -> None:
         self.joints = joints
-        self.segments = segments
+        self._two_legs = tuple(joints[: len(CHAIN_JOINTS)]) == CHAIN_JOINTS
+        hips = [leg[-1] for leg in LEGS if self._two_legs]
+        self.segments = [SEGMENTS[-1] if i in hips else name for i, name in enumerate(segments)]
+        """The two halves of a trunk on two legs have one name."""
         self.tick_s = tick_s
         self.links = links or {}
         """Initial parameters of each directed link."""
@@ -140,8 +145,8 @@ class EventFormatter:
     def label(self, event: Disturbance) -> str:
         """Return a short label for a disturbance, for use in a timeline."""
         match event:
-            case Push(segment, force_n, _):
-                return f"{self.segments[segment]} {force_n:+g} N"
+            case Push(segment):
+                return f"{self.segments[segment]} {_push_force(event)}"
             case Wrench(segment):
                 return f"{self.segments[segment]} {_wrench(event)}"
             case _:
@@ -158,8 +163,8 @@ class EventFormatter:
 
     def _body_text(self, event: Disturbance | BodyCommand | Refit) -> str:
         match event:
-            case Push(_, force_n, ticks):
-                return f"pushed with {force_n:+g} N{self._during(ticks)}"
+            case Push(_, _, ticks):
+                return f"pushed with {_push_force(event)}{self._during(ticks)}"
             case Wrench(_, at_m):
                 point = f"wrench applied {at_m:g} m from its joint"
                 return f"{point}, {_wrench(event)}, {describe_stimulus(event.stimulus)}"
@@ -193,8 +198,11 @@ class EventFormatter:
                     f"{self.joints[receiver]}: continues without a frame from {self.joints[sender]}"
                 )
             case Sides(sides):
-                status = PARTITIONED if len(sides) > 1 else "connected"
+                split = is_partitioned(sides, two_legs=self._two_legs)
+                status = PARTITIONED if split else "connected"
                 return f"{status}: {describe_sides(sides, self.joints) or NO_BOARD}"
+            case Tipping(begins) if self._two_legs:
+                return "a foot begins to tip" if begins else "both feet are flat again"
             case Tipping(begins):
                 return "the foot begins to tip" if begins else "the foot is flat again"
             case _:
@@ -223,6 +231,17 @@ class EventFormatter:
 
     def _links(self, pairs: Pairs) -> str:
         return ", ".join(link_lanes(pairs, self.joints)) if pairs else ALL_LINKS
+
+
+def _push_force(push: Push) -> str:
+    if not isinstance(push, SidewaysPush):
+        return f"{push.force_n:+g} N"
+    sideways = f"{abs(push.left_n):g} N to the {'right' if push.left_n < 0.0 else 'left'}"
+    if push.force_n == 0.0:
+        return sideways
+    return (
+        f"{abs(push.force_n):g} N {'backward' if push.force_n < 0.0 else 'forward'} and {sideways}"
+    )
 
 
 def _fault_text(event: SensorFault | MotorFault) -> str:
@@ -291,6 +310,12 @@ def describe_election(epoch: int, elected: Sequence[str]) -> str:
         return f"epoch {epoch}: {elected[0]} enabled without agreement"
     winners = f"several boards enabled ({', '.join(elected)})" if elected else "no board enabled"
     return f"epoch {epoch}: {winners}"
+
+
+def is_partitioned(sides: Sequence[Sequence[int]], *, two_legs: bool) -> bool:
+    """Return whether the boards of a leg are in more than one connected group."""
+    legs = [two_legs and any(board in LEGS[0] for board in side) for side in sides]
+    return len(set(legs)) < len(legs)
 
 
 def describe_sides(sides: Sequence[Sequence[int]], joints: Sequence[str]) -> str:

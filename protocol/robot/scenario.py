@@ -362,6 +362,9 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
 
 
 def _biped_conflicts(scenario: Scenario) -> Iterator[str]:
+    for i, event in enumerate(scenario.events):
+        if reason := unsupported_command(event.command, two_legs=scenario.body is not None):
+            yield f"event.{i}: {reason}"
     if scenario.body is None:
         return
     in_realtime = scenario.realtime is not None
@@ -371,9 +374,6 @@ def _biped_conflicts(scenario: Scenario) -> Iterator[str]:
     yield from shape_conflicts(scenario.body, scenario.joints, scenario.structure.parents)
     if not scenario.run.free_foot:
         yield 'run.engine: two legs need "mujoco"'
-    for i, event in enumerate(scenario.events):
-        if reason := unsupported_command(event.command):
-            yield f"event.{i}: {reason}"
 
 
 def _election_conflicts(scenario: Scenario) -> Iterator[str]:

@@ -11,6 +11,8 @@ Boards are named by their joints. With `omit_defaults`, a field that has its def
 
 from msgspec import UNSET, Struct, UnsetType, field
 
+from protocol.robot.biped import BipedGeometry
+
 PointM = tuple[float, float]
 """A position as (forward, up) from the ankle's initial position."""
 
@@ -129,6 +131,14 @@ class FootStatus(Struct, frozen=True):
     behind_m: float
 
 
+class BipedStatus(Struct, frozen=True):
+    """The dimensions of a body with two legs, and its state in space."""
+
+    geometry: BipedGeometry
+    stance: list[float]
+    """The plant's `Stance` as a row: the trunk, the left foot and the right foot."""
+
+
 class BusLinkStatus(_DirectedLink, frozen=True):
     """The frame counts of one direction of a link on the bus."""
 
@@ -214,7 +224,7 @@ class RobotStatus(Struct, frozen=True, kw_only=True, omit_defaults=True):
     instructions: list[str] = field(name="to_do")
     """Actions required of the user, such as starting a board."""
     sides: list[list[str]]
-    """The connected groups of boards; more than one means that the network is partitioned."""
+    """The connected groups of boards; more than one in a leg means that it is partitioned."""
     boards: list[BoardStatus]
     sensor_faults: list[SensorFaultStatus]
     motor_faults: list[MotorFaultStatus] = []
@@ -228,6 +238,8 @@ class RobotStatus(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """None unless the support has been moved."""
     foot: FootStatus | None = None
     """None unless the foot is free."""
+    biped: BipedStatus | None = None
+    """None unless the robot has two legs."""
     bus: BusStatus | None = None
     realtime: list[DeadlineStatus] | None = None
     """One entry per board; None in lockstep."""

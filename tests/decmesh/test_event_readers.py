@@ -45,6 +45,7 @@ REJECTIONS = {
     "load": "invalid segment|cannot remove|too fast for",
     "swap": "too fast for",
     "attach": "is not a socket",
+    "sideways_push": "needs two legs",
 }
 """The commands that the robot may reject, with a pattern of the error message."""
 PROPERTY_SETTINGS = settings(

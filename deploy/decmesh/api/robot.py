@@ -213,20 +213,35 @@ class Robot:
         frames = *self._twin_reports.loads(final=final), *self._twin_reports.logs(final=final)
         self._reports += ((board, decode_report(frame)) for board, frame in frames)
 
-    def push(self, force_n: float, *, segment: str | None = None, duration_s: float = 0.1) -> None:
+    def push(
+        self,
+        force_n: float,
+        *,
+        segment: str | None = None,
+        duration_s: float = 0.1,
+        direction_deg: float = 0.0,
+    ) -> None:
         """Apply a horizontal force at a segment's centre of mass, starting in the next tick.
 
         Args:
             force_n: The force; positive is forward.
             segment: The segment's name. Default: the trunk.
             duration_s: The duration; must be a whole number of ticks.
+            direction_deg: The direction of a positive force: 0 is forward and 90 to the left.
+                A sideways push needs two legs.
 
         Raises:
             EventError: The segment is unknown or a value is invalid.
 
         """
         trunk = self.scenario.link_names[self.scenario.structure.trunk]
-        self.do("push", segment=segment or trunk, force_n=force_n, duration_s=duration_s)
+        self.do(
+            "push",
+            segment=segment or trunk,
+            force_n=force_n,
+            duration_s=duration_s,
+            direction_deg=direction_deg,
+        )
 
     def plug(self, joint: str, module: str | PathLike[str] | dict[str, Any] | None = None) -> None:
         """Plug a board into a joint, or attach a module to a socket, in the next tick.

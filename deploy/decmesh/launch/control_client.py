@@ -24,6 +24,7 @@ from protocol.process.addresses import Reach, is_loopback, name_problem, reach
 from protocol.process.credentials import no_response_message, with_client_credentials
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
+from protocol.robot.biped import SEGMENTS
 from protocol.robot.events import Command, Pairs, Plug
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Security
@@ -354,7 +355,7 @@ def link_pairs(link: str, status: RobotStatus, *, one_way: bool) -> Pairs:
 
 def segment_index(segment: str | None, status: RobotStatus) -> int:
     """Return the index of a segment, or of the trunk for None. Raises `LiveError`."""
-    if segment is None:
+    if segment is None or (status.biped is not None and segment == SEGMENTS[-1]):
         return status.trunk
     return index_of(segment, status.segments, "segment")
 

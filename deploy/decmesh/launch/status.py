@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from rich.table import Table
 
+from protocol.robot.event_text import is_partitioned
 from protocol.robot.states import FaultCode
 from protocol.wire.floods import FrameFlood
 from protocol.wire.frames import Reason
@@ -18,7 +19,8 @@ def render_status(status: "RobotStatus") -> Iterator[Table | str]:
     """Yield the plant's status reply as tables and lines of text."""
     yield "; ".join(_headline(status))
     yield from status.instructions
-    if len(status.sides) > 1:
+    sides = [[status.joints.index(joint) for joint in side] for side in status.sides]
+    if is_partitioned(sides, two_legs=status.biped is not None):
         yield f"partitioned: {' | '.join(', '.join(side) for side in status.sides)}"
     yield _boards(status.boards)
     for board in status.boards:

@@ -19,6 +19,7 @@ from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from decmesh.scenario.fault_amount import WEAK_SHARE
+from decmesh.scenario.pushes import directed_push
 from decmesh.scenario.segment_tables import SegmentSpecTable, segment_of
 from decmesh.scenario.sensor_faults import FaultAmounts, fault_amount
 from decmesh.scenario.stimulus_tables import Amplitude, AnyStimulus, resolve_stimulus
@@ -138,6 +139,8 @@ class PushTable(EventTable):
     """Horizontal force; positive is forward."""
     duration_s: Annotated[float, Field(gt=0, le=10_000)] = 0.1
     """Duration of the push."""
+    direction_deg: Annotated[float, Field(ge=-360, le=360)] = 0.0
+    """Direction of a positive force: 0 is forward and 90 to the left. Sideways needs two legs."""
 
 
 class WrenchTable(EventTable):
@@ -432,7 +435,7 @@ def _on_both_sides(event: "AnyEvent", context: EventContext) -> "list[AnyEvent]"
 
 
 def _check(command: Command, context: EventContext, key: str) -> None:
-    if context.two_legs and (reason := unsupported_command(command)):
+    if reason := unsupported_command(command, two_legs=context.two_legs):
         raise ResolutionError(f"{key}: {reason}")
     try:
         events.check_event(command, list(context.joints), context.adjacency)
@@ -467,7 +470,7 @@ def _command(event: SingleCommandTable, context: EventContext) -> Command:
         case PushTable():
             link = _index(event.segment, context.segments, "segment")
             ticks = _duration_ticks(event.duration_s, context)
-            command = events.Push(link, float(event.force_n), ticks)
+            command = directed_push(link, float(event.force_n), event.direction_deg, ticks)
         case WrenchTable():
             command = _wrench(event, context)
         case TiltTable() | TranslationTable():

@@ -16,6 +16,7 @@ from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
 from decmesh.scenario.fault_amount import amount_of
 from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
 from decmesh.scenario.load import event_context_of
+from decmesh.scenario.pushes import force_and_direction
 from decmesh.scenario.units import Table, duration, in_degrees, in_ms
 from plant_server.session.link_actions import initial_link_changes
 from protocol.robot import events
@@ -137,6 +138,10 @@ def _usual_keys(command: Command, scenario: Scenario) -> Table:
 
 def _segment_event_keys(command: events.Disturbance | Load | Swap, tick_s: float) -> Table:
     match command:
+        case events.SidewaysPush(_, _, ticks):
+            force_n, direction_deg = force_and_direction(command)
+            keys = {"do": "push", "force_n": force_n, "duration_s": duration(ticks, tick_s)}
+            return keys | {"direction_deg": direction_deg}
         case events.Push(_, force_n, ticks):
             return {"do": "push", "force_n": force_n, "duration_s": duration(ticks, tick_s)}
         case events.Wrench():

@@ -13,6 +13,7 @@ from decmesh.cli.terminal import JsonOption, fraction, out, print_json, print_re
 from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
 from decmesh.scenario.fault_amount import WEAK_SHARE, Amount, amount_of
+from decmesh.scenario.pushes import directed_push
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.process.exit_codes import ExitCode
 from protocol.robot import events
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from decmesh.scenario.sensor_faults import FaultAmounts
     from protocol.wire.status import RobotStatus
 
+FULL_TURN_DEG = 360.0
 SEGMENT_HELP = "Body segment. Default: the top segment, or the one where the body branches."
 RigOption = Annotated[
     str | None,
@@ -197,20 +199,30 @@ def push(
     segment: Annotated[str | None, typer.Option("--at", help=SEGMENT_HELP)] = None,
     rig: RigOption = None,
     as_json: JsonOption = False,
+    direction: Annotated[
+        str,
+        typer.Option(help="Direction of a positive force: 0deg is forward, 90deg to the left."),
+    ] = "0deg",
 ) -> None:
     """Apply a horizontal force at a segment's centre of mass.
 
     Positive is forward. To push backward: decmesh push -- -40N
 
+    A robot with two legs can be pushed sideways: decmesh push 40N --direction 90deg
+
     Example: decmesh push 40N --for 100ms --at trunk
     """
     force_n, duration_s = quantity(force, "force"), quantity(duration, "time")
+    direction_deg = _in_units(direction, "direction", {"deg": 1.0, "rad": 180.0 / math.pi})
+    if abs(direction_deg) > FULL_TURN_DEG:
+        raise typer.BadParameter(f"direction {direction!r} must be -360deg to 360deg")
 
     def command(status: "RobotStatus") -> Command:
         from decmesh.launch.control_client import segment_index
 
         link = segment_index(segment, status)
-        return events.Push(link, force_n, max(1, round(duration_s / status.tick_s)))
+        ticks = max(1, round(duration_s / status.tick_s))
+        return directed_push(link, force_n, direction_deg, ticks)
 
     send_command(command, rig, as_json=as_json)
 
