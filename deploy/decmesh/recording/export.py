@@ -24,10 +24,9 @@ from decmesh.recording.table_files import Column, Table, sparse
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Integers, blocks
 from plant_server.body.foot_state import FootState
-from plant_server.body.stance import SoleContact, TrunkState
+from plant_server.body.stance import STANCE_NAMES
 from protocol.robot.biped import PITCH_JOINTS
 from protocol.robot.biped import SIDES as SIDE_NAMES
-from plant_server.body.stance import STANCE_NAMES
 from protocol.robot.events import LinkParameters, MotorFault, tag_of, values_of
 from protocol.robot.named_events import PAIRS, SIDE, SIDES, STIMULUS, fields_with_names
 from protocol.robot.states import State
@@ -48,10 +47,6 @@ EVENT_COLUMNS = {
 """The event columns, each with its fill value."""
 ABSENT = "absent"
 """The state of a joint without a board."""
-STANCE_NAMES = [
-    *(f"stance_{name}" for name in TrunkState._fields),
-    *(f"{side}_foot_{name}" for side in SIDE_NAMES for name in SoleContact._fields),
-]
 
 
 def tables(
@@ -104,7 +99,6 @@ def _ticks(recording: Recording, rows: slice) -> Iterator[tuple[str, Column]]:
         for board, joint in enumerate(run.joints):
             yield f"{joint}_commanded_nm", run.asked_nm[:, board]
     if run.stance is None:
-        if run.stance is None:
         com_x_m, com_y_m = measure_body(run, np.arange(run.ticks), orientations_rad[:-1], com_m).T
         yield "com_x_m", com_x_m
         yield "com_y_m", com_y_m
