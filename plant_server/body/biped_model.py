@@ -51,6 +51,7 @@ it exceeds this many g, the foot loses contact for a step, so harder soles chatt
 """
 FRICTION_HARDNESS = 100.0
 """MuJoCo's `impratio`. It keeps a foot from creeping under a force inside the friction cone."""
+TOLERANCE = 1e-8
 NET_CONTACT = (0b10110, 3, 1)
 """Options of a contact sensor: force, torque and position of the sum of the contacts."""
 SENSOR, OBJECT = mujoco.mjtSensor, mujoco.mjtObj
@@ -108,6 +109,13 @@ class BipedModel(CompiledModel):
         time_s, _damping_ratio = builder.response
         self._sink_m = SINK_PER_RESPONSE * chain.gravity_m_s2 * time_s * time_s
         self.evaluate()
+
+    def hold(self, coordinate: int, *, held: bool = True) -> None:
+        """Keep the rate of a coordinate constant, or free it again."""
+        super().hold(coordinate, held=held)
+        # The solver's tolerance is relative to the inertias, which include the armatures.
+        inertia = self.mass_kg + float(self._model.dof_armature.sum())
+        self._model.opt.tolerance = TOLERANCE * self.mass_kg / inertia
 
     def evaluate(self) -> None:
         """Update everything that depends on positions and rates alone."""

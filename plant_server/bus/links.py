@@ -42,14 +42,16 @@ def election_frame_sizes(scenario: Scenario) -> dict[Link, int]:
     """Return the size of each link's frames during an election, in order of priority.
 
     Frames towards the ground come first, starting at the top, because the servos depend on them.
+    The link between two ankles carries no votes.
     """
     pairs = all_pairs(scenario.adjacency)
+    compact, ankles = scenario.run.link_frame == "compact", set(scenario.ankles)
     down = sorted((link for link in pairs if link[0] > link[1]), reverse=True)
     return {
         link: link_frame_bytes(
-            compact=scenario.run.link_frame == "compact",
-            downward=link[0] > link[1],
-            election="vote" if scenario.election.enabled else "none",
+            compact=compact,
+            downward=link[0] > link[1] and set(link) != ankles,
+            election="vote" if scenario.election.enabled and set(link) != ankles else "none",
             payload=_payload_numbers(scenario),
         )
         for link in (*down, *sorted(link for link in pairs if link[0] < link[1]))

@@ -2,7 +2,8 @@
 
 `plant_server.body.step_size` computes the required number. Passive elements that replace a motor
 always count, because any board may die. A hanging body (negative `fallen_below`, which scenario
-files cannot specify) is far from upright and is not checked.
+files cannot specify) is far from upright and is not checked. Neither is a body with two legs,
+which chooses its own steps.
 """
 
 from collections.abc import Iterator, Sequence
@@ -38,7 +39,7 @@ def check_body(config: PlantConfig, segments: Sequence[Segment]) -> None:
 
     Raises `ScenarioError`, like `check_steps`.
     """
-    if config.run.fallen_below < 0.0:
+    if config.run.fallen_below < 0.0 or config.body is not None:
         return
     demand, given = _demand(config, segments), config.run.substeps
     needed = demand.substeps(config.run.tick_s)

@@ -29,6 +29,10 @@ EXEMPT = {
     "plant_server/session/pose.py": "for display only",
     "plant_server/body/biped_kinematics.py": "for display only",
     "plant_server/body/mujoco_model.py": "wraps MuJoCo; `portable_plant` is then false",
+    "plant_server/body/biped_model.py": "wraps MuJoCo",
+    "plant_server/body/biped_body.py": "converts MuJoCo's readings",
+    "plant_server/body/c/biped_body.c": "converts MuJoCo's readings",
+    "deploy/decmesh/scenario/pushes.py": "rounds its results to a nanonewton",
     "deploy/decmesh/scenario/conflicts.py": "validates input",
     "protocol/process/host_load.py": "measures the host",
 }
