@@ -1,8 +1,13 @@
-"""The body's pose for display, as (forward, up) from the ankle's initial position."""
+"""The body's pose for display, as (forward, up) from the ankle's initial position.
+
+With two legs, the origin lies on the floor.
+"""
 
 from math import cos, sin
 
+from plant_server.body.biped_kinematics import biped_pose
 from plant_server.body.interface import SimulatedBody
+from protocol.robot.biped import BipedGeometry
 from protocol.robot.structure import GROUND
 
 Point = tuple[float, float]
@@ -25,8 +30,21 @@ def segments_m(body: SimulatedBody) -> list[tuple[Point, Point]]:
     return lines
 
 
+def side_view_m(geometry: BipedGeometry, body: SimulatedBody) -> list[tuple[Point, Point]]:
+    """Return `segments_m` for two legs, seen from the side. A holder's segment has no length."""
+    assert body.stance is not None
+    pose = biped_pose(geometry, body.angles_rad, body.stance.trunk)
+    lines = pose.segments_m
+    lines += [
+        (pose.hinges_m[joint], pose.hinges_m[joint]) for joint in geometry.joints[len(lines) :]
+    ]
+    return [((start[0], start[2]), (end[0], end[2])) for start, end in lines]
+
+
 def com_m(body: SimulatedBody) -> Point:
     """Return the position of the centre of mass."""
+    if body.stance is not None:
+        return body.stance.trunk.com_x_m, body.stance.trunk.com_z_m
     forward_m = up_m = mass_kg = 0.0
     for segment, ((x_m, y_m), _), orientation_rad in zip(
         body.chain.segments, segments_m(body), body.orientations_rad(), strict=True

@@ -8,14 +8,16 @@ from plant_server.body.support import LEVEL
 from plant_server.bus.robot_bus import RobotBus
 from plant_server.session.lockstep import Lockstep
 from plant_server.session.plant import Plant
-from plant_server.session.pose import com_m, segments_m
+from plant_server.session.pose import com_m, segments_m, side_view_m
 from plant_server.session.queued import QueuedState
 from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.watch import PlantWatch
+from protocol.robot.biped import LEGS, BipedGeometry
 from protocol.robot.events import PERFECT, values_of
 from protocol.robot.states import State
 from protocol.wire.frames import NO_EPOCH
 from protocol.wire.status import (
+    BipedStatus,
     BoardFaultStatus,
     BoardStatus,
     BusFrameStatus,
@@ -44,6 +46,7 @@ def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
     body, support = plant.body, plant.body.support
     waiting_for = driver.waiting_for if isinstance(driver, Lockstep) else []
     queued = QueuedState(plant, plugs, plant.tick + 1) if plant.sockets.boards else None
+    biped = _biped(plant)
     return RobotStatus(
         tick=plant.tick,
         tick_s=plant.config.run.tick_s,
@@ -51,7 +54,7 @@ def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
         paused=watch.pace is not None and watch.pace.holds(plant.tick),
         pace=None if watch.pace is None else watch.pace.pace,
         segments=list(plant.config.segment_names),
-        segments_m=segments_m(body),
+        segments_m=segments_m(body) if biped is None else side_view_m(biped.geometry, body),
         parents=list(plant.config.structure.parents),
         trunk=plant.config.structure.trunk,
         angles_rad=list(body.angles_rad),
@@ -86,6 +89,7 @@ def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
         if support is LEVEL
         else SupportStatus(support.tilt_rad, support.translation_m),
         foot=_foot(plant),
+        biped=biped,
         bus=None if plant.bus is None else _bus(plant.bus, joints),
         realtime=_deadlines(driver, joints) if isinstance(driver, RealtimeDriver) else None,
     )
@@ -128,6 +132,15 @@ def _foot(plant: Plant) -> FootStatus | None:
     if foot is None or sole is None:
         return None
     return FootStatus(**foot._asdict(), ahead_m=sole.ahead_m, behind_m=sole.behind_m)
+
+
+def _biped(plant: Plant) -> BipedStatus | None:
+    config, stance = plant.config, plant.body.stance
+    if config.body is None or stance is None:
+        return None
+    trunk_m = config.segment_specs[LEGS[0][-1]].length_m
+    geometry = BipedGeometry(config.body, list(config.joints), list(config.soles), trunk_m)
+    return BipedStatus(geometry, list(stance.row))
 
 
 def _bus(bus: RobotBus, joints: list[str]) -> BusStatus:

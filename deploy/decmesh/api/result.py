@@ -278,9 +278,12 @@ class Result:
         """Return a Matplotlib figure of segment angles, centre of mass and body poses."""
         from matplotlib import style  # noqa: PLC0415 - a third of the time of a short run
 
+        from decmesh.plots.biped import biped_motion, motion_figure  # noqa: PLC0415 - as above
         from decmesh.plots.figures import STYLE, stacked_figure  # noqa: PLC0415 - as above
 
         with style.context(["default", STYLE]):
+            if self.scenario.body is not None:
+                return motion_figure(biped_motion(self.ticks))
             return stacked_figure([("", self.ticks)], strip=self.scenario.election.enabled)
 
     def __repr__(self) -> str:

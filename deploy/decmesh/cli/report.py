@@ -1,6 +1,8 @@
 """The `decmesh report` command: write an HTML report of one or more runs."""
 
 from collections.abc import Sequence
+from contextlib import ExitStack
+from importlib.util import find_spec
 from pathlib import Path
 from tempfile import gettempdir
 from typing import TYPE_CHECKING, Annotated
@@ -9,17 +11,25 @@ import typer
 
 from decmesh.cli.control.faults import quantity
 from decmesh.cli.recordings import EndOption, StartOption, time_range
-from decmesh.cli.terminal import JsonOption, print_dim, print_files, print_json
-from decmesh.failure import writing
+from decmesh.cli.terminal import JsonOption, log, print_dim, print_files, print_json
+from decmesh.extras import missing_extra
+from decmesh.failure import FailedError, writing
 from decmesh.launch.folders import new_folder
 from decmesh.progress import progress, spinner
 from decmesh.recording.time_range import WHOLE_RUN, TimeRange
+from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
+    from decmesh.bodies.shapes import Shape
     from decmesh.recording.arrays import Recording
     from decmesh.report.page import Page
     from decmesh.report.pictures import Pictures
     from decmesh.report.runs import ReportedRun
+
+NO_OPENGL = (
+    "MuJoCo cannot render here, so the animation shows a stick figure; for solid shapes, install"
+    " decmesh[mujoco] and EGL or OSMesa (Debian: libegl1 and libgl1-mesa-dri)"
+)
 
 
 def report(
@@ -41,6 +51,13 @@ def report(
     animation: Annotated[
         bool, typer.Option("--animation", help="Also write an animation: motion.mp4 or motion.gif.")
     ] = False,
+    meshes: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="Animate two legs with the meshes of the URDF or MuJoCo XML file of the import.",
+        ),
+    ] = None,
     still: Annotated[
         list[str] | None,
         typer.Option(metavar="TIME", help="Also draw the robot at this time as SVG, e.g. 1.5s."),
@@ -62,15 +79,19 @@ def report(
         raise typer.BadParameter(
             f"--animation and --still take one run, but {len(runs)} were given", param_hint="DIR"
         )
+    if meshes is not None and not animation:
+        raise typer.BadParameter(
+            "it applies to the animation; add --animation", param_hint="--meshes"
+        )
     selected = time_range(start, end)
     _check_stills(times_s, selected)
     reported_runs, page, pictures = _composed(runs, selected, epoch)
+    recording = reported_runs[0].recording
+    shapes = [] if meshes is None else _robot_shapes(meshes, recording)
     folder = _output_folder(runs, out_folder)
     with writing(folder):
         report_file, *figure_files = write(page, pictures, folder)
-        motion_files = _write_motion(
-            reported_runs[0].recording, folder, times_s, animation=animation
-        )
+        motion_files = _write_motion(recording, folder, times_s, shapes, animation=animation)
     if as_json:
         print_json({"report": report_file, "figures": figure_files, "animation": motion_files})
         return
@@ -113,21 +134,58 @@ def _check_stills(times_s: Sequence[float], selected: TimeRange) -> None:
             )
 
 
+def _robot_shapes(file: Path, recording: "Recording") -> "list[Shape]":
+    """Read the shapes of the robot that a recording was imported from. Raises `FailedError`."""
+    body = recording.trajectory.scenario.body
+    if body is None:
+        raise typer.BadParameter(
+            "the run has one leg, but meshes need two; omit the option, or import with --legs 2",
+            param_hint="--meshes",
+        )
+    if find_spec("mujoco") is None:
+        extra = "import"
+        raise missing_extra(extra, "--meshes")
+    from decmesh.bodies.robot_import.error import RobotError
+    from decmesh.bodies.robot_import.two_legs.appearance import robot_shapes
+
+    try:
+        shapes, missing = robot_shapes(file, body)
+    except (OSError, RobotError) as error:
+        problem = f"{error.strerror}; check the path" if isinstance(error, OSError) else error
+        raise FailedError(ExitCode.BAD_INPUT, f"--meshes {file}: {problem}") from error
+    if missing:
+        log(
+            f"{len(missing)} meshes were not found as binary STL or OBJ, such as {missing[0]};"
+            " their parts are drawn from primitives or omitted"
+        )
+    return shapes
+
+
 def _write_motion(
-    recording: "Recording", folder: Path, times_s: Sequence[float], *, animation: bool
+    recording: "Recording",
+    folder: Path,
+    times_s: Sequence[float],
+    shapes: "Sequence[Shape]",
+    *,
+    animation: bool,
 ) -> list[Path]:
     """Write the requested animation and stills, and return their paths."""
     if not animation and not times_s:
         return []
-    from decmesh.live.animation import frames, write_film, write_stills
+    from decmesh.live.animation import biped_picture, frames, write_film, write_stills
+    from decmesh.live.rendering.opengl import working_backend
 
     files = write_stills(recording, times_s, folder) if times_s else []
-    if animation:
-        with progress(
-            "rendering the animation", len(frames(recording.trajectory)), "left"
-        ) as advance:
-            files.append(write_film(recording, folder, advance))
-    return files
+    if not animation:
+        return files
+    with ExitStack() as stack:
+        run, picture = recording.trajectory, None
+        if run.scenario.body is not None:
+            if (backend := working_backend()) is None:
+                log(NO_OPENGL)
+            picture = stack.enter_context(biped_picture(run, shapes, backend))
+        advance = stack.enter_context(progress("rendering the animation", len(frames(run)), "left"))
+        return [*files, write_film(recording, folder, advance, picture)]
 
 
 def _output_folder(runs: list[Path], out_folder: Path | None) -> Path:

@@ -4,6 +4,7 @@ The images use the same data (`decmesh.live.recorded_run`) and colours as the li
 """
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -17,8 +18,12 @@ from matplotlib.patches import FancyArrowPatch
 from numpy.typing import NDArray
 
 from decmesh.atomic_file import atomic_file
+from decmesh.bodies.shapes import Shape
 from decmesh.live.gif import write_gif
 from decmesh.live.recorded_run import RecordedRun
+from decmesh.live.rendering.biped_picture import SIZE_PX, BipedPicture
+from decmesh.live.rendering.opengl import OpenGlRenderer
+from decmesh.live.rendering.simple_shapes import simple_shapes
 from decmesh.live.view import STATES, BoardView, LinkView, RobotView
 from decmesh.plots.decimation import (
     min_max,
@@ -38,6 +43,7 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import bodies
 from decmesh.recording.mcap.viewers import BOARD_COLOURS
 from decmesh.recording.trajectory import Trajectory
+from protocol.robot.biped import CHAIN_JOINTS
 from protocol.robot.states import State
 
 FRAMES_PER_S = 20
@@ -49,6 +55,7 @@ RUNNING, IMPAIRED, FAULT = (
     BOARD_COLOURS[state] for state in (State.RUNNING, State.HOLDING, State.FAULT)
 )
 KEY = "ring: enabled · orange: degraded · red: fault · white dot: centre of mass"
+BIPED_KEY = "blue: running · orange: degraded · red: fault · white: absent · small: holder"
 LINKS = {"flowing": (RUNNING, "-"), "lossy": (IMPAIRED, "--"), "cut": (FAULT, ":")}
 ERROR_FLOOR_DEG, ERROR_TOP_DEG = 0.01, 100.0
 
@@ -56,13 +63,17 @@ ERROR_FLOOR_DEG, ERROR_TOP_DEG = 0.01, 100.0
 class Film:
     """A figure that is reused for every frame of a run. `show` redraws it for another tick."""
 
-    def __init__(self, recording: Recording) -> None:
+    def __init__(self, recording: Recording, picture: BipedPicture | None = None) -> None:
+        """Lay the figure out. Two legs are drawn by `picture`, by default without OpenGL."""
         self._run = RecordedRun("", recording)
         run = recording.trajectory
         self.tick_s = run.tick_s
+        self._picture = picture or (BipedPicture(run, None) if self._run.two_legs else None)
         self.figure = Figure(figsize=SIZE_IN, dpi=DOTS_PER_INCH, layout="constrained")
         FigureCanvasAgg(self.figure)
-        grid = self.figure.add_gridspec(3, 2, width_ratios=(1.0, 1.25))
+        grid = self.figure.add_gridspec(
+            3, 2, width_ratios=(1.0, 1.25), height_ratios=(1.3 if self._picture else 1.0, 1.0, 1.0)
+        )
         self._body = self.figure.add_subplot(grid[:, 0])
         self._network = self.figure.add_subplot(grid[0, 1])
         plots = [self.figure.add_subplot(grid[row, 1]) for row in (1, 2)]
@@ -78,7 +89,10 @@ class Film:
     def show(self, tick: int) -> None:
         """Draw the robot as it was at the start of a tick."""
         robot = self._run.at(tick)
-        self._draw_body(robot)
+        if self._picture is None:
+            self._draw_body(robot)
+        else:
+            self._draw_biped(self._picture, robot)
         self._draw_network(robot)
         for line in self._now:
             line.set_xdata([robot.time_s, robot.time_s])
@@ -88,6 +102,8 @@ class Film:
         run = self._run.run
         angles, torques = plots
         names = run.scenario.link_names
+        if self._picture is not None:
+            names = tuple(name.replace("_", " ") for name in CHAIN_JOINTS)
         for axes, (rows, values) in (
             (
                 angles,
@@ -98,7 +114,7 @@ class Film:
             times_s = (run.start_tick + rows) * run.tick_s
             for segment in labelled_rows(len(names), LABELS_MAX):
                 line_style = {
-                    "color": board_colour(segment, len(run.joints)),
+                    "color": board_colour(segment, len(names)),
                     "label": names[segment],
                 }
                 axes.plot(times_s[:, segment], values[:, segment], **line_style)
@@ -131,24 +147,36 @@ class Film:
             axes.plot(x_m, y_m, color=colour, linewidth=width)
             _draw_board(axes, segment.start_m, board, size=13.0)
         axes.plot(*robot.com_m, "o", color="white", markeredgecolor=INK, markersize=5.0, zorder=5)
-        notes = "".join(f", {note}" for note in robot.notes)
-        axes.set_title(f"{robot.time_s:.2f} s{notes}", loc="left", fontsize=12.0)
-        axes.text(0.5, 0.0, KEY, transform=axes.transAxes, ha="center", va="top", color=INK)
+        _caption(axes, robot, KEY)
+
+    def _draw_biped(self, picture: BipedPicture, robot: RobotView) -> None:
+        self._body.clear()
+        self._body.set_axis_off()
+        picture.draw(self._body, robot)
+        _caption(self._body, robot, BIPED_KEY)
 
     def _draw_network(self, robot: RobotView) -> None:
         """Draw the boards, their links, and the error with which each entered the election."""
-        axes, rows = self._network, {board.joint: i for i, board in enumerate(robot.boards)}
+        boards = robot.boards if self._picture is None else robot.boards[: len(CHAIN_JOINTS)]
+        axes, rows = self._network, {board.joint: i for i, board in enumerate(boards)}
         axes.clear()
         axes.set(ylim=(-0.6, len(rows) - 0.4), xlim=(-0.6, 4.6))
         axes.set_axis_off()
-        axes.set_title("Election: the joint with the largest error is enabled", loc="left")
+        subject = "Election" if self._picture is None else "One election per leg"
+        axes.set_title(f"{subject}: the joint with the largest error is enabled", loc="left")
         for link in robot.links:
             _draw_link(axes, link, rows[link.sender], rows[link.receiver])
-        for i, board in enumerate(robot.boards):
+        for i, board in enumerate(boards):
             _draw_board(axes, (0.0, i), board, size=11.0)
             axes.text(0.35, i, board.joint, va="center")
             if board.rounds:
                 _draw_error(axes, i, board)
+
+
+def _caption(axes: Axes, robot: RobotView, key: str) -> None:
+    notes = "".join(f", {note}" for note in robot.notes)
+    axes.set_title(f"{robot.time_s:.2f} s{notes}", loc="left", fontsize=12.0)
+    axes.text(0.5, 0.0, key, transform=axes.transAxes, ha="center", va="top", color=INK)
 
 
 def _draw_board(
@@ -190,11 +218,31 @@ def frames(run: Trajectory) -> list[int]:
     return ticks
 
 
-def write_film(recording: Recording, folder: Path, on_frame: Callable[[float], object]) -> Path:
+@contextmanager
+def biped_picture(
+    run: Trajectory, shapes: Sequence[Shape], backend: str | None
+) -> Iterator[BipedPicture]:
+    """Provide the picture of two legs: rendered with an OpenGL `backend`, or else projected."""
+    geometry = run.scenario.geometry
+    assert geometry is not None
+    if backend is None:
+        yield BipedPicture(run, None)
+        return
+    top_m = max((shape.top_m for shape in shapes), default=0.0)
+    with OpenGlRenderer(backend, shapes or [*simple_shapes(geometry)], SIZE_PX) as renderer:
+        yield BipedPicture(run, renderer, top_m)
+
+
+def write_film(
+    recording: Recording,
+    folder: Path,
+    on_frame: Callable[[float], object],
+    picture: BipedPicture | None = None,
+) -> Path:
     """Write `motion.mp4`, or `motion.gif` if ffmpeg is not installed. Raises OSError."""
     path = folder / ("motion.mp4" if FFMpegWriter.isAvailable() else "motion.gif")
     with style.context(["default", STYLE]), atomic_file(path) as file:
-        film = Film(recording)
+        film = Film(recording, picture)
 
         def figures() -> Iterator[Figure]:
             for tick in frames(recording.trajectory):

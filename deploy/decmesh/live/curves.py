@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from decmesh.live.view import Curves
+from protocol.robot.biped import CHAIN_JOINTS, LEGS, SEGMENTS, SIDES
 from protocol.robot.scenario import Scenario
 
 LINES_MAX = 12
@@ -20,6 +21,22 @@ def plotted_indices(count: int) -> list[int]:
     return sorted({round(index * (count - 1) / max(lines - 1, 1)) for index in range(lines)})
 
 
+def plotted_boards(count: int, *, two_legs: bool) -> list[int]:
+    """Return the boards that get a line. Holders get none."""
+    return plotted_indices(len(CHAIN_JOINTS) if two_legs else count)
+
+
+def plotted_segments(count: int, *, two_legs: bool) -> list[int]:
+    """Return the segments that get a line. Two legs share the trunk, so it gets one."""
+    return plotted_indices(len(CHAIN_JOINTS) - 1 if two_legs else count)
+
+
+def leg_setups(*, two_legs: bool) -> list[dict[str, Any]]:
+    """Describe the side and the chain of each of two legs; nothing for a planar robot."""
+    legs = zip(SIDES, LEGS, strict=True) if two_legs else ()
+    return [{"side": side, "joints": [CHAIN_JOINTS[i] for i in boards]} for side, boards in legs]
+
+
 def curves(
     segments: Sequence[str],
     joints: Sequence[str],
@@ -27,16 +44,19 @@ def curves(
     *,
     in_realtime: bool,
     with_bus: bool,
+    two_legs: bool = False,
 ) -> list[Curves]:
     """Return the plots with their line names.
 
     In realtime no frame is due in a fixed tick, so missed deadlines replace packet loss.
     """
-    boards = [joints[index] for index in plotted_indices(len(joints))]
+    if two_legs:
+        segments, joints = [*map(_short, segments)], [*map(_short, joints)]
+        links = [(_short(sender), _short(receiver)) for sender, receiver in links]
+    boards = [joints[index] for index in plotted_boards(len(joints), two_legs=two_legs)]
+    lines = plotted_segments(len(segments), two_legs=two_legs)
     plots = [
-        Curves(
-            "Segment angles", "°", [segments[index] for index in plotted_indices(len(segments))]
-        ),
+        Curves("Segment angles", "°", [segments[index] for index in lines]),
         Curves("Control errors", "°", boards),
         Curves("Joint torques", "N m", boards),
     ]
@@ -48,6 +68,12 @@ def curves(
         ]
         plots.append(Curves("Packet loss", "%", link_names))
     return [*plots, Curves("Bus load", "%", ["bus"])] if with_bus else plots
+
+
+def _short(name: str) -> str:
+    """Abbreviate the side in a name, as in `L knee`."""
+    side, _, part = name.partition("_")
+    return part if part == SEGMENTS[-1] else f"{side[0].upper()} {part}"
 
 
 def mcu_boards(scenario: Scenario) -> list[int]:

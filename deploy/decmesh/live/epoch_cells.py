@@ -29,6 +29,8 @@ class EpochCell(Struct, frozen=True):
     latency_ms: float
     """Longest simulated time to agreement."""
     wall_latency_ms: float
+    leg: int = 0
+    """1 for the right one of two legs."""
 
 
 def epoch_cells(
@@ -37,6 +39,8 @@ def epoch_cells(
     election: ElectionSettings,
     rows: slice,
     cells_max: int = MARKER_BINS,
+    *,
+    leg: int = 0,
 ) -> list[EpochCell]:
     """Group some rows of `epochs` into at most `cells_max` cells. Reads only those rows."""
     number, enabled = epochs.number[rows], epochs.enabled[rows]
@@ -64,4 +68,5 @@ def epoch_cells(
         largest(latency.agreement_ms[rows]),
         largest(latency.wall_agreement_ms[rows]),
     )
-    return [EpochCell(*row) for row in zip(*(column.tolist() for column in columns), strict=True)]
+    values = [*(column.tolist() for column in columns), [leg] * len(first)]
+    return [EpochCell(*row) for row in zip(*values, strict=True)]

@@ -10,6 +10,7 @@ from math import degrees
 import numpy as np
 from msgspec import Struct
 
+from decmesh.live.server import Request
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.late_boards import LATE_TICKS_MAX
 from decmesh.recording.trajectory import Trajectory
@@ -61,6 +62,13 @@ class EpochView(Struct, frozen=True):
     messages: list[MessageView]
     notes: list[str]
     """Notes that explain the messages of this kind of run."""
+
+
+def requested_leg(request: Request, legs: int) -> int:
+    """Return the index of the leg that a request selects. Raises ValueError."""
+    if not 0 <= (leg := request.numbers.get("leg", 0)) < legs:
+        raise ValueError(f"leg {leg} does not exist; use 0 to {legs - 1}")
+    return leg
 
 
 def epoch_ticks(scenario: Scenario, epoch: int) -> range:

@@ -18,6 +18,7 @@ from decmesh.metrics.verdicts import (
     warning_lines,
 )
 from decmesh.recording.as_scenario import saved_scenario
+from decmesh.report.opening import FOOT_FAILURES
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
 
 HEADLINES = {
@@ -61,9 +62,8 @@ def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeV
     tick, cause = run.end_tick, fall_cause(run)
     if collapse := analysis.collapse:
         headline, tick, cause = COLLAPSED, collapse.tick, collapse_cause(run, collapse)
-    failed = run.ending == CUT_OFF or any(
-        verdict.kind in (*IN_HEADLINE, *POSTURE_KINDS) for verdict in run_verdicts
-    )
+    failures = *IN_HEADLINE, *POSTURE_KINDS, *(FOOT_FAILURES if analysis.legs else ())
+    failed = run.ending == CUT_OFF or any(verdict.kind in failures for verdict in run_verdicts)
     if violated := violation_count_text(analysis.requirements):
         headline, failed = f"{headline}; {violated}", True
     return OutcomeView(

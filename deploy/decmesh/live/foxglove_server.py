@@ -16,8 +16,9 @@ from decmesh.failure import FailedError
 from decmesh.live.running_robot import RunningRobot
 from decmesh.live.server import LOOPBACK
 from decmesh.live.view import PROBLEM, STATES
-from decmesh.recording.mcap import topics, viewer_schema, viewers
+from decmesh.recording.mcap import topics, viewer_biped, viewer_schema, viewers
 from decmesh.recording.mcap.log_time import log_time_ns
+from plant_server.body.stance import Stance
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.status import RobotStatus, SupportStatus
 
@@ -94,11 +95,19 @@ class FoxgloveServer:
         board_states = [(STATES.get(board.state, 0), int(board.enabled)) for board in status.boards]
         if stance.can_be_drawn:
             self._server.broadcast_time(stance.time_ns)
-            self._publish(topics.TRANSFORMS, viewers.transforms(body, stance), stance.time_ns)
+            self._publish(topics.TRANSFORMS, _transforms(status, body, stance), stance.time_ns)
             self._publish(topics.JOINT_STATES, viewers.joint_states(body, stance), stance.time_ns)
         # Send the scene with every update, because a viewer may have just connected.
-        scene = viewers.scene(body, stance.lengths_m, board_states)
+        shapes, biped = (body, stance.lengths_m, board_states), status.biped
+        scene = viewer_biped.scene(biped.geometry, *shapes) if biped else viewers.scene(*shapes)
         self._publish(topics.SCENE, viewers.timestamped(stance.time_ns, scene), stance.time_ns)
 
     def _publish(self, topic: str, message: Any, time_ns: int) -> None:
         self._channels[topic].log(msgspec.json.encode(message), log_time=time_ns)
+
+
+def _transforms(status: RobotStatus, body: viewers.Skeleton, stance: viewers.Stance) -> Any:
+    if status.biped is None:
+        return viewers.transforms(body, stance)
+    trunk = Stance.from_row(status.biped.stance).trunk
+    return viewer_biped.transforms(status.biped.geometry, body, stance, trunk)

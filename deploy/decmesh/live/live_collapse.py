@@ -16,6 +16,7 @@ from decmesh.metrics.collapse import OVERTURNED_RAD
 from decmesh.metrics.lost_posture import FAR_RAD, SUSTAINED_S
 from decmesh.tabular.columns import Floats
 from plant_server.process.collapse_check import collapse_line
+from protocol.robot.biped import CHAIN_JOINTS
 from protocol.wire.status import RobotStatus
 
 FOLLOW_UP_S = SUSTAINED_S + 1.0
@@ -39,7 +40,7 @@ class LiveCollapse:
     def notes(self, status: RobotStatus) -> list[str]:
         """Return the latest result, and start another analysis if the status calls for one."""
         time_s, lean_rad = status.tick * status.tick_s, np.abs(status.orientations_rad)
-        lean_rad = lean_rad[: status.trunk + 1]
+        lean_rad = lean_rad[: len(CHAIN_JOINTS) if status.biped else status.trunk + 1]
         with self._lock:
             self._least_rad = np.minimum(self._least_rad, lean_rad)
             suspect = bool(self._line) or (lean_rad > self._least_rad + FAR_RAD).any()

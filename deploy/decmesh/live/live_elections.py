@@ -7,6 +7,7 @@ from math import isnan
 from typing import Any
 
 import numpy as np
+from msgspec.structs import replace
 
 from decmesh.live.epoch_cells import EpochCell, epoch_cells
 from decmesh.live.epoch_messages import (
@@ -27,6 +28,7 @@ from decmesh.metrics.indices import NEVER, count_elections
 from decmesh.metrics.time_to_leader import correct_decisions
 from decmesh.recording.chunk import NO_FRAME
 from decmesh.recording.epochs import epochs
+from decmesh.recording.legs import leg_scenario
 from decmesh.recording.receipts import receipt_columns
 from decmesh.recording.trajectory import Trajectory, frame_columns, frame_sources
 from protocol.robot.events import Admission, BoardFault, Event
@@ -42,9 +44,17 @@ Frames = list[TorqueFrame]
 
 
 class LiveElections:
-    """An accumulator of consecutive ticks that keeps election totals and the newest cells."""
+    """An accumulator of consecutive ticks that keeps election totals and the newest cells.
 
-    def __init__(self, scenario: Scenario) -> None:
+    With two legs, it follows one of them, and numbers its boards from 0.
+    """
+
+    def __init__(self, scenario: Scenario, leg: int = 0) -> None:
+        self._leg, self._boards = leg, scenario.legs[leg]
+        first = self._boards.start
+        self._neighbours = [[i - first for i in scenario.adjacency[own]] for own in self._boards]
+        """In the order of each board's receipts, which includes the other ankle."""
+        scenario = leg_scenario(scenario, leg) if scenario.body else scenario
         self.cells: deque[EpochCell] = deque(maxlen=CELLS_KEPT)
         self.failed = 0
         """Failed elections so far."""
@@ -60,8 +70,11 @@ class LiveElections:
 
     def add(self, part: SpoolPart) -> None:
         """Add the next ticks."""
-        membership = Admission | Attach | BoardFault
-        self._events += [entry for entry in part.events if isinstance(entry[1], membership)]
+        self._events += [
+            (tick, replace(event, board=event.board - self._boards.start))
+            for tick, event in part.events
+            if isinstance(event, Admission | Attach | BoardFault) and event.board in self._boards
+        ]
         if not self._answers:
             self._first_tick = part.first_tick
         self._answers += part.answers
@@ -90,11 +103,11 @@ class LiveElections:
         answers_by_tick = dict(tail.answers(range(ticks.start, ticks.stop + RECEIPT_TICKS)))
         if ticks.start not in answers_by_tick:
             raise ValueError(f"epoch {epoch} is too old; open it in the recording after the run")
-        frames = [_decoded(answers) for answers in answers_by_tick.values()]
+        frames = [self._decoded(answers) for answers in answers_by_tick.values()]
         run = self._trajectory(ticks.start, frames, range(min(len(frames), len(ticks))))
         completed = epochs(run)
         assert completed is not None
-        return epoch_view(run, completed, epoch, partial(_delivery, run, frames))
+        return epoch_view(run, completed, epoch, partial(_delivery, run, frames, self._neighbours))
 
     def _completed(self) -> Trajectory | None:
         """Return the ticks of the elections that have ended since the last call.
@@ -117,12 +130,12 @@ class LiveElections:
             rows += rows[-1:] * (ticks.start - start - len(rows))
             for tick in range(start + len(rows), stop):
                 rows.append(len(frames))
-                frames.append(_decoded(self._answers[tick - self._first_tick]))
+                frames.append(self._decoded(self._answers[tick - self._first_tick]))
             self._next_epoch += 1
 
     def _decided(self, tick: int) -> bool:
         last = self._next_epoch, self._scenario.election.rounds
-        frames = _decoded(self._answers[tick - self._first_tick])
+        frames = self._decoded(self._answers[tick - self._first_tick])
         return all(frame is NO_FRAME or (frame.epoch, frame.round) == last for frame in frames)
 
     def _trajectory(self, start: int, frames: list[Frames], rows: Sequence[int]) -> Trajectory:
@@ -155,18 +168,31 @@ class LiveElections:
         self._leader.add(correct_decisions(run, completed))
         election = self._scenario.election
         self.failed += int(completed.failed(election).sum())
-        self.cells += epoch_cells(completed, latency, election, slice(None), cells_max=run.ticks)
+        self.cells += epoch_cells(
+            completed, latency, election, slice(None), run.ticks, leg=self._leg
+        )
 
-
-def _decoded(answers: Answers) -> Frames:
-    return [decode(TorqueFrame, frame) if frame else NO_FRAME for frame in answers]
+    def _decoded(self, answers: Answers) -> Frames:
+        first, own = self._boards.start, answers[self._boards.start : self._boards.stop]
+        frames = [decode(TorqueFrame, frame) if frame else NO_FRAME for frame in own]
+        return [
+            frame._replace(candidate=frame.candidate - first)
+            if 0 < first <= frame.candidate
+            else frame
+            for frame in frames
+        ]
 
 
 def _delivery(
-    run: Trajectory, frames: list[Frames], sender: int, receiver: int, tick: int
+    run: Trajectory,
+    frames: list[Frames],
+    neighbours: list[list[int]],
+    sender: int,
+    receiver: int,
+    tick: int,
 ) -> tuple[str, int]:
     """Look a frame up in the receipts. The cause of a loss is known only after a replay."""
-    row, link = tick - run.start_tick, run.scenario.adjacency[receiver].index(sender)
+    row, link = tick - run.start_tick, neighbours[receiver].index(sender)
     later = [tick_frames[receiver] for tick_frames in frames[row + 1 : row + 1 + RECEIPT_TICKS]]
     for late_ticks, frame in enumerate(later):
         if frame.incarnation != frames[row][receiver].incarnation:

@@ -9,7 +9,8 @@ from weakref import finalize
 from decmesh.launch.control_client import rig_file_entry
 from decmesh.launch.processes import SPOOL
 from decmesh.live.curves import Point, mcu_boards, plotted_indices, timeline_setup
-from decmesh.live.epoch_messages import EpochView
+from decmesh.live.epoch_cells import EpochCell
+from decmesh.live.epoch_messages import EpochView, requested_leg
 from decmesh.live.live_elections import LiveElections
 from decmesh.live.server import Request, Routes
 from decmesh.live.spool_tail import SpoolPart, SpoolTail
@@ -38,7 +39,8 @@ class LiveTimeline:
         self.routes: Routes = {"GET epochs": self._updates, "GET epoch": self._epoch}
         self._spool, self._lock, self._problem = spool, Lock(), ""
         self._tail: SpoolTail | None = None
-        self._elections: LiveElections | None = None
+        self._elections: list[LiveElections] = []
+        """One for each leg; empty if elections are off."""
         self._loads: _PeakLoads | None = None
 
     def _updates(self, request: Request) -> dict[str, Any]:
@@ -50,21 +52,23 @@ class LiveTimeline:
             if self._problem or scenario is None:
                 return {"note": self._problem or ("" if self._tail else NO_SPOOL)}
             elections, loads = self._elections, self._loads
+            legs = [{"consensus": leg.figures(), "failed": leg.failed} for leg in elections]
+            planar = legs[0] if legs else {"consensus": None, "failed": 0}
             return {
                 "setup": timeline_setup(scenario),
                 "behind": behind,
-                "consensus": elections and elections.figures(),
-                "failed": elections.failed if elections else 0,
-                "cells": [c for c in elections.cells if c.first_tick >= first] if elections else [],
+                **({"legs": legs} if scenario.body else planar),
+                "cells": _cells_from(elections, first),
                 "mcu_peak": loads and loads.peak,
                 "mcu": loads.points(request.numbers.get("mcu_from", 0)) if loads else [],
             }
 
     def _epoch(self, request: Request) -> EpochView:
         with self._lock:
-            if self._tail is None or self._elections is None:
+            if self._tail is None or not self._elections:
                 raise ValueError("there are no elections to show")
-            return self._elections.view(request.numbers.get("number", 0), self._tail)
+            leg = self._elections[requested_leg(request, len(self._elections))]
+            return leg.view(request.numbers.get("number", 0), self._tail)
 
     def _read(self) -> bool:
         """Read new chunks, and return whether there may be more."""
@@ -89,11 +93,19 @@ class LiveTimeline:
 
     def _add(self, scenario: Scenario, part: SpoolPart) -> None:
         if scenario.election.enabled:
-            self._elections = self._elections or LiveElections(scenario)
-            self._elections.add(part)
+            legs = range(len(scenario.legs))
+            self._elections = self._elections or [LiveElections(scenario, leg) for leg in legs]
+            for elections in self._elections:
+                elections.add(part)
         if mcu_boards(scenario):
             self._loads = self._loads or _PeakLoads(scenario)
             self._loads.add(part)
+
+
+def _cells_from(legs: list[LiveElections], first_tick: int) -> list[EpochCell]:
+    """Return the cells that all legs have completed, since the page asks from its newest one."""
+    end_tick = min((leg.cells[-1].end_tick if leg.cells else 0 for leg in legs), default=0)
+    return [cell for leg in legs for cell in leg.cells if first_tick <= cell.first_tick < end_tick]
 
 
 class _PeakLoads:

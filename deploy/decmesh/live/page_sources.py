@@ -5,6 +5,7 @@ from threading import Event
 from typing import Any
 
 from decmesh.failure import FailedError
+from decmesh.live.curves import leg_setups
 from decmesh.live.live_collapse import LiveCollapse
 from decmesh.live.live_timeline import LiveTimeline, local_spool
 from decmesh.live.recorded_run import RecordedRun
@@ -13,6 +14,7 @@ from decmesh.live.running_robot import RunningRobot
 from decmesh.live.server import Routes
 from decmesh.live.view import CONDITIONS
 from protocol.process.exit_codes import ExitCode
+from protocol.robot.biped import SEGMENTS
 
 UPDATE_TIMEOUT_S = 1.0
 """The time that a page's request waits for an update from a paused robot."""
@@ -62,7 +64,8 @@ class LiveSource:
         robot = {"name": self.name, "tick_s": status.tick_s, "curves": self.robot.curves}
         robot["sockets"] = [board.joint for board in status.boards if board.socket]
         robot["conditions"] = CONDITIONS
-        robot["trunk"] = status.segments[status.trunk]
+        robot["trunk"] = SEGMENTS[-1] if status.biped else status.segments[status.trunk]
+        robot["legs"] = leg_setups(two_legs=status.biped is not None)
         return {"kind": "live", "realtime": status.realtime is not None, "robots": [robot]}
 
     def poll(self, query: dict[str, int]) -> Any:
@@ -96,6 +99,7 @@ class RecordedSource:
                     "epoch_ticks": run.run.scenario.election.period_ticks,
                     "sockets": [run.run.joints[i] for i in sorted(run.run.scenario.sockets)],
                     "conditions": CONDITIONS,
+                    "legs": leg_setups(two_legs=run.two_legs),
                     "curves": run.curves,
                     "events": run.events(),
                 }

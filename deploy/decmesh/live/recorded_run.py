@@ -6,10 +6,12 @@ from dataclasses import replace
 from functools import cached_property
 from itertools import groupby
 from math import degrees
+from typing import Any
 
 import numpy as np
 
-from decmesh.live.curves import Point, curves, plotted_indices
+from decmesh.live.biped_view import biped_view, side_view
+from decmesh.live.curves import Point, curves, plotted_boards, plotted_indices, plotted_segments
 from decmesh.live.view import (
     ELECTION,
     EVENT,
@@ -43,6 +45,7 @@ from decmesh.tabular.columns import (
     release_pages,
 )
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import Stance
 from protocol.robot.event_text import describe_election, describe_link_faults
 from protocol.robot.events import ReferenceChange
 from protocol.robot.modules import Attach, decode_module
@@ -66,6 +69,7 @@ class RecordedRun:
         self.recording = recording
         self.analysis = RunAnalysis(recording)
         self.run = recording.trajectory
+        self.two_legs = self.run.scenario.body is not None
         self.pairs = all_pairs(self.run.scenario.adjacency)
         self._faults = {pair: list(link_faults(self.run, pair)) for pair in self.pairs}
 
@@ -76,7 +80,9 @@ class RecordedRun:
         links = [(joints[sender], joints[receiver]) for sender, receiver in self.pairs]
         segments = self.run.scenario.link_names
         realtime, bus = self.recording.realtime is not None, self.run.bus is not None
-        return curves(segments, joints, links, in_realtime=realtime, with_bus=bus)
+        return curves(
+            segments, joints, links, in_realtime=realtime, with_bus=bus, two_legs=self.two_legs
+        )
 
     def points(self, rows: slice | None = None) -> list[Point]:
         """Return the decimated curves of some rows, by default of all. Reads only those rows."""
@@ -147,14 +153,18 @@ class RecordedRun:
             text = f"{first.words} (and {len(others)} more until tick {last_tick:,})"
             yield EventView(first.tick, text, first.kind, 1 + len(others), last_tick)
 
-    def _failed_elections(self) -> Iterator[EventView]:
-        epochs, joints = self.analysis.epochs, self.run.joints
-        if epochs is None:
-            return
-        for row in np.flatnonzero(epochs.failed(self.run.scenario.election)).tolist():
-            winners = [joints[board] for board in np.flatnonzero(epochs.enabled[row])]
-            text = describe_election(epochs.number[row], winners)
-            yield EventView(int(epochs.latch_tick[row]), text, ELECTION)
+    def _failed_elections(self) -> list[EventView]:
+        failed: list[EventView] = []
+        for side, analysis in (self.analysis.legs or {"": self.analysis}).items():
+            epochs, joints = analysis.epochs, analysis.trajectory.joints
+            if epochs is None:
+                continue
+            for row in np.flatnonzero(epochs.failed(self.run.scenario.election)).tolist():
+                winners = [joints[board] for board in np.flatnonzero(epochs.enabled[row])]
+                text = describe_election(epochs.number[row], winners)
+                text = f"{side} leg: {text}" if side else text
+                failed.append(EventView(int(epochs.latch_tick[row]), text, ELECTION))
+        return sorted(failed, key=lambda event: event.tick)
 
     @cached_property
     def _bodies(self) -> list[tuple[int, Boards]]:
@@ -166,6 +176,28 @@ class RecordedRun:
         release_pages()  # Playback would otherwise make the whole recording resident.
         tick = min(max(tick, run.start_tick), run.end_tick)
         row = tick - run.start_tick
+        return RobotView(
+            tick=tick,
+            time_s=tick * run.tick_s,
+            boards=[self._board(i, min(row, run.ticks - 1)) for i in range(len(run.joints))],
+            links=[self._link(pair, min(tick, run.end_tick - 1)) for pair in self.pairs],
+            notes=self._notes(tick),
+            **(self._biped(row) if self.two_legs else self._planar_body(row)),
+        )
+
+    def _biped(self, row: int) -> dict[str, Any]:
+        """Return the fields of `RobotView` that describe a body with two legs."""
+        run, geometry = self.run, self.run.scenario.geometry
+        assert geometry is not None
+        assert run.stance is not None
+        stance = Stance.from_row(run.stance[row].tolist())
+        biped = biped_view(geometry, run.angles_rad[row].tolist(), stance)
+        com = stance.trunk.com_x_m, stance.trunk.com_z_m
+        return {"segments": side_view(biped), "com_m": com, "tilt_deg": 0.0, "biped": biped}
+
+    def _planar_body(self, row: int) -> dict[str, Any]:
+        """Return the fields of `RobotView` that describe a planar body."""
+        run = self.run
         boards = [boards for since, boards in self._bodies if since <= row][-1]
         orientations_rad = run.rows(slice(row, row)).orientations_rad
         tilt_rad, forward_m = (0.0, 0.0) if run.support is None else run.support[row, [0, 2]]
@@ -177,22 +209,17 @@ class RecordedRun:
         joints_m = (joint_positions_m(boards, orientations_rad)[0] + ankle_m).tolist()
         x_m, y_m = com_m(boards, orientations_rad)[0] + ankle_m
         names = run.scenario.link_names
-        return RobotView(
-            tick=tick,
-            time_s=tick * run.tick_s,
-            segments=[
+        return {
+            "segments": [
                 SegmentView(name, tuple(joints_m[parent + 1]), tuple(end))
                 for name, parent, end in zip(
                     names, run.scenario.structure.parents, joints_m[1:], strict=True
                 )
             ],
-            com_m=(float(x_m), float(y_m)),
-            tilt_deg=degrees(tilt_rad),
-            boards=[self._board(board, min(row, run.ticks - 1)) for board in range(len(boards))],
-            links=[self._link(pair, min(tick, run.end_tick - 1)) for pair in self.pairs],
-            notes=self._notes(tick),
-            foot=foot,
-        )
+            "com_m": (float(x_m), float(y_m)),
+            "tilt_deg": degrees(tilt_rad),
+            "foot": foot,
+        }
 
     def _notes(self, tick: int) -> list[str]:
         run, collapse = self.run, self.analysis.collapse
@@ -286,11 +313,13 @@ def _references_rad(run: Trajectory) -> Floats:
 
 def _motion_lines(run: Trajectory) -> list[Floats]:
     """Return the plotted segment angles, control errors and torques, each (T, lines)."""
-    lines, present = plotted_indices(len(run.joints)), run.state > 0
+    count, two_legs = len(run.joints), run.scenario.body is not None
+    lines, present = plotted_boards(count, two_legs=two_legs), run.state > 0
+    segments = plotted_segments(count, two_legs=two_legs)
     errors_rad = np.abs(run.controlled_rad - _references_rad(run))
     empty = empty_sockets(run, slice(0, run.ticks))
     return [
-        np.where(empty, np.nan, np.degrees(run.orientations_rad[:-1]))[:, lines],
+        np.where(empty, np.nan, np.degrees(run.orientations_rad[:-1]))[:, segments],
         np.where(present, np.degrees(errors_rad), np.nan)[:, lines],
         np.where(present, run.torques_nm, np.nan)[:, lines],
     ]

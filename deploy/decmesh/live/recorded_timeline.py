@@ -1,18 +1,19 @@
 """The timeline of recordings. A request reads only its range of ticks, or its epoch."""
 
 from collections.abc import Callable, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
 import numpy as np
 
 from decmesh.live.curves import Point, mcu_boards, plotted_indices, timeline_setup
 from decmesh.live.epoch_cells import EpochCell, epoch_cells
-from decmesh.live.epoch_messages import EpochView, epoch_view
+from decmesh.live.epoch_messages import EpochView, epoch_view, requested_leg
 from decmesh.live.recorded_run import RecordedRun, decimated
 from decmesh.live.server import Request, Routes
 from decmesh.metrics.summary import consensus_keys
 from decmesh.plots.decimation import bin_rows
+from decmesh.recording.arrays import Recording
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.delivery import delivery_label
 from decmesh.tabular.columns import release_pages
@@ -25,16 +26,19 @@ class RecordedTimeline:
 
     def __init__(self, recorded: RecordedRun) -> None:
         self._recorded, self._run = recorded, recorded.run
-        self._analysis, self._epochs = recorded.analysis, recorded.analysis.epochs
+        self._analysis = recorded.analysis
+        self._legs = [*self._analysis.legs.values()] or [self._analysis]
         self._cached_range = lru_cache(RANGES_CACHED)(self._range)
 
     def figures(self, _request: Request) -> dict[str, Any]:
         """Return the headline figures, with the values of `summary.json`."""
         run, bus = self._run, self._analysis.bus
+        legs = [
+            {"consensus": consensus_keys(leg), "failed": leg.failed_elections} for leg in self._legs
+        ]
         return {
             "setup": timeline_setup(run.scenario),
-            "consensus": consensus_keys(self._analysis),
-            "failed": self._analysis.failed_elections,
+            **({"legs": legs} if self._recorded.two_legs else legs[0]),
             "bus_load": bus and bus.load,
             "mcu_peak": max((load.load_max for load in run.mcu.values()), default=None),
         }
@@ -47,10 +51,13 @@ class RecordedTimeline:
         return self._cached_range(first, end)
 
     def epoch(self, request: Request) -> EpochView:
-        """Return the election of epoch `number`. Raises ValueError if there is none."""
-        if self._epochs is None:
+        """Return the election of epoch `number` in a `leg`. Raises ValueError if there is none."""
+        leg = self._legs[requested_leg(request, len(self._legs))]
+        if leg.epochs is None:
             raise ValueError("elections are off in this run")
-        return epoch_view(self._run, self._epochs, request.numbers.get("number", 0), self._delivery)
+        assert leg.recording is not None
+        delivery = partial(_delivery, leg.recording)
+        return epoch_view(leg.trajectory, leg.epochs, request.numbers.get("number", 0), delivery)
 
     def _range(self, first: int, end: int) -> dict[str, Any]:
         rows = slice(first - self._run.start_tick, end - self._run.start_tick)
@@ -58,7 +65,7 @@ class RecordedTimeline:
             "bin_ticks": bin_rows(end - first),
             "points": self._recorded.points(rows),
             "mcu": self._mcu_points(rows),
-            "cells": self._cells(first, end),
+            "cells": [c for leg in range(len(self._legs)) for c in self._cells(leg, first, end)],
         }
         release_pages()
         return response
@@ -70,21 +77,21 @@ class RecordedTimeline:
         lines = [emulated[index] for index in plotted_indices(len(emulated))]
         return decimated(part, lambda block: 100.0 * loads[block][:, lines])
 
-    def _cells(self, first: int, end: int) -> list[EpochCell]:
-        if self._epochs is None or (latency := self._analysis.latency) is None:
+    def _cells(self, leg: int, first: int, end: int) -> list[EpochCell]:
+        epochs = self._legs[leg].epochs
+        if epochs is None or (latency := self._legs[leg].latency) is None:
             return []
         election = self._run.scenario.election
         period = election.period_ticks
-        rows = np.searchsorted(self._epochs.number, (first // period, -(-end // period)))
-        return epoch_cells(self._epochs, latency, election, slice(*rows))
+        rows = np.searchsorted(epochs.number, (first // period, -(-end // period)))
+        return epoch_cells(epochs, latency, election, slice(*rows), leg=leg)
 
-    def _delivery(self, sender: int, receiver: int, tick: int) -> tuple[str, int]:
-        link, row = self._recorded.recording.links[sender, receiver], tick - self._run.start_tick
-        delivery = DeliveryStatus(int(link.delivery[row]))
-        late_ticks = (
-            int(link.consumed_tick[row]) - tick - 1 if delivery is DeliveryStatus.LATE else 0
-        )
-        return delivery_label(delivery), late_ticks
+
+def _delivery(recording: Recording, sender: int, receiver: int, tick: int) -> tuple[str, int]:
+    link, row = recording.links[sender, receiver], tick - recording.trajectory.start_tick
+    delivery = DeliveryStatus(int(link.delivery[row]))
+    late_ticks = int(link.consumed_tick[row]) - tick - 1 if delivery is DeliveryStatus.LATE else 0
+    return delivery_label(delivery), late_ticks
 
 
 def recorded_routes(runs: Sequence[RecordedRun]) -> Routes:

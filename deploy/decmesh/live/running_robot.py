@@ -14,7 +14,8 @@ from threading import Condition, Thread
 from typing import Any, Self
 
 from decmesh.launch.control_client import ControlClient, LiveError
-from decmesh.live.curves import Point, curves, plotted_indices
+from decmesh.live.biped_view import biped_view, side_view
+from decmesh.live.curves import Point, curves, plotted_boards, plotted_indices, plotted_segments
 from decmesh.live.view import (
     EVENT,
     PROBLEM,
@@ -30,6 +31,7 @@ from decmesh.live.view import (
     motor_note,
 )
 from plant_server.body.foot_state import FootState
+from plant_server.body.stance import Stance
 from protocol.robot.event_text import EventFormatter, ProblemEvent, describe_link_faults
 from protocol.robot.events import Admission, event_of
 from protocol.robot.hardware import FootSpec
@@ -165,6 +167,7 @@ def status_curves(status: RobotStatus) -> list[Curves]:
         [(link.sender, link.receiver) for link in _links(status)],
         in_realtime=status.realtime is not None,
         with_bus=status.bus is not None,
+        two_legs=status.biped is not None,
     )
 
 
@@ -176,10 +179,11 @@ def _links(status: RobotStatus) -> list[LinkStatus]:
 
 def status_point(status: RobotStatus, previous: RobotStatus) -> Point:
     """Return the time of a status and the values of all curves at that time."""
-    boards = [status.boards[index] for index in plotted_indices(len(status.boards))]
+    count, two_legs = len(status.boards), status.biped is not None
+    boards = [status.boards[index] for index in plotted_boards(count, two_legs=two_legs)]
     return [
         status.tick * status.tick_s,
-        *[_angle_deg(status, index) for index in plotted_indices(len(status.segments))],
+        *[_angle_deg(status, index) for index in plotted_segments(count, two_legs=two_legs)],
         *[_error_deg(board) for board in boards],
         *[_torque_nm(status, board) for board in boards],
         *(
@@ -249,14 +253,18 @@ def status_view(status: RobotStatus, tick_s: float) -> RobotView:
         notes.append(f"tick {status.tick} is waiting for {', '.join(status.late)}")
     if status.begun is False and status.missing:
         notes.append(f"not started; waiting for {', '.join(status.missing)}")
-    support = status.support or SupportStatus()
+    support, biped = status.support or SupportStatus(), None
+    if status.biped is None:
+        named = zip(status.segments, status.segments_m, strict=True)
+        segments = [SegmentView(name, *ends) for name, ends in named]
+    else:
+        stance = Stance.from_row(status.biped.stance)
+        biped = biped_view(status.biped.geometry, status.angles_rad, stance)
+        segments = side_view(biped)
     return RobotView(
         tick=status.tick,
         time_s=status.tick * tick_s,
-        segments=[
-            SegmentView(name, *ends)
-            for name, ends in zip(status.segments, status.segments_m, strict=True)
-        ],
+        segments=segments,
         com_m=status.com_m,
         tilt_deg=degrees(support.tilt_rad),
         boards=[_board(status, board) for board in status.boards],
@@ -265,6 +273,7 @@ def status_view(status: RobotStatus, tick_s: float) -> RobotView:
         held=status.paused,
         pace=status.pace,
         foot=None if status.foot is None else _foot(status.foot, support),
+        biped=biped,
     )
 
 

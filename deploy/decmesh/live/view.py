@@ -10,6 +10,7 @@ import numpy as np
 from msgspec import Struct
 
 from decmesh.recording.posture import sole_ends_m
+from plant_server.body.biped_kinematics import Point
 from plant_server.body.foot_state import FootState
 from protocol.robot.hardware import FootSpec
 from protocol.robot.states import DRIVING, State
@@ -54,6 +55,38 @@ def foot_view(sole: FootSpec, foot: FootState, translation_m: float) -> FootView
     ends_m = sole_ends_m(sole, np.array([foot.tilt_rad]))[0] + [foot.forward_m, foot.up_m]
     heel_m, toes_m = map(tuple, ends_m.tolist())
     return FootView(heel_m, toes_m, (translation_m, 0.0))
+
+
+class Segment3dView(Struct, frozen=True):
+    """A line of a body with two legs. The trunk has several."""
+
+    name: str
+    start_m: Point
+    end_m: Point
+
+
+class SoleView(Struct, frozen=True):
+    """One of two feet."""
+
+    side: str
+    corners_m: list[Point]
+    cop_m: Point | None
+    """The centre of pressure; None without contact."""
+    force_n: float
+    tilt_deg: float
+    roll_deg: float
+    shift_mm: float
+
+
+class BipedView(Struct, frozen=True):
+    """A body with two legs. Points are forward, left and up from the origin on the floor."""
+
+    segments: list[Segment3dView]
+    hinges_m: dict[str, Point]
+    com_m: Point
+    feet: list[SoleView]
+    height_m: float
+    """The height of the upright body."""
 
 
 class RoundView(Struct, frozen=True):
@@ -111,6 +144,8 @@ class RobotView(Struct, frozen=True):
     pace: float | None = None
     foot: FootView | None = None
     """None if the foot is fixed to the support."""
+    biped: BipedView | None = None
+    """None for a planar robot. With two legs, `segments` does not follow the order of `boards`."""
 
 
 class Curves(Struct, frozen=True):

@@ -113,7 +113,8 @@ class LegendPlacement(NamedTuple):
     """The position of the left edge, as a share of the panel's width."""
 
 
-def _title(axes: Axes, letter: str, text: str, *, raised_in: float = 0.0) -> None:
+def panel_title(axes: Axes, letter: str, text: str, *, raised_in: float = 0.0) -> None:
+    """Write the bold letter and the title of a panel above it."""
     pad = mpl.rcParams["axes.titlepad"] + POINTS_PER_IN * raised_in
     # Two plain texts: mathtext for the bold letter is slow to load and to embed.
     title = axes.set_title(letter, loc="left", pad=pad, weight="bold")
@@ -189,7 +190,7 @@ def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPl
         ylim=frame.orientations_deg,
         ylabel="Angle from vertical (°)",
     )
-    _title(axes, "A", "Segment angles", raised_in=legend.height_in)
+    panel_title(axes, "A", "Segment angles", raised_in=legend.height_in)
     beside = legend.height_in == 0.0
     add_legend(
         axes,
@@ -251,7 +252,7 @@ def draw_centre_of_mass(axes: Axes, motion: Motion, frame: Frame) -> None:
     # A thin path leaves at least one corner empty, so let Matplotlib choose the corner.
     add_legend(axes, loc="best", handletextpad=0.1, borderaxespad=0.0, handlelength=1.2)
     axes.xaxis.set_major_locator(MaxNLocator(4))
-    _title(axes, "B", "Centre of mass")
+    panel_title(axes, "B", "Centre of mass")
 
 
 def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
@@ -270,7 +271,7 @@ def draw_poses(axes: Axes, motion: Motion, frame: Frame) -> None:
             )
     axes.set(xlim=frame.body.x_m, ylim=frame.body.y_m, xlabel="Forward (m)", ylabel="Height (m)")
     axes.xaxis.set_major_locator(MaxNLocator(2))
-    _title(axes, "C", "Body poses")
+    panel_title(axes, "C", "Body poses")
 
 
 def equidistant_samples(joints_m: Floats, count: int = POSES) -> list[int]:
@@ -281,10 +282,10 @@ def equidistant_samples(joints_m: Floats, count: int = POSES) -> list[int]:
     return sorted({0, *np.minimum(picked, len(distance_m) - 1).tolist(), len(distance_m) - 1})
 
 
-def draw_time_scale(figure: Figure, axes: Axes, frame: Frame) -> None:
+def draw_time_scale(figure: Figure, axes: Axes, norm: AsinhNorm, start_s: float) -> None:
     """Draw the time colour bar for panels B and C."""
-    bar = figure.colorbar(ScalarMappable(frame.time_norm, TIME_COLOURS), cax=axes)
-    end_s = frame.end_s - frame.start_s
+    bar = figure.colorbar(ScalarMappable(norm, TIME_COLOURS), cax=axes)
+    end_s = norm.vmax or 0.0
     ticks_s = [0.0, *(tick_s for tick_s in TIME_TICKS_S if tick_s < 0.7 * end_s), end_s]
     bar.set_ticks(
         ticks_s,
@@ -296,4 +297,4 @@ def draw_time_scale(figure: Figure, axes: Axes, frame: Frame) -> None:
     bar.minorticks_off()
     bar.outline.set_visible(False)
     axes.tick_params(length=1.5)
-    axes.set_title("Δt (s)" if frame.start_s else "t (s)", loc="left", size=6.5)
+    axes.set_title("Δt (s)" if start_s else "t (s)", loc="left", size=6.5)

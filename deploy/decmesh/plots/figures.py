@@ -153,6 +153,7 @@ def stacked_figure(runs: Sequence[tuple[str, Trajectory]], *, strip: bool) -> Fi
     `strip` adds a strip that shows when each board was enabled. Like all drawing functions, this
     must be called with `STYLE` in effect.
     """
+    assert not any(run.scenario.body for _title, run in runs), "two legs are in `plots.biped`"
     motions = [_motion(trajectory) for _title, trajectory in runs]
     heading_in = HEADING_IN if any(title for title, _trajectory in runs) else 0.0
     frame, height_in = _frame(motions), ROW_IN + heading_in
@@ -254,7 +255,7 @@ def _window(points_m: Sequence[Floats], width_in: float, span_min_m: float) -> W
     return Window((float(x0), float(x1)), (float(y0), float(y1)))
 
 
-def _axes(
+def axes_at(
     figure: Figure, left_width_in: tuple[float, float], bottom_in: float, height_in: float
 ) -> Axes:
     """Add axes whose position and size are given in inches."""
@@ -292,21 +293,23 @@ def _row(
     raised_in = STRIP_IN + STRIP_GAP_IN if strip else 0.0
     box = left_in, sum(BOXES.orientations) - left_in
     legend = _legend(motion.trajectory, *box)
-    panel_a = _axes(figure, box, base_in + raised_in, PANEL_IN - raised_in - legend.height_in)
+    panel_a = axes_at(figure, box, base_in + raised_in, PANEL_IN - raised_in - legend.height_in)
     drawing.draw_orientations(panel_a, motion, frame, legend)
     mark_faults(panel_a, motion.trajectory, motion.faults, frame.fault_rows)
     lowest = panel_a
     if strip:
-        lowest = _axes(figure, box, base_in, STRIP_IN)
+        lowest = axes_at(figure, box, base_in, STRIP_IN)
         drawing.draw_enabled(lowest, motion, frame)
         panel_a.tick_params(labelbottom=False)
         figure.align_ylabels([panel_a, lowest])
     lowest.set_xlabel("Time (s)")
     for axes in (panel_a, lowest):
         axes.xaxis.set_major_locator(MaxNLocator(6))
-    drawing.draw_centre_of_mass(_axes(figure, BOXES.com, base_in, PANEL_IN), motion, frame)
-    drawing.draw_poses(_axes(figure, BOXES.body, base_in, PANEL_IN), motion, frame)
-    drawing.draw_time_scale(figure, _axes(figure, BOXES.time, base_in, PANEL_IN), frame)
+    drawing.draw_centre_of_mass(axes_at(figure, BOXES.com, base_in, PANEL_IN), motion, frame)
+    drawing.draw_poses(axes_at(figure, BOXES.body, base_in, PANEL_IN), motion, frame)
+    drawing.draw_time_scale(
+        figure, axes_at(figure, BOXES.time, base_in, PANEL_IN), frame.time_norm, frame.start_s
+    )
 
 
 def fix_layout(figure: Figure) -> None:

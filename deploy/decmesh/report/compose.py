@@ -11,7 +11,7 @@ from decmesh.atomic_file import atomic_file
 from decmesh.report.opening import opening
 from decmesh.report.page import Page, Section
 from decmesh.report.pictures import Pictures
-from decmesh.report.runs import ReportedRun
+from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections import motion_and_elections as sections
 from decmesh.report.sections.agreement import agreement
 from decmesh.report.sections.board_log import board_logs
@@ -22,6 +22,7 @@ from decmesh.report.sections.mcu import microcontrollers
 from decmesh.report.sections.plugs import plugs
 from decmesh.report.sections.realtime import realtime
 from decmesh.report.sections.time import timing_and_resources
+from decmesh.report.sections.two_legs import two_legs
 from decmesh.scenario.summaries import summary_of
 
 REPORT = "report.html"
@@ -35,6 +36,7 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
     such epoch.
     """
     pictures, in_realtime = Pictures(several=len(runs) > 1), [run.in_realtime for run in runs]
+    legs = by_leg(runs)
     page = Page(
         title=_title(runs),
         subtitle=_subtitle(runs),
@@ -46,8 +48,9 @@ def compose(runs: Sequence[ReportedRun], epoch: int | None = None) -> tuple[Page
         sections=[
             sections.motion(runs, pictures),
             *([differences_section(runs)] if len(runs) > 1 else ()),
-            sections.elections(runs, pictures),
-            *(_consensus_sections(runs, pictures, epoch) if not all(in_realtime) else ()),
+            *two_legs(runs, pictures),
+            sections.elections(legs, pictures),
+            *(_consensus_sections(legs, pictures, epoch) if not all(in_realtime) else ()),
             sections.performance(runs, pictures),
             *(_network_sections(runs, pictures, epoch) if not all(in_realtime) else ()),
             *([realtime(runs, pictures)] if any(in_realtime) else ()),

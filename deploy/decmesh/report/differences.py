@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from msgspec import Struct, to_builtins
 
 from decmesh.recording.arrays import Recording
+from protocol.robot.biped import SIDES, Biped
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import Scenario
 
@@ -21,7 +22,9 @@ PRESENT = "yes"
 LABEL_TRAITS_MAX = 3
 """The largest number of differences that are used in a run's label."""
 NAME_LETTERS_MAX = 60
-SKIPPED_FIELDS = frozenset({"name", "description", "rig", "link_faults", "events", "boards"})
+SKIPPED_FIELDS = frozenset(
+    {"name", "description", "rig", "link_faults", "events", "boards", "body"}
+)
 """Scenario fields that are not traits, or that are handled separately."""
 
 
@@ -74,6 +77,7 @@ def _traits(recording: Recording) -> Iterator[tuple[str, str]]:
     yield "scenario", scenario.name
     in_realtime = recording.realtime is not None
     yield "mode", "realtime" if in_realtime else str(facts.get("mode", NONE))
+    yield "body.legs", str(len(scenario.legs))
     yield from _scenario_traits(scenario)
     for name, version in facts.get("versions", {}).items():
         yield f"version of {name}", str(version)
@@ -85,6 +89,8 @@ def _scenario_traits(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for name in scenario.__struct_fields__:
         if name not in SKIPPED_FIELDS:
             yield from _leaves(name, getattr(scenario, name))
+    if scenario.body is not None:
+        yield from _body_traits(scenario.body)
     for board in scenario.boards:
         yield from _leaves(f"board.{board.joint}", board)
     formatter = EventFormatter.from_scenario(scenario)
@@ -93,6 +99,15 @@ def _scenario_traits(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for event in scenario.events:
         at_s = event.tick * scenario.run.tick_s
         yield f"at {at_s:g} s, {formatter.event(event.command)}", PRESENT
+
+
+def _body_traits(body: Biped) -> Iterator[tuple[str, str]]:
+    yield from _leaves("body.trunk", body.trunk)
+    for side, leg in zip(SIDES, body.legs, strict=True):
+        yield f"body.{side}.sole_left_m", str(leg.sole_left_m)
+        yield f"body.{side}.sole_width_m", str(leg.sole_width_m)
+        for hinge in leg.hinges:
+            yield from _leaves(f"body.{hinge.joint}", hinge)
 
 
 def _leaves(path: str, value: Any) -> Iterator[tuple[str, str]]:

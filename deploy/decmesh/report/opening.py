@@ -1,11 +1,13 @@
 """The top of a report: each run's verdict, faults, requirements, warnings and headline figures."""
 
+from dataclasses import replace
+
 from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lines
 from decmesh.metrics.faults import fault_list, faults
 from decmesh.metrics.requirements import violation_count_text
 from decmesh.metrics.verdicts import VerdictKind, warning_lines
 from decmesh.report.page import Headline, Opening, Severity
-from decmesh.report.runs import ReportedRun
+from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
 from decmesh.text.abbreviations import spelled_out
 from decmesh.text.overview import MODES, coverage_text, leader_figures
@@ -20,6 +22,10 @@ FAILURES = {
     VerdictKind.SATURATION: "A motor stayed saturated",
     VerdictKind.END_STOP: "A joint stayed on its end stop",
     VerdictKind.STARVED_JOINT: "A joint did not get its turn",
+}
+FOOT_FAILURES = {
+    VerdictKind.SOLE_EXCEEDED: "The feet did not stay flat",
+    VerdictKind.FOOT_SLIP: "A foot shifted",
 }
 ROUNDS, LATENCY, FAILED = "Rounds to agreement", "Consensus latency", "Failed elections"
 LEADER = "Time to leader"
@@ -40,11 +46,12 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         verdict=verdict,
         origin=f"Scenario {settings}; folder {run.folder}",
         warnings=list(warning_lines(run.analysis.verdicts)),
-        headlines=[*_elections(run), _time_to_leader(run), _overshoot(run)],
+        headlines=_headlines(run),
         requirements=run.analysis.requirements,
         faults=fault_list(trajectory, faults(trajectory), FAULTS_MAX),
         degraded="; ".join(state_lines(failsafe)),
         notes=list(fallback_lines(failsafe)),
+        two_legs=run.two_legs,
     )
 
 
@@ -55,7 +62,7 @@ def _verdict(run: ReportedRun) -> tuple[Severity, str]:
         return "failure", f"Fell: collapsed at {collapse.tick * run.scenario.run.tick_s:.10g} s"
     if ending in ENDINGS:
         return "failure", f"{ENDINGS[ending]} at {end}"
-    for kind, text in FAILURES.items():
+    for kind, text in (FOOT_FAILURES | FAILURES if run.two_legs else FAILURES).items():
         if kind in kinds:
             return "failure", f"{text}; no fall in {end}"
     warnings = f"{len(kinds) or 'no'} warning{'' if len(kinds) == 1 else 's'}"
@@ -66,6 +73,16 @@ def _verdict(run: ReportedRun) -> tuple[Severity, str]:
     else:
         return "caution", f"Ended early at {end} ({ending}), {warnings}"
     return "caution" if kinds else "good", f"{stood}, {warnings}"
+
+
+def _headlines(run: ReportedRun) -> list[Headline]:
+    if not run.two_legs:
+        return [*_elections(run), _time_to_leader(run), _overshoot(run)]
+    return [
+        replace(headline, name=f"{headline.name}, {leg.label}")
+        for leg in by_leg([run])
+        for headline in (*_elections(leg), _time_to_leader(leg))
+    ]
 
 
 def _elections(run: ReportedRun) -> list[Headline]:

@@ -155,6 +155,8 @@ class Opening:
     degraded: str = ""
     """In fail-operational mode, each board's time in the degraded states."""
     notes: Sequence[str] = ()
+    two_legs: bool = False
+    """Whether the headlines form one row per leg."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -43,9 +43,9 @@ class Pictures:
     ) -> list[Figure]:
         """Register one picture per run, and return a list of one figure, or [] without runs."""
         images = [
-            self.add(f"{name}-{run.number}", partial(make, run), run.label)
+            self.add(f"{name}-{run.number}{run.leg_suffix}", partial(make, run), run.label)
             if self.several
-            else self.add(name, partial(make, run))
+            else self.add(name + run.leg_suffix, partial(make, run), run.leg_suffix and run.label)
             for run in runs
         ]
         return [Figure(images=images, **texts)] if images else []

@@ -29,6 +29,13 @@ class ReportedRun:
     """The name of the run's folder, made unique within the report."""
     recording: Recording
     analysis: RunAnalysis
+    leg_suffix: str = ""
+    """The end of the file names of one leg's pictures, such as `-left`; empty for a whole run."""
+
+    @property
+    def two_legs(self) -> bool:
+        """Whether the robot has two legs."""
+        return self.scenario.body is not None
 
     @property
     def scenario(self) -> Scenario:
@@ -113,6 +120,18 @@ def analyse_recording(
     """Analyse a recording for the report. `folder` defaults to `label`."""
     folder = label if folder is None else folder
     return ReportedRun(number, label, folder, recording, RunAnalysis(recording))
+
+
+def by_leg(runs: Sequence[ReportedRun]) -> list[ReportedRun]:
+    """Replace each run with two legs by the planar runs of its legs, which keep its number."""
+    split = []
+    for run in runs:
+        split += [] if run.two_legs else [run]
+        for side, leg in run.analysis.legs.items():
+            assert leg.recording is not None
+            label = f"{run.label}, {side} leg" if len(runs) > 1 else f"{side} leg"
+            split.append(ReportedRun(run.number, label, run.folder, leg.recording, leg, f"-{side}"))
+    return split
 
 
 def titled(title: str, run: ReportedRun, runs: Sequence[ReportedRun]) -> str:

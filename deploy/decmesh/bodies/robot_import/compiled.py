@@ -56,7 +56,7 @@ def compile_robot(
     unpowered = urdf.unpowered(root)
     attached: dict[str, bytes] = {}
     _prepare(root, folder, attached, warnings)
-    with _quiet_mujoco():
+    with quiet_mujoco():
         spec = mujoco.MjSpec.from_string(tostring(root, encoding="unicode"), include=attached)
         for kind, limit in SIZES_MAX.items():
             if (count := len(getattr(spec, kind))) > limit:
@@ -92,7 +92,7 @@ def compile_robot(
 
 
 @contextmanager
-def _quiet_mujoco() -> Iterator[None]:
+def quiet_mujoco() -> Iterator[None]:
     """Turn errors into `RobotError`. Without a handler, a warning creates MUJOCO_LOG.TXT."""
     handler = mujoco.get_mju_user_warning()
     mujoco.set_mju_user_warning(lambda _: None)

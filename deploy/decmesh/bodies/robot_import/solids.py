@@ -35,6 +35,8 @@ class Geometry(NamedTuple):
     anchors_m: Floats
     axes: Floats
     """A positive angle in the file turns a joint's body about its axis."""
+    turn: Floats
+    """The rotation from the file's axes to the robot's."""
 
 
 def geometry_of(robot: CompiledRobot, frame: RobotAxes) -> Geometry:
@@ -53,7 +55,9 @@ def geometry_of(robot: CompiledRobot, frame: RobotAxes) -> Geometry:
             for point in contact_points(model, data, body, level, frame.up)
         ]
         contacts_m.append(np.reshape(points, (-1, 3)) @ turn.T)
-    return Geometry(tuple(solids), tuple(contacts_m), data.xanchor @ turn.T, data.xaxis @ turn.T)
+    return Geometry(
+        tuple(solids), tuple(contacts_m), data.xanchor @ turn.T, data.xaxis @ turn.T, turn
+    )
 
 
 def united(solids: Sequence[Solid]) -> Solid | None:

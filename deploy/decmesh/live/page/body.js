@@ -13,11 +13,11 @@ function create(parent, tag, attributes = {}) {
   return element;
 }
 
-function setText(element, text) {
+export function setText(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
-function setTitle(element, text) {
+export function setTitle(element, text) {
   setText(element.querySelector("title") ?? create(element, "title"), text);
 }
 
@@ -56,7 +56,7 @@ function arc([x, y], [a, b], offset) {
   return `M${x},${y}Q${(x + a) / 2 - (b - y) * scale},${(y + b) / 2 + (a - x) * scale} ${a},${b}`;
 }
 
-export function drawKey(parent, hasSockets) {
+export function drawKey(parent, hasSockets, twoLegs) {
   const entry = (row, label, tag, attributes) => {
     const item = row.appendChild(document.createElement("span"));
     create(create(item, "svg", { viewBox: "-7 -7 14 14", "aria-hidden": true }), tag, attributes);
@@ -68,6 +68,10 @@ export function drawKey(parent, hasSockets) {
   }
   entry(boards, "enabled", "circle", { r: 5, class: "ring enabled" });
   for (const [status, label] of Object.entries(LINK_LABELS)) entry(links, label, "path", { d: "M-6,0H7", class: `cable ${status}` });
+  if (!twoLegs) return;
+  entry(boards, "holder", "circle", { r: 4, class: "board running" });
+  entry(links, "CoM", "circle", { r: 3, class: "com" });
+  entry(links, "CoP", "circle", { r: 3, class: "cop" });
 }
 
 export class Drawing {
@@ -163,31 +167,40 @@ export class Drawing {
   drawCables(view, positions) {
     const children = new Map();
     const sides = new Map(); // Sibling branches use opposite sides, and keep them further out.
-    for (const { name, ends, links } of view.cables) {
+    for (const cable of view.cables) {
+      const { ends } = cable;
       const [from, to] = ends.map((joint) => positions.get(joint));
       const siblings = children.get(ends[0]) ?? 0;
-      const branches = view.cables.filter((cable) => cable.ends[0] === ends[0]).length > 1;
+      const branches = view.cables.filter((other) => other.ends[0] === ends[0]).length > 1;
       children.set(ends[0], siblings + 1);
       const side = branches ? (siblings % 2 ? 1 : -1) : (sides.get(ends[0]) ?? 1);
       sides.set(ends[1], side);
       const distance = Math.min(0.12 * Math.hypot(to[0] - from[0], to[1] - from[1]), 18) + 12 + 14 * Math.floor(siblings / 2);
-      const offset = distance * side * (to[1] > from[1] ? -1 : 1);
-      const states = links.map((link) => `${link.sender} to ${link.receiver}: ${LINK_LABELS[link.status]}`);
-      this.grip("links", "path", "link", name, `Link ${states.join(", ")}`, { d: arc(from, to, offset) });
-      for (const link of links) {
-        const d = arc(from, to, offset + (link.sender === ends[0] ? 2.5 : -2.5));
-        this.shape("links", "path", `cable ${link.sender} ${link.receiver}`, { d, class: `cable ${link.status}` });
-      }
+      this.drawCable(cable, positions, distance * side * (to[1] > from[1] ? -1 : 1));
     }
+  }
+
+  drawCable({ name, ends, links }, positions, offset) {
+    const [from, to] = ends.map((joint) => positions.get(joint));
+    const states = links.map((link) => `${link.sender} to ${link.receiver}: ${LINK_LABELS[link.status]}`);
+    this.grip("links", "path", "link", name, `Link ${states.join(", ")}`, { d: arc(from, to, offset) });
+    for (const link of links) {
+      const d = arc(from, to, offset + (link.sender === ends[0] ? 2.5 : -2.5));
+      this.shape("links", "path", `cable ${link.sender} ${link.receiver}`, { d, class: `cable ${link.status}` });
+    }
+  }
+
+  boardRadius(_joint) {
+    return this.radius;
   }
 
   drawBoards(view, positions) {
     for (const { joint, status, enabled } of view.boards) {
-      const [cx, cy] = positions.get(joint);
-      this.shape("boards", "circle", `board ${joint}`, { cx, cy, r: this.radius, class: `board ${status}` });
-      this.shape("boards", "circle", `ring ${joint}`, { cx, cy, r: this.radius + 2, class: enabled ? "ring enabled" : "ring" });
+      const [[cx, cy], r] = [positions.get(joint), this.boardRadius(joint)];
+      this.shape("boards", "circle", `board ${joint}`, { cx, cy, r, class: `board ${status}` });
+      this.shape("boards", "circle", `ring ${joint}`, { cx, cy, r: r + 2, class: enabled ? "ring enabled" : "ring" });
       const description = `Board ${joint}: ${BOARD_LABELS[status]}${enabled ? ", enabled" : ""}`;
-      this.grip("boards", "circle", "board", joint, description, { cx, cy, r: this.radius + 4 });
+      this.grip("boards", "circle", "board", joint, description, { cx, cy, r: r + 4 });
     }
   }
 

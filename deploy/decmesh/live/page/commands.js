@@ -43,7 +43,8 @@ function onSubmit(scope, selectedJoint) {
 
 /** Push a segment when the drag ends, in proportion to its length. A click only chooses the segment. */
 function dragSegment(robot, start) {
-  const { segment } = start.target.dataset;
+  const { segment, direction } = start.target.dataset;
+  const sideways = Number(direction) ? ` --direction ${direction}deg` : "";
   const { svg } = robot.drawing;
   const box = svg.getBoundingClientRect();
   const origin = [start.clientX - box.x, start.clientY - box.y];
@@ -59,12 +60,12 @@ function dragSegment(robot, start) {
   svg.setPointerCapture(start.pointerId);
   on("pointermove", (event) => {
     robot.drawing.drawForce(origin, length(event));
-    report(force(event) ? `Release to push ${segment} with ${force(event)} N` : "");
+    report(force(event) ? `Release to push ${segment} with ${force(event)} N${sideways && " to its left"}` : "");
   });
   on("pointercancel", finish);
   on("pointerup", (event) => {
     finish();
-    if (force(event)) send(`push ${force(event)}N --for 100ms --at ${quoted(segment)}`);
+    if (force(event)) send(`push ${force(event)}N --for 100ms --at ${quoted(segment)}${sideways}`);
   });
 }
 

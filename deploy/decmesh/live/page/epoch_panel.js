@@ -113,12 +113,12 @@ export class EpochPanel {
   }
 
   // `epoch` is the server's reply, which has only `refused` if there was no such election.
-  show(epochNumber, epoch, joints, tickS) {
+  show(epochNumber, epoch, joints, tickS, side) {
     const listOpen = this.body.querySelector("details")?.open ?? false;
     this.root.hidden = false;
-    Object.assign(this, { shown: [epochNumber, epoch, joints, tickS], width: this.root.clientWidth });
+    Object.assign(this, { shown: [epochNumber, epoch, joints, tickS, side], width: this.root.clientWidth });
     this.body.replaceChildren();
-    this.title.textContent = `Epoch ${epochNumber}${epoch.refused ? "" : ` at ${number(epoch.first_tick * tickS, 9)} s`}`;
+    this.title.textContent = `Epoch ${epochNumber}${epoch.refused ? "" : ` at ${number(epoch.first_tick * tickS, 9)} s`}${side && `, ${side} leg`}`;
     this.outcome.textContent = epoch.refused ?? outcome(epoch, joints);
     this.outcome.classList.toggle("tl-failed", epoch.failed === true);
     if (!epoch.refused) this.showRounds(epoch, joints, listOpen);

@@ -1,5 +1,6 @@
 // One robot on the page: drawing, board table, timeline, selection and events.
 
+import { BipedDrawing } from "./biped.js";
 import { Drawing, drawKey } from "./body.js";
 import { EventList } from "./event_list.js";
 import { Timeline } from "./timeline.js";
@@ -16,8 +17,11 @@ export class Robot {
   constructor(parent, about, { onSeek } = {}) {
     this.about = about;
     this.element = parent.appendChild(document.getElementById("robot").content.cloneNode(true).firstElementChild);
-    this.drawing = new Drawing(this.find("svg.body"));
-    drawKey(this.find(".key"), about.sockets.length > 0);
+    const twoLegs = about.legs.length > 0;
+    this.element.classList.toggle("two-legs", twoLegs);
+    for (const control of this.element.querySelectorAll(twoLegs ? ".one-leg-only" : ".two-legs-only")) control.remove();
+    this.drawing = new (twoLegs ? BipedDrawing : Drawing)(this.find("svg.body"));
+    drawKey(this.find(".key"), about.sockets.length > 0, twoLegs);
     this.timeline = new Timeline(this.find(".timeline-container"), this.find(".epoch"), about, { onSeek });
     this.events = new EventList(this.find(".events"), about, { onSeek });
     new ResizeObserver(() => this.redraw()).observe(this.find(".drawing"));
@@ -54,9 +58,17 @@ export class Robot {
     this.offerSegments();
   }
 
+  /** List the boards from the top down: leg by leg, and then the holders. */
+  tableOrder() {
+    const { boards } = this.view;
+    if (!this.view.biped) return boards.toReversed();
+    const chains = this.about.legs.flatMap(({ joints }) => joints.toReversed());
+    return [...chains.map((name) => boards.find(({ joint }) => joint === name)), ...boards.slice(chains.length)];
+  }
+
   drawTable() {
     const body = this.find(".boards tbody");
-    this.view.boards.toReversed().forEach((board, i) => {
+    this.tableOrder().forEach((board, i) => {
       const row = body.rows[i] ?? body.insertRow();
       row.dataset.select = `board:${board.joint}`;
       row.title = [board.joint, ...board.notes].join(", ");

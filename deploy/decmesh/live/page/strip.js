@@ -16,8 +16,10 @@ function describe(cell, joints) {
 }
 
 export class EpochStrip {
-  constructor(parent, setup, tickS) {
-    Object.assign(this, { setup, tickS }, figure(parent, "Epochs", "Enabled boards by epoch. The arrow keys select an epoch."));
+  // `side` names the leg, or is empty for a planar robot.
+  constructor(parent, setup, tickS, side) {
+    const title = side ? `Epochs, ${side} leg` : "Epochs";
+    Object.assign(this, { setup, tickS, side }, figure(parent, title, "Enabled boards by epoch. The arrow keys select an epoch."));
     this.figure.className = "tl-strip";
     this.canvas.setAttribute("role", "application");
     this.canvas.tabIndex = 0;
@@ -76,7 +78,7 @@ export class EpochStrip {
   cell({ pen, height }, cell, left, width, roundsMax) {
     cell.enabled.forEach((share, board) => {
       if (!share) return;
-      Object.assign(pen, { fillStyle: colour(board), globalAlpha: 0.15 + 0.85 * share });
+      Object.assign(pen, { fillStyle: colour(this.side === "right" ? board + cell.enabled.length : board), globalAlpha: 0.15 + 0.85 * share });
       pen.fillRect(left, this.top(board), width, Math.max(this.lane - 1, 1));
     });
     Object.assign(pen, { fillStyle: FAILED, globalAlpha: 1 });

@@ -39,9 +39,20 @@ function headline({ consensus, failed, bus_load: bus, mcu_peak: mcu }) {
   return found;
 }
 
+function showFigures(list, figures) {
+  if (list.dataset.shown === `${figures}`) return;
+  list.dataset.shown = `${figures}`;
+  list.replaceChildren();
+  for (const [name, value, more, bad] of figures) {
+    const entry = element(list, "div", bad ? "tl-failed" : "");
+    element(entry, "dt", "", name);
+    element(element(entry, "dd", "", `${value} `), "small", "", more);
+  }
+}
+
 export class Timeline {
   constructor(container, epochCard, about, { onSeek } = {}) {
-    Object.assign(this, { about, onSeek, live: about.ticks === undefined, events: [], position: null, selected: null });
+    Object.assign(this, { about, onSeek, live: about.ticks === undefined, events: [], position: null, selected: null, leg: 0, strips: [] });
     this.following = this.live;
     this.liveSpan = LIVE_SPAN_S;
     this.axis = new TimeAxis(SPAN_MIN_TICKS * about.tick_s, (moved) => (moved ? this.moved() : this.redraw()));
@@ -59,6 +70,11 @@ export class Timeline {
   build(container, epochCard) {
     if (!document.querySelector("link[href='timeline.css']")) Object.assign(element(document.head, "link"), { rel: "stylesheet", href: "timeline.css" });
     this.root = element(container, "div", "tl");
+    this.legFigures = this.about.legs.map(({ side }) => {
+      const row = element(this.root, "div", "tl-leg");
+      element(row, "b", "", side);
+      return element(row, "dl", "tl-figures");
+    });
     this.figures = element(this.root, "dl", "tl-figures");
     this.note = element(this.root, "p", "tl-note");
     this.stripPlace = element(this.root, "div");
@@ -94,13 +110,23 @@ export class Timeline {
     this.setup = setup;
     if (setup.mcu) this.mcuChart = this.chart(setup.mcu, 1);
     if (!setup.elections) return;
-    this.strip = new EpochStrip(this.stripPlace, setup, this.about.tick_s);
-    this.axis.attach(this.strip.canvas, (seconds) => {
-      const cell = this.strip.cellAt(this.data.cells, seconds);
-      if (cell) this.select(cell.epoch);
-      else this.seek(seconds);
+    const legs = this.about.legs.length ? this.about.legs : [{ side: "", joints: setup.joints }];
+    this.strips = legs.map(({ side, joints }, leg) => {
+      const names = joints.map((joint) => (side ? joint.slice(side.length + 1) : joint));
+      const strip = new EpochStrip(this.stripPlace, { ...setup, joints: names }, this.about.tick_s, side);
+      this.axis.attach(strip.canvas, (seconds) => {
+        const cell = strip.cellAt(this.cells(leg), seconds);
+        if (cell) this.select(cell.epoch, { leg });
+        else this.seek(seconds);
+      });
+      return strip;
     });
   }
+
+  // The strip of the leg whose epoch is selected.
+  get strip() { return this.strips[this.leg]; }
+
+  cells(leg) { return this.strips.length > 1 ? this.data.cells.filter((cell) => cell.leg === leg) : this.data.cells; }
 
   append({ points = [], events = [] }) {
     this.data.append(points);
@@ -155,18 +181,18 @@ export class Timeline {
     if (!this.live) this.onSeek?.(Math.round(seconds / this.about.tick_s));
   }
 
-  async select(epoch, { again = false } = {}) {
+  async select(epoch, { again = false, leg = this.leg } = {}) {
     const { axis, about, setup } = this;
     if (!again) {
-      Object.assign(this, { selected: epoch, following: false });
+      Object.assign(this, { selected: epoch, leg, following: false });
       const seconds = epoch * setup.period_ticks * about.tick_s;
       if (seconds < axis.from || seconds >= axis.to) axis.move(seconds - axis.span / 2, axis.span);
       this.redraw();
     }
-    const found = await ask("epoch", { robot: about.index ?? 0, number: epoch });
-    if (this.selected !== epoch) return;
+    const found = await ask("epoch", { robot: about.index ?? 0, number: epoch, leg });
+    if (this.selected !== epoch || this.leg !== leg) return;
     const opens = this.panel.root.hidden;
-    this.panel.show(epoch, found, setup.joints, about.tick_s);
+    this.panel.show(epoch, found, this.strip.setup.joints, about.tick_s, this.strip.side);
     if (opens) for (const part of [this.strip.canvas, this.panel.root]) part.scrollIntoView({ block: "nearest" });
     if (found.refused) return;
     this.seek(found.latch_tick * about.tick_s);
@@ -177,12 +203,12 @@ export class Timeline {
   }
 
   // Without a selection, starts at the playback position or the newest epoch.
-  step(by) {
+  step(by, leg = this.leg) {
     const period = this.setup.period_ticks;
     const epochAt = (seconds) => Math.floor(seconds / this.about.tick_s / period + 1e-6);
     const last = this.live ? (this.data.cells.at(-1)?.epoch ?? 0) : epochAt(this.axis.last - this.about.tick_s);
     const start = this.live ? last : epochAt(this.position ?? 0);
-    this.select(Math.min(Math.max(this.selected === null ? start : this.selected + by, 0), last));
+    this.select(Math.min(Math.max(this.selected === null ? start : this.selected + by, 0), last), { leg });
   }
 
   close() {
@@ -195,8 +221,9 @@ export class Timeline {
 
   key(event) {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    const by = event.target === this.strip?.canvas ? { ArrowLeft: -1, ArrowRight: 1, Enter: 0 }[event.key] : undefined;
-    if (by !== undefined) this.step(by);
+    const leg = this.strips.findIndex(({ canvas }) => canvas === event.target);
+    const by = leg >= 0 ? { ArrowLeft: -1, ArrowRight: 1, Enter: 0 }[event.key] : undefined;
+    if (by !== undefined) this.step(by, leg);
     else if (event.key === "Escape" && this.selected !== null) this.close();
     else if (event.key === "0") this.reset();
     else if (!this.axis.key(event.key, this.focus())) return;
@@ -226,7 +253,7 @@ export class Timeline {
     // A scrollbar narrows the plots; strip and ruler must keep the same time scale.
     const scrollbar = `${this.charts.offsetWidth - this.charts.clientWidth}px`;
     for (const part of [this.stripPlace, this.ruler.parentElement]) part.style.marginRight = scrollbar;
-    this.strip?.draw(data.cells, scene, this.selected);
+    for (const [leg, strip] of this.strips.entries()) strip.draw(this.cells(leg), scene, leg === this.leg ? this.selected : null);
     for (const chart of this.lines) chart.draw(data.points, scene);
     this.mcuChart?.draw(data.mcu, scene);
     drawRuler(this.ruler, { axis, events });
@@ -235,16 +262,8 @@ export class Timeline {
 
   drawText(readAt) {
     const { summary, binTicks } = this.data;
-    const figures = headline(summary);
-    if (this.shownFigures !== `${figures}`) {
-      this.shownFigures = `${figures}`;
-      this.figures.replaceChildren();
-      for (const [name, value, more, bad] of figures) {
-        const entry = element(this.figures, "div", bad ? "tl-failed" : "");
-        element(entry, "dt", "", name);
-        element(element(entry, "dd", "", `${value} `), "small", "", more);
-      }
-    }
+    showFigures(this.figures, headline(summary));
+    for (const [leg, list] of this.legFigures.entries()) showFigures(list, headline(summary.legs?.[leg] ?? {}));
     const off = this.setup && !this.setup.elections ? "Elections are off: all joints move at once." : "";
     write(this.note, summary.note || (summary.behind ? "Reading earlier elections…" : off));
     const near = this.axis.cursor === null ? [] : this.eventsNear(readAt);

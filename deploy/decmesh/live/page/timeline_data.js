@@ -1,5 +1,5 @@
 // The data behind a timeline. Both sources have `summary`, `points`, `mcu`, `cells` and `binTicks`,
-// and call `changed` when a reply has arrived.
+// and call `changed` when a reply has arrived. With two legs, each cell has the index of its `leg`.
 
 import { search } from "./chart.js";
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from decmesh.recording.mcap import topics, viewers
+from decmesh.recording.mcap import topics, viewer_biped, viewers
 from decmesh.recording.mcap.channels import EpochMessage, SupportMessage
 from decmesh.recording.mcap.log_time import log_time_ns
 from decmesh.recording.mcap.viewers import Body
@@ -27,6 +27,7 @@ class ViewerPublisher:
         self._body = viewers.Skeleton(
             scenario.joints, scenario.link_names, scenario.structure.parents
         )
+        self._geometry = scenario.geometry
         self._lengths_m = [board.link.length_m for board in scenario.boards]
         self._formatter = EventFormatter.from_scenario(scenario)
         self._last_scene: object = None
@@ -67,10 +68,12 @@ class ViewerPublisher:
         looks = [(viewers.BOARD_COLOURS[state], enabled) for state, enabled in boards]
         if (looks, self._lengths_m) != self._last_scene:
             self._last_scene = looks, list(self._lengths_m)
-            scene = viewers.scene(self._body, self._lengths_m, boards)
+            shapes = self._body, self._lengths_m, boards
+            geometry = self._geometry
+            scene = viewer_biped.scene(geometry, *shapes) if geometry else viewers.scene(*shapes)
             yield topics.SCENE, viewers.timestamped(stance.time_ns, scene)
         if stance.can_be_drawn:
-            yield topics.TRANSFORMS, viewers.transforms(self._body, stance)
+            yield topics.TRANSFORMS, self._transforms(stance, record)
             yield topics.JOINT_STATES, viewers.joint_states(self._body, stance)
 
     def election(self, election: EpochMessage) -> TopicMessages:
@@ -84,6 +87,11 @@ class ViewerPublisher:
         """Yield an error with the termination reason if the run ended early."""
         if outcome.ending != COMPLETE:
             yield self._log(outcome.tick, viewers.ERROR, f"the run ended: {outcome.ending}")
+
+    def _transforms(self, stance: viewers.Stance, record: TickRecord) -> Body:
+        if self._geometry is None or record.stance is None:
+            return viewers.transforms(self._body, stance)
+        return viewer_biped.transforms(self._geometry, self._body, stance, record.stance.trunk)
 
     def _event(self, tick: int, event: Event) -> TopicMessages:
         if isinstance(event, Refit):

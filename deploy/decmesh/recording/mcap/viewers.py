@@ -22,7 +22,7 @@ INFORMATION, WARNING, ERROR = 2, 3, 4
 
 Body = dict[str, Any]
 Colour = tuple[float, float, float, float]
-_GREY, _HALO = (0.75, 0.77, 0.78, 1.0), (0.9, 0.62, 0.0, 0.4)
+GREY, HALO = (0.75, 0.77, 0.78, 1.0), (0.9, 0.62, 0.0, 0.4)
 _IMPAIRED, _FAILED, _WAITING = (0.9, 0.62, 0.0, 1.0), (0.75, 0.2, 0.11, 1.0), (0.5, 0.7, 0.82, 1.0)
 BOARD_COLOURS: dict[int, Colour] = {
     0: (1.0, 1.0, 1.0, 1.0),
@@ -75,7 +75,7 @@ def transforms(body: Skeleton, stance: Stance) -> Body:
         parent_frame = SUPPORT if on_ground else body.segments[parent]
         up_m = 0.0 if on_ground else stance.lengths_m[parent]
         poses.append((parent_frame, segment, 0.0, up_m, angle_rad))
-    timestamp = _time(stance.time_ns)
+    timestamp = timestamp_of(stance.time_ns)
     return {
         "transforms": [
             {
@@ -94,7 +94,7 @@ def joint_states(body: Skeleton, stance: Stance) -> Body:
     """Return the angles, rates and torques of the joints."""
     joints = zip(body.joints, stance.angles_rad, stance.rates_rad_s, stance.torques_nm, strict=True)
     return {
-        "timestamp": _time(stance.time_ns),
+        "timestamp": timestamp_of(stance.time_ns),
         "joints": [
             {"name": joint, "position": angle_rad, "velocity": rate_rad_s, "effort": torque_nm}
             for joint, angle_rad, rate_rad_s, torque_nm in joints
@@ -110,34 +110,35 @@ def scene(body: Skeleton, lengths_m: Sequence[float], boards: Sequence[tuple[int
     size_m = sum(lengths_m)
     foot_m = 0.15 * size_m
     entities = [
-        _entity(SUPPORT, cubes=[_solid(_GREY, (foot_m, foot_m, 0.01 * size_m), -0.005 * size_m)])
+        entity(SUPPORT, cubes=[solid(GREY, (foot_m, foot_m, 0.01 * size_m), -0.005 * size_m)])
     ]
     for segment, length_m, (state, enabled) in zip(body.segments, lengths_m, boards, strict=True):
         diameter_m = SEGMENT_SHARE * size_m
-        limb = _solid(_GREY, (diameter_m, diameter_m, length_m), length_m / 2)
-        spheres = [_ball(BOARD_COLOURS[state], BOARD_SHARE * size_m)]
-        spheres += [_ball(_HALO, HALO_SHARE * size_m)] if enabled else []
+        limb = solid(GREY, (diameter_m, diameter_m, length_m), length_m / 2)
+        spheres = [ball(BOARD_COLOURS[state], BOARD_SHARE * size_m)]
+        spheres += [ball(HALO, HALO_SHARE * size_m)] if enabled else []
         cylinder = {**limb, "bottom_scale": 1.0, "top_scale": 1.0}
-        entities.append(_entity(segment, cylinders=[cylinder], spheres=spheres))
+        entities.append(entity(segment, cylinders=[cylinder], spheres=spheres))
     return {"deletions": [], "entities": entities}
 
 
 def timestamped(time_ns: int, update: Body) -> Body:
     """Return a scene with a timestamp."""
-    timestamp = _time(time_ns)
+    timestamp = timestamp_of(time_ns)
     return {
         **update,
-        "entities": [{"timestamp": timestamp, **entity} for entity in update["entities"]],
+        "entities": [{"timestamp": timestamp, **shapes} for shapes in update["entities"]],
     }
 
 
 def log(time_ns: int, level: int, text: str) -> Body:
     """Return a log message."""
     source = {"name": "plant", "file": "", "line": 0}
-    return {"timestamp": _time(time_ns), "level": level, "message": text, **source}
+    return {"timestamp": timestamp_of(time_ns), "level": level, "message": text, **source}
 
 
-def _entity(frame: str, **shapes: list[Body]) -> Body:
+def entity(frame: str, **shapes: list[Body]) -> Body:
+    """Return a group of shapes that moves with a frame."""
     kinds = "arrows", "cubes", "spheres", "cylinders", "lines", "triangles", "texts", "models"
     return {
         "frame_id": frame,
@@ -149,7 +150,8 @@ def _entity(frame: str, **shapes: list[Body]) -> Body:
     }
 
 
-def _solid(colour: Colour, size_m: tuple[float, float, float], up_m: float) -> Body:
+def solid(colour: Colour, size_m: tuple[float, float, float], up_m: float) -> Body:
+    """Return an upright shape whose centre lies above the origin of its frame."""
     return {
         "pose": {
             "position": _vector(0.0, up_m),
@@ -160,13 +162,15 @@ def _solid(colour: Colour, size_m: tuple[float, float, float], up_m: float) -> B
     }
 
 
-def _ball(colour: Colour, diameter_m: float) -> Body:
-    return _solid(colour, (diameter_m, diameter_m, diameter_m), 0.0)
+def ball(colour: Colour, diameter_m: float) -> Body:
+    """Return a sphere at the origin of its frame."""
+    return solid(colour, (diameter_m, diameter_m, diameter_m), 0.0)
 
 
 def _vector(forward_m: float, up_m: float) -> Body:
     return {"x": forward_m, "y": 0.0, "z": up_m}
 
 
-def _time(time_ns: int) -> Body:
+def timestamp_of(time_ns: int) -> Body:
+    """Split a time into seconds and nanoseconds."""
     return dict(zip(("sec", "nsec"), divmod(time_ns, 1_000_000_000), strict=True))

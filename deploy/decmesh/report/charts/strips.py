@@ -80,7 +80,8 @@ def strips(run: Strips, shared: Limits) -> Figure:
     trajectory = run.recording.trajectory
     boards = trajectory.torques_nm.shape[1]
     lanes = lane_names(run.spans)
-    heights = [max(ROWS_IN_MIN, BOARD_ROW_IN * (boards + 1))]
+    elects = trajectory.scenario.body is None  # Each of two legs has strips of its own.
+    heights = [max(ROWS_IN_MIN, BOARD_ROW_IN * (boards + 1))] * elects
     if run.epochs is not None:
         heights += [W_IN, ROUNDS_IN]
     if run.recording.links:
@@ -91,11 +92,11 @@ def strips(run: Strips, shared: Limits) -> Figure:
     heights += [LANE_IN * len(lanes)] * bool(lanes)
     names = [*_joints(run), *lanes, *map(_link_name(run), run.recording.links)]
     left_in = names_width_in(names, ROW_SIZE, LEFT_IN)
-    rows = iter(_stack(heights, shared.time_s, left_in))
-    axes = next(rows)
-    figure = axes.figure
+    panels = _stack(heights, shared.time_s, left_in)
+    rows, figure = iter(panels), panels[0].figure
     assert isinstance(figure, Figure)
-    _draw_enabled(axes, run)
+    if elects:
+        _draw_enabled(next(rows), run)
     if run.epochs is not None:
         _draw_w(next(rows), run, run.epochs, shared)
         _draw_rounds(next(rows), run, run.epochs, shared)

@@ -121,7 +121,7 @@ def _rounds_matrix(run: ReportedRun) -> Drawing:
 
 
 def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[Figure]:
-    latency_ms = {run.number: _decisions_ms(run) for run in timed}
+    latency_ms = {run: _decisions_ms(run) for run in timed}
     limits_ms = log_limits(list(latency_ms.values()))
     if limits_ms is None:
         return []
@@ -129,7 +129,7 @@ def _decision_figures(timed: Sequence[ReportedRun], pictures: Pictures) -> list[
     def draw(run: ReportedRun) -> Drawing:
         boards = len(run.joints)
         groups = [
-            Group(joint, board_colour(board, boards), latency_ms[run.number][:, board])
+            Group(joint, board_colour(board, boards), latency_ms[run][:, board])
             for board, joint in enumerate(run.joints)
         ]
         return charts.histogram(groups, limits_ms, "Wall time to decision (ms)")

@@ -7,7 +7,7 @@ from decmesh.recording.bus_history import BusHistory
 from decmesh.report.charts.bus import LINKS_SHOWN_MAX, TICKS_SHOWN_MAX, bus_load, bus_timeline
 from decmesh.report.page import Block, Section
 from decmesh.report.pictures import Pictures
-from decmesh.report.runs import ReportedRun, remarks
+from decmesh.report.runs import ReportedRun, by_leg, remarks
 from decmesh.report.sections.motion_and_elections import shown_epoch
 from decmesh.report.sections.run_table import NONE, run_table
 
@@ -36,7 +36,7 @@ def bus(runs: Sequence[ReportedRun], pictures: Pictures, epoch: int | None) -> I
     votes = {
         run.number: range(scene.first_tick, scene.first_tick + scene.rounds)
         for run in with_bus
-        if (scene := shown_epoch(run, epoch)) is not None
+        if (scene := shown_epoch(by_leg([run])[0], epoch)) is not None
     }
     blocks += pictures.add_per_run(
         "bus-election",

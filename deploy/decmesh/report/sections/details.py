@@ -11,7 +11,7 @@ from decmesh.metrics.link_counts import MISSED, total
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.differences import differences
 from decmesh.report.page import Block, PageTable, Remark, Section
-from decmesh.report.runs import ReportedRun
+from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
 from decmesh.text.overview import (
     MODES,
@@ -92,12 +92,23 @@ def _chatter(run: ReportedRun) -> str:
     return chatter_line(chatter, run.end_s) if chatter else NONE
 
 
+def _per_leg(cell: Callable[[ReportedRun], str]) -> Callable[[ReportedRun], str]:
+    """Extend a fact about elections to a robot that has one in each leg."""
+
+    def cells(run: ReportedRun) -> str:
+        if not run.two_legs:
+            return cell(run)
+        return ". ".join(f"{leg.label.capitalize()}: {cell(leg)}" for leg in by_leg([run]))
+
+    return cells
+
+
 def _election_count(count: Callable[[Elections], int]) -> Callable[[ReportedRun], str]:
     def cell(run: ReportedRun) -> str:
         elections = run.analysis.elections
         return NONE if elections is None else f"{count(elections)} of {elections.epochs}"
 
-    return cell
+    return _per_leg(cell)
 
 
 def _rounds(run: ReportedRun) -> str:
@@ -190,16 +201,16 @@ FACTS: dict[str, Callable[[ReportedRun], str]] = {
     "wall time": _speed,
     "chatter": _chatter,
     "energy, positive": lambda run: f"{run.analysis.energy.positive:.2f} J",
-    "rounds to agreement": _rounds,
+    "rounds to agreement": _per_leg(_rounds),
     "elections without agreement": _election_count(
         lambda counts: counts.rounds_to_agreement[NEVER]
     ),
     "elections with no winner": _election_count(lambda counts: counts.enabled_0),
     "elections with several winners": _election_count(lambda counts: counts.enabled_2_or_more),
-    "time to agreement (simulated)": lambda run: _simulated(run, "latency_ms"),
-    "time to decision (simulated)": lambda run: _simulated(run, "decision_ms"),
-    "time to leader (simulated)": _time_to_leader,
-    "time to decision per board (wall time)": _decision,
+    "time to agreement (simulated)": _per_leg(lambda run: _simulated(run, "latency_ms")),
+    "time to decision (simulated)": _per_leg(lambda run: _simulated(run, "decision_ms")),
+    "time to leader (simulated)": _per_leg(_time_to_leader),
+    "time to decision per board (wall time)": _per_leg(_decision),
     "frames sent": lambda run: (
         NONE if run.in_realtime else f"{total(run.analysis.link_counts)[0]:,}"
     ),

@@ -30,7 +30,7 @@ MARGIN = 0.2
 
 def foot(runs: Sequence[ReportedRun], pictures: Pictures) -> list[Block]:
     """Build the foot figures and the tipping margin table for the runs that have a foot."""
-    with_foot = [run for run in runs if run.analysis.foot is not None]
+    with_foot = [run for run in runs if not run.two_legs and run.analysis.foot is not None]
     if not with_foot:
         return []
     rows = []

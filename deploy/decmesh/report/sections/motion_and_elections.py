@@ -18,6 +18,7 @@ from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, remarks, titled
 from decmesh.report.sections.foot import foot
 from decmesh.report.sections.run_table import NO_BARRIER
+from decmesh.report.sections.two_legs import biped_motions
 from decmesh.text import table_ii as table
 from decmesh.text.abbreviations import explained
 from protocol.process.exit_codes import ExitCode
@@ -34,12 +35,18 @@ QUORUM = (
 
 
 def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
-    """Build the section with the paper's three panels."""
-    motions = [(run.label if len(runs) > 1 else "", run.recording.trajectory) for run in runs]
+    """Build the section with the paper's three panels, or their counterparts for two legs."""
+    planar = [run for run in runs if not run.two_legs]
+    figure = [_planar_motion(planar, pictures)] if planar else []
+    return Section("motion", "Motion", [*figure, *biped_motions(runs, pictures)])
+
+
+def _planar_motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Figure:
+    motions = [(run.label if pictures.several else "", run.recording.trajectory) for run in runs]
     strip = any(run.epochs is not None for run in runs)
     segments = {name for _, trajectory in motions for name in trajectory.scenario.link_names}
     names = [short for name, short in reversed(ABBREVIATIONS.items()) if name in segments]
-    panels = Figure(
+    return Figure(
         "Motion",
         "A: segment angles from the vertical. Faults and disturbances are labelled at their start, "
         "and shaded unless they last throughout. With elections, bars below show when each board "
@@ -49,7 +56,6 @@ def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         [pictures.add("motion", partial(figures.stacked_figure, motions, strip=strip))],
         wide=True,
     )
-    return Section("motion", "Motion", [panels])
 
 
 def performance(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
@@ -95,12 +101,12 @@ def _indices(runs: Sequence[ReportedRun]) -> PageTable:
 
 def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
     """Build the section on enabled boards, w, rounds, packet loss and faults over time."""
-    strip_data = {run.number: Strips(run.recording, run.epochs, run.analysis.spans) for run in runs}
+    strip_data = {run: Strips(run.recording, run.epochs, run.analysis.spans) for run in runs}
     shared_limits = limits(list(strip_data.values()))
     over_time = pictures.add_per_run(
         "elections",
         runs,
-        lambda run: strips(strip_data[run.number], shared_limits),
+        lambda run: strips(strip_data[run], shared_limits),
         title="Elections over time",
         reading=(
             "All panels share the time axis. A mark in the top row is an election with no winner "
@@ -116,13 +122,11 @@ def elections(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
 def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | None) -> Section:
     """Build the space-time diagram of epoch `number`, by default the first with a missed frame."""
     lockstep = [run for run in runs if not run.in_realtime]
-    scenes = {
-        run.number: scene for run in lockstep if (scene := shown_epoch(run, number)) is not None
-    }
+    scenes = {run: scene for run in lockstep if (scene := shown_epoch(run, number)) is not None}
     diagrams = pictures.add_per_run(
         "epoch",
-        [run for run in runs if run.number in scenes],
-        lambda run: spacetime(scenes[run.number]),
+        [run for run in runs if run in scenes],
+        lambda run: spacetime(scenes[run]),
         title="One epoch, frame by frame",
         reading=(
             "Each horizontal line is a board. Each arrow is a frame, from the tick it was sent "
@@ -142,7 +146,7 @@ def one_epoch(runs: Sequence[ReportedRun], pictures: Pictures, number: int | Non
             *remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER),
             *remarks(
                 runs,
-                [run for run in lockstep if run.epochs is not None and run.number not in scenes],
+                [run for run in lockstep if run.epochs is not None and run not in scenes],
                 "The run ended before the first election was completed.",
             ),
         ],

@@ -17,7 +17,7 @@ from decmesh.bodies.robot_import.solids import Geometry, Solid, united
 from decmesh.bodies.robot_import.two_legs.joints import LegJoints, Legs
 from decmesh.scenario.two_legs.shape import ANKLE_PER_LEG_LENGTH
 from decmesh.tabular.columns import Floats
-from protocol.robot.biped import PITCH_JOINTS
+from protocol.robot.biped import PITCH_JOINTS, SIDES
 
 LEFT = np.array([0.0, 1.0, 0.0])
 DEPTH_PER_FOOT_COM = 1.5
@@ -70,10 +70,7 @@ def posed(model: RobotModel, legs: Legs) -> PosedBiped:
     """Return the parts and hinges in the reference pose. Raises `RobotError`."""
     geometry = model.geometry
     assert geometry is not None
-    turns = [_upright(lean_rad) for lean_rad in _leans_rad(legs)]
-    start = _Placement(turns[-1], np.zeros(3))
-    left, right = (_foot(model, leg, _placements(model, leg, start, turns)) for leg in legs.sides)
-    trunk = start._replace(shift_m=-0.5 * (left.middle_m + right.middle_m))
+    turns, trunk, (left, right) = _standing(model, legs)
     hinges = tuple(_hinges(model, leg, trunk, turns) for leg in legs.sides)
     root = path_to_world(model, model.legs[0])[-1]
     below = {body for leg in legs.sides for body in _subtree(model, next(iter(leg.values())).body)}
@@ -83,6 +80,29 @@ def posed(model: RobotModel, legs: Legs) -> PosedBiped:
     widths_m = [foot.width_m for foot in (left, right) if foot.width_m is not None]
     stance_m = float(left.middle_m[1] - right.middle_m[1])
     return PosedBiped(upper, hinges, stance_m, min(widths_m, default=None))
+
+
+def placed_bodies(model: RobotModel, legs: Legs) -> dict[int, tuple[str, Floats, Floats]]:
+    """Return each body's rotation and translation to the reference pose, after the joint above it.
+
+    The joint is named with its side, and is empty for the upper body.
+    """
+    turns, trunk, _ = _standing(model, legs)
+    root = path_to_world(model, model.legs[0])[-1]
+    bodies = dict.fromkeys(_subtree(model, root), ("", trunk.turn, trunk.shift_m))
+    for side, leg in zip(SIDES, legs.sides, strict=True):
+        for name, (turn, shift_m) in _placements(model, leg, trunk, turns).items():
+            below = _subtree(model, leg[name].body)
+            bodies |= dict.fromkeys(below, (f"{side}_{name}", turn, shift_m))
+    return bodies
+
+
+def _standing(model: RobotModel, legs: Legs) -> tuple[list[Floats], _Placement, list[_Foot]]:
+    """Return the rotation of each segment, the placement of the trunk, and both feet."""
+    turns = [_upright(lean_rad) for lean_rad in _leans_rad(legs)]
+    start = _Placement(turns[-1], np.zeros(3))
+    left, right = (_foot(model, leg, _placements(model, leg, start, turns)) for leg in legs.sides)
+    return turns, start._replace(shift_m=-0.5 * (left.middle_m + right.middle_m)), [left, right]
 
 
 def _leans_rad(legs: Legs) -> list[float]:

@@ -1,0 +1,87 @@
+"""The visible shapes of a robot file, placed on the body that was imported from it."""
+
+from contextlib import suppress
+from pathlib import Path
+
+import numpy as np
+
+from decmesh.bodies.robot_import.axes import Axis
+from decmesh.bodies.robot_import.compiled import compile_robot
+from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
+from decmesh.bodies.robot_import.model import RobotError, RobotModel, read
+from decmesh.bodies.robot_import.source import file_text
+from decmesh.bodies.robot_import.two_legs.joints import Legs, select_legs
+from decmesh.bodies.robot_import.two_legs.reference_pose import placed_bodies, posed
+from decmesh.bodies.robot_import.visuals import visual_shapes
+from decmesh.bodies.shapes import TRUNK, Shape
+from protocol.robot.biped import SIDES, Biped
+
+TOLERANCE_M = 0.005
+FORWARD_AXES: tuple[Axis, ...] = ("x", "-x", "y", "-y")
+"""The values of `import --forward` that are tried if the detected direction does not fit."""
+OTHER_ROBOT = "name the file from which the scenario was imported, or omit --meshes"
+
+
+def robot_shapes(file: Path, body: Biped) -> tuple[list[Shape], list[str]]:
+    """Return the shapes in the reference pose, and the meshes that could not be read.
+
+    Raises OSError, or `RobotError` if the file is invalid or describes another robot.
+    """
+    text = file_text(file)
+    model, legs = _matching_model(text, file.parent, body)
+    assert model.geometry is not None
+    robot = compile_robot(text, file.parent, DiagnosticGroups(), DiagnosticGroups())
+    shapes, missing = visual_shapes(text, file.parent, robot)
+    bodies, placed = placed_bodies(model, legs), []
+    for shape in (shape for shape in shapes if int(shape.part) in bodies):
+        joint, turn, shift_m = bodies[int(shape.part)]
+        turn = turn @ model.geometry.turn
+        centre_m = turn @ shape.centre_m + shift_m
+        placed.append(
+            shape._replace(part=joint or TRUNK, centre_m=centre_m, turn=turn @ shape.turn)
+        )
+    if not placed or (missing and all(shape.mesh is None for shape in placed)):
+        cause = (
+            f"no mesh was found as binary STL or OBJ, such as {missing[0]}"
+            if missing
+            else "the file has no shapes"
+        )
+        raise RobotError(
+            f"{cause}; copy the meshes to where the file expects them, or omit --meshes"
+        )
+    return placed, missing
+
+
+def _matching_model(text: str, folder: Path, body: Biped) -> tuple[RobotModel, Legs]:
+    model = read(text, folder=folder)
+    try:
+        legs = select_legs(model, None)
+    except RobotError as error:
+        raise RobotError(f"{str(error).partition(';')[0]}; {OTHER_ROBOT}") from error
+    if not (mismatch := _mismatch(model, legs, body)):
+        return model, legs
+    for forward in FORWARD_AXES:
+        with suppress(RobotError):
+            model = read(text, forward, folder=folder)
+            if not _mismatch(model, legs := select_legs(model, None), body):
+                return model, legs
+    raise RobotError(f"{mismatch}; {OTHER_ROBOT}")
+
+
+def _mismatch(model: RobotModel, legs: Legs, body: Biped) -> str:
+    """Describe the first difference between the hinges and feet of a file and of a body."""
+    for side, leg, hinges in zip(SIDES, body.legs, posed(model, legs).legs, strict=True):
+        names = [f"{side}_{name}" for name in hinges]
+        if names != [hinge.joint for hinge in leg.hinges]:
+            return f"its joints {', '.join(names)} are not those of the recorded robot"
+        points_m = {
+            h.joint: (h.anchor_m, o.anchor_m)
+            for h, o in zip(leg.hinges, hinges.values(), strict=True)
+        }
+        foot, other_foot = leg.hinges[-1].part, [*hinges.values()][-1].part
+        if foot and other_foot:
+            points_m[f"{side} foot"] = foot.com_m, other_foot.com_m
+        for name, (recorded_m, in_file_m) in points_m.items():
+            if (apart_m := np.linalg.norm(in_file_m - recorded_m)) > TOLERANCE_M:
+                return f"its {name} is {apart_m:.3f} m from that of the recorded robot"
+    return ""
