@@ -7,6 +7,7 @@ from typing import Any, get_args, get_origin
 from pydantic import BaseModel
 
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
+from decmesh.scenario.body_tables import HINGE_PATTERN
 from decmesh.scenario.event_tables import LINK_PATTERN
 from decmesh.scenario.programs import PLACEHOLDERS
 from decmesh.scenario.tables import NAME_PATTERN, ScenarioTable
@@ -51,6 +52,7 @@ BOUND_MAX = 1e9
 """Bounds from this value on are machine limits and are not documented."""
 PATTERN_TYPES = {
     NAME_PATTERN: "name",
+    HINGE_PATTERN: "name",
     LINK_PATTERN: "link",
     HOST_PATTERN: "address",
     HOST_TEMPLATE_PATTERN: "addresses",
@@ -58,6 +60,8 @@ PATTERN_TYPES = {
 """Displayed type of the strings that match each pattern."""
 DISCRIMINATORS = ("do", "kind")
 """Keys that select the kind of an event or stimulus."""
+SAME_KEYS = {"right": "left"}
+"""Subtables that have the keys of another one, and therefore no section of their own."""
 
 
 def scenario_keys() -> str:
@@ -85,7 +89,9 @@ def _sections(heading: str, kind: type[BaseModel]) -> Iterator[str]:
     subtables: list[tuple[str, type[BaseModel]]] = []
     rows = []
     for key, field in kind.model_fields.items():
-        if tables := list(_tables(field.annotation)):
+        if key in SAME_KEYS:
+            rows.append((f"`{key}`", f"as `{SAME_KEYS[key]}`", "", "none", docs[key]))
+        elif tables := list(_tables(field.annotation)):
             name = f"{heading.strip('[]')}.{key}".lstrip(".")
             subheading = f"[[{name}]]" if get_origin(field.annotation) is list else f"[{name}]"
             subtables += [(subheading, model) for model in tables]

@@ -13,11 +13,15 @@ Point = Annotated[list[Coordinate], Field(min_length=3, max_length=3)]
 Tensor = Annotated[
     list[Annotated[float, Field(ge=-1e9, le=1e9)]], Field(min_length=6, max_length=6)
 ]
-HingeName = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{0,9}$")]
+HINGE_PATTERN = r"^[a-z][a-z0-9_]{0,9}$"
+HingeName = Annotated[str, StringConstraints(pattern=HINGE_PATTERN)]
 
 
 class PartTable(StrictTable):
-    """A rigid part in the reference pose: x forward, y left, z up, and the soles at z = 0."""
+    """A rigid part in the reference pose: x forward, y left, z up, and the soles at z = 0.
+
+    Without a trunk and hinges, the body is derived from the boards.
+    """
 
     mass_kg: Annotated[float, Field(ge=1e-6, le=1e6)]
     """Mass."""
@@ -28,7 +32,7 @@ class PartTable(StrictTable):
 
 
 class HingeTable(StrictTable):
-    """A joint of one leg in the reference pose, in which all joint angles are 0."""
+    """A joint in the reference pose, in which all angles are 0. List a leg from the trunk down."""
 
     joint: HingeName
     """Name without the side: hip, knee and ankle for the pitch joints, or e.g. hip_roll."""

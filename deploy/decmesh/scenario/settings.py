@@ -86,6 +86,8 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
     if key == "election" and isinstance(value, str | type):
         key = f"election.{protocol_key(value)}"
     first, *inner = _stored_path(tree, key)
+    if first == "body" and key.startswith("board.") and not _has_two_legs(tree):
+        raise KeyPathError("; the key of one side or of a holder needs body.legs=2")
     try:
         if first == LINK and inner and not _is_number(inner[0]):
             *link_names, parameter = inner
@@ -101,6 +103,13 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
         raise
     except (IndexError, ValueError, TypeError, AttributeError) as error:
         raise KeyPathError from error
+
+
+def _has_two_legs(tree: dict[str, Any]) -> bool:
+    match tree:
+        case {"body": {"legs": 2}}:
+            return True
+    return False
 
 
 def _stored_path(tree: dict[str, Any], key: str) -> list[str]:
@@ -129,9 +138,8 @@ def drop_replaced_protocol(election: dict[str, Any], new_keys: Container[str]) -
 def value_at(tree: dict[str, Any], key: str) -> Any:
     """Return a value as written. Raises KeyError if the key matches none or several."""
     try:
-        ((container, last),) = _targets(
-            deepcopy(tree), _stored_path(tree, key)
-        )  # The lookup creates tables.
+        copy = deepcopy(tree)  # The lookup creates tables.
+        ((container, last),) = _targets(copy, _stored_path(tree, key))
         return container[last]
     except (LookupError, ValueError, TypeError, AttributeError) as error:
         raise KeyError(key) from error

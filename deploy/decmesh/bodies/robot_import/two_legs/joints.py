@@ -14,6 +14,7 @@ from decmesh.bodies.robot_import.chain import (
     line_between,
     path_to_world,
 )
+from decmesh.bodies.robot_import.legs import MISMATCH_MAX
 from decmesh.bodies.robot_import.model import ModelJoint, RobotError, RobotModel
 from protocol.robot.biped import PITCH_JOINTS
 
@@ -66,8 +67,8 @@ def _listed(joints: Sequence[ModelJoint]) -> str:
 def _check_tree(model: RobotModel) -> None:
     if not model.legs:
         raise RobotError(
-            "--legs 2 needs exactly one pair of matching legs on a trunk, but the robot has fewer"
-            f" or more; {TO_PLANAR}"
+            f"--legs 2 needs exactly one pair of legs that agree within {100 * MISMATCH_MAX:g} % in"
+            f" mass and length, but the robot has none or several; {TO_PLANAR}"
         )
     passive = [j for j in model.joints if j.torque_limit_nm == 0.0 and j.kind in ("hinge", "ball")]
     in_legs = [joint for joint in passive if leg_of(model, joint) is not None]
