@@ -143,6 +143,17 @@ def controlled_variables(trajectory: Trajectory, sampled: Samples) -> list[Varia
     return _variables(trajectory.scenario, evaluate)
 
 
+def leg_variables(leg: Trajectory, variables: Sequence[Variable]) -> list[Variable]:
+    """Give the controlled variables of one of two legs their planar names, without the side."""
+    renamed: dict[str, Variable] = {}
+    for board, variable in zip(reversed(range(len(variables))), variables, strict=True):
+        name, settings = split_side(_sided_name(leg.scenario, board))[1], leg.scenario.boards[board]
+        if name in renamed:
+            name = split_side(f"{settings.joint}/{settings.controls}")[1]
+        renamed[name] = variable._replace(name=name)
+    return list(renamed.values())
+
+
 def variables_of(scenario: Scenario, orientations_rad: Floats) -> list[Variable]:
     """Return the controlled variables for samples of the segment orientations, (S, N)."""
     return _variables(scenario, lambda measure: measure(scenario.boards, orientations_rad))

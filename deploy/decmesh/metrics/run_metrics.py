@@ -36,8 +36,8 @@ from decmesh.metrics.indices import (
     controlled_variables,
     count_elections,
     energy,
+    leg_variables,
     samples,
-    split_side,
 )
 from decmesh.metrics.latency import Distribution, decisions_ns, spread
 from decmesh.metrics.link_counts import LinkCounts, counts
@@ -92,6 +92,8 @@ class RunMetrics:
     @cached_property
     def legs(self) -> dict[str, Self]:
         """The planar analysis of the `left` and the `right` leg; empty for a planar robot."""
+        if self.trajectory.scenario.body is None:
+            return {}
         views = leg_views(self.recording or self.trajectory)
         legs = {side: type(self)(view) for side, view in views.items()}
         for leg in legs.values():
@@ -175,15 +177,7 @@ class RunMetrics:
     def variables(self) -> list[Variable]:
         """The controlled variables in each of the `samples`, from the top down."""
         variables = controlled_variables(self.trajectory, self.samples)
-        if self.whole is None:
-            return variables
-        sided = self.whole.variables[::-1][
-            self.whole.trajectory.joints.index(self.trajectory.joints[0]) :
-        ]
-        return [
-            variable._replace(name=split_side(named.name)[1])
-            for variable, named in zip(variables[::-1], sided, strict=False)
-        ][::-1]
+        return variables if self.whole is None else leg_variables(self.trajectory, variables)
 
     @cached_property
     def indices(self) -> dict[str, Indices]:
