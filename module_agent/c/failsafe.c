@@ -243,10 +243,10 @@ double failsafe_torque_nm(failsafe_t *failsafe, double torque_nm, bool enabled) 
     failsafe->offset_share = share > 0.0 ? share : 0.0;
     torque_nm += failsafe->offset_share * failsafe->offset_nm;
   }
-  if (has_ankle_link(failsafe)) {
-    if (failsafe->ankle_link.share != 0.0)
-      failsafe->servo->integral_rad_s = failsafe->integral_rad_s;
+  if (is_one_of_two_legs(failsafe->file) &&
+      (failsafe->holds_posture || failsafe->ankle_link.share != 0.0))
+    failsafe->servo->integral_rad_s = failsafe->integral_rad_s;
+  if (has_ankle_link(failsafe))
     torque_nm = ankle_blended_nm(&failsafe->ankle_link, clamp(torque_nm, low_nm, high_nm));
-  }
   return failsafe->torque_nm = clamp(torque_nm, low_nm, high_nm);
 }

@@ -15,7 +15,7 @@ typedef struct {
   servo_t *servo;
   ground_t ground;
   ankle_link_t ankle_link;
-  double integral_rad_s; /* of the servo before this tick; it is kept while the ankle follows */
+  double integral_rad_s; /* of the servo before this tick; kept while the other leg may resist */
   observer_t observer;
   bool observes;
   bool goal_due; /* The board has become isolated and has yet to set its goal. */

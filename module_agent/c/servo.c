@@ -1,5 +1,9 @@
 #include "servo.h"
 
+#include "balance_guard.h"
+
+#define LEAK_PER_S 0.5
+
 void servo_begin(servo_t *servo, const board_file_t *file) {
   *servo = (servo_t){.file = file, .portable = file->portable, .tick_s = period_s(file)};
   servo->low_nm = -file->torque_limit_nm;
@@ -54,9 +58,10 @@ double servo_torque_nm(servo_t *servo, const servo_input_t *input) {
   angle_t error = input->error;
   if (has_feature(file, FEATURE_ERROR_DERIVATIVE))
     error.rad_s = (error.rad - servo->last_error_rad) / servo->tick_s;
-  double integral_rad_s = servo->integral_rad_s, band_rad = file->integral_dead_band_rad;
-  if (!has_feature(file, FEATURE_TWO_LEGS) || !(-band_rad < error.rad && error.rad < band_rad))
-    integral_rad_s += error.rad * servo->tick_s;
+  double integrand_rad = error.rad, leak_rad = file->integral_leak_rad;
+  if (has_feature(file, FEATURE_TWO_LEGS) && leak_rad != 0.0)
+    integrand_rad -= clamp(LEAK_PER_S * servo->integral_rad_s, -leak_rad, leak_rad);
+  double integral_rad_s = servo->integral_rad_s + integrand_rad * servo->tick_s;
   double torque_nm = control_law_nm(servo, error, integral_rad_s, &input->body->carried);
 
   bool winds_up = false; /* Anti-windup by conditional integration. */

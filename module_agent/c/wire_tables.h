@@ -441,7 +441,7 @@ typedef struct {
     int64_t grounded;
     int64_t holder;
     struct { int64_t count; int64_t at[NEIGHBOURS_MAX]; } other_ankle;
-    double integral_dead_band_rad;
+    double integral_leak_rad;
 } board_file_t;
 
 static const struct {
@@ -542,5 +542,5 @@ static const struct {
     {"grounded", INTEGER, 0, offsetof(board_file_t, grounded), true},
     {"holder", INTEGER, 0, offsetof(board_file_t, holder), true},
     {"other_ankle", INTEGER, NEIGHBOURS_MAX, offsetof(board_file_t, other_ankle), true},
-    {"integral_dead_band_rad", REAL, 0, offsetof(board_file_t, integral_dead_band_rad), true},
+    {"integral_leak_rad", REAL, 0, offsetof(board_file_t, integral_leak_rad), true},
 };

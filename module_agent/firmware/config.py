@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
-from module_agent.firmware.control.dead_band import integral_dead_band_rad
+from module_agent.firmware.control.integral_leak import integral_leak_rad
 from module_agent.firmware.failsafe.parameters import FailsafeConfig, failsafe_config
 from module_agent.firmware.superposition import Air
 from protocol.arithmetic.functions import ARITHMETICS, Arithmetic, ArithmeticName, ordered_sum
@@ -166,19 +166,19 @@ class BoardConfig:
     step: StepConfig | None = None
     """None for a board that uses the built-in link frames."""
     bus: BusSettings | None = None
-    leg: range | None = None
+    leg: tuple[int, ...] | None = None
     """With two legs, the boards of this board's leg, which elect among themselves."""
     holder: bool = False
     """Whether the board holds a roll or yaw joint by its encoder, without links or elections."""
     other_ankle: int | None = None
     """The neighbour on the ankle link. Its frames contain no votes and no body samples."""
-    integral_dead_band_rad: float = 0.0
-    """The built-in servo does not integrate smaller errors, on which two legs could disagree."""
+    integral_leak_rad: float = 0.0
+    """The largest leak of the built-in integrator, as an error. It lets two legs disagree."""
 
     @property
     def grounded(self) -> bool:
         """Whether the joint stands on a foot."""
-        return self.index == (0 if self.leg is None else self.leg.start)
+        return self.index == (0 if self.leg is None else self.leg[0])
 
     @property
     def math(self) -> Arithmetic:
@@ -282,9 +282,9 @@ def _on_two_legs(config: BoardConfig, scenario: Scenario) -> BoardConfig:
         return replace(config, holder=True, election=None, rule=None, protocol="max-consensus")
     return replace(
         config,
-        leg=leg,
+        leg=tuple(leg),
         other_ankle=next((other for other in config.neighbours if other not in leg), None),
-        integral_dead_band_rad=integral_dead_band_rad(scenario),
+        integral_leak_rad=integral_leak_rad(scenario),
     )
 
 
@@ -427,7 +427,7 @@ def _feature_fields(config: BoardConfig) -> dict[str, Any]:
         "grounded": int(config.grounded and config.index > 0),
         "holder": int(config.holder),
         "other_ankle": () if config.other_ankle is None else (config.other_ankle,),
-        "integral_dead_band_rad": config.integral_dead_band_rad,
+        "integral_leak_rad": config.integral_leak_rad,
     }
     if Feature.LOAD_GRAVITY in features:
         values["gravity_weight"] = config.gains.gravity_weight

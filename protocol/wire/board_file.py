@@ -226,8 +226,8 @@ class BoardFile(NamedTuple):
     other_ankle: Annotated[
         tuple[int, ...], field("board index of the neighbour on the ankle link, if there is one")
     ] = ()
-    integral_dead_band_rad: Annotated[
-        float, field("errors smaller than this are not integrated", unit="rad")
+    integral_leak_rad: Annotated[
+        float, field("largest leak of the integral, as an error", unit="rad")
     ] = 0.0
 
 

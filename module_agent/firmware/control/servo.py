@@ -10,6 +10,7 @@ enabled, and relative to the held value while it is disabled.
 """
 
 from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.control.integral_leak import leak_rad
 from module_agent.firmware.controller import ServoInput
 from module_agent.firmware.sensing.kinematics import CarriedMass
 from protocol.arithmetic.functions import LIBM, Arithmetic
@@ -39,7 +40,7 @@ class Servo:
         """The range of the torque. A fail-operational ankle narrows it."""
         self.tick_s = config.tick_s
         self.integral_rad_s = 0.0
-        self._dead_band_rad = config.integral_dead_band_rad
+        self._leak_rad = config.integral_leak_rad
         gains, load_nm_rad = config.gains, config.gains.load_stiffness_nm_rad
         self._uses_measured_load = gains.heard != "nothing"
         self._scales_gains = gains.heard == "gains"
@@ -53,9 +54,10 @@ class Servo:
         """
         error_rad = seen.error_rad
         gains = self.gains
-        integral = self.integral_rad_s
-        if not -self._dead_band_rad < error_rad < self._dead_band_rad:
-            integral += error_rad * self.tick_s
+        integrand_rad = error_rad
+        if self._leak_rad:
+            integrand_rad -= leak_rad(self.integral_rad_s, self._leak_rad)
+        integral = self.integral_rad_s + integrand_rad * self.tick_s
         servo = (
             gains.kp_nm_rad * error_rad
             + gains.kd_nm_s_rad * seen.rate_rad_s

@@ -184,8 +184,10 @@ class Supervisor:
         return self._torque_nm
 
     def _own_nm(self, controller: Controller, seen: ServoInput) -> float:
-        """Run the controller. The built-in integrator is frozen while the ankle follows."""
-        if self._servo is None or self.ankle_link is None or not self.ankle_link.share:
+        """Run the controller. The built-in integrator is frozen while the other leg may resist."""
+        follows = self.ankle_link is not None and self.ankle_link.share != 0.0
+        waits = self.holds_posture and self._config.leg is not None
+        if self._servo is None or not (follows or waits):
             return controller.torque_nm(seen)
         integral_rad_s = self._servo.integral_rad_s
         torque_nm = controller.torque_nm(seen)

@@ -21,6 +21,10 @@ GOALS = ("cut", "unplug", "sensor")
 BOW_DEG = (-4.0, -8.0, 33.0)
 TILT_RAD_MAX, SHIFT_M_MAX = radians(5.0), 0.02
 FOLLOW_UP_S = 10.0
+OPPOSITE_BIASES = (
+    "board.left_hip.sensors.imu_bias_deg=0.2",
+    "board.right_hip.sensors.imu_bias_deg=-0.2",
+)
 STANDS, FEET_MOVE, FALLS = "stands", "feet move", "falls"
 
 

@@ -1,0 +1,129 @@
+"""Measure the tables of "Standing on two legs" in the manual.
+
+    python -m tests.bench.two_leg_goals plans biped g1.toml h1.toml t1.toml --count 20
+
+`plans` draws `count` seeded faults per goal, with ideal and with typical parts.
+`quiet` runs 30 s without a fault, and compares the push limits with those of the planar robot.
+`verdicts` applies permanent faults to the planar robot and to the left leg.
+`bias` runs a minute with opposite IMU biases, and prints the torque differences between the legs.
+
+A file must be as `decmesh import --legs 2` wrote it.
+"""
+
+import argparse
+from collections import Counter
+from itertools import product
+from multiprocessing import Pool
+
+from decmesh.recording.trajectory import simulated
+from tests.module_agent.firmware.failsafe.runs import event
+from tests.module_agent.firmware.failsafe.two_leg_plans import (
+    GOALS,
+    OPPOSITE_BIASES,
+    STANDS,
+    Plan,
+    outcome,
+    random_plan,
+    scenario_of,
+)
+
+PARTS = {"ideal": False, "typical": True}
+ONE_LEG = "body.legs=1"
+FAULT_S = 0.1
+PUSH_N_MIN, PUSH_N_MAX, PUSH_STEPS = 20.0, 400.0, 7
+"""Bisection of the logarithm finds a limit to 2.4 %."""
+
+
+def measure_plans(pool, options):
+    for source, goal in product(options.sources, options.goals):
+        seeds = range(options.seed, options.seed + options.count)
+        plans = [
+            random_plan(goal, source, seed, typical=typical)
+            for seed, typical in product(seeds, PARTS.values())
+        ]
+        plans = [plan._replace(settings=(*plan.settings, *options.set)) for plan in plans]
+        outcomes = pool.map(outcome, plans, chunksize=2)
+        for plan, result in zip(plans, outcomes, strict=True):
+            if result.verdict != STANDS:
+                print(f"  {result}: {plan}", flush=True)
+        stood = [result for result in outcomes if result.verdict == STANDS]
+        print(
+            f"{source}, {goal}: {dict(Counter(result.verdict for result in outcomes))}; standing"
+            f" feet tilt by {max((result.tilt_deg for result in stood), default=0)}°"
+            f" and shift by {max((result.shift_mm for result in stood), default=0)} mm",
+            flush=True,
+        )
+
+
+def push_limit_n(plan, sign):
+    """Return the largest push of 0.1 s that the upright robot survives with its feet in place."""
+    segment = scenario_of(plan._replace(settings=(ONE_LEG,))).link_names[-1]
+    low_n, high_n = PUSH_N_MIN, PUSH_N_MAX
+    for _ in range(PUSH_STEPS):
+        force_n = (low_n * high_n) ** 0.5
+        push = event("push", 0.5, 0.1, segment=segment, force_n=sign * force_n)
+        pushed = plan._replace(events=(push,), duration_s=4.0, bow_deg=(0.0, 0.0, 0.0))
+        low_n, high_n = (force_n, high_n) if outcome(pushed).verdict == STANDS else (low_n, force_n)
+    return round(low_n)
+
+
+def measure_quiet(pool, options):
+    for source, parts in product(options.sources, PARTS):
+        plan = Plan(source, PARTS[parts], duration_s=30.0)
+        cases = product((plan._replace(settings=(ONE_LEG,)), plan), (1, -1))
+        limits_n = pool.starmap(push_limit_n, cases)
+        pushes = "planar {} and {} N, two legs {} and {} N".format(*limits_n)
+        print(f"{source}, {parts}: {outcome(plan)}; forward and backward: {pushes}", flush=True)
+
+
+def lasting_faults():
+    """Yield the name, the event and the settings of each permanent fault of the left leg."""
+    for link in ("left_ankle-left_knee", "left_knee-left_hip"):
+        yield f"cut {link}", event("cut", FAULT_S, link=link), ()
+    for how, joint in product(("braked", "limp"), ("left_ankle", "left_knee", "left_hip")):
+        yield f"{how} {joint}", event("unplug", FAULT_S, joint=joint), (f"unattended.how={how}",)
+
+
+def measure_verdicts(pool, options):
+    no_link = event("cut", 0.0, link="left_ankle-right_ankle")
+    for source, (name, fault, settings) in product(options.sources, lasting_faults()):
+        plans = {
+            "planar": Plan(source, events=(fault,), settings=(*settings, ONE_LEG)),
+            "two legs": Plan(source, events=(fault,), settings=settings),
+            "without the ankle link": Plan(source, events=(no_link, fault), settings=settings),
+        }
+        verdicts = (result.verdict for result in pool.map(outcome, plans.values()))
+        print(f"{source}, {name}: {dict(zip(plans, verdicts, strict=True))}", flush=True)
+
+
+def measure_bias(_pool, options):
+    for source in options.sources:
+        plan = Plan(source, duration_s=60.0, settings=(*OPPOSITE_BIASES, *options.set))
+        torques_nm = simulated(scenario_of(plan)).torques_nm
+        means_nm = (torques_nm[:, :3] - torques_nm[:, 3:6]).reshape(6, -1, 3).mean(axis=1)
+        for joint, values_nm in zip(("ankle", "knee", "hip"), means_nm.T, strict=True):
+            print(f"{source}, {joint}, N m in each 10 s: {values_nm.round(2)}", flush=True)
+
+
+def main():
+    tables = {
+        "plans": measure_plans,
+        "quiet": measure_quiet,
+        "verdicts": measure_verdicts,
+        "bias": measure_bias,
+    }
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("table", choices=tables)
+    parser.add_argument("sources", nargs="+", help="scenarios with two legs and ticks of 1 ms")
+    parser.add_argument("--goals", nargs="+", choices=GOALS, default=GOALS)
+    parser.add_argument("--count", type=int, default=20)
+    parser.add_argument("--seed", type=int, default=100_000, help="the first seed")
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE")
+    parser.add_argument("--jobs", type=int, help="worker processes; default: one per core")
+    options = parser.parse_args()
+    with Pool(options.jobs) as pool:
+        tables[options.table](pool, options)
+
+
+if __name__ == "__main__":
+    main()
