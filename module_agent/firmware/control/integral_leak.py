@@ -12,8 +12,8 @@ from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.scenario import Scenario
 
 LEAK_PER_S = 0.5
-MARGIN = 2.0
-"""Allows for the legs' different goals while their elections have different winners."""
+MARGIN = 5.0
+"""Allows for the errors while the two elections have different winners. 2 is not enough."""
 
 
 def integral_leak_rad(scenario: Scenario) -> float:

@@ -58,7 +58,10 @@ def scenario_of(plan):
     written.tree["event"] = deepcopy(list(plan.events))
     for board, bow_deg in zip(written.tree["board"], plan.bow_deg, strict=True):
         board["initial_deg"] = _standing_deg(plan.source, board) + bow_deg
-    return resolved(written, [MODE, BRAKES, f"run.duration_s={plan.duration_s}", *plan.settings])
+    return resolved(
+        written,
+        [MODE, BRAKES, "run.engine=mujoco", f"run.duration_s={plan.duration_s}", *plan.settings],
+    )
 
 
 def _standing_deg(source, board):
