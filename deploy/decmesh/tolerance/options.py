@@ -162,7 +162,10 @@ def divide_runs(
     wanted = basic + early * (targets + further) + further_runs + burst_runs
     thorough = wanted + (EARLY_SHARE - early) * (targets + further)
     total = options.runs or wanted
-    _require(total, BASELINE_RUNS + (targets + loss_rates or burst_rates or further))
+    selected = targets + further if options.rows else 0
+    _require(total, BASELINE_RUNS + (selected or targets + loss_rates or burst_rates))
+    if selected:  # The user has asked for each of these rows, so none has priority.
+        basic = min(basic, BASELINE_RUNS + (total - BASELINE_RUNS) * targets // selected)
     if total > thorough:  # Early start times need no more runs; all other parts grow in proportion.
         growth = 1.0 + (total - thorough) / (basic - BASELINE_RUNS + further_runs + burst_runs)
         further_runs, burst_runs = int(growth * further_runs), int(growth * burst_runs)

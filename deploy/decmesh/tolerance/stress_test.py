@@ -227,7 +227,12 @@ class StressTest:
     def _share_notes(self) -> Iterator[str]:
         """Yield the budget that would complete the test, if it was too small."""
         shares, tests = self.shares, self._claims
-        if shares.total < shares.wanted:
+        if shares.total < shares.wanted and self.options.rows:
+            yield (
+                f"The budget is below the default of {shares.wanted:,} runs, so early start times"
+                " may have had few runs or none."
+            )
+        elif shares.total < shares.wanted:
             yield (
                 f"The budget is below the default of {shares.wanted:,} runs. Motors, the cut"
                 " of all links, flapping links, bursts and early start times get runs last, and"

@@ -101,6 +101,12 @@ def test_rows_are_selected_by_fault_target_or_both():
         StressOptions(rows=("unplug",), faults=2).validate()
 
 
+def test_selected_rows_share_a_small_budget():
+    shares = StressTest(biped(), StressOptions(42, rows=("left_knee", "left_hip"))).shares
+    rest = divide_rest(shares, 40 - sum(shares.targets), 4, 12)
+    assert sorted(shares.targets + rest.further) == [6, 6, 7, 7, 7, 7]
+
+
 def test_warnings_that_only_restate_an_outage_do_not_fail_a_run():
     kinds = "ankle-link", "undriven-holder", "foot-slip"
     outcome = Outcome(True, tuple(Problem(kind, "") for kind in kinds))
