@@ -1,5 +1,7 @@
 """Random scenarios that combine everything that the native tick loop implements."""
 
+import tomllib
+from importlib.resources import files
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -11,14 +13,16 @@ from protocol.robot.scenario import Scenario, ScenarioError
 Table = dict[str, Any]
 TICKS = 300
 ATTEMPTS = 50
+PLANAR_EVENTS = ("wrench", "tilt", "translation", "load")
 
 
-def random_scenario(seed: int) -> Scenario:
+def random_scenario(seed: int, *, legs: int = 1) -> Scenario:
     """Return the first valid scenario of a seed. Many of them fall, as they should."""
     rng, errors = Random(seed), []
     for _ in range(ATTEMPTS):
+        tables = random_tables(rng) if legs == 1 else _biped_tables(rng)
         try:
-            return resolved(WrittenScenario(Path(f"random-{seed}.toml"), random_tables(rng), []))
+            return resolved(WrittenScenario(Path(f"random-{seed}.toml"), tables, []))
         except ScenarioError as error:
             errors.append(str(error))
     raise AssertionError("\n".join(errors))
@@ -69,6 +73,39 @@ def random_tables(rng: Random) -> Table:
         tables["event"] += [plug, {"at_s": _ms(rng, 150, 280), "do": "unplug", "joint": "neck"}]
     for board in rng.sample(boards, rng.randint(0, len(boards))):
         board.setdefault("actuator", {})["armature_kg_m2"] = rng.choice((0.02, 0.5, 20.0))
+    return tables
+
+
+def _biped_tables(rng: Random) -> Table:
+    """Return the robot `biped` with random hardware and one-sided faults."""
+    tables = tomllib.loads(files("decmesh.scenarios").joinpath("biped.toml").read_text())
+    planar = random_tables(rng)
+    tables |= {
+        key: planar[key] for key in ("run", "failsafe", "unattended", "bus") if key in planar
+    }
+    tables["run"] |= {"engine": "mujoco", "ground_friction": rng.choice((1.0, 0.1))}
+    tables["election"] = {"period_s": _ms(rng, 20, 80)}
+    tables["body"]["others"] = rng.choice(("boards", "boards", "rigid"))
+    tables["link"] = [_link_faults(rng)] * rng.randint(0, 1)
+    for board in tables["board"]:
+        board["imu"] = board["joint"] == "hip" or rng.random() < 0.3
+        board["force_plate"] = board["joint"] == "ankle" and rng.random() < 0.7
+        hardware = _hardware(rng, board)
+        board |= hardware | {"actuator": board["actuator"] | hardware.get("actuator", {})}
+    boards = [
+        board
+        | {"joint": f"{side}_{board['joint']}", "link": {"name": f"{side}_{board['link']['name']}"}}
+        | ({"parent": f"{side}_{tables['board'][i - 1]['joint']}"} if i else {})
+        for side in ("left", "right")
+        for i, board in enumerate(tables["board"])
+    ]
+    if tables["body"]["others"] == "boards":
+        holder = {"joint": "right_hip_roll", "link": {"name": "trunk"}}
+        boards.append(holder | {"imu": False, "force_plate": False})
+    events = [_event(rng, boards) for _ in range(rng.randint(2, 10))]
+    tables["event"] = [event for event in events if event["do"] not in PLANAR_EVENTS]
+    push = {"do": "push", "segment": "trunk", "force_n": rng.choice((50.0, 1500.0))}
+    tables["event"].append(push | {"at_s": _ms(rng, 0, 100), "direction_deg": rng.uniform(0, 360)})
     return tables
 
 

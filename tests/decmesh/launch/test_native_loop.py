@@ -98,9 +98,9 @@ def plant_state(twin: Twin[Any]) -> bytes:
     return bits((parts, bus, history, plant.latest, plant.outcome(0.0)))
 
 
-def compare(seed: int) -> Counter[str]:
+def compare(seed: int, legs: int = 1) -> Counter[str]:
     """Alternate blocks of random length and detail with Python ticks; return what occurred."""
-    scenario, rng, seen = random_scenario(seed), Random(seed), Counter[str]()
+    scenario, rng, seen = random_scenario(seed, legs=legs), Random(seed), Counter[str]()
     twin, reference = Twin(scenario, build_board), Twin(scenario, build_board)
     loop, plant = NativeLoop(twin), twin.lockstep.plant
     while not plant.over:
@@ -153,6 +153,24 @@ def test_blocks_equal_the_ticks_of_the_python_plant() -> None:
         *("motor off", "motor weak", "motor stuck", "motor jammed"),
         *("DELIVERED", "DROPPED", "SKIPPED"),
     }
+
+
+@pytest.mark.slow
+def test_blocks_of_two_legs_equal_the_ticks_of_the_python_plant() -> None:
+    seen = Counter[str]()
+    for seed in SEEDS[::2]:
+        print("seed", seed)
+        seen += compare(seed, legs=2)
+    assert seen["native ticks"] > 10 * seen["Python ticks"]
+    assert set(seen) >= {"complete", "fell", "Tipping", "motor jammed", "DELIVERED"}
+    assert "diverged" not in seen
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(2000, 2003))
+def test_the_trajectory_of_two_legs_equals_that_of_the_records(seed: int) -> None:
+    scenario = random_scenario(seed, legs=2)
+    assert_same(simulated(scenario), trajectory(scenario, *run_twin(scenario)))
 
 
 @pytest.mark.parametrize("seed", [1000 + seed for seed in SEEDS[::2]])

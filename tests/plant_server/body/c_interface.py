@@ -24,7 +24,7 @@ class SimulatedBody(Structure):
         ("size", c_int),
         *((name, Doubles) for name in ("angles_rad", "rates_rad_s", "torques_nm", "rotors_nm")),
         ("status", POINTER(Status)),
-        *((name, c_void_p) for name in ("foot", "support", "impacts")),
+        *((name, c_void_p) for name in ("foot", "stance", "support", "impacts")),
         ("step", PYFUNCTYPE(c_bool, c_void_p, c_int64, Doubles)),
         ("imu", PYFUNCTYPE(ImuTruth, c_void_p, c_int, c_double)),
         ("passive_nm", PYFUNCTYPE(c_double, c_void_p, c_int)),

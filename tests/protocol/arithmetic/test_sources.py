@@ -33,6 +33,7 @@ EXEMPT = {
     "plant_server/body/biped_body.py": "converts MuJoCo's readings",
     "plant_server/body/c/biped_body.c": "converts MuJoCo's readings",
     "deploy/decmesh/scenario/pushes.py": "rounds its results to a nanonewton",
+    "deploy/decmesh/scenario/two_legs/holders.py": "rounds its results to three digits",
     "deploy/decmesh/scenario/conflicts.py": "validates input",
     "protocol/process/host_load.py": "measures the host",
 }
