@@ -158,7 +158,15 @@ def lowers_its_arms_one_joint_at_a_time(result: ScenarioRun) -> None:
     np.testing.assert_allclose(np.degrees(result.run.orientations_rad[-1, 3:]), 180.0, atol=4.0)
 
 
+def stands_with_an_isolated_left_leg(result: ScenarioRun) -> None:
+    assert result.run.state[-1, :6].tolist() == [
+        *(State.RECKONING, State.ISOLATED, State.ISOLATED),
+        *[State.RUNNING] * 3,
+    ]
+
+
 CHECKS: dict[str, Callable[[ScenarioRun], None]] = {
+    "biped": stands_with_an_isolated_left_leg,
     "hotplug-limp": falls_and_reports_time_and_cause,
     "hotplug": stands_without_its_only_imu,
     "knee-out": has_two_sides_while_the_knee_is_out,

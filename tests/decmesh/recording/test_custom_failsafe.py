@@ -4,7 +4,8 @@ import pytest
 
 from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError
-from tests.decmesh.recording.test_custom import PD_SERVO, Files
+from tests.decmesh.emulation import needs_mujoco
+from tests.decmesh.recording.test_custom import MAXIMUM_RULE, PD_SERVO, Files
 from tests.failsafe_faults import MODE
 from tests.realtime.robot import MS, Host, RealtimeRobot
 from tests.recorded import first_difference, replay
@@ -50,3 +51,12 @@ def test_in_realtime_unrecorded_torques_cause_no_mismatch(files, at_ankle):
     result = replay(RealtimeRobot(scenario, BUSY).spool())
     assert result.differences == ()
     assert bool(result.unreplayed) == at_ankle
+
+
+@needs_mujoco
+@pytest.mark.parametrize("election", [None, MAXIMUM_RULE])
+def test_two_legs_replay_while_a_custom_ankle_follows_the_other(files, election):
+    cut = 'event=[{do="cut", link="right_ankle-right_knee", at_s=0.02, duration_s=0.13}]'
+    spool = files.recorded(SERVO, election, MODE, cut, AT_ANKLE, "body.legs=2")
+    assert first_difference(spool) is None
+    assert not files.executed.exists()
