@@ -91,7 +91,7 @@ def _biped_tables(rng: Random) -> Table:
         board["imu"] = board["joint"] == "hip" or rng.random() < 0.3
         board["force_plate"] = board["joint"] == "ankle" and rng.random() < 0.7
         hardware = _hardware(rng, board)
-        board |= hardware | {"actuator": board["actuator"] | hardware.get("actuator", {})}
+        board.update(hardware | {"actuator": board["actuator"] | hardware.get("actuator", {})})
     boards = [
         board
         | {"joint": f"{side}_{board['joint']}", "link": {"name": f"{side}_{board['link']['name']}"}}
