@@ -14,7 +14,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.stability.agreement import agreement
-from decmesh.stability.bus import delay_overrides, without_bus
+from decmesh.stability.bus import delay_overrides, starved_control_link, without_bus
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.cut_advice import with_cut_fixes
 from decmesh.stability.frequency_response import stable
@@ -54,6 +54,10 @@ def least_stable_leg(scenario: Scenario, apply: Apply) -> LegStability:
     if scenario.body is None:
         return LegStability(BOTH_LEGS, scenario, stability_with_advice(scenario, apply))
 
+    if (hindrance := starved_control_link(scenario)) is not None:
+        unknown = Stability(None, hindrance, elections_basis=hindrance)
+        return LegStability(BOTH_LEGS, planar_robot(scenario, 0), unknown)
+
     def analysed(leg: int, name: str, robot: Scenario) -> LegStability:
         result = stability_with_advice(robot, lambda keys: planar_robot(apply(keys), leg))
         return LegStability(name, robot, result)
@@ -62,7 +66,8 @@ def least_stable_leg(scenario: Scenario, apply: Apply) -> LegStability:
         result = leg.result
         cuts = [cut.stable for cut in result.cuts]
         agrees = result.agreement is None or not result.agreement.fails
-        groups = [result.stable], [result.stable_with_elections], [agrees], cuts
+        groups: list[list[bool | None]] = [[result.stable], [result.stable_with_elections]]
+        groups += [[agrees], cuts]
         return [group.count(verdict) for verdict in (False, None) for group in groups]
 
     robots = fault_free_robots(scenario).items()

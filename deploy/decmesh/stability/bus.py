@@ -127,11 +127,16 @@ def without_bus(scenario: Scenario) -> Scenario:
     return replace(scenario, bus=None, link_faults=tuple(faults), boards=boards)
 
 
+def _board_key(scenario: Scenario, board: int) -> str:
+    """Return a board's key for `--set`. With two legs, a number would select a planar board."""
+    return f"board.{board if scenario.body is None else scenario.joints[board]}"
+
+
 def delay_overrides(scenario: Scenario) -> tuple[str, ...]:
     """Return the overrides, as for `--set`, of the lumped delays that `without_bus` lengthens."""
     assumed, tick_ms = without_bus(scenario).boards, 1e3 * scenario.run.tick_s
     return tuple(
-        f"board.{i}.lumped_delay_ms={assumed[i].lumped_delay_ticks * tick_ms:.12g}"
+        f"{_board_key(scenario, i)}.lumped_delay_ms={assumed[i].lumped_delay_ticks * tick_ms:.12g}"
         for i in scenario.built_in
         if assumed[i].lumped_delay_ticks > scenario.boards[i].lumped_delay_ticks
     )
@@ -177,11 +182,11 @@ def bus_warnings(scenario: Scenario, forecast: BusForecast) -> Iterator[str]:
     tick_ms, ages = 1e3 * scenario.run.tick_s, _data_ages(scenario, forecast)
     stale = [i for i in scenario.built_in if ages[i] > scenario.boards[i].lumped_delay_ticks]
     for i in stale[:NAMED_MAX]:
+        key = f"{_board_key(scenario, i)}.lumped_delay_ms"
         yield (
-            f"board.{i}.lumped_delay_ms: {scenario.boards[i].lumped_delay_ticks * tick_ms:g} is too"
-            f" short for the bus, so {scenario.joints[i]} acts on stale data; use --set"
-            f" board.{i}.lumped_delay_ms={ages[i] * tick_ms:.12g}, which the stability analysis"
-            " assumes"
+            f"{key}: {scenario.boards[i].lumped_delay_ticks * tick_ms:g} is too short for the bus,"
+            f" so {scenario.joints[i]} acts on stale data; use --set"
+            f" {key}={ages[i] * tick_ms:.12g}, which the stability analysis assumes"
         )
     election = scenario.election
     omits = forecast.overloaded or scenario.bus.every_ticks > 1

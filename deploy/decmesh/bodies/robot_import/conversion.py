@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from decmesh.bodies.holder_damping import quiet_damping
 from decmesh.bodies.robot_import import choice, diagnostics
 from decmesh.bodies.robot_import.chain import SagittalChain
 from decmesh.bodies.robot_import.comparison import (
@@ -31,7 +32,7 @@ from decmesh.bodies.robot_import.two_legs.reference_pose import posed
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts
-from protocol.robot.scenario import ScenarioError
+from protocol.robot.scenario import Scenario, ScenarioError
 
 BOTH_LEGS_ALIKE = (
     "both legs are merged, so every verdict assumes that they fail alike; --legs 2 imports each leg"
@@ -87,14 +88,20 @@ def convert_two_legs(
         *diagnostics.import_notes(model, chain, legs.holders),
     ]
     warnings = list(leg_warnings(model, legs, body, sole))
-    planar = _conversion(model, chain, robot, source, parts, (notes, warnings))
-    text = f"{planar.text}\n{body_text(legs, body, sole, others)}"
+    planar = scenario(robot, source, [])
+    damping = quiet_damping(lambda kd: _resolved(planar + body_text(legs, body, sole, others, kd)))
+    if damping:
+        notes.append(f"K_d lowered, to avoid chatter with typical parts: {', '.join(damping)}")
+    result = _conversion(model, chain, robot, source, parts, (notes, warnings))
+    return result._replace(text=f"{result.text}\n{body_text(legs, body, sole, others, damping)}")
+
+
+def _resolved(text: str) -> Scenario:
     try:
-        resolved(WrittenScenario(Path("robot"), tomllib.loads(text), []))
+        return resolved(WrittenScenario(Path("robot"), tomllib.loads(text), []))
     except ScenarioError as error:
         problem = str(error).splitlines()[0].removeprefix("robot: ").partition(";")[0]
         raise RobotError(f"{problem}; check the value in the file, or {TO_PLANAR}") from error
-    return planar._replace(text=text)
 
 
 def _conversion(

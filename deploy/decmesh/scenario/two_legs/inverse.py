@@ -62,7 +62,7 @@ def _shared(left: Table, right: Table) -> Table:
 
 def _changes(wanted: Table, given: Table, model: type[BaseModel] | None) -> Table:
     """Return the keys that make `given` equal to `wanted`, in which defaults are omitted."""
-    changes = {}
+    changes: Table = {}
     for key in wanted | given:
         default = model.model_fields[key].default if model else None
         if isinstance(given.get(key), dict):

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from scipy.spatial.transform import Rotation
 
 from decmesh.bodies import servos
+from decmesh.bodies.robot_import import conversion
 from decmesh.bodies.robot_import import scenario as planar_scenario
 from decmesh.bodies.robot_import.conversion import convert, convert_two_legs
 from decmesh.bodies.robot_import.model import RobotError, read
@@ -39,6 +40,7 @@ def _any_gains(monkeypatch):
         return servos.Attempt(chosen, build(chosen), reserve=-1.0)
 
     monkeypatch.setattr(planar_scenario, "choose_servos", undamped)
+    monkeypatch.setattr(conversion, "quiet_damping", lambda _build: {})
 
 
 def scenario_of(text, *settings):

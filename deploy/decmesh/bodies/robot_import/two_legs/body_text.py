@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 import numpy as np
 
+from decmesh.bodies.holder_damping import Damping
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.diagnostics import TILT_DEG
 from decmesh.bodies.robot_import.model import ModelJoint, RobotModel
@@ -35,7 +36,9 @@ HEADING = """\
 """
 
 
-def body_text(legs: Legs, body: PosedBiped, sole: FootSpec, others: Others) -> str:
+def body_text(
+    legs: Legs, body: PosedBiped, sole: FootSpec, others: Others, damping: Damping
+) -> str:
     """Return the `[body]` table with its subtables."""
     table = {
         "legs": 2,
@@ -52,7 +55,10 @@ def body_text(legs: Legs, body: PosedBiped, sole: FootSpec, others: Others) -> s
             part = "" if hinge.part is None else f"[body.{side}.part]\n{toml(_part(hinge.part))}"
             source = inline(joints[name].name)
             blocks.append(f"[[body.{side}]]  # {source}\n{toml(keys)}{part}")
-    for name, tables in _boards(legs, body).items():
+    boards = _boards(legs, body)
+    for name, kd_nm_s_rad in damping.items():
+        boards.setdefault(name, {}).setdefault("servo", {})["kd_nm_s_rad"] = kd_nm_s_rad
+    for name, tables in boards.items():
         lines = "".join(f"{key} = {inline(values)}\n" for key, values in tables.items())
         blocks.append(f"[body.board.{name}]\n{lines}")
     return "\n".join(blocks)
