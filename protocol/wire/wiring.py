@@ -25,6 +25,9 @@ connection that it never reads. `process.connections` handles the drawbacks of a
 SPARE_SESSIONS_PLANT = 16
 SPARE_SESSIONS_BOARD = 4
 
+BATCH_BYTES, CLIENT_BATCH_BYTES = 2048, 8192
+"""The longest message of a session is the smaller of its two ends' values, because `lowlatency`
+does not fragment. The compressed status of a robot with two legs takes about 3,000 bytes."""
 RUNTIME_THREADS = (
     "(rx:(worker_threads:2),net:(handover:rx),acc:(handover:rx),app:(handover:rx),tx:(handover:rx))"
 )
@@ -129,6 +132,7 @@ def plant_session(rig: Rig) -> dict[str, Any]:
         listen=[rig.address(0).listen_endpoint],
         dial=[],
         sessions_max=rig.boards + SPARE_SESSIONS_PLANT,
+        batch_bytes=CLIENT_BATCH_BYTES,
         rig=rig,
     )
 
@@ -157,7 +161,9 @@ def elector_session(rig: Rig, board: int, neighbours: Sequence[int]) -> dict[str
 
 def client_session(rig: Rig) -> dict[str, Any]:
     """Return the Zenoh configuration of a client, which dials the plant and does not listen."""
-    return _config(listen=[], dial=[rig.endpoint(0)], sessions_max=1, rig=rig)
+    return _config(
+        listen=[], dial=[rig.endpoint(0)], sessions_max=1, rig=rig, batch_bytes=CLIENT_BATCH_BYTES
+    )
 
 
 def set_runtime_threads() -> None:
@@ -179,7 +185,14 @@ def _lower_endpoints(rig: Rig, board: int, neighbours: Sequence[int]) -> list[st
     return [rig.endpoint(1 + other) for other in neighbours if other < board]
 
 
-def _config(*, listen: list[str], dial: list[str], sessions_max: int, rig: Rig) -> dict[str, Any]:
+def _config(
+    *,
+    listen: list[str],
+    dial: list[str],
+    sessions_max: int,
+    rig: Rig,
+    batch_bytes: int = BATCH_BYTES,
+) -> dict[str, Any]:
     return {
         "mode": "peer",
         "listen": {"endpoints": listen, "exit_on_failure": True},
@@ -218,7 +231,7 @@ def _config(*, listen: list[str], dial: list[str], sessions_max: int, rig: Rig) 
                 "tx": {
                     "lease": rig.lease_ms,
                     "keep_alive": 4,
-                    "batch_size": 2048,
+                    "batch_size": batch_bytes,
                     "queue": {"congestion_control": {"block": {"wait_before_close": 50_000}}},
                 },
                 "rx": {"max_message_size": 4096},
