@@ -72,6 +72,10 @@ def _slots(tree: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any], str]]:
     for i, board in enumerate(boards if isinstance(boards, list) else []):
         if isinstance(board, dict):
             yield f"board.{i}.controller", board, "controller"
+    sided = body.get("board") if isinstance(body := tree.get("body"), dict) else None
+    for joint, board in sided.items() if isinstance(sided, dict) else ():
+        if isinstance(board, dict):
+            yield f"board.{joint}.controller", board, "controller"
 
 
 def _reference(cls: type, taken: list[str]) -> str:

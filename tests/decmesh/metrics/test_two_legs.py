@@ -1,16 +1,19 @@
 """The analysis of a robot with two legs."""
 
 import json
+import zlib
 from dataclasses import replace
 from functools import cache
 from math import radians
 from random import Random
 
+import msgspec
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
 import decmesh
+from decmesh.cli.command_table import LazyCommands
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures import measure_names
 from decmesh.metrics.requirements import check_requirements, requirement_results
@@ -25,7 +28,9 @@ from decmesh.studies.study.task import StudyTask, run_task
 from decmesh.tabular import columns
 from decmesh.text.overview import overview
 from plant_server.body.stance import FOOT_COLUMNS, SoleContact, Stance, TrunkState
+from plant_server.session.status import status
 from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.wire.wiring import CLIENT_BATCH_BYTES
 
 pytestmark = pytest.mark.slow
 UPRIGHT = [f"board.{joint}.initial_deg=0" for joint in ("ankle", "knee", "hip")]
@@ -264,3 +269,41 @@ def test_a_robot_can_be_stepped_and_disturbed() -> None:
     assert robot.orientations_rad[:6] == pytest.approx(run.orientations_rad[-1, :6], abs=1e-3)
     assert robot.torques_nm.tolist() == run.torques_nm[-1].tolist()
     assert robot.enabled.shape == robot.angles_rad.shape == (12,)
+
+
+def test_a_failing_controller_class_of_one_holder_is_reported_once() -> None:
+    class Failing:
+        def __init__(self, _config: object) -> None:
+            self.ticks = 0
+
+        def torque_nm(self, _seen: object) -> float:
+            self.ticks += 1
+            return 0.0 if self.ticks < 50 else 1 / 0
+
+    changes = {"run.duration_s": 0.15, "event": [], "board.right_hip_yaw.controller": Failing}
+    verdicts = decmesh.run("biped", set=changes).verdicts
+    assert [(v.kind, v.joint) for v in verdicts] == [("controller-fault", "right_hip_yaw")]
+
+
+def test_the_status_of_two_legs_fits_into_one_message() -> None:
+    robot = decmesh.Robot("biped", set={"run.duration_s": 0.5})
+    robot.step(400)
+    text = json.dumps(msgspec.to_builtins(status(robot._twin.lockstep, robot._watch)))
+    assert len(zlib.compress(text.encode())) < CLIENT_BATCH_BYTES / 2
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "measure posture biped",
+        "measure posture biped --raised-cosine 1",
+        "measure te --set body.legs=2",
+        "study posture biped",
+        "paper --scenario biped",
+        "conform true --scenario biped --joint left_hip",
+    ],
+)
+def test_a_planar_command_rejects_two_legs(arguments: str) -> None:
+    name, *rest = arguments.split()
+    with pytest.raises(ScenarioError, match=r"not supported with two legs; set body\.legs=1"):
+        LazyCommands()[name].main(rest, standalone_mode=False)
