@@ -5,7 +5,10 @@ from random import Random
 
 import pytest
 
+import decmesh
 from decmesh.failure import FailedError
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.tolerance import result_text
@@ -132,3 +135,19 @@ def test_only_a_planar_result_states_that_both_legs_fail_alike():
         assert result_text.ONE_LEG in output(planar)
         assert "fail alike" not in output(two)
     assert ("legs" in planar.as_json(), two.as_json()["legs"]) == (False, 2)
+
+
+@pytest.mark.slow
+def test_a_one_sided_finding_reproduces_and_a_resumed_test_adds_no_run(tmp_path):
+    def stress():
+        changes = {"event": [], "run.duration_s": 1.5}
+        return decmesh.stress(
+            "biped", set=changes, rows="motor-off left_knee", runs=3, out=tmp_path
+        )
+
+    first, journal = stress(), (tmp_path / "runs.jsonl").read_bytes()
+    (row,) = first.tolerance
+    verdicts = RunAnalysis(simulated(load(str(row.scenario)))).verdicts
+    assert set(row.messages) <= {verdict.message for verdict in verdicts}
+    assert "82 of 83 rows" in first.notes[-1]
+    assert (stress(), (tmp_path / "runs.jsonl").read_bytes()) == (first, journal)
