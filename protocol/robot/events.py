@@ -557,7 +557,7 @@ def _error_message(text: str, values: Any, kinds: dict[str, type[Event]]) -> str
         return f"invalid event {str(values)[:40]}; expected [kind, ...]"
     if tag not in kinds:
         expected = ", ".join(kind for kind in kinds if kind != _DERIVED)
-        return f"unknown kind {tag[:40]!r}; expected one of {expected}"
+        return f"unknown kind {tag[:24]!r}; expected one of {expected}"
     if match["place"] is None:
         return f"{tag}: {_reason(text)}"
     field = kinds[tag].__struct_fields__[int(match["place"]) - 1]

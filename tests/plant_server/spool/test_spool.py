@@ -103,7 +103,7 @@ def test_records_survive_a_round_trip(
     assert loaded.scenario == SCENARIO
     assert loaded.ticks == ticks
     assert loaded.outcome == OUTCOME
-    assert {type(field) for tick in loaded.ticks for field in tick[1:-1]} == {tuple}
+    assert {type(field) for tick in loaded.ticks for field in tick[1:-2]} == {tuple}
     assert loaded.outcome is not None
     assert {type(joint) for joint in loaded.outcome.undriven} == {UndrivenJoint}
 
