@@ -1,5 +1,5 @@
-/* An ankle's use of the other ankle's reports (S35): a degraded leg follows a healthy one while both
- * pause, and two healthy legs trim their measured leans until their torques agree. */
+/* An ankle's use of the other ankle's reports (S35): a degraded leg follows a healthy one while
+ * both pause, and two healthy legs trim their measured leans until their torques agree. */
 #pragma once
 
 #include "balance_guard.h"

@@ -93,8 +93,8 @@ static bool recovers(failsafe_t *failsafe, const sample_t *sample, state_t state
   bool was_degraded = before != RUNNING && before != HOLDING;
   if (failsafe->view->revised && before == EXTRAPOLATING)
     was_degraded = state == RECKONING;
-  return (was_degraded && (reshaped || state != before)) ||
-         (failsafe->holds_posture && !holds) || (measured && substituted);
+  return (was_degraded && (reshaped || state != before)) || (failsafe->holds_posture && !holds) ||
+         (measured && substituted);
 }
 
 /* Run the observer, and replace a dead-reckoned sway with its estimate. */

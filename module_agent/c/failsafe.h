@@ -18,7 +18,7 @@ typedef struct {
   double integral_rad_s; /* of the servo before this tick; kept while the other leg may resist */
   observer_t observer;
   bool observes;
-  bool goal_due; /* The board has become isolated and has yet to set its goal. */
+  bool goal_due;      /* The board has become isolated and has yet to set its goal. */
   bool paused;        /* The board holds its posture because the ankle asks for that (S35). */
   bool holds_posture; /* It is paused or isolated. */
   int64_t request_tick;

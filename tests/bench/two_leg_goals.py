@@ -30,8 +30,9 @@ from tests.module_agent.firmware.failsafe.two_leg_plans import (
 PARTS = {"ideal": False, "typical": True}
 ONE_LEG = "body.legs=1"
 FAULT_S = 0.1
-PUSH_N_MIN, PUSH_N_MAX, PUSH_STEPS = 20.0, 400.0, 7
-"""Bisection of the logarithm finds a limit to 2.4 %."""
+PUSH_N_MIN, PUSH_N_MAX, PUSH_STEPS = 25.0, 400.0, 6
+"""Bisection of the logarithm finds a limit to 4.4 %."""
+PUSH_TOLERANCE = 0.15
 
 
 def measure_plans(pool, options):
@@ -55,24 +56,30 @@ def measure_plans(pool, options):
         )
 
 
-def push_limit_n(plan, sign):
-    """Return the largest push of 0.1 s that the upright robot survives with its feet in place."""
-    segment = scenario_of(plan._replace(settings=(ONE_LEG,))).link_names[-1]
+def survives_push(plan, force_n):
+    """Return whether the upright robot takes a push of 0.1 s with its feet in place."""
+    push = event("push", 0.2, 0.1, segment="trunk", force_n=force_n)
+    pushed = plan._replace(events=(push,), duration_s=3.0, bow_deg=(0.0, 0.0, 0.0))
+    return outcome(pushed).verdict == STANDS
+
+
+def compare_pushes(plan, sign):
+    """Return the planar limit, and whether that of two legs is within the tolerance of it."""
+    planar = plan._replace(settings=(ONE_LEG,))
     low_n, high_n = PUSH_N_MIN, PUSH_N_MAX
     for _ in range(PUSH_STEPS):
         force_n = (low_n * high_n) ** 0.5
-        push = event("push", 0.5, 0.1, segment=segment, force_n=sign * force_n)
-        pushed = plan._replace(events=(push,), duration_s=4.0, bow_deg=(0.0, 0.0, 0.0))
-        low_n, high_n = (force_n, high_n) if outcome(pushed).verdict == STANDS else (low_n, force_n)
-    return round(low_n)
+        survived = survives_push(planar, sign * force_n)
+        low_n, high_n = (force_n, high_n) if survived else (low_n, force_n)
+    takes_less = survives_push(plan, sign * (1.0 - PUSH_TOLERANCE) * high_n)
+    takes_more = survives_push(plan, sign * (1.0 + PUSH_TOLERANCE) * low_n)
+    return round(low_n), "lower" if not takes_less else "higher" if takes_more else "within 15 %"
 
 
 def measure_quiet(pool, options):
     for source, parts in product(options.sources, PARTS):
         plan = Plan(source, PARTS[parts], duration_s=30.0)
-        cases = product((plan._replace(settings=(ONE_LEG,)), plan), (1, -1))
-        limits_n = pool.starmap(push_limit_n, cases)
-        pushes = "planar {} and {} N, two legs {} and {} N".format(*limits_n)
+        pushes = pool.starmap(compare_pushes, [(plan, 1), (plan, -1)])
         print(f"{source}, {parts}: {outcome(plan)}; forward and backward: {pushes}", flush=True)
 
 

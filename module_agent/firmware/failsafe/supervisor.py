@@ -40,7 +40,7 @@ OBSERVED_HEIGHT_MIN_M = 0.01
 
 
 class Supervisor:
-    """Isolation, sway estimate, sole limit, balance guard and bumpless transfer of one board."""
+    """Isolation, sway estimate, sole limit, balance guard, bumpless transfer and ankle link."""
 
     def __init__(self, config: BoardConfig, view: ReconstructingView, servo: Servo | None) -> None:
         """Take the built-in servo within the board's controller, if it has one."""
