@@ -32,6 +32,12 @@ Axis = Literal["x", "-x", "y", "-y", "z", "-z"]
 DelayOption = Annotated[
     str | None, typer.Option(help="Lumped delay, e.g. 5ms. Default: chosen to suit the body.")
 ]
+JointsOption = Annotated[
+    str | None, typer.Option(help="Comma-separated joints, from the ground up. Default: detected.")
+]
+ForwardOption = Annotated[
+    Axis | None, typer.Option(help="Axis that the robot faces. Default: detected.")
+]
 UpOption = Annotated[Axis | None, typer.Option(help="Axis that points up. Default: detected.")]
 XacroOption = Annotated[
     bool, typer.Option("--xacro", help="Expand xacro. This evaluates the file's expressions.")
@@ -46,13 +52,8 @@ OverlayOption = Annotated[
 
 def import_robot(
     robot: Annotated[Path, typer.Argument(help="URDF, xacro or MuJoCo XML file.")],
-    joints: Annotated[
-        str | None,
-        typer.Option(help="Comma-separated joints, from the ground up. Default: detected."),
-    ] = None,
-    forward: Annotated[
-        Axis | None, typer.Option(help="Axis that the robot faces. Default: detected.")
-    ] = None,
+    joints: JointsOption = None,
+    forward: ForwardOption = None,
     file: Annotated[Path, typer.Option("--out", help="Scenario file to create.")] = Path(
         "robot.toml"
     ),
