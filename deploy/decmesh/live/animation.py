@@ -24,7 +24,7 @@ from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.rendering.biped_picture import SIZE_PX, BipedPicture
 from decmesh.live.rendering.opengl import OpenGlRenderer
 from decmesh.live.rendering.simple_shapes import simple_shapes
-from decmesh.live.view import STATES, BoardView, LinkView, RobotView
+from decmesh.live.view import STATES, BoardView, LinkView, PointM, RobotView
 from decmesh.plots.decimation import (
     min_max,
 )
@@ -43,7 +43,7 @@ from decmesh.recording.arrays import Recording
 from decmesh.recording.changing_body import bodies
 from decmesh.recording.mcap.viewers import BOARD_COLOURS
 from decmesh.recording.trajectory import Trajectory
-from protocol.robot.biped import CHAIN_JOINTS
+from protocol.robot.biped import CHAIN_JOINTS, LEGS
 from protocol.robot.states import State
 
 FRAMES_PER_S = 20
@@ -71,9 +71,7 @@ class Film:
         self._picture = picture or (BipedPicture(run, None) if self._run.two_legs else None)
         self.figure = Figure(figsize=SIZE_IN, dpi=DOTS_PER_INCH, layout="constrained")
         FigureCanvasAgg(self.figure)
-        grid = self.figure.add_gridspec(
-            3, 2, width_ratios=(1.0, 1.25), height_ratios=(1.3 if self._picture else 1.0, 1.0, 1.0)
-        )
+        grid = self.figure.add_gridspec(3, 2, width_ratios=(1.0, 1.25))
         self._body = self.figure.add_subplot(grid[:, 0])
         self._network = self.figure.add_subplot(grid[0, 1])
         plots = [self.figure.add_subplot(grid[row, 1]) for row in (1, 2)]
@@ -91,9 +89,10 @@ class Film:
         robot = self._run.at(tick)
         if self._picture is None:
             self._draw_body(robot)
+            self._draw_network(robot)
         else:
             self._draw_biped(self._picture, robot)
-        self._draw_network(robot)
+            self._draw_leg_networks(robot)
         for line in self._now:
             line.set_xdata([robot.time_s, robot.time_s])
 
@@ -116,6 +115,7 @@ class Film:
                 line_style = {
                     "color": board_colour(segment, len(names)),
                     "label": names[segment],
+                    "linestyle": "--" if self._picture and segment in LEGS[1] else "-",
                 }
                 axes.plot(times_s[:, segment], values[:, segment], **line_style)
         angles.set_title("Segment angles (°)", loc="left")
@@ -157,20 +157,40 @@ class Film:
 
     def _draw_network(self, robot: RobotView) -> None:
         """Draw the boards, their links, and the error with which each entered the election."""
-        boards = robot.boards if self._picture is None else robot.boards[: len(CHAIN_JOINTS)]
-        axes, rows = self._network, {board.joint: i for i, board in enumerate(boards)}
+        axes, rows = self._network, {board.joint: i for i, board in enumerate(robot.boards)}
         axes.clear()
         axes.set(ylim=(-0.6, len(rows) - 0.4), xlim=(-0.6, 4.6))
         axes.set_axis_off()
-        subject = "Election" if self._picture is None else "One election per leg"
-        axes.set_title(f"{subject}: the joint with the largest error is enabled", loc="left")
+        axes.set_title("Election: the joint with the largest error is enabled", loc="left")
         for link in robot.links:
-            _draw_link(axes, link, rows[link.sender], rows[link.receiver])
-        for i, board in enumerate(boards):
+            _draw_link(axes, link, (0.0, rows[link.sender]), (0.0, rows[link.receiver]))
+        for i, board in enumerate(robot.boards):
             _draw_board(axes, (0.0, i), board, size=11.0)
             axes.text(0.35, i, board.joint, va="center")
             if board.rounds:
                 _draw_error(axes, i, board)
+
+    def _draw_leg_networks(self, robot: RobotView) -> None:
+        """Draw both chains as seen from the front, with each board's state and error."""
+        axes, rows = self._network, len(LEGS[0])
+        axes.clear()
+        axes.set(ylim=(-0.6, rows - 0.4), xlim=(-4.6, 4.6))
+        axes.set_axis_off()
+        axes.set_title(
+            "In each leg, the joint with the largest error is enabled (ring)", loc="left"
+        )
+        places = {
+            joint: (-0.6 if i // rows else 0.6, float(i % rows))
+            for i, joint in enumerate(CHAIN_JOINTS)
+        }
+        for link in robot.links:
+            _draw_link(axes, link, places[link.sender], places[link.receiver])
+        for board in robot.boards[: len(places)]:
+            x, y = places[board.joint]
+            _draw_board(axes, (x, y), board, size=11.0)
+            error = f", error {board.rounds[0].error_deg or 0.0:.1f}°" if board.rounds else ""
+            text = f"{board.joint.replace('_', ' ')}: {board.state}{error}"
+            axes.text(1.9 * x, y, text, va="center", ha="left" if x > 0 else "right", size=8.0)
 
 
 def _caption(axes: Axes, robot: RobotView, key: str) -> None:
@@ -191,11 +211,11 @@ def _draw_board(
     axes.plot(*position, "o", color=colour, markeredgecolor=INK, markersize=size, zorder=4)
 
 
-def _draw_link(axes: Axes, link: LinkView, sender: int, receiver: int) -> None:
+def _draw_link(axes: Axes, link: LinkView, sender: PointM, receiver: PointM) -> None:
     colour, line = LINKS[link.look]
-    bend = -0.35 / abs(receiver - sender) ** 0.5
+    bend = -0.35 / max(abs(receiver[1] - sender[1]), 1.0) ** 0.5
     arrow = FancyArrowPatch(
-        (0.0, sender), (0.0, receiver), connectionstyle=f"arc3,rad={bend}", arrowstyle="->",
+        sender, receiver, connectionstyle=f"arc3,rad={bend}", arrowstyle="->",
         color=colour, linestyle=line, shrinkA=9, shrinkB=9, mutation_scale=8, zorder=2,
     )  # fmt: skip
     axes.add_patch(arrow)

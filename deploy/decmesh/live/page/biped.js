@@ -103,13 +103,13 @@ export class BipedDrawing extends Drawing {
     const [[back, ahead], [rightmost, leftmost]] = [0, 1].map((axis) => range(corners.map((point) => point[axis])));
     const room = Math.max(this.height - TOP - (FOOT_ROWS.length + 1) * ROW - 6, 20);
     const scale = Math.min((FEET_WIDTH - 40) / (leftmost - rightmost), room / (ahead - back));
-    const project = ([x, y]) => [left + 78 + scale * (y - (leftmost + rightmost) / 2), TOP - 4 + scale * (x - back)];
+    const project = ([x, y]) => [left + 80 + scale * (y - (leftmost + rightmost) / 2), TOP - 4 + scale * (x - back)];
     const below = TOP + scale * (ahead - back) + 8;
     this.caption("feet", left + FEET_WIDTH / 2, 7, "Soles, toes down");
     for (const [row, [label]] of FOOT_ROWS.entries()) this.caption(label, left, below + (row + 1) * ROW, label, "start");
     for (const foot of feet) {
       const { side, cop_m: cop } = foot;
-      const x = left + (side === "left" ? FEET_WIDTH : 76);
+      const x = left + (side === "left" ? FEET_WIDTH - 2 : 77);
       const look = { points: polygon(foot.corners_m.map(project)), class: `sole above ${side}${cop ? "" : " lifted"}` };
       setTitle(this.shape("support", "polygon", `sole ${side}`, look), `${side} sole`);
       const [cx, cy] = project(cop ?? foot.corners_m[0]);

@@ -1,7 +1,7 @@
 // One election: boards as lines, rounds from left to right, messages as arrows, and the same as text.
 
-import { colour, element, number } from "./chart.js";
-import { plural } from "./strip.js";
+import { element, number } from "./chart.js";
+import { boardColour, plural } from "./strip.js";
 
 const [NAMES, RESULTS, PAD, TOP, ROW, COLUMN_MIN] = [100, 54, 12, 26, 38, 22];
 const NAME_LETTERS_MAX = 8;
@@ -35,8 +35,8 @@ function outcome(epoch, joints) {
 
 // Names and results stay in view; only the rounds between them scroll sideways.
 class Diagram {
-  constructor(parent, epoch, joints) {
-    Object.assign(this, { epoch, joints });
+  constructor(parent, epoch, joints, side) {
+    Object.assign(this, { epoch, joints, side });
     this.votes = new Map(epoch.votes.map((vote) => [`${vote.round} ${vote.board}`, vote]));
     const [row, height] = [element(parent, "div", "tl-diagram"), this.y(0) + 12];
     this.names = shape(row, "svg", { width: NAMES, height });
@@ -52,7 +52,7 @@ class Diagram {
     for (const board of joints.keys()) this.board(board);
     for (const message of epoch.messages) this.message(message);
     for (const vote of epoch.votes) {
-      const knot = shape(this.svg, "circle", { cx: this.x(vote.round), cy: this.y(vote.board), r: 4.5, fill: colour(vote.candidate) });
+      const knot = shape(this.svg, "circle", { cx: this.x(vote.round), cy: this.y(vote.board), r: 4.5, fill: boardColour(vote.candidate, side) });
       shape(knot, "title", {}, `${joints[vote.board]} after round ${vote.round}: ${joints[vote.candidate]} leads with ${number(vote.error_deg)}°`);
     }
   }
@@ -65,7 +65,7 @@ class Diagram {
     const { epoch, svg } = this;
     const [y, joint, own] = [this.y(board), this.joints[board], this.votes.get(`0 ${board}`)];
     shape(svg, "line", { x1: PAD, x2: this.x(epoch.rounds), y1: y, y2: y, class: "tl-lane" });
-    shape(this.names, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: colour(board) });
+    shape(this.names, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: boardColour(board, this.side) });
     const name = shape(this.names, "text", { x: 12, y: y + 4 }, `${joint.length > NAME_LETTERS_MAX ? `${joint.slice(0, NAME_LETTERS_MAX - 1)}…` : joint}${own ? ` ${number(+own.error_deg?.toFixed(2))}°` : ""}`);
     shape(name, "title", {}, joint);
     const result = epoch.enabled[board] ? "enabled" : "disabled";
@@ -74,7 +74,7 @@ class Diagram {
 
   message(message) {
     const vote = this.votes.get(`${message.round} ${message.sender}`);
-    const group = shape(this.svg, "g", { class: `tl-message${missed(message) ? " tl-missed" : ""}`, stroke: colour(vote.candidate) });
+    const group = shape(this.svg, "g", { class: `tl-message${missed(message) ? " tl-missed" : ""}`, stroke: boardColour(vote.candidate, this.side) });
     shape(group, "title", {}, `Round ${message.round}: ${describe(message, this.joints)}`);
     const [x1, y1] = [this.x(message.round), this.y(message.sender)];
     if (message.receiver === null) {
@@ -121,11 +121,11 @@ export class EpochPanel {
     this.title.textContent = `Epoch ${epochNumber}${epoch.refused ? "" : ` at ${number(epoch.first_tick * tickS, 9)} s`}${side && `, ${side} leg`}`;
     this.outcome.textContent = epoch.refused ?? outcome(epoch, joints);
     this.outcome.classList.toggle("tl-failed", epoch.failed === true);
-    if (!epoch.refused) this.showRounds(epoch, joints, listOpen);
+    if (!epoch.refused) this.showRounds(epoch, joints, listOpen, side);
   }
 
-  showRounds(epoch, joints, listOpen) {
-    this.diagram = new Diagram(this.body, epoch, joints);
+  showRounds(epoch, joints, listOpen, side) {
+    this.diagram = new Diagram(this.body, epoch, joints, side);
     element(this.body, "p", "tl-note", ["Colour: the leading board. Cross: not delivered. Dashed: late or pending.", ...epoch.notes].join(" "));
     const details = element(this.body, "details");
     details.open = listOpen;

@@ -3,9 +3,12 @@
 import { FAILED, GRID, INK, SOFT, colour, element, figure, number, plotArea, search, stroke, surface, write } from "./chart.js";
 import { MARGIN } from "./time_axis.js";
 
-const [LANE_PX, LANES_PX_MAX, BARS_PX, GAP_PX] = [12, 108, 26, 4];
+const [LANE_PX, LANES_PX_MAX, BARS_PX, LEG_BARS_PX, GAP_PX] = [12, 108, 26, 13, 4];
 
 export const plural = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+
+/** Return the colour of a board's lines in the plots, where the right leg follows the left one. */
+export const boardColour = (board, side) => colour(side === "right" ? board + 3 : board);
 
 function describe(cell, joints) {
   const wall = cell.wall_latency_ms === null ? "" : ` (wall clock ${number(cell.wall_latency_ms)} ms)`;
@@ -24,8 +27,9 @@ export class EpochStrip {
     this.canvas.setAttribute("role", "application");
     this.canvas.tabIndex = 0;
     this.readout = element(this.caption, "span", "tl-readout");
+    this.bars = side ? LEG_BARS_PX : BARS_PX;
     this.lane = Math.min(LANE_PX, LANES_PX_MAX / setup.joints.length);
-    this.canvas.parentElement.style.height = `${this.lane * setup.joints.length + LANE_PX + GAP_PX + BARS_PX}px`;
+    this.canvas.parentElement.style.height = `${this.lane * setup.joints.length + LANE_PX + GAP_PX + this.bars}px`;
   }
 
   cellAt(cells, seconds) {
@@ -70,20 +74,20 @@ export class EpochStrip {
     this.setup.joints.forEach((joint, board) => {
       if (board % every === 0) label(joint, this.top(board) + this.lane / 2);
     });
-    label("rounds", height - BARS_PX + 6);
-    label(`0–${roundsMax}`, height - BARS_PX + 19);
-    for (const y of [LANE_PX - 0.5, height - BARS_PX - 0.5, height - 0.5]) stroke(pen, GRID, MARGIN.left, y, width - MARGIN.right, y);
+    label("rounds", height - this.bars + 6);
+    if (!this.side) label(`0–${roundsMax}`, height - this.bars + 19);
+    for (const y of [LANE_PX - 0.5, height - this.bars - 0.5, height - 0.5]) stroke(pen, GRID, MARGIN.left, y, width - MARGIN.right, y);
   }
 
   cell({ pen, height }, cell, left, width, roundsMax) {
     cell.enabled.forEach((share, board) => {
       if (!share) return;
-      Object.assign(pen, { fillStyle: colour(this.side === "right" ? board + cell.enabled.length : board), globalAlpha: 0.15 + 0.85 * share });
+      Object.assign(pen, { fillStyle: boardColour(board, this.side), globalAlpha: 0.15 + 0.85 * share });
       pen.fillRect(left, this.top(board), width, Math.max(this.lane - 1, 1));
     });
     Object.assign(pen, { fillStyle: FAILED, globalAlpha: 1 });
     if (cell.failed) pen.fillRect(left, 1, width, LANE_PX - 3);
-    const bar = cell.never ? BARS_PX : Math.max((cell.rounds / roundsMax) * BARS_PX, 1);
+    const bar = cell.never ? this.bars : Math.max((cell.rounds / roundsMax) * this.bars, 1);
     pen.fillStyle = cell.never ? `${FAILED}88` : `${SOFT}88`;
     pen.fillRect(left, height - bar, width, bar);
   }

@@ -1,9 +1,8 @@
 """The visible shapes of a robot file, placed on the body that was imported from it."""
 
 from contextlib import suppress
+from math import dist, inf
 from pathlib import Path
-
-import numpy as np
 
 from decmesh.bodies.robot_import.axes import Axis
 from decmesh.bodies.robot_import.compiled import compile_robot
@@ -16,7 +15,8 @@ from decmesh.bodies.robot_import.visuals import visual_shapes
 from decmesh.bodies.shapes import TRUNK, Shape
 from protocol.robot.biped import SIDES, Biped
 
-TOLERANCE_M = 0.005
+SAME_SHARE, SIMILAR_SHARE = 0.002, 0.04
+"""Distances between hinges, by the hip's height: of one file, and of two files of one robot."""
 FORWARD_AXES: tuple[Axis, ...] = ("x", "-x", "y", "-y")
 """The values of `import --forward` that are tried if the detected direction does not fit."""
 OTHER_ROBOT = "name the file from which the scenario was imported, or omit --meshes"
@@ -58,30 +58,29 @@ def _matching_model(text: str, folder: Path, body: Biped) -> tuple[RobotModel, L
         legs = select_legs(model, None)
     except RobotError as error:
         raise RobotError(f"{str(error).partition(';')[0]}; {OTHER_ROBOT}") from error
-    if not (mismatch := _mismatch(model, legs, body)):
-        return model, legs
-    for forward in FORWARD_AXES:
+    fits = [(_mismatch(model, legs, body), model, legs)]
+    for forward in FORWARD_AXES if fits[0][0][0] > SAME_SHARE else ():
         with suppress(RobotError):
             model = read(text, forward, folder=folder)
-            if not _mismatch(model, legs := select_legs(model, None), body):
-                return model, legs
-    raise RobotError(f"{mismatch}; {OTHER_ROBOT}")
+            legs = select_legs(model, None)
+            fits.append((_mismatch(model, legs, body), model, legs))
+    (share, _), model, legs = min(fits, key=lambda fit: fit[0][0])
+    if share > SIMILAR_SHARE:
+        raise RobotError(f"{fits[0][0][1]}; {OTHER_ROBOT}")
+    return model, legs
 
 
-def _mismatch(model: RobotModel, legs: Legs, body: Biped) -> str:
-    """Describe the first difference between the hinges and feet of a file and of a body."""
+def _mismatch(model: RobotModel, legs: Legs, body: Biped) -> tuple[float, str]:
+    """Return the largest distance between the hinges or feet of a file and a body, and its text."""
+    distances_m = {}
     for side, leg, hinges in zip(SIDES, body.legs, posed(model, legs).legs, strict=True):
         names = [f"{side}_{name}" for name in hinges]
         if names != [hinge.joint for hinge in leg.hinges]:
-            return f"its joints {', '.join(names)} are not those of the recorded robot"
-        points_m = {
-            h.joint: (h.anchor_m, o.anchor_m)
-            for h, o in zip(leg.hinges, hinges.values(), strict=True)
-        }
-        foot, other_foot = leg.hinges[-1].part, [*hinges.values()][-1].part
-        if foot and other_foot:
-            points_m[f"{side} foot"] = foot.com_m, other_foot.com_m
-        for name, (recorded_m, in_file_m) in points_m.items():
-            if (apart_m := np.linalg.norm(in_file_m - recorded_m)) > TOLERANCE_M:
-                return f"its {name} is {apart_m:.3f} m from that of the recorded robot"
-    return ""
+            return inf, f"its joints {', '.join(names)} are not those of the recorded robot"
+        for recorded, hinge in zip(leg.hinges, hinges.values(), strict=True):
+            distances_m[recorded.joint] = dist(recorded.anchor_m, hinge.anchor_m)
+        if recorded.part and hinge.part:
+            distances_m[f"{side} foot"] = dist(recorded.part.com_m, hinge.part.com_m)
+    name = max(distances_m, key=distances_m.__getitem__)
+    share = distances_m[name] / body.legs[0].hinge("left_hip").anchor_m[2]
+    return share, f"its {name} is {distances_m[name]:.3f} m from that of the recorded robot"
