@@ -26,6 +26,13 @@ if TYPE_CHECKING:
     from decmesh.report.pictures import Pictures
     from decmesh.report.runs import ReportedRun
 
+MeshesOption = Annotated[
+    Path | None,
+    typer.Option(
+        metavar="FILE",
+        help="Animate two legs with the meshes of the URDF or MuJoCo XML file of the import.",
+    ),
+]
 NO_OPENGL = (
     "MuJoCo cannot render here, so the animation shows a stick figure; for solid shapes, install"
     " decmesh[mujoco] and EGL or OSMesa (Debian: libegl1 and libgl1-mesa-dri)"
@@ -51,13 +58,6 @@ def report(
     animation: Annotated[
         bool, typer.Option("--animation", help="Also write an animation: motion.mp4 or motion.gif.")
     ] = False,
-    meshes: Annotated[
-        Path | None,
-        typer.Option(
-            metavar="FILE",
-            help="Animate two legs with the meshes of the URDF or MuJoCo XML file of the import.",
-        ),
-    ] = None,
     still: Annotated[
         list[str] | None,
         typer.Option(metavar="TIME", help="Also draw the robot at this time as SVG, e.g. 1.5s."),
@@ -65,6 +65,7 @@ def report(
     start: StartOption = None,
     end: EndOption = None,
     as_json: JsonOption = False,
+    meshes: MeshesOption = None,
 ) -> None:
     """Write an HTML report of a run, or compare several runs.
 

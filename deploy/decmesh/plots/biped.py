@@ -92,7 +92,8 @@ def biped_motion(run: Trajectory) -> BipedMotion:
     states = [state for state in states if np.isfinite(points_m(state[1])).all()]
     path_m = np.array([points_m(pose) for _, pose, _ in states])
     poses = [states[i] for i in equidistant_samples(path_m, POSES)] if states else []
-    return BipedMotion(run, (run.start_tick + rows) * run.tick_s, np.degrees(curves_rad), poses)
+    times_s = (run.start_tick + rows).astype(np.float64) * run.tick_s
+    return BipedMotion(run, times_s, np.degrees(curves_rad), poses)
 
 
 def motion_figure(motion: BipedMotion, compared: Sequence[BipedMotion] = ()) -> Figure:

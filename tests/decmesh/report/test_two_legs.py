@@ -84,7 +84,8 @@ def test_one_leg_and_two_can_be_compared() -> None:
 
 def test_playback_shows_the_lifted_foot_and_one_value_per_line() -> None:
     playback = RecordedRun("run", toppling())
-    view = playback.at(100)
+    left_n, right_n = (sole_column(playback.run, leg, "force_n") for leg in (0, 1))
+    view = playback.at(int(np.flatnonzero((left_n > 0.0) & (right_n == 0.0))[-1]))
     assert view.biped is not None
     assert [foot.cop_m is None for foot in view.biped.feet] == [False, True]
     assert view.biped.com_m[1] > 0.01

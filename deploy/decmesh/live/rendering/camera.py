@@ -14,4 +14,5 @@ def projected_m(points_m: Floats) -> Floats:
     level = np.array([np.cos(azimuth), np.sin(azimuth), 0.0])
     ahead = np.cos(elevation) * level + [0.0, 0.0, np.sin(elevation)]
     right = np.cross(level, [0.0, 0.0, 1.0])
-    return points_m @ np.array([right, np.cross(right, ahead), ahead]).T
+    in_view_m: Floats = points_m @ np.array([right, np.cross(right, ahead), ahead]).T
+    return in_view_m
