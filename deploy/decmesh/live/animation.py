@@ -176,9 +176,7 @@ class Film:
         axes.clear()
         axes.set(ylim=(-0.6, rows - 0.4), xlim=(-4.6, 4.6))
         axes.set_axis_off()
-        axes.set_title(
-            "In each leg, the joint with the largest error is enabled (ring)", loc="left"
-        )
+        axes.set_title("In each leg, the most urgent joint is enabled (ring)", loc="left")
         places = {
             joint: (-0.6 if i // rows else 0.6, float(i % rows))
             for i, joint in enumerate(CHAIN_JOINTS)
@@ -188,7 +186,7 @@ class Film:
         for board in robot.boards[: len(places)]:
             x, y = places[board.joint]
             _draw_board(axes, (x, y), board, size=11.0)
-            error = f", error {board.rounds[0].error_deg or 0.0:.1f}°" if board.rounds else ""
+            error = f", urgency {board.rounds[0].error_deg or 0.0:.1f}°" if board.rounds else ""
             text = f"{board.joint.replace('_', ' ')}: {board.state}{error}"
             axes.text(1.9 * x, y, text, va="center", ha="left" if x > 0 else "right", size=8.0)
 
