@@ -19,10 +19,10 @@ STIFFNESS_PER_LOAD = 3.0
 """The largest K_p, in m g h of one leg's load."""
 KD_S_MAX = 0.05
 """The largest K_d, as a multiple of the largest K_p."""
-DAMPING_PER_DELAY = 0.6
+DAMPING_PER_DELAY = 0.8
 """K_d times the delay over the inertia. A lone inertia is stable up to pi/2."""
-DELAYS_PER_KD_S = 5.0
-"""The smallest ratio K_d/K_p, in delays."""
+DELAYS_PER_KD_S = 3.5
+"""The smallest ratio K_d/K_p, in delays. Softer yaw joints let a braked hip twist the legs."""
 DELAY_S_MIN = 0.0085
 """The delay with typical parts. Using at least this keeps the gains valid if they are added."""
 ROTOR_PER_BODY_INERTIA = 1e-3
