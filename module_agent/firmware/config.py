@@ -221,7 +221,6 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
     if module is not None:
         board = with_module(board, module)
     adjacent, air = scenario.adjacency[index], rule.air
-    cables = (scenario.structure.adjacency if air else scenario.adjacency)[index]
     config = BoardConfig(
         joint=joint,
         index=index,
@@ -256,7 +255,9 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         passive=board.passive,
         torque_rate_nm_s=board.actuator.torque_rate_nm_s,
         air=None if air is None else Air(air.weakest, air.noise),
-        no_cable_to=tuple(other for other in adjacent if other not in cables),
+        no_cable_to=tuple(
+            i for i in adjacent if air and i not in scenario.structure.adjacency[index]
+        ),
         sockets=tuple(i for i in scenario.structure.children[index] if i in scenario.sockets),
         module="" if module is None else encode_module(module),
         on_bus=scenario.bus is not None,
@@ -268,15 +269,16 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         bus=scenario.bus,
         failsafe=failsafe_config(scenario, index, board),
     )
-    if scenario.body is not None:
-        config = _on_two_legs(config, scenario)
+    config = _on_two_legs(config, scenario)
     # In realtime, the runtime owns the clock and its imperfections.
     for_firmware = config if config.cadence is None else replace(config, clock=STEADY)
     return replace(config, file=encode_board_file(file_fields(for_firmware, scenario)))
 
 
 def _on_two_legs(config: BoardConfig, scenario: Scenario) -> BoardConfig:
-    """Make a board a holder, or give it its place in a leg."""
+    """Make a board a holder, or give it its place in a leg, if the robot has two."""
+    if scenario.body is None:
+        return config
     leg = next((leg for leg in scenario.legs if config.index in leg), None)
     if leg is None:
         return replace(config, holder=True, election=None, rule=None, protocol="max-consensus")
