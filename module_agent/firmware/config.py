@@ -220,7 +220,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
     board, run, rule = scenario.boards[index], scenario.run, scenario.election
     if module is not None:
         board = with_module(board, module)
-    adjacent, air = scenario.adjacency[index], rule.air
+    adjacent, structure, air = scenario.adjacency[index], scenario.structure, rule.air
     config = BoardConfig(
         joint=joint,
         index=index,
@@ -232,7 +232,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         neighbours=adjacent,
         neighbour_joints=tuple(scenario.joints[i] for i in adjacent),
         foreign_links=tuple(link for link, i in enumerate(adjacent) if i in scenario.external),
-        above=tuple(scenario.structure.carried(index)[1:]),
+        above=tuple(structure.carried(index)[1:]),
         tick_s=run.tick_s,
         controls=board.controls,
         reference_rad=board.reference_rad,
@@ -255,10 +255,8 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         passive=board.passive,
         torque_rate_nm_s=board.actuator.torque_rate_nm_s,
         air=None if air is None else Air(air.weakest, air.noise),
-        no_cable_to=tuple(
-            i for i in adjacent if air and i not in scenario.structure.adjacency[index]
-        ),
-        sockets=tuple(i for i in scenario.structure.children[index] if i in scenario.sockets),
+        no_cable_to=tuple(i for i in adjacent if air and i not in structure.adjacency[index]),
+        sockets=tuple(i for i in structure.children[index] if i in scenario.sockets),
         module="" if module is None else encode_module(module),
         on_bus=scenario.bus is not None,
         wire_features=declared_features(scenario),
