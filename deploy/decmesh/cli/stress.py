@@ -162,9 +162,7 @@ def stress(
     Example: decmesh stress paper --set run.engine=mujoco
     """
     from decmesh.tolerance.claims import parse_claim
-    from decmesh.tolerance.junit import junit_cases
     from decmesh.tolerance.options import StressOptions
-    from decmesh.tolerance.output import write_results
     from decmesh.tolerance.result_text import left_out
     from decmesh.tolerance.stress_test import StressTest
 
@@ -177,6 +175,21 @@ def stress(
     _check_strict_rows(test, strict=strict)
     _protect_input(test, junit)
     result = _run(test, out_folder, scheduler)
+    _write_and_print(result, junit, strict=strict, as_json=as_json)
+    if strict and result.other_findings:
+        (log if as_json else out.print_line)(left_out(result))
+    violated = result.baseline is not None or (bool(claims) and not result.claims_hold)
+    raise typer.Exit(
+        strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)
+    )
+
+
+def _write_and_print(
+    result: "StressResult", junit: Path | None, *, strict: bool, as_json: bool
+) -> None:
+    from decmesh.tolerance.junit import junit_cases
+    from decmesh.tolerance.output import write_results
+
     files: list[Path] = []
     try:
         with writing(result.folder):
@@ -187,12 +200,6 @@ def stress(
             files.append(junit)
     finally:  # A result that cannot be written is still printed.
         _print(result, files, as_json=as_json)
-    if strict and result.other_findings:
-        (log if as_json else out.print_line)(left_out(result))
-    violated = result.baseline is not None or (bool(claims) and not result.claims_hold)
-    raise typer.Exit(
-        strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)
-    )
 
 
 def _check_strict(only: str | None, *, strict: bool) -> None:
