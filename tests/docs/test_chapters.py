@@ -75,7 +75,12 @@ def test_documented_settings_are_valid() -> None:
         for setting in re.findall(r"--set\s+([a-z][\w.]*=[\w.:-]+)", text_of(path))
     }
     assert len(settings) > 8
-    load("paper", sorted(settings))
+    of_two_legs = {s for s in settings if re.match(r"body\.|board\.(left_|right_|\w+_roll)", s)}
+    of_realtime = {s for s in settings if "realtime" in s}
+    load("paper", sorted(settings - of_two_legs - of_realtime))
+    load("paper", sorted(of_realtime))
+    for setting in of_two_legs:
+        load("biped", [setting])
 
 
 @pytest.mark.slow

@@ -44,8 +44,8 @@ PLANT_EXIT_TIMEOUT_S = 5.0
 """The same for a board that exited normally, since the plant may still be closing its recording."""
 BOARD_CHECK_INTERVAL_S = 0.05
 """Interval between checks for exited boards."""
-NAMED_MAX = 12
-"""The number of processes that are named at the start."""
+NAMED_MAX = 13
+"""The number of processes that are named at the start: enough for a plant and two legs."""
 SPOOL = "run.spool"
 SCENARIO = "scenario.json"
 PLANT, TWIN = "plant", "twin"

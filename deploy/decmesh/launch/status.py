@@ -19,8 +19,7 @@ def render_status(status: "RobotStatus") -> Iterator[Table | str]:
     """Yield the plant's status reply as tables and lines of text."""
     yield "; ".join(_headline(status))
     yield from status.instructions
-    sides = [[status.joints.index(joint) for joint in side] for side in status.sides]
-    if is_partitioned(sides, two_legs=status.biped is not None):
+    if _is_partitioned(status):
         yield f"partitioned: {' | '.join(', '.join(side) for side in status.sides)}"
     yield _boards(status.boards)
     for board in status.boards:
@@ -47,6 +46,13 @@ def render_status(status: "RobotStatus") -> Iterator[Table | str]:
         yield _deadlines(status.realtime, status.tick_s)
     for flood in status.floods:
         yield str(FrameFlood(flood.origin, flood.per_s, Reason(flood.reason)))
+
+
+def _is_partitioned(status: "RobotStatus") -> bool:
+    if status.biped is None:
+        return len(status.sides) > 1
+    sides = [[status.joints.index(joint) for joint in side] for side in status.sides]
+    return is_partitioned(sides, two_legs=True)
 
 
 def _headline(status: "RobotStatus") -> Iterator[str]:

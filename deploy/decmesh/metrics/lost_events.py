@@ -18,6 +18,7 @@ from protocol.robot.events import (
     LinkChange,
     MidwayDeparture,
     Plug,
+    Push,
     SensorFault,
     Unplug,
 )
@@ -32,6 +33,8 @@ QUEUED = (
 )
 TOO_LATE = "was not executed: it is not before the end of the run; increase run.duration_s"
 PREDICTED_MAX = 8
+PUSH_S_MIN = 1.0
+"""A push that outlasts the run counts as a constant load once it has acted for this long."""
 
 
 class LostEvent(NamedTuple):
@@ -51,6 +54,8 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
     formatter, ticks = EventFormatter.from_scenario(scenario), scenario.run.ticks
     executed, pending = _matched(scenario, timeline)
     lost = list(_without_effect(scenario, timeline, executed))
+    if complete:
+        lost += _interrupted_pushes(scenario, timeline, executed)
     for event in pending if complete else ():
         if event.tick < ticks:
             lost.append(LostEvent(event, QUEUED))
@@ -147,6 +152,21 @@ def _without_effect(
             present.discard(event.board)
         if isinstance(event, Unplug | Admission):
             starting.discard(event.board)
+
+
+def _interrupted_pushes(
+    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
+) -> Iterator[LostEvent]:
+    """Yield the pushes that the end of the run interrupted before their effect could show."""
+    for position, scheduled in executed.items():
+        tick, event = timeline[position]
+        ticks = scenario.run.ticks - tick
+        acted_s = ticks * scenario.run.tick_s
+        if isinstance(event, Push) and ticks < event.ticks and acted_s < PUSH_S_MIN:
+            reason = (
+                f"acted for only {acted_s:.10g} s before the run ended; increase run.duration_s"
+            )
+            yield LostEvent(scheduled, reason)
 
 
 def _obstacle(

@@ -109,9 +109,10 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
         file = _find_module(module, [*folders, Path.cwd()])
         if file is None:
             searched = ", ".join(map(str, dict.fromkeys(folders)))
+            fix = f"; write {reference.replace('.py:', ':')}" if module.endswith(".py") else ""
             controllers.errors.append(
                 f"{path}: {module.replace('.', '/')}.py not found in {searched}, the working"
-                " directory or the Python path"
+                f" directory or the Python path{fix}"
             )
             continue
         source = Source(reference, str(file), hashlib.sha256(file.read_bytes()).hexdigest())

@@ -38,7 +38,7 @@ from decmesh.scenario.parents import structure_from
 from decmesh.scenario.programs import resolve_here
 from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario
 from decmesh.scenario.realtime_tables import resolve_realtime
-from decmesh.scenario.settings import apply_setting
+from decmesh.scenario.settings import apply_setting, in_applicable_order
 from decmesh.scenario.sockets import with_sockets
 from decmesh.scenario.step_firmware import firmware_path, resolve_firmware_paths, step_spec
 from decmesh.scenario.stimulus_file import check_total_rows
@@ -153,9 +153,11 @@ def _validate_and_resolve(
     source: WrittenScenario, overrides: Sequence[str], may_import: controllers.MayImport
 ) -> Scenario:
     path, tree, folders = source
-    # The number of legs decides which boards the other settings can name.
-    ordered = sorted(overrides, key=lambda setting: not setting.strip().startswith("body.legs"))
-    errors = [line for override in ordered for line in apply_setting(tree, override)]
+    errors = [
+        line
+        for override in in_applicable_order(overrides)
+        for line in apply_setting(tree, override)
+    ]
     resolve_here(tree, Path())
     resolve_keys_folder(tree, Path())
     resolve_firmware_paths(tree, Path())

@@ -12,7 +12,13 @@ from decmesh.scenario.addresses import resolve_keys_folder
 from decmesh.scenario.formats import CURRENT_FORMAT, inherited_format, supported_format
 from decmesh.scenario.pasted_text import parse_pasted, plain_syntax, with_character_hints
 from decmesh.scenario.programs import resolve_here
-from decmesh.scenario.settings import apply_setting, drop_replaced_protocol, hint, protocol_key
+from decmesh.scenario.settings import (
+    apply_setting,
+    drop_replaced_protocol,
+    hint,
+    in_applicable_order,
+    protocol_key,
+)
 from decmesh.scenario.step_firmware import resolve_firmware_paths
 from protocol.process.text_file import TextFileError, read_text
 from protocol.robot.scenario import ScenarioError
@@ -58,7 +64,11 @@ def read_scenario(source: str) -> WrittenScenario:
 def tree_of(source: str, overrides: Sequence[str] = ()) -> dict[str, Any]:
     """Return the tables of a scenario with overrides applied. Raises `ScenarioError`."""
     tree = read_scenario(source).tree
-    errors = [line for override in overrides for line in apply_setting(tree, override)]
+    errors = [
+        line
+        for override in in_applicable_order(overrides)
+        for line in apply_setting(tree, override)
+    ]
     if errors:
         raise ScenarioError(with_character_hints("\n".join(errors)))
     return tree

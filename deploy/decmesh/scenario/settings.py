@@ -20,6 +20,7 @@ from copy import deepcopy
 from typing import Any
 
 from decmesh.scenario.pasted_text import INVISIBLE, plain_syntax
+from protocol.robot.biped import PITCH_JOINTS
 
 WILDCARD = "*"
 NAMED_BY = {"board": "joint", "event": "do"}
@@ -35,6 +36,13 @@ _ONE_OF_TWO_LEGS = re.compile(r"(left|right)_\w+|\w+_(roll|yaw)\d*")
 
 class KeyPathError(LookupError):
     """A key's path does not exist. The message, if any, lists the alternatives."""
+
+
+def in_applicable_order(settings: Sequence[str]) -> list[str]:
+    """Move those settings to the front that decide which boards the others can name."""
+    first = ["body.legs", "body.others"]
+    keys = {setting: setting.partition("=")[0].strip() for setting in settings}
+    return sorted(settings, key=lambda setting: [*first, keys[setting]].index(keys[setting]))
 
 
 def apply_setting(tree: dict[str, Any], setting: str) -> Iterator[str]:
@@ -86,8 +94,8 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
     if key == "election" and isinstance(value, str | type):
         key = f"election.{protocol_key(value)}"
     first, *inner = _stored_path(tree, key)
-    if first == "body" and key.startswith("board.") and not _has_two_legs(tree):
-        raise KeyPathError("; the key of one side or of a holder needs body.legs=2")
+    if first == "body":
+        _check_body_key(tree, inner)
     try:
         if first == LINK and inner and not _is_number(inner[0]):
             *link_names, parameter = inner
@@ -103,6 +111,18 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
         raise
     except (IndexError, ValueError, TypeError, AttributeError) as error:
         raise KeyPathError from error
+
+
+def _check_body_key(tree: dict[str, Any], path: list[str]) -> None:
+    """Raise `KeyPathError` for a key below `body` that would have no effect."""
+    match path:
+        case ["board", *_] if not _has_two_legs(tree):
+            raise KeyPathError("; the key of one side or of a holder needs body.legs=2")
+        case [name, *_] if name != "legs" and not _has_two_legs(tree):
+            raise KeyPathError("; the keys of the 3D body need body.legs=2")
+        case ["board", joint, *_] if tree["body"].get("others") == "rigid":
+            if joint.partition("_")[2] not in PITCH_JOINTS:
+                raise KeyPathError("; a rigid joint has no board, so set body.others=boards")
 
 
 def _has_two_legs(tree: dict[str, Any]) -> bool:

@@ -23,8 +23,8 @@ def settings(*events):
     return "run.duration_s=0.2", f"event=[{', '.join(events)}]"
 
 
-def push(at_s, force_n=5):
-    return f'{{at_s={at_s}, do="push", segment="trunk", force_n={force_n}, duration_s=0.01}}'
+def push(at_s, force_n=5, for_s=0.001):
+    return f'{{at_s={at_s}, do="push", segment="trunk", force_n={force_n}, duration_s={for_s}}}'
 
 
 def knee(do, at_s):
@@ -48,6 +48,8 @@ def messages(run, kind="lost-event"):
         ((knee("plug", 0.1),), [("0.1 s", "knee", "already plugged in")]),
         ((knee("unplug", 0.05), knee("unplug", 0.1)), [("0.1 s", "knee", "not plugged in")]),
         ((cut(0.1),), []),
+        ((push(0.1, for_s=0.1),), []),
+        ((push(0.15, for_s=0.1),), [("0.15 s", "acted for only 0.05 s")]),
     ],
 )
 def test_check_predicts_the_lost_events_of_the_run(events, expected):

@@ -226,3 +226,16 @@ def test_the_analysis_finds_an_unstable_leg():
     assert list(fault_free_robots(load("biped"))) == ["both legs"]
     analysis = least_stable_leg(apply([]), apply)
     assert (analysis.legs, analysis.result.stable) == ("the right leg", False)
+
+
+@pytest.mark.parametrize(
+    ("settings", "fix"),
+    [
+        (["body.stance_width_m=0.1", "body.legs=1"], "need body.legs=2"),
+        (["board.hip_roll.servo.kd_s=0.1", "body.others=rigid"], "set body.others=boards"),
+        (["body.board.hip.servo.kd_s=0.1"], "use board.hip"),
+    ],
+)
+def test_a_setting_without_effect_is_rejected(settings, fix):
+    with pytest.raises(ScenarioError, match=fix):
+        load("biped", settings)

@@ -196,6 +196,11 @@ def _check_own_tables(table: BodyTable, body: Biped) -> None:
     joints = [hinge.joint for leg in body.legs for hinge in leg.hinges]
     both = [joint.partition("_")[2] for joint in joints if joint not in CHAIN_JOINTS]
     for name in table.board:
+        if name in PITCH_JOINTS:
+            raise ResolutionError(
+                f"body.board.{name}: the keys of both legs belong in the board's own table; use"
+                f" board.{name}, or name a side, as in left_{name}"
+            )
         if name not in (*joints, *both):
             raise ResolutionError(f"board.{name}: unknown joint; {hint(name, joints)}")
 
