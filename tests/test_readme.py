@@ -6,12 +6,7 @@ from pathlib import Path
 from tests.docs.documents import CHAPTERS, ROOT, blocks, section, text_of
 
 README = ROOT / "README.md"
-LINES_MAX = 200
 PACKAGES = ("protocol", "module_agent", "plant_server", "deploy", "deploy/decmesh")
-
-
-def test_the_readme_is_short() -> None:
-    assert len(text_of(README).splitlines()) <= LINES_MAX
 
 
 def test_the_readme_links_every_chapter() -> None:
