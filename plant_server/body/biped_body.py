@@ -85,7 +85,7 @@ class BipedBody(MujocoBody[BipedModel]):
             board: FIRST_IMU + i * IMU_READINGS for i, board in enumerate(hardware.imu_heights_m)
         }
         """The index of each IMU's first reading, by board."""
-        model.stand(initial_angles_rad)
+        model.stand(initial_angles_rad, hardware.shape.initial_left_m_s)
         self._places_m = [model.readings[sole + POSITION : sole + TOES].tolist() for sole in SOLES]
         """The initial position of each foot."""
         self._read_state()

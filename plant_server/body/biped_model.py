@@ -135,8 +135,11 @@ class BipedModel(CompiledModel):
         except mujoco.FatalError:
             self.rates[:] = np.nan
 
-    def stand(self, angles_rad: Sequence[float]) -> None:
-        """Bend the joints, and move the trunk so that the soles stay flat and in their place."""
+    def stand(self, angles_rad: Sequence[float], left_m_s: float = 0.0) -> None:
+        """Bend the joints, and move the trunk so that the soles stay flat and in their place.
+
+        The whole body then moves to the left at `left_m_s`.
+        """
         base, soles = self._data.qpos, self.readings[TRUNK_READINGS:FIRST_IMU].reshape(2, -1)
         place_m = soles[:, POSITION:TOES].mean(axis=0)
         self.positions[self.joints] = angles_rad
@@ -146,6 +149,7 @@ class BipedModel(CompiledModel):
         self.evaluate()
         base[:2] += (place_m - soles[:, POSITION:TOES].mean(axis=0))[:2]
         base[Z] += CONTACT_RADIUS_M - self._sink_m - self.corners_m[:, Z].min()
+        self._data.qvel[Y] = left_m_s
         self.evaluate()
         self._read_as_at_rest()
 

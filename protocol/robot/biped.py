@@ -31,6 +31,7 @@ CHAIN_PARENTS = (GROUND, 0, 1, GROUND, 3, 4)
 HINGES_MAX = 9
 """Hinges per leg."""
 UNIT_TOLERANCE = 1e-9
+SPEED_MAX_M_S = 1.0
 
 Vector = tuple[Offset, Offset, Offset]
 _Moment = Annotated[float, Meta(ge=-1e12, le=1e12)]
@@ -79,6 +80,8 @@ class Biped(Struct, frozen=True, forbid_unknown_fields=True):
     trunk: RigidPart
     legs: tuple[Leg, Leg]
     """The left leg and the right leg."""
+    initial_left_m_s: Annotated[float, Meta(ge=-SPEED_MAX_M_S, le=SPEED_MAX_M_S)] = 0.0
+    """The velocity of the whole body to the left at the start."""
 
 
 class BipedGeometry(Struct, frozen=True):

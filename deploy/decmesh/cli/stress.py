@@ -126,7 +126,7 @@ StrictOption = Annotated[
         "--strict",
         help=(
             f"Exit with code {ExitCode.WARNED:d} if there is a finding, except for motors, the cut"
-            " of all links, flapping links and bursts."
+            " of all links, flapping links and bursts. Also if nothing was tested."
         ),
     ),
 ]
@@ -163,7 +163,7 @@ def stress(
     """
     from decmesh.tolerance.claims import parse_claim
     from decmesh.tolerance.options import StressOptions
-    from decmesh.tolerance.result_text import left_out
+    from decmesh.tolerance.result_text import NOTHING_TESTED, left_out
     from decmesh.tolerance.stress_test import StressTest
 
     _check_strict(only, strict=strict)
@@ -178,10 +178,11 @@ def stress(
     _write_and_print(result, junit, strict=strict, as_json=as_json)
     if strict and result.other_findings:
         (log if as_json else out.print_line)(left_out(result))
+    if strict and result.tested_nothing:
+        (log if as_json else out.print_line)(NOTHING_TESTED)
+    warned = result.has_findings or result.tested_nothing
     violated = result.baseline is not None or (bool(claims) and not result.claims_hold)
-    raise typer.Exit(
-        strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)
-    )
+    raise typer.Exit(strict_code(ExitCode.OK, strict=strict, warned=warned, violated=violated))
 
 
 def _write_and_print(

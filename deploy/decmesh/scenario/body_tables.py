@@ -5,7 +5,7 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import Field, StringConstraints, model_validator
 
 from decmesh.scenario.strict_table import StrictTable
-from protocol.robot.biped import HINGES_MAX
+from protocol.robot.biped import HINGES_MAX, SPEED_MAX_M_S
 
 Size = Annotated[float, Field(ge=1e-4, le=100)]
 Coordinate = Annotated[float, Field(ge=-100, le=100)]
@@ -65,6 +65,9 @@ class BodyTable(StrictTable):
     fifth of the leg's length."""
     sole_width_m: Size | None = None
     """Width of each sole. Default: 0.4 times its length."""
+    initial_left_m_s: Annotated[float, Field(ge=-SPEED_MAX_M_S, le=SPEED_MAX_M_S)] = 0.005
+    """Initial velocity of two legs to the left. With 0, a symmetric robot never moves sideways,
+    even if it is unstable in that direction."""
     trunk: PartTable | None = None
     """The rigid upper body. Default: derived from the boards, as are the hinges."""
     left: Hinges = []

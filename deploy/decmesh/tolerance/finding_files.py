@@ -75,6 +75,7 @@ class Findings:
             coverage=search.coverage,
             outages=outages,
             rested=search.budget.rested,
+            holder=any(board in self._subject.scenario.holders for board in search.target.boards),
         )
         if (fault := search.shortest) is None:
             return row

@@ -16,6 +16,8 @@ def junit_cases(result: StressResult, *, strict: bool) -> Iterator[JunitCase]:
             yield case._replace(message=f"{case.message}\n{case.details}", details="")
         else:
             yield case
+    if strict and result.tested_nothing:
+        yield JunitCase("strict", "any fault was tested", "failure", result_text.NOTHING_TESTED)
 
 
 def _cases(result: StressResult, finding_status: Outcome) -> Iterator[JunitCase]:

@@ -6,11 +6,15 @@ they can fail, but their passes do not count.
 
 A body on two legs can also rest sideways while it moves forward, if its legs are mirror images. A
 fault of a holder therefore counts only if the roll or yaw joints move.
+
+The initial sideways velocity of two legs decays at once and loads no joint, so it is no such
+motion. Rest is therefore measured in a copy of the run without that velocity.
 """
 
 from math import inf
 
 import numpy as np
+from msgspec import structs
 from numpy.typing import NDArray
 
 from decmesh.recording.trajectory import Trajectory
@@ -25,6 +29,13 @@ DISTURBING_KINDS = ("sensor", "offset", "drift", "push")
 """The faults that can move a body at rest. All others only take something from its control."""
 START_S = 0.05
 """A robot that moves by then has only waited for its boards' first commands."""
+
+
+def without_initial_velocity(scenario: Scenario) -> Scenario:
+    """Return the scenario in which rest is measured."""
+    if scenario.body is None:
+        return scenario
+    return structs.replace(scenario, body=structs.replace(scenario.body, initial_left_m_s=0.0))
 
 
 def first_motion_tick(run: Trajectory) -> int | None:
@@ -60,6 +71,11 @@ def only_amplifies(plan: Plan, scenario: Scenario) -> bool:
     return scenario.body is not None and not disturbs
 
 
+def moves_at_once(moves_from: int | None, tick_s: float) -> bool:
+    """Return whether a robot moves from the start, so that every fault counts."""
+    return moves_from is not None and moves_from * tick_s <= START_S
+
+
 def has_rested(plan: Plan, moves_from: int | None, fault_free: int | None, tick_s: float) -> bool:
     """Return whether a robot rested until its faults were over, and they did not disturb it.
 
@@ -67,7 +83,7 @@ def has_rested(plan: Plan, moves_from: int | None, fault_free: int | None, tick_
     """
     if moves_from is None:
         return True
-    if not plan.ends or moves_from * tick_s <= START_S:
+    if not plan.ends or moves_at_once(moves_from, tick_s):
         return False
     undisturbed = moves_from >= (inf if fault_free is None else fault_free)
     return undisturbed and all(fault.end_tick < moves_from for fault in plan.faults)

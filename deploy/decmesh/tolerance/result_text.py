@@ -19,6 +19,8 @@ UNTESTED_BECAUSE = {
     "at-rest": "tried only while the robot rests exactly",
 }
 AT_REST = "the robot rests exactly"
+HOLDERS_REST = "the roll and yaw joints rest"
+NOTHING_TESTED = "--strict fails, because no run with a fault that it judges was counted."
 ONE_LEG = (
     "These verdicts assume that both legs fail alike. To test faults in one leg, add"
     " --set body.legs=2, or import the robot with --legs 2."
@@ -62,7 +64,8 @@ def row_result(row: ToleranceRow, longest_s: float) -> str:
         fault_type = f" ({row_type(row)})" if row_type(row) else ""
         return f"fails with {duration(row.fails_at_s)} at {row.start_s:.9g} s{fault_type}"
     if not row.runs:
-        return f"not tested: {AT_REST if row.rested else 'no runs'}"
+        rest = HOLDERS_REST if row.holder else AT_REST
+        return f"not tested: {rest if row.rested else 'no runs'}"
     text = f"no failure up to {_longest_tested(row, longest_s)} in {counted(row.runs, 'run')}"
     return text if row.coverage >= 1.0 else f"{text}, {_coverage(row)} coverage"
 

@@ -67,6 +67,8 @@ class ToleranceRow(NamedTuple):
     """For a flapping link, the period of the shortest failure."""
     rested: int = 0
     """The runs that do not count, because the robot rested exactly."""
+    holder: bool = False
+    """Whether the target holds a roll or yaw joint. The JSON has this key only with two legs."""
 
     @property
     def is_basic(self) -> bool:
@@ -195,6 +197,17 @@ class StressResult(NamedTuple):
         )
 
     @property
+    def tested_nothing(self) -> bool:
+        """Whether no run counts in the parts that `--strict` judges, e.g. because of rest."""
+        return not (
+            self.has_findings
+            or any(row.runs for row in self.tolerance if row.is_basic)
+            or (self.loss and self.loss.curve)
+            or (self.search and self.search.plans)
+            or self.claims
+        )
+
+    @property
     def other_findings(self) -> int:
         """The number of findings that `--strict` leaves out: motors, all links, flaps, bursts."""
         rows = sum(row.scenario is not None for row in self.tolerance if not row.is_basic)
@@ -210,4 +223,6 @@ class StressResult(NamedTuple):
         values: dict[str, Any] = to_json_types(self)
         if self.legs == 1:
             del values["legs"]
+            for row in values["tolerance"]:
+                del row["holder"]
         return values | {"other_findings": self.other_findings}

@@ -15,7 +15,13 @@ from collections.abc import Callable, Iterable, Iterator
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
-from decmesh.tolerance.rest import has_rested, hits_only_holders, only_amplifies
+from decmesh.tolerance.rest import (
+    has_rested,
+    hits_only_holders,
+    moves_at_once,
+    only_amplifies,
+    without_initial_velocity,
+)
 from decmesh.tolerance.result_text import counted
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
@@ -36,6 +42,8 @@ class PlanRunner:
         self._subject, self._sweep, self._allowed, self._on_run = subject, sweep, allowed, on_run
         self._fault_free: dict[Length, Outcome] = {}
         self._unrecovered = 0
+        self._unperturbed = Outcome(complete=True, problems=())
+        """The fault-free run without the initial sideways velocity."""
         self.plans: list[Plan] = []
         """The plans with faults that have been run, except for `rested_plans`."""
         self.rested_plans: list[Plan] = []
@@ -46,6 +54,8 @@ class PlanRunner:
         baseline, extended = self._run([Plan(), Plan(length="extended")], (), self._on_run)
         self._fault_free = {"own": baseline, "extended": extended}
         self._subject.extends = extended.complete
+        if not baseline.failed:
+            self._unperturbed = self._without_velocity({Plan(): baseline})[Plan()]
         return baseline
 
     def run(self, plans: list[Plan]) -> list[Outcome]:
@@ -61,21 +71,44 @@ class PlanRunner:
         undecided = [plan for plan in outcomes if outcomes[plan].undecided]
         outcomes |= self._lengthened(undecided, "follow-up", outcomes)
         self._unrecovered += sum(outcomes[plan].undecided for plan in undecided)
-        outcomes = {plan: self._with_rest(plan, outcome) for plan, outcome in outcomes.items()}
+        outcomes = self._with_rest(outcomes)
         for plan in plans:
             (self.rested_plans if outcomes[plan].rested else self.plans).append(plan)
         return [outcomes[plan] for plan in plans]
 
-    def _with_rest(self, plan: Plan, outcome: Outcome) -> Outcome:
-        scenario = self._subject.scenario
-        fault_free, moves_from = (
-            run.holders_move_from_tick if hits_only_holders(plan, scenario) else run.moves_from_tick
-            for run in (self._fault_free["own"], outcome)
+    def _with_rest(self, outcomes: dict[Plan, Outcome]) -> dict[Plan, Outcome]:
+        scenario, tick_s = self._subject.scenario, self._subject.tick_s
+        passed = {plan: outcome for plan, outcome in outcomes.items() if not outcome.failed}
+        fault_free = {plan: self._moves_from(plan, self._unperturbed) for plan in passed}
+        disturbed = self._without_velocity(
+            {
+                plan: outcome
+                for plan, outcome in passed.items()
+                if not only_amplifies(plan, scenario)
+                and (scenario.body is None or not moves_at_once(fault_free[plan], tick_s))
+            }
         )
-        if only_amplifies(plan, scenario):
-            moves_from = fault_free
-        rested = has_rested(plan, moves_from, fault_free, self._subject.tick_s)
-        return outcome._replace(rested=rested and not outcome.failed)
+        for plan, outcome in passed.items():
+            moves_from = self._moves_from(plan, disturbed.get(plan, self._unperturbed))
+            rested = has_rested(plan, moves_from, fault_free[plan], tick_s)
+            passed[plan] = outcome._replace(rested=rested)
+        return outcomes | passed
+
+    def _moves_from(self, plan: Plan, run: Outcome) -> int | None:
+        holders = hits_only_holders(plan, self._subject.scenario)
+        return run.holders_move_from_tick if holders else run.moves_from_tick
+
+    def _without_velocity(self, outcomes: dict[Plan, Outcome]) -> dict[Plan, Outcome]:
+        """Repeat runs without the initial sideways velocity, if the body has one."""
+        subject = self._subject
+        if not (outcomes and subject.scenario.body and subject.scenario.body.initial_left_m_s):
+            return outcomes
+        expected = self._fault_free["own"].checkpoints
+        trials = (
+            Trial(without_initial_velocity(subject.scenario_of(plan)), plan, expected)
+            for plan in outcomes
+        )
+        return dict(zip(outcomes, self._outcomes(trials, lambda: None), strict=True))
 
     def with_late_effects(self, plan: Plan, outcome: Outcome) -> Outcome:
         """Return the extended run of a late failure if it falls or shows the same problems.
@@ -107,7 +140,7 @@ class PlanRunner:
             )
 
     def _rest_note(self, runs: int) -> str:
-        until = self._until(self._fault_free["own"].moves_from_tick)
+        until = self._until(self._unperturbed.moves_from_tick)
         return (
             f"Not counted: {counted(runs, 'run')} in which the fault could have"
             f" no effect, because the robot rests exactly {until}. Start it off balance, e.g. with"
@@ -118,10 +151,10 @@ class PlanRunner:
         scenario = self._subject.scenario
         joints = [scenario.joints[board] for board in scenario.holders]
         joint = next((joint for joint in joints if joint.endswith("hip_roll")), joints[0])
-        until = self._until(self._fault_free["own"].holders_move_from_tick)
+        until = self._until(self._unperturbed.holders_move_from_tick)
         return (
             f"Not counted: {counted(runs, 'run')} in which a holder's fault could have no effect,"
-            f" because the roll and yaw joints rest exactly {until}. Load them, e.g. with --set"
+            f" because the roll and yaw joints rest {until}. Load them, e.g. with --set"
             f" board.{joint}.sensors.encoder_offset_deg=0.5."
         )
 
@@ -172,6 +205,9 @@ class PlanRunner:
             )
             for plan in plans
         )
+        return self._outcomes(trials, on_run)
+
+    def _outcomes(self, trials: Iterable[Trial], on_run: Callable[[], object]) -> list[Outcome]:
         outcomes = self._sweep.run(trials, lambda _trial, _outcome: on_run())
         if not self._sweep.complete:
             raise StoppedError

@@ -149,7 +149,9 @@ def test_findings_fail_junit_cases_only_if_strict() -> None:
 
 def test_an_untested_row_is_a_skipped_junit_case() -> None:
     stress = result(tolerance=[passing_row("cut", "a-b", 0, 0.0)])
-    assert [case.outcome for case in junit_cases(stress, strict=True)] == ["passed", "skipped"]
+    assert [case.outcome for case in junit_cases(stress, strict=False)] == ["passed", "skipped"]
+    outcomes = [case.outcome for case in junit_cases(stress, strict=True)]
+    assert outcomes == ["passed", "skipped", "failure"]  # Nothing else was tested.
 
 
 def test_the_map_shows_every_outage_and_marks_the_shortest_failure() -> None:
@@ -201,9 +203,10 @@ def test_an_allowed_excess_is_not_given_as_a_share(margin: float, text: str) -> 
 
 def test_strict_fails_no_case_of_a_further_row_or_of_bursts() -> None:
     rows = [failing_row("motor-off", "knee", 0.03), failing_row("flap", "a-b", 0.2, period_s=0.05)]
+    rows.append(passing_row("cut", "a-b"))
     stress = result(tolerance=rows, bursts=loss()._replace(burst_s=0.03))
     cases = list(junit_cases(stress, strict=True))
-    assert [case.outcome for case in cases] == ["passed"] * 4
+    assert [case.outcome for case in cases] == ["passed"] * 5
     assert cases[-1].name == "loss in bursts of 30 ms on every link"
     assert (stress.has_findings, stress.as_json()["other_findings"]) == (False, 3)
     assert "3 other findings" in result_text.left_out(stress)

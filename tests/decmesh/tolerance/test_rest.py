@@ -49,6 +49,7 @@ def test_rows_and_rates_at_rest_are_untested(tmp_path):
     assert (result.loss.tolerated, result.loss.curve) == (None, [])
     cases = {case.name: case.outcome for case in junit_cases(result, strict=True)}
     assert cases["cut ankle-knee"] == cases["loss on every link"] == "skipped"
+    assert "holder" not in result.as_json()["tolerance"][0]
     assert ("links", ["cut", "one-way", "loss"], "at-rest") in result.untested
 
 

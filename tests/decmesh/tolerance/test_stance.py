@@ -12,9 +12,17 @@ from decmesh.metrics.verdicts import OUTAGE_KINDS
 from decmesh.recording.trajectory import simulated
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.faults import Fault, Plan, Target, outage_targets, push_target
+from decmesh.tolerance.faults import (
+    Fault,
+    Plan,
+    Target,
+    further_targets,
+    outage_targets,
+    push_target,
+)
 from decmesh.tolerance.plan_space import PlanSpace, Push
 from decmesh.tolerance.recovery import checkpoints, deviates, run_until_recovered
+from decmesh.tolerance.rest import first_holder_motion_tick
 from decmesh.tolerance.runner import PlanRunner
 from decmesh.tolerance.stance import stance_load
 from decmesh.tolerance.start_times import StartTimes
@@ -104,3 +112,24 @@ def test_a_dead_motor_is_not_tested_while_its_plane_rests(settings, rested, tmp_
         runner.run_fault_free()
         subject.extends = False
         assert [outcome.rested for outcome in runner.run(plans)] == rested
+
+
+@pytest.mark.parametrize(("kind", "value"), [("motor-off", None), ("sensor", "stuck")])
+def test_the_initial_velocity_does_not_end_the_rest(kind, value, tmp_path, monkeypatch):
+    monkeypatch.setattr("decmesh.tolerance.subject.TAIL_S", 0.1)
+    subject = Subject(biped(UPRIGHT, "run.duration_s=0.3", "body.initial_left_m_s=0.02"), 0.05)
+    scenario = subject.scenario
+    assert first_holder_motion_tick(simulated(scenario)) < 100
+    targets = [
+        target
+        for target in outage_targets(scenario) + further_targets(scenario, 50)
+        if target.kind == kind
+        and target.name.startswith("left_ankle")
+        and "plate" not in target.name
+    ]
+    plans = [Plan((Fault(target, 100, 50, value),)) for target in targets]
+    with Journal(study_folder(tmp_path / "out", "biped")) as journal:
+        runner = PlanRunner(subject, Sweep(TRIALS, journal, Pool()), (), lambda: None)
+        runner.run_fault_free()
+        subject.extends = False
+        assert {outcome.rested for outcome in runner.run(plans)} == {True}

@@ -66,7 +66,8 @@ def biped_of(table: BodyTable, segments: Sequence[Segment], sole: FootSpec) -> B
         stance_m = table.stance_width_m
         left_m = hinges[-1].anchor_m[1] if stance_m is None else sign * 0.5 * stance_m
         legs.append(Leg(tuple(hinges), left_m, width_m))
-    return _fitted(Biped(_part(table.trunk, "body.trunk"), (legs[0], legs[1])), segments)
+    trunk = _part(table.trunk, "body.trunk")
+    return _fitted(Biped(trunk, (legs[0], legs[1]), table.initial_left_m_s), segments)
 
 
 def combined(masses: Sequence[PlanarMass]) -> PlanarMass:
@@ -110,7 +111,8 @@ def _derived(
         )
         legs.append(Leg(hinges, y_m, width_m))
         halves.append(_placed(trunk, hip))
-    return Biped(_rod(combined(halves), 0.0, TRUNK_TWIST_SHARE), (legs[0], legs[1]))
+    upper = _rod(combined(halves), 0.0, TRUNK_TWIST_SHARE)
+    return Biped(upper, (legs[0], legs[1]), table.initial_left_m_s)
 
 
 def _rod(mass: PlanarMass, y_m: float, twist_share: float) -> RigidPart:
@@ -206,7 +208,7 @@ def _fitted(body: Biped, segments: Sequence[Segment]) -> Biped:
         if is_trunk:
             trunk = _fitted_part(trunk, given, combined(wanted), name)
     left, right = (replace(leg, hinges=tuple(h)) for leg, h in zip(body.legs, hinges, strict=True))
-    return Biped(trunk, (left, right))
+    return replace(body, trunk=trunk, legs=(left, right))
 
 
 def _middle(left: Vector, right: Vector) -> Vector:
