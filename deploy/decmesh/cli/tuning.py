@@ -176,6 +176,8 @@ def _verdict_lines(verdicts: Verdicts) -> Iterator[str]:
         decay = ", and small deviations decay" if written.stable_with_elections else ""
         feet = " on two legs" if verdicts.two_legs else ""
         yield f"The robot stands{feet} in a simulation of {written.simulated_s:g} s{decay}."
+        if verdicts.two_legs:
+            yield "It also withstands a modest push to each side."
     else:
         yield "The robot does not stand safely with these gains:"
         yield from (f"- {problem}" for problem in written.problems)

@@ -18,6 +18,7 @@ from decmesh.stability.switched import switched_stability
 from decmesh.sweep.user_inputs import custom_folder
 from decmesh.tuning.cost import simulate
 from decmesh.tuning.modules import fixed_robots, plug_runs
+from decmesh.tuning.sideways import PUSH_S, PUSHED_RUN_S, push_force_n, pushed_sideways
 from plant_server.session.record import COMPLETE
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.modules import Attach
@@ -131,7 +132,16 @@ def _results(runs: Mapping[str, _Run], known: Mapping[_Key, Result]) -> dict[str
 
 
 def _simulated_problems(scenario: Scenario, duration_s: float) -> Lines:
-    return run_problems(simulate(scenario, duration_s))
+    return run_problems(simulate(scenario, duration_s)) or _sideways_problems(scenario)
+
+
+def _sideways_problems(scenario: Scenario) -> Lines:
+    """Return the problems of a robot with two legs that is pushed to each side."""
+    if scenario.body is None:
+        return ()
+    push = f"in a test with sideways pushes of {push_force_n(scenario):g} N for {PUSH_S:g} s"
+    run = simulate(pushed_sideways(scenario), PUSHED_RUN_S)
+    return tuple(f"{push}, {problem}" for problem in run_problems(run))
 
 
 def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, Lines]:
@@ -143,7 +153,7 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     warnings = RunAnalysis(run).verdicts
     if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.
         warnings = [warning for warning in warnings if warning.kind != VerdictKind.LOST_EVENT]
-    problems = simulated_problems = tuple(_problems(run, warnings))
+    problems = simulated_problems = tuple(_problems(run, warnings)) or _sideways_problems(scenario)
     notes = [warning.message for warning in warnings if warning.kind in NOTED_KINDS]
     notes += _limits_reached(run)
     robot, stability = min(
