@@ -16,7 +16,7 @@ def test_only_a_chattering_holder_gets_less_damping(factor, lowered):
         values = {"hip_roll": start, **damping}
         keys = [f"board.{joint}.servo.kd_nm_s_rad={kd}" for joint, kd in values.items()]
         uneven = "board.left_hip.sensors.imu_bias_deg=1"  # It excites the roll joints.
-        return load("biped", ["run.duration_s=1.5", uneven, *keys])
+        return load("biped", ["run.duration_s=1.5", "event.0.at_s=0.3", uneven, *keys])
 
     damping = quiet_damping(build)
     assert list(damping) == lowered

@@ -286,7 +286,7 @@ def test_a_failing_controller_class_of_one_holder_is_reported_once() -> None:
 
 
 def test_the_status_of_two_legs_fits_into_one_message() -> None:
-    robot = decmesh.Robot("biped", set={"run.duration_s": 0.5})
+    robot = decmesh.Robot("biped", set={"run.duration_s": 0.5, "event.0.at_s": 0.3})
     robot.step(400)
     text = json.dumps(msgspec.to_builtins(status(robot._twin.lockstep, robot._watch)))
     assert len(zlib.compress(text.encode())) < CLIENT_BATCH_BYTES / 2

@@ -26,7 +26,7 @@ pytest.importorskip("mujoco")
 pytestmark = pytest.mark.slow
 EVENTS = (
     'event=[{at_s=0.05, do="cut", link="right_knee-right_hip"}, {at_s=0.0, do="push",'
-    ' segment="trunk", force_n=500, duration_s=0.2, direction_deg=90}]'
+    ' segment="trunk", force_n=290, duration_s=0.2, direction_deg=90}]'
 )
 
 
@@ -72,7 +72,7 @@ def test_the_centre_of_pressure_reaches_the_outer_edge_of_the_loaded_sole() -> N
 
 
 def test_one_leg_and_two_can_be_compared() -> None:
-    planar = recording(run("biped", "run.duration_s=0.45", "body.legs=1"))
+    planar = recording(run("biped", "run.duration_s=0.45", "event=[]", "body.legs=1"))
     _, pictures = compose(
         [analyse_recording(planar, "a", 1), analyse_recording(toppling(), "b", 2)]
     )
