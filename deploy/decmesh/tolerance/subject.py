@@ -84,6 +84,7 @@ class Subject:
             and fault.start_tick not in self.busy_ticks
             and fault.ticks > (fault.amount if fault.target.kind == "flap" else 0)
             and self._busy_until(fault) < self._last_tick
+            and (fault.target.kind != "push" or fault.end_tick <= self.ticks)
             and not self._meets_absence(fault, plan)
             and not self._cuts_recovery_short(fault)
             for fault in plan.faults
