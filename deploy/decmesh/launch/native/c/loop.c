@@ -106,6 +106,8 @@ bool loop_run(loop_t *loop, int64_t stop_tick) {
   while (progress->tick < stop_tick && !loop->body->status->fallen &&
          !loop->body->status->diverged) {
     open_tick(loop);
+    if (PyErr_Occurred())
+      return false;
     progress->is_open = needs_mode_change(loop);
     if (progress->is_open)
       break;

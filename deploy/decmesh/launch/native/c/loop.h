@@ -58,8 +58,8 @@ typedef struct {
 } loop_t;
 
 /* Run until `stop_tick` or the end of the motion. If a board's state calls for another mode of its
- * joint, return with that tick open; the next call closes it. Returns false if the body's step has
- * raised a Python exception. */
+ * joint, return with that tick open; the next call closes it. Returns false if a board or the body's
+ * step has raised a Python exception. */
 bool loop_run(loop_t *loop, int64_t stop_tick);
 
 static inline int64_t incarnation_of(const board_t *board) {
