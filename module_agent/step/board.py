@@ -1,6 +1,6 @@
 """A step board: the network interface and the status reporting around a `StepEngine`.
 
-The firmware gets its own readings and its neighbours' user frames, and nothing else. The board
+The firmware gets its own readings and the user frames that reach it, and nothing else. The board
 turns its outputs into a torque frame like that of any other board, so that the plant and the
 analysis need not distinguish them.
 
@@ -25,7 +25,7 @@ from module_agent.firmware.links.link_receiver import missing_link
 from module_agent.step.engine import NO_LEADER, StepEngine, StepInputs, StepOutputs
 from module_agent.step.receiver import UserFrameReceiver
 from protocol.robot.body_changes import SegmentOrder, restore_com_forward
-from protocol.robot.bus import BusOrder, decode_frame_order, padded_data
+from protocol.robot.bus import BroadcastOrder, BusOrder, FrameOrder, decode_frame_order, padded_data
 from protocol.robot.events import ANY, LinkOrder, ReferenceOrder, decode_board_command
 from protocol.robot.states import COUNTERS, FaultCode, State
 from protocol.wire.frames import (
@@ -37,7 +37,7 @@ from protocol.wire.frames import (
     TorqueFrame,
     encode_fields,
 )
-from protocol.wire.user_frames import UserFrame, UserFrames, frame_limits
+from protocol.wire.user_frames import RECEIVED_MAX, FrameLimits, UserFrame, UserFrames, frame_limits
 
 _REASONS = {COUNTERS.index(f"refused_{reason}"): reason for reason in Reason}
 """The counters that a step board implements."""
@@ -109,7 +109,7 @@ class StepBoard(Firmware):
             return self._encode_output(tick, self._stopped())
         try:
             outputs = self.engine.step(inputs)
-            self._validate(outputs)
+            validate_outputs(outputs, self._limits, self.config.boards)
         except FaultError as fault:
             self.fault, self.state = fault.with_traceback(None), State.FAULT
             report = fault_frames(self.run_id, self.incarnation, tick, fault.code, fault.summary)
@@ -120,14 +120,14 @@ class StepBoard(Firmware):
         self.state = RUNNING
         return self._encode_output(tick, outputs)
 
-    def _apply_commands(self, observation: Observation) -> Deliveries | None:
+    def _apply_commands(self, observation: Observation) -> FrameOrder | None:
         """Apply an observation's command. Return the bus's deliveries; None without an order."""
-        command, delivered = observation.command, None
+        command, order = observation.command, None
         if command and (order := decode_frame_order(command, len(self.receivers))):
-            command, delivered = order.command, order.frames
+            command = order.command
         if command:
             self._apply_command(command)
-        return delivered
+        return order
 
     def _apply_command(self, payload: bytes) -> None:
         command = decode_board_command(payload)
@@ -148,7 +148,7 @@ class StepBoard(Firmware):
 
     def _gather_inputs(self, observation: Observation) -> StepInputs:
         """Apply the commands; consume the delayed frames, then those that have left the bus."""
-        delivered, tick, receivers = (
+        order, tick, receivers = (
             self._apply_commands(observation),
             observation.tick,
             self.receivers,
@@ -158,11 +158,31 @@ class StepBoard(Firmware):
         for link, neighbour in enumerate(observation.neighbours):
             receivers[link].begin(tick, neighbour, inbox)
             present |= (neighbour.incarnation != 0) << link
-        for link, age, index in self._without_bus() if delivered is None else delivered:
-            receivers[link].deliver(age, index, inbox)
+        if isinstance(order, BroadcastOrder):
+            self._receive_broadcast(order, inbox)
+        else:
+            self._deliver(self._without_bus() if order is None else order.frames, inbox)
         if self.config.bus is not None:  # The sizes of classical CAN need no padding.
             inbox = [UserFrame(identifier, padded_data(data), ns) for identifier, data, ns in inbox]
         return StepInputs(self._commanded, tick, observation.readings, present, inbox)
+
+    def _deliver(self, deliveries: Deliveries, inbox: list[UserFrame]) -> None:
+        for link, age, index in deliveries:
+            self.receivers[link].deliver(age, index, inbox)
+
+    def _receive_broadcast(self, order: BroadcastOrder, inbox: list[UserFrame]) -> None:
+        """Consume the frames of the neighbours and of all other boards, in their common order."""
+        direct, start, excess = list(order.frames), 0, order.excess
+        for position, identifier, data, queued_ns in order.passed:
+            self._deliver(direct[start:position], inbox)
+            start = position
+            if len(inbox) < RECEIVED_MAX:
+                inbox.append(UserFrame(identifier, data, queued_ns))
+            else:
+                excess += 1
+        self._deliver(direct[start:], inbox)
+        if excess:
+            self._rejected[Reason.SIZE] += excess
 
     def _without_bus(self) -> Deliveries:
         """Return the deliveries if transmission takes no time: all new frames, as queued."""
@@ -172,18 +192,6 @@ class StepBoard(Firmware):
             for index, frame in enumerate(receiver.newest_frames)
         ]
         return [entry[1:] for entry in sorted(queued)]
-
-    def _validate(self, outputs: StepOutputs) -> None:
-        """Raise `FaultError` for an output that no torque frame or bus can carry."""
-        for frame in outputs.frames:
-            if problem := self._limits.problem(frame):
-                raise FaultError(FaultCode.CONTROLLER_RAISED, summary=problem, trace=problem)
-        if not NO_LEADER <= outputs.leader < self.config.boards:
-            problem = (
-                f"leader {outputs.leader} is not a board;"
-                f" use 0 to {self.config.boards - 1}, or {NO_LEADER} for none"
-            )
-            raise FaultError(FaultCode.ELECTION_NO_VOTE, summary=problem, trace=problem)
 
     def _stopped(self) -> StepOutputs:
         """Return the outputs after a fault. The board stays a member of the elections."""
@@ -235,6 +243,19 @@ class StepBoard(Firmware):
         for receiver in self.receivers:
             counted += receiver.rejected.get(reason, 0)
         return counted
+
+
+def validate_outputs(outputs: StepOutputs, limits: FrameLimits, boards: int) -> None:
+    """Raise `FaultError` for an output that no torque frame or bus can carry."""
+    for frame in outputs.frames:
+        if problem := limits.problem(frame):
+            raise FaultError(FaultCode.CONTROLLER_RAISED, summary=problem, trace=problem)
+    if not NO_LEADER <= outputs.leader < boards:
+        problem = (
+            f"leader {outputs.leader} is not a board;"
+            f" use 0 to {boards - 1}, or {NO_LEADER} for none"
+        )
+        raise FaultError(FaultCode.ELECTION_NO_VOTE, summary=problem, trace=problem)
 
 
 def _storable(value: float) -> float:

@@ -13,6 +13,7 @@ from operator import attrgetter
 
 from msgspec.structs import replace
 
+from plant_server.bus.broadcast import Arrival
 from plant_server.bus.links import BusLayout
 from plant_server.bus.robot_bus import BusStatus, BusTick, LinkTally, RobotBus
 from plant_server.bus.scheduler import BROADCAST, BusFrame, BusScheduler, Link
@@ -75,6 +76,8 @@ class UserBus(RobotBus):
         self._open_routes: list[list[_Route]] = [[] for _ in boards]
         """Each board's routes to the neighbours that are present."""
         self._delivered = [b""] * len(boards)
+        self.arrivals: list[Arrival] = []
+        """The frames that left the bus in the last tick, in order."""
 
     def order(self, board: int, command: bytes) -> FrameOrder:
         """Return the order that lists the frames which a board consumes in the next tick."""
@@ -96,6 +99,11 @@ class UserBus(RobotBus):
             self._scheduler.submit(frame)
         end_ns = (tick + 1) * self.tick_ns
         deliveries, transmissions = self._scheduler.run_until(end_ns)
+        self.arrivals = [
+            (frame.sender, frame.ready_ns // self.tick_ns, frame.place)
+            for frame, arrived_ns in deliveries
+            if arrived_ns is not None
+        ]
         for frame, arrived_ns in deliveries:
             self._settle(frame, arrived_ns, tick, settled)
         expired_ns = end_ns - (AGE_TICKS_MAX - 1) * self.tick_ns

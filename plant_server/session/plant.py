@@ -23,6 +23,7 @@ from typing import assert_never
 from plant_server.body.articulated import chain_of
 from plant_server.body.disturbances import Disturbances
 from plant_server.body.platform import Platform
+from plant_server.bus.broadcast import Broadcast
 from plant_server.bus.user_bus import UserBus, bus_of
 from plant_server.hardware.actuators import Actuators
 from plant_server.hardware.sensors import Sensors
@@ -69,6 +70,7 @@ from protocol.robot.events import (
     SupportCommand,
     Tipping,
     Unplug,
+    applies_to,
     encode_board_command,
 )
 from protocol.robot.failsafe import FailsafeSettings
@@ -121,13 +123,17 @@ class Plant:
         self.next_command_tick = self.tick
         """The first tick that can still execute a command: `tick`, until `begin` is called."""
         self._ticks = config.run.ticks
+        broadcasts = config.bus is not None and config.bus.settings.broadcast
         self.roster = Roster(
             config.adjacency,
             config.initial_link_faults,
             config.references_rad,
             config.segment_specs,
             legs := () if config.body is None else LEGS,
+            passes_absent=broadcasts,
         )
+        links, seed = self.roster.links, config.run.seed
+        self._broadcast = Broadcast(config.adjacency, links, seed=seed) if broadcasts else None
         self.bus = None if config.bus is None else bus_of(config.bus)
         self.link_stack = LinkStack(config.adjacency, config.initial_link_actions)
         self.command_queue = CommandQueue(list(config.events), self.link_stack)
@@ -176,7 +182,7 @@ class Plant:
         """
         self.events.append(command)
         if isinstance(command, LinkCommand):
-            self.roster.change(command)
+            self._change_links(command)
         elif isinstance(command, Disturbance):
             self.disturbances.begin(command)
         elif isinstance(command, SupportCommand):
@@ -193,6 +199,13 @@ class Plant:
         else:
             return self._plug(command)
         return None
+
+    def _change_links(self, command: LinkCommand) -> None:
+        self.roster.change(command)
+        if self._broadcast is not None:
+            for link, model in self._broadcast.cables.models.items():
+                if applies_to(command, *link):
+                    model.change(self.roster.links[link])
 
     def _refit(self, command: BodyCommand) -> None:
         """Change one segment's parameters. Only its own board is notified."""
@@ -258,6 +271,8 @@ class Plant:
     def start_tick(self) -> None:
         """Lock the body during warm-up, and record any change of the network's partitions."""
         self.body.locked = self.tick < 0
+        if self._broadcast is not None:
+            self._broadcast.open(self.tick, self.roster.incarnations)
         sides = self.roster.sides()
         if sides != self._sides:
             self._sides = sides
@@ -271,8 +286,9 @@ class Plant:
             roster.neighbours_of(board),
         )
         head = self.run_id, roster.incarnations[board], tick, readings
-        if isinstance(self.bus, UserBus) and tick > 0:
-            order = encode_board_command(self.bus.order(board, roster.command_for(board)))
+        if isinstance(self.bus, UserBus) and (tick > 0 or self._broadcast):
+            source = self._broadcast or self.bus
+            order = encode_board_command(source.order(board, roster.command_for(board)))
             return encode_fields(Observation, (*head, order, neighbours))
         if self.bus is None or set(delivered := self.bus.delivered_to(board)) <= {1}:
             return encode_fields(Observation, (*head, roster.command_for(board), neighbours))
@@ -356,6 +372,8 @@ class Plant:
         self.roster.complete(tick, answers)
         if self.bus is not None and tick >= 0:
             self.bus.step(tick, self.latest)
+        if self._broadcast is not None and isinstance(self.bus, UserBus):
+            self._broadcast.close(tick, self.latest, self.bus.arrivals if tick >= 0 else None)
         if self.platform.moves and tick >= 0:
             self._step_on_moving_support(applied)
         else:

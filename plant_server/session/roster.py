@@ -37,12 +37,16 @@ class Roster:
         references_rad: Sequence[float],
         segments: Sequence[Segment],
         legs: Sequence[range] = (),
+        *,
+        passes_absent: bool = False,
     ) -> None:
         self.adjacency = adjacency
         """Neighbour indices of each board."""
         self.size = size = len(adjacency)
         self._legs = legs or [range(size)]
         """The boards that elect among themselves."""
+        self._passes_absent = passes_absent
+        """Whether frames pass a joint without a board, as on a bus with broadcast."""
         self.incarnations = [0] * size
         """The incarnation that drives each joint; 0 if there is none."""
         self.completed_ticks = [NO_TICK] * size
@@ -152,7 +156,7 @@ class Roster:
 
     def _find_sides(self, leg: range) -> list[list[int]]:
         sides: list[list[int]] = []
-        unvisited = {board for board in leg if self.present(board)}
+        unvisited = {board for board in leg if self._passes_absent or self.present(board)}
         while unvisited:
             side, reached = [], [min(unvisited)]
             unvisited.remove(reached[0])
@@ -163,8 +167,8 @@ class Roster:
                 linked = [other for other in linked if not self._is_cut(board, other)]
                 unvisited.difference_update(linked)
                 reached += linked
-            sides.append(sorted(side))
-        return sides
+            sides.append(sorted(filter(self.present, side)))
+        return sorted(filter(None, sides))
 
     def _is_cut(self, board: int, other: int) -> bool:
         return bool(self.links[board, other].cut and self.links[other, board].cut)

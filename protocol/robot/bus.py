@@ -6,6 +6,8 @@ from typing import Annotated, Any, Literal
 
 from msgspec import DecodeError, Meta, Struct, msgpack
 
+from protocol.robot.added_keys import ADDED
+
 BusKind = Literal["can", "can-fd", "rs485", "uart"]
 Arbitration = Literal["priority", "slots"]
 StuffBits = Literal["worst-case", "none"]
@@ -46,6 +48,8 @@ class BusSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     every_ticks: Annotated[int, Meta(ge=1, le=AGE_TICKS_MAX)] = 1
     ready_s: Annotated[float, Meta(ge=0.0, le=1.0)] = 0.0
     """Time from the start of a tick until its frames are queued."""
+    broadcast: Annotated[bool, ADDED] = False
+    """Whether a step board's frames reach all boards instead of only its neighbours."""
 
     @property
     def is_can(self) -> bool:
@@ -97,13 +101,27 @@ class FrameOrder(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tru
         return zip(values, values, values, strict=False)
 
 
-_frame_order = msgpack.Decoder(FrameOrder)
+Word = Annotated[int, Meta(ge=0, lt=1 << 32)]
+PassedFrame = tuple[Word, Word, Annotated[bytes, Meta(max_length=CAN_FD_LENGTHS[-1])], Word]
+"""The number of `delivered` entries that precede a frame, then its identifier, data and queuing."""
+
+
+class BroadcastOrder(FrameOrder, frozen=True, tag=6):
+    """A `FrameOrder` that also contains the frames of the boards beyond the neighbours."""
+
+    passed: list[PassedFrame]
+    """The frames that are due, after their faults, in the order of their arrival."""
+    excess: Word
+    """The number of further frames, for which no board has room."""
+
+
+_frame_order = msgpack.Decoder(FrameOrder | BroadcastOrder)
 
 
 def decode_frame_order(payload: bytes, links: int) -> FrameOrder | None:
     """Decode a `FrameOrder` for a board with so many links; None if it is not a valid one."""
     try:
-        order = _frame_order.decode(payload)
+        order: FrameOrder = _frame_order.decode(payload)
     except (DecodeError, UnicodeDecodeError):
         return None
     entries = order.delivered
@@ -153,6 +171,15 @@ def bus_conflicts(bus: BusSettings, tick_s: float) -> Iterator[str]:
         yield f"bus.extended_ids: {bus.kind} has no CAN identifiers; remove this key"
     if round(bus.ready_s * 1e9) >= round(tick_s * 1e9):
         yield f"bus.ready_ms: {bus.ready_s * 1e3:g} must be less than a tick of {tick_s * 1e3:g} ms"
+
+
+def broadcast_conflicts(bus: BusSettings, *, has_step_boards: bool) -> Iterator[str]:
+    """Yield a conflict if a robot's boards cannot broadcast."""
+    if bus.broadcast and not has_step_boards:
+        yield (
+            "bus.broadcast: only step boards broadcast; built-in boards send each link frame to"
+            " one neighbour; remove this key"
+        )
 
 
 def padded_length(data_bytes: int) -> int:

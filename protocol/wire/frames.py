@@ -44,6 +44,8 @@ VERSION: Final = 3
 FRAME_BYTES_MAX = 256
 LONG_FRAME_BYTES_MAX = 1536
 """The limit of the long form, which holds `SENT_MAX` user frames of the largest size."""
+BROADCAST_BYTES_MAX = 6144
+"""The limit of an observation, which can pass on `RECEIVED_MAX` user frames of that size."""
 _LONG_HEADER = b"\xdc\x00\x03"
 CRC_BYTES = 4
 _BODY = slice(-CRC_BYTES)
@@ -300,6 +302,7 @@ KINDS: dict[type, int] = {
     Log: 12,
 }
 _LONG_KINDS = (Observation, TorqueFrame, UserFrames)
+_LONG_OBSERVATION = _LONG_HEADER + bytes((VERSION, KINDS[Observation]))
 
 Report = Timing | Mcu | Log
 """The frames that a board sends only for the recording. Each starts with the run ID, the
@@ -375,7 +378,9 @@ def bodies(payloads: Iterable[bytes]) -> list[bytes]:
 
 def is_long(payload: bytes) -> bool:
     """Return whether a payload has the size and the header of the long form."""
-    return FRAME_BYTES_MAX < len(payload) <= LONG_FRAME_BYTES_MAX and payload[:3] == _LONG_HEADER
+    is_observation = payload.startswith(_LONG_OBSERVATION)
+    bytes_max = BROADCAST_BYTES_MAX if is_observation else LONG_FRAME_BYTES_MAX
+    return FRAME_BYTES_MAX < len(payload) <= bytes_max and payload[:3] == _LONG_HEADER
 
 
 def checked_body(payload: bytes) -> bytes:

@@ -1,7 +1,8 @@
 """The CAN frames that the firmware of a step board sends, and the message that carries them.
 
 A tick's user frames go to the plant in the torque frame, for the bus and the recording, and to each
-neighbour in one `UserFrames` message. The plant passes none of their data on.
+neighbour in one `UserFrames` message. The plant passes their data on only with `bus.broadcast`, to
+the boards beyond the neighbours.
 """
 
 from typing import Annotated, NamedTuple

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from protocol.robot.scenario import BoardAddress, Scenario, Security
-from protocol.wire.frames import FRAME_BYTES_MAX, LONG_FRAME_BYTES_MAX
+from protocol.wire.frames import BROADCAST_BYTES_MAX, FRAME_BYTES_MAX, LONG_FRAME_BYTES_MAX
 
 LEASE_LOCKSTEP_MS = 3_600_000
 """A stopped process keeps its place. A killed one is still detected within milliseconds."""
@@ -25,6 +25,7 @@ connection that it never reads. `process.connections` handles the drawbacks of a
 SPARE_SESSIONS_PLANT = 16
 SPARE_SESSIONS_BOARD = 4
 
+MESSAGE_BYTES_MAX = 4096
 BATCH_BYTES, CLIENT_BATCH_BYTES = 2048, 8192
 """The longest message of a session is the smaller of its two ends' values, because `lowlatency`
 does not fragment. The compressed status of a robot with two legs takes about 3,000 bytes."""
@@ -122,8 +123,14 @@ def rig_of(scenario: Scenario) -> Rig:
         security=rig.security,
         keys=rig.keys,
         datagram=rig.transport == "datagram",
-        frame_bytes_max=LONG_FRAME_BYTES_MAX if scenario.has_step_boards else FRAME_BYTES_MAX,
+        frame_bytes_max=_frame_bytes_max(scenario),
     )
+
+
+def _frame_bytes_max(scenario: Scenario) -> int:
+    if scenario.bus is not None and scenario.bus.broadcast:
+        return BROADCAST_BYTES_MAX
+    return LONG_FRAME_BYTES_MAX if scenario.has_step_boards else FRAME_BYTES_MAX
 
 
 def plant_session(rig: Rig) -> dict[str, Any]:
@@ -193,6 +200,9 @@ def _config(
     rig: Rig,
     batch_bytes: int = BATCH_BYTES,
 ) -> dict[str, Any]:
+    message_bytes_max = MESSAGE_BYTES_MAX
+    if rig.frame_bytes_max > BATCH_BYTES:
+        batch_bytes = message_bytes_max = CLIENT_BATCH_BYTES
     return {
         "mode": "peer",
         "listen": {"endpoints": listen, "exit_on_failure": True},
@@ -234,7 +244,7 @@ def _config(
                     "batch_size": batch_bytes,
                     "queue": {"congestion_control": {"block": {"wait_before_close": 50_000}}},
                 },
-                "rx": {"max_message_size": 4096},
+                "rx": {"max_message_size": message_bytes_max},
             },
             "shared_memory": {"enabled": False},
         },

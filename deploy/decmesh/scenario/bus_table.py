@@ -58,6 +58,8 @@ class BusTable(SelectingTable):
     """Send link frames only in every n-th tick. The control loop still runs in every tick."""
     ready_ms: Annotated[float, Field(ge=0.0, le=100.0)] = 0.0
     """Computing time from the start of a tick until its frames are queued; less than a tick."""
+    broadcast: bool = False
+    """Deliver a step board's frames to every board on the bus, not only to its neighbours."""
 
 
 def resolve_bus(table: BusTable | None) -> BusSettings | None:
