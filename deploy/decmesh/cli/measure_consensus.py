@@ -96,8 +96,8 @@ ProtocolOption = Annotated[
     str | None,
     typer.Option(
         metavar="NAME,…",
-        help="Protocols to compare: max-consensus, event-triggered, quorum or module:Class."
-        " Append parameters as /KEY=VALUE.",
+        help="Protocols to compare: max-consensus, event-triggered, quorum, module:Class, or a"
+        " step board's source, folder or scenario. Append parameters as /KEY=VALUE.",
     ),
 ]
 BusOption = Annotated[
@@ -168,6 +168,8 @@ def consensus(
         variants = _variants(protocol, bus, delay, frame, tick)
         if processes:
             _check_ideal(variants, "--processes")
+        if scheduler:
+            _check_local(variants)
         if channel == "wires":
             files = arc_file.GraphFileOptions(edges, third_column, log, interpretations.append)
             networks = partial(grid, graphs=list(map(str.strip, graph.split(","))), files=files)
@@ -213,6 +215,14 @@ def _check_ideal(variants: "Sequence[Variant]", option: str) -> None:
             raise ValueError(f"{option} cannot be combined with {options[0]}; omit one of them")
 
 
+def _check_local(variants: "Sequence[Variant]") -> None:
+    """Raise ValueError for step firmware, which is built on this machine."""
+    for protocol in (variant.protocol for variant in variants if variant.protocol.firmware):
+        raise ValueError(
+            f"--scheduler cannot be combined with the step firmware {protocol.label}; omit it"
+        )
+
+
 def _check_wireless_options(graph: str, *, processes: bool) -> None:
     """Raise ValueError if an option is not supported with the wireless channel."""
     if graph not in (FAMILIES, "line"):
@@ -234,7 +244,11 @@ def _measure(
     as_json: bool,
 ) -> None:
     """Run all cases and print the results."""
+    from decmesh.studies.consensus.comparison import unlisted_neighbours_note
+
     _warn_of_few_rounds(cases)
+    if note := unlisted_neighbours_note(cases):
+        log(note)
     if processes:
         cases = _runnable_as_processes(cases)
         folder = new_folder(out_folder, NAME)
@@ -261,7 +275,7 @@ def _measure(
 def _warn_of_few_rounds(cases: "Sequence[ConsensusCase]") -> None:
     from decmesh.studies.consensus.comparison import needed_rounds
 
-    wired = [case for case in cases if case.air is None]
+    wired = [case for case in cases if case.air is None and not case.variant.broadcasts]
     if too_short := [case for case in wired if case.rounds < needed_rounds(case)]:
         log(
             f"--rounds {too_short[0].rounds} is too few for the graph diameter, so an election may"

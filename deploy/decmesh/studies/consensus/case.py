@@ -74,3 +74,7 @@ class Epoch(NamedTuple):
     bytes: int | None = None
     agreed_ticks: int | None = None
     decided_ticks: int | None = None
+    wrong: bool | None = None
+    """Whether the only winner is not the most urgent board; None if that was not checked."""
+    faulted: bool = False
+    """Whether a step board had faulted by its end. It then has no winner, traffic or duration."""

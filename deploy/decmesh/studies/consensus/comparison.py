@@ -5,15 +5,19 @@ from collections.abc import Sequence
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.run import check_tick_range
+from decmesh.studies.consensus.step_network import parent_and_children, senders_of
 from decmesh.studies.consensus.variants import MAX_CONSENSUS, QUORUM, Variant
 from protocol.robot.compact_limits import CANDIDATE_MAX
 from protocol.robot.quorum import VOTERS_MAX, rounds_min
+from protocol.robot.structure import NEIGHBOURS_MAX
 
 BUS_BOARDS_MAX = CANDIDATE_MAX + 1
 BUS_ARCS_MAX = 2048
 """The number of 11-bit CAN identifiers."""
 RULE_BOARDS_MAX = 1000
 """A line of this many boards takes over ten seconds per election when it is not vectorised."""
+STEP_BOARDS_MAX = 200
+"""Each host library needs a process and two open files."""
 
 
 def with_variants(
@@ -43,6 +47,19 @@ def needed_rounds(case: ConsensusCase) -> int:
     return rounds_min(-(-case.lossless_rounds // period) * period)
 
 
+def unlisted_neighbours_note(cases: Sequence[ConsensusCase]) -> str | None:
+    """Return a note if a step board has more neighbours than its configuration can list."""
+    for topology in dict.fromkeys(c.topology for c in cases if c.variant.protocol.firmware):
+        for board, senders in enumerate(senders_of(topology)):
+            if len(parent_and_children(board, senders)[1]) > NEIGHBOURS_MAX:
+                return (
+                    f"{topology.name} of {topology.boards} boards: {topology.label(board)} receives"
+                    f" from {len(senders)} neighbours, but decmesh_config lists only a parent and"
+                    f" {NEIGHBOURS_MAX} children; firmware that relies on that list may fail here"
+                )
+    return None
+
+
 def _with_variant(
     case: ConsensusCase, variant: Variant, rounds: int | None, *, beyond_r: bool
 ) -> ConsensusCase:
@@ -50,6 +67,7 @@ def _with_variant(
     if case.air is not None:
         return varied
     _check_size(varied)
+    _check_transport(varied)
     rounds = rounds or needed_rounds(varied)
     observed = case.watched_rounds * varied.lossless_rounds // case.diameter if beyond_r else 0
     varied = varied._replace(rounds=rounds, watched_rounds=max(rounds, observed))
@@ -57,10 +75,47 @@ def _with_variant(
     return varied
 
 
+def _check_transport(case: ConsensusCase) -> None:
+    """Raise ValueError if the bus or the graph cannot carry a protocol's frames."""
+    variant, option = case.variant, f"--protocol {case.variant.protocol.label}"
+    if variant.bus is not None:
+        bus, given = variant.bus.settings, f"--bus {variant.bus.label}"
+        if variant.protocol.firmware is None and bus.broadcast:
+            raise ValueError(
+                f"{given}: only step boards broadcast, not {option}; set bus.broadcast in the"
+                " firmware's scenario instead"
+            )
+        is_plain_can = bus.is_can and bus.arbitration == "priority" and bus.every_ticks == 1
+        if variant.protocol.firmware is not None and not is_plain_can:
+            raise ValueError(
+                f"{given} cannot carry the CAN frames of {option}; use can or can-fd, without time"
+                " slots or every_ticks"
+            )
+        if variant.broadcasts and variant.delay_ticks:
+            raise ValueError(
+                f"--delay cannot be combined with {given} for {option}, whose frames cross"
+                " several cables in a round; omit one of them"
+            )
+    if variant.broadcasts and not _is_tree(case):
+        raise ValueError(
+            f"{option} broadcasts on a bus, which cannot have the loops, one-way arcs or schedule"
+            f" of {case.network}; use --graph line,tree"
+        )
+
+
+def _is_tree(case: ConsensusCase) -> bool:
+    """Return whether a connected graph has just the permanent, two-way links of a tree."""
+    table = arc_table(case.topology)
+    arcs = set(zip(table.senders.tolist(), table.receivers.tolist(), strict=True))
+    is_two_way = all((receiver, sender) in arcs for sender, receiver in arcs)
+    return is_two_way and len(arcs) == 2 * (case.boards - 1) and not table.is_scheduled
+
+
 def _check_size(case: ConsensusCase) -> None:
     protocol, bus = case.variant.protocol, case.variant.bus
     limits = (
         (protocol.name == QUORUM, f"--protocol {QUORUM}", VOTERS_MAX),
+        (protocol.firmware is not None, f"--protocol {protocol.label}", STEP_BOARDS_MAX),
         (bus is not None, "--bus", BUS_BOARDS_MAX),
         (case.variant.compact, "--frame compact", BUS_BOARDS_MAX),
         (protocol.name != MAX_CONSENSUS, f"--protocol {protocol.label}", RULE_BOARDS_MAX),

@@ -53,6 +53,8 @@ SEVERAL = Quantity(
     "Several winners", lambda row: row.enabled_2_or_more / row.epochs, is_fraction=True
 )
 NONE = Quantity("No winner", lambda row: row.enabled_0 / row.epochs, is_fraction=True)
+WRONG = Quantity("Wrong winner", lambda row: _fraction(row.wrong_winner, row), is_fraction=True)
+FAULTED = Quantity("Faulted", lambda row: row.faulted_epochs / row.epochs, is_fraction=True)
 
 
 def comparison_figure(rows: Sequence[ConsensusRow], stem: Path) -> list[Path]:
@@ -105,8 +107,13 @@ def _layout(rows: Sequence[ConsensusRow]) -> Layout:
 def _quantities(rows: Sequence[ConsensusRow]) -> list[Quantity]:
     """Select the rows of panels. Buses and delays alone change little but the latency."""
     if "protocol" in variant_columns(rows):
-        return [ROUNDS, LATENCY, DECISION, BYTES, UNAGREED, SEVERAL, NONE]
+        failures = [each for each in (WRONG, FAULTED) if any(map(each.value, rows))]
+        return [ROUNDS, LATENCY, DECISION, BYTES, UNAGREED, SEVERAL, NONE, *failures]
     return [LATENCY, SEVERAL] if any(row.enabled_2_or_more for row in rows) else [LATENCY]
+
+
+def _fraction(count: int | None, row: ConsensusRow) -> float | None:
+    return None if count is None else count / row.epochs
 
 
 def _draw(

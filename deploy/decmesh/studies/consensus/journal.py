@@ -21,8 +21,9 @@ def _digest(batch: EpochBatch) -> str:
 
 @lru_cache(maxsize=256)
 def _case_digest(case: ConsensusCase) -> str:
-    """Hash a case without the default variant, so that journals of earlier releases stay valid."""
+    """Hash a case without added defaults, so that journals of earlier releases stay valid."""
     text = repr(case).replace(f", variant={Variant()!r}", "")
+    text = text.replace(", firmware=None", "").replace(", broadcast=False", "")
     return sha256(text.encode()).hexdigest()
 
 

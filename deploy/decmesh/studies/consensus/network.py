@@ -16,6 +16,7 @@ from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.flood import Flood
 from decmesh.studies.consensus.graphs import arc_table
 from decmesh.studies.consensus.rule_network import ProtocolFailedError, RuleNetwork
+from decmesh.studies.consensus.step_network import run_step_case
 from decmesh.studies.consensus.wireless_flood import WirelessFlood
 from module_agent.firmware.election.elector import ElectorConfig
 
@@ -39,7 +40,7 @@ class BatchResult(NamedTuple):
     case: ConsensusCase
     epochs: list[Epoch]
     failure: str | None = None
-    """The error message if a custom protocol failed. Such a result has no epochs."""
+    """The error message if a custom protocol failed. A rule's result then has no epochs."""
 
 
 def split_into_batches(cases: Iterable[ConsensusCase]) -> list[EpochBatch]:
@@ -55,8 +56,8 @@ def split_into_batches(cases: Iterable[ConsensusCase]) -> list[EpochBatch]:
 def _batch_epochs(case: ConsensusCase) -> int:
     if case.vectorised:
         return BATCH_ARCS // len(arc_table(case.topology).senders)
-    if case.variant.protocol.source is not None:
-        return case.epochs  # A custom rule may keep state between epochs.
+    if case.variant.protocol.source is not None or case.variant.protocol.firmware is not None:
+        return case.epochs  # Custom code may keep state between epochs.
     return BATCH_VOTES // (case.boards * case.period_ticks)
 
 
@@ -106,6 +107,8 @@ def run_batch(batch: EpochBatch) -> BatchResult:
     """Run a batch until all epochs agree and R rounds are over, or for `watched_rounds`."""
     case = batch.case
     numbers = range(batch.first, batch.first + batch.epochs)
+    if case.variant.protocol.firmware is not None:
+        return BatchResult(case, *run_step_case(case))
     if not case.vectorised:
         network = RuleNetwork(case)
         try:

@@ -68,7 +68,9 @@ class RuleNetwork:
                 messages, size = messages + len(sizes), size + sum(sizes)
         agreed, enabled = _agreed_round(history), sum(election.enabled for election in elections)
         agreed_ticks = None if agreed is None else ends_ticks[agreed]
-        return Epoch(number, agreed, enabled, None, messages, size, agreed_ticks, ends_ticks[-1])
+        wrong = enabled == 1 and not elections[urgencies.index(max(urgencies))].enabled
+        costs = messages, size, agreed_ticks, ends_ticks[-1]
+        return Epoch(number, agreed, enabled, None, *costs, wrong=wrong)
 
     def _election(self, board: int, senders: Sequence[int]) -> Election:
         case, protocol = self._case, self._case.variant.protocol

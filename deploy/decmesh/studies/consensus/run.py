@@ -75,13 +75,13 @@ class ConsensusRow(NamedTuple):
     delay_ms: float
     tick_ms: float
     frame: str
-    """`full` or `compact`: the link frame that gives a message its size."""
+    """`full` or `compact`: the link frame that gives a message its size. `user`: a step board's."""
     latency_ms: Quantiles
     """Simulated time to agreement, over the epochs that reached it."""
     decision_ms: Quantiles
     """Simulated duration of R rounds."""
-    messages_per_election: float
-    """Mean over the epochs, for R rounds. In a wireless case, it counts broadcasts."""
+    messages_per_election: float | None
+    """Mean over the epochs without a fault, for R rounds. A wireless case counts broadcasts."""
     bytes_per_election: float | None
     """Mean total size of those messages; None in a wireless case."""
     observed_rounds: int
@@ -90,6 +90,10 @@ class ConsensusRow(NamedTuple):
     """Epochs that reached agreement while observed; `latency_ms` covers these."""
     timed_epochs: int
     """Epochs that `wall_ms` covers: those that agreed, except the first."""
+    wrong_winner: int | None = None
+    """Epochs of `enabled_1` whose winner is not the most urgent board; None if not checked."""
+    faulted_epochs: int = 0
+    """Epochs during or after a step board's fault. They count in `enabled_0` and never agree."""
 
 
 def grid(
@@ -225,6 +229,7 @@ def _with_costs(case: ConsensusCase, epochs: Sequence[Epoch]) -> Sequence[Epoch]
             bytes=size,
             agreed_ticks=None if epoch.agreed_round is None else ends[epoch.agreed_round],
             decided_ticks=ends[case.rounds],
+            wrong=False if case.air is None else None,  # The most urgent board never yields.
         )
         for epoch in epochs
     ]
@@ -236,6 +241,7 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
     enabled = Counter(min(epoch.enabled, 2) for epoch in epochs)
     by_round = {str(n): counted[n] for n in sorted(n for n in counted if n is not None)}
     arcs, variant, epochs = arc_table(case.topology), case.variant, _with_costs(case, epochs)
+    completed, wrong = [e for e in epochs if not e.faulted], [epoch.wrong for epoch in epochs]
     return ConsensusRow(
         case.network,
         case.boards,
@@ -260,16 +266,18 @@ def _row(case: ConsensusCase, epochs: Sequence[Epoch]) -> ConsensusRow:
         variant.bus.label if variant.bus else None,
         variant.ms(variant.delay_ticks),
         variant.ms(1),
-        "compact" if variant.compact else "full",
+        variant.frame,
         quantiles_of(
             variant.ms(epoch.agreed_ticks) for epoch in epochs if epoch.agreed_ticks is not None
         ),
-        quantiles_of(variant.ms(epoch.decided_ticks or 0) for epoch in epochs),
-        fmean(epoch.messages or 0 for epoch in epochs),
-        None if case.air else fmean(epoch.bytes or 0 for epoch in epochs),
+        quantiles_of(variant.ms(epoch.decided_ticks or 0) for epoch in completed),
+        fmean(epoch.messages or 0 for epoch in completed) if completed else None,
+        fmean(epoch.bytes or 0 for epoch in completed) if completed and not case.air else None,
         case.watched_rounds,
         len(epochs) - counted[None],
         sum(epoch.wall_ms is not None for epoch in epochs),
+        None if None in wrong else wrong.count(True),
+        len(epochs) - len(completed),
     )
 
 

@@ -13,7 +13,7 @@ from decmesh.studies.consensus.run import (
     some_never_agree,
 )
 from decmesh.studies.consensus.theory import MeasuredAndExpected, TheoryComparison
-from decmesh.studies.consensus.variants import MAX_CONSENSUS, NO_BUS
+from decmesh.studies.consensus.variants import MAX_CONSENSUS, NO_BUS, USER_FRAME
 from decmesh.studies.tables import titled_table
 
 
@@ -76,10 +76,10 @@ def variant_columns(rows: Sequence[ConsensusRow]) -> dict[str, Callable[[Consens
 
 def comparison_table(rows: Sequence[ConsensusRow]) -> Table:
     """Tabulate rounds, latency, traffic and winners of each protocol, bus and delay."""
-    variants = variant_columns(rows)
+    variants, failures = variant_columns(rows), _failure_columns(rows)
     covers = ["covers"] * some_never_agree(rows)
     rounds, times = ("R", *covers, "rounds\np50", "max"), ("ms\np50", "p99", "max", "decision")
-    percentages = ("agreed\n%", "several\n%", "none\n%")
+    percentages = ("agreed\n%", "several\n%", "none\n%", *failures)
     columns = (
         "graph",
         "boards",
@@ -106,14 +106,31 @@ def comparison_table(rows: Sequence[ConsensusRow]) -> Table:
             *[_coverage(row)] * len(covers),
             *map(_rounds, (agreed.p50, agreed.max)),
             *_costs(row),
-            *(f"{100.0 * count / row.epochs:.1f}" for count in counts),
+            *(_share(count, row) for count in counts),
+            *(_share(count(row), row) for count in failures.values()),
         )
     return table
 
 
+def _failure_columns(
+    rows: Sequence[ConsensusRow],
+) -> dict[str, Callable[[ConsensusRow], int | None]]:
+    """Return heading and count of the failures that max-consensus cannot have."""
+    columns: dict[str, Callable[[ConsensusRow], int | None]] = {}
+    if any(row.wrong_winner or row.frame == USER_FRAME for row in rows):
+        columns[_WRONG] = lambda row: row.wrong_winner
+    if any(row.faulted_epochs for row in rows):
+        columns[_FAULTED] = lambda row: row.faulted_epochs
+    return columns
+
+
+def _share(count: float | None, row: ConsensusRow) -> str:
+    return "-" if count is None else f"{100.0 * count / row.epochs:.1f}"
+
+
 def cost_legend(rows: Sequence[ConsensusRow]) -> str:
     """Explain the columns of time and traffic."""
-    frames = " or ".join(dict.fromkeys(row.frame for row in rows))
+    frames = " or ".join(dict.fromkeys(row.frame for row in rows if row.frame != USER_FRAME))
     lines = ["Elections end after R rounds, as in a run."]
     if observed_beyond_r(rows):
         lines = [
@@ -123,7 +140,12 @@ def cost_legend(rows: Sequence[ConsensusRow]) -> str:
     if some_never_agree(rows):
         lines.append("covers: elections that agreed, of all. The others have no time to agreement.")
     lines.append("decision: duration of R rounds.")
-    lines.append(f"messages, bytes: mean per election of R rounds, with {frames} link frames.")
+    sized = f", with {frames} link frames" if frames else ""
+    lines.append(f"messages, bytes: mean per election of R rounds{sized}.")
+    if any(row.frame == USER_FRAME for row in rows):
+        lines.append("A step board's frame counts with its data bytes, per link or once on a bus.")
+        lines.append("Step boards agree when all name the board with the largest error as leader.")
+    lines += [_FAILURE_LEGENDS[heading] for heading in _failure_columns(rows)]
     return "\n".join(lines) + "\n"
 
 
@@ -139,7 +161,8 @@ def _costs(row: ConsensusRow) -> Iterator[str]:
     latency = row.latency_ms
     for time_ms in (latency.p50, latency.p99, latency.max, row.decision_ms.p50):
         yield NEVER if time_ms is None else f"{time_ms:,.10g}"
-    yield f"{row.messages_per_election:,.1f}".removesuffix(".0")
+    messages = row.messages_per_election
+    yield "-" if messages is None else f"{messages:,.1f}".removesuffix(".0")
     yield "-" if row.bytes_per_election is None else f"{row.bytes_per_election:,.0f}"
 
 
@@ -205,6 +228,11 @@ def theory_table(comparisons: Iterable[TheoryComparison]) -> Table:
     return table
 
 
+_WRONG, _FAULTED = "wrong\n%", "faulted\n%"
+_FAILURE_LEGENDS = {
+    _WRONG: "wrong: elections with one winner that is not the most urgent board.",
+    _FAULTED: "faulted: elections from a fault on. They have no winner, duration or traffic.",
+}
 _CASE = ("graph", "boards", "d", "R", "loss")
 
 

@@ -1,11 +1,14 @@
 """The protocols, buses and delays that `measure consensus` compares, and their option syntax.
 
-A protocol or bus is a name with optional settings: `event-triggered/repeats=2`.
+A protocol or bus is a name with optional settings: `event-triggered/repeats=2`. The name of
+a protocol can also be the path of a step board's firmware.
 """
 
+import os
 import re
 from argparse import ArgumentTypeError
 from math import isclose
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from pydantic import ValidationError
@@ -14,16 +17,19 @@ from decmesh.scenario.bus_table import BusTable, resolve_bus
 from decmesh.scenario.protocols import RuleFactory, rule_factory
 from decmesh.scenario.settings import hint, value_of
 from decmesh.scenario.validation_errors import error_lines
+from decmesh.studies.consensus.step_choice import FILE_SUFFIXES, StepFirmware, find_step_firmware
 from module_agent.firmware.config import Source
+from module_agent.firmware.election.protocols import PROTOCOLS
 from protocol.process.durations import duration_s
 from protocol.robot.bus import DEFAULTS, BusSettings, bus_conflicts
 from protocol.robot.events import DELAY_TICKS_MAX
 from protocol.robot.scenario import ScenarioError
 
 MAX_CONSENSUS, QUORUM = "max-consensus", "quorum"
-NO_BUS = "none"
+NO_BUS, USER_FRAME = "none", "user"
 TICK_NS = 1_000_000
 TICK_NS_MIN, TICK_NS_MAX = 10_000, 1_000_000_000
+_ITEM_SEPARATOR = re.compile(r",(?![^\[\]]*\])")
 
 
 class ProtocolChoice(NamedTuple):
@@ -34,6 +40,7 @@ class ProtocolChoice(NamedTuple):
     params: tuple[tuple[str, Any], ...] = ()
     source: Source | None = None
     """Path and hash of a custom class."""
+    firmware: StepFirmware | None = None
 
     @property
     def factory(self) -> RuleFactory:
@@ -64,6 +71,19 @@ class Variant(NamedTuple):
         return 0 if self.bus else self.delay_ticks
 
     @property
+    def broadcasts(self) -> bool:
+        """Whether a frame reaches all boards instead of only the neighbours."""
+        firmware = self.protocol.firmware
+        return bool((self.bus and self.bus.settings.broadcast) or (firmware and firmware.broadcast))
+
+    @property
+    def frame(self) -> str:
+        """The kind of frame that gives a message its size."""
+        if self.protocol.firmware is not None:
+            return USER_FRAME
+        return "compact" if self.compact else "full"
+
+    @property
     def options(self) -> list[str]:
         """The options by which it differs from max-consensus on ideal links."""
         differs = {
@@ -81,14 +101,12 @@ class Variant(NamedTuple):
 def parse_protocols(text: str) -> list[ProtocolChoice]:
     """Parse `--protocol`. Raises ValueError."""
     protocols = []
-    for label in _items(text):
-        name, params = _with_settings(label, "--protocol")
+    for item in map(str.strip, _ITEM_SEPARATOR.split(text)):
         try:
-            factory = rule_factory(name, params)
+            protocols.append(_firmware(item) or _rule(item.replace(" ", "")))
         except ScenarioError as error:
-            raise ValueError(f"--protocol {label:.80}: {error}") from error
-        protocols.append(ProtocolChoice(label, name, tuple(factory.params.items()), factory.source))
-    return protocols
+            raise ValueError(f"--protocol {item:.80}: {error}") from error
+    return list(dict.fromkeys(protocols))
 
 
 def parse_buses(text: str, tick_ns: int = TICK_NS) -> list[BusChoice | None]:
@@ -120,7 +138,27 @@ def parse_delays(text: str, tick_ns: int) -> list[int]:
 
 def _items(text: str) -> list[str]:
     """Split at the commas that are not inside a list of numbers; drop repeated items."""
-    return list(dict.fromkeys(re.split(r",(?![^\[\]]*\])", text.replace(" ", ""))))
+    return list(dict.fromkeys(_ITEM_SEPARATOR.split(text.replace(" ", ""))))
+
+
+def _rule(label: str) -> ProtocolChoice:
+    name, params = _with_settings(label, "--protocol")
+    factory = rule_factory(name, params)
+    return ProtocolChoice(label, name, tuple(factory.params.items()), factory.source)
+
+
+def _firmware(label: str) -> ProtocolChoice | None:
+    """Return the step firmware that an item names; None if it is not a path."""
+    parts, params = label.split("/"), {}
+    if not label or parts[0].strip() in (*PROTOCOLS, QUORUM) or ":" in parts[0]:
+        return None
+    while len(parts) > 1 and "=" in parts[-1]:
+        key, _, value = parts.pop().partition("=")
+        params[key.strip()] = value.strip()
+    path = Path("/".join(parts)).expanduser()
+    if len(parts) == 1 and path.suffix not in FILE_SUFFIXES and not os.path.isdir(path):  # noqa: PTH112 - never raises
+        return None
+    return ProtocolChoice(label, label, firmware=find_step_firmware(path, params))
 
 
 def _with_settings(label: str, option: str) -> tuple[str, dict[str, Any]]:
