@@ -11,7 +11,7 @@ from protocol.process import priority
 from protocol.process.addresses import parse_port
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.process.os_errors import run_main_with_hard_exit
-from protocol.process.scenario_loader import load, load_module
+from protocol.process.scenario_loader import exit_code_of, load, load_module
 from protocol.process.stop_signals import StoppedError, stop_at_end_of_input, stop_on_signals
 from protocol.robot.modules import Module, ModuleError
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -37,7 +37,7 @@ def main() -> int:
         return rejection_code(EnrolmentVerdict.UNKNOWN_JOINT)
     except (ScenarioError, ModuleError) as error:
         print(error, file=sys.stderr)
-        return ExitCode.BAD_INPUT
+        return exit_code_of(error)
     except StoppedError:
         print(f"{name}: stopped", file=sys.stderr)
         return ExitCode.STOPPED

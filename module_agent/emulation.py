@@ -10,9 +10,9 @@ from module_agent.firmware.overrun import OverrunRule
 from module_agent.mcu.board import EmulatedBoard
 from module_agent.mcu.build import buffer_sizes, cached_firmware
 from module_agent.mcu.compiler import CompileError
-from module_agent.mcu.cores import McuError, require_extra
+from module_agent.mcu.cores import BuildResourceError, McuError, require_extra
 from module_agent.mcu.image import FirmwareImage, load_image, load_verified_image
-from protocol.robot.scenario import ScenarioError
+from protocol.robot.scenario import ScenarioError, UnfitMachineError
 from protocol.wire.frames import Observation
 from protocol.wire.wire_features import FAILSAFE_BITS
 
@@ -88,4 +88,5 @@ def _image(config: BoardConfig) -> FirmwareImage:
 
 def _scenario_error(config: BoardConfig, error: McuError) -> ScenarioError:
     key = "mcu" if config.elf is None else "mcu.elf"
-    return ScenarioError(f"board.{config.joint}.{key}: {error}")
+    kind = UnfitMachineError if isinstance(error, BuildResourceError) else ScenarioError
+    return kind(f"board.{config.joint}.{key}: {error}")

@@ -19,7 +19,7 @@ from typing import TypeVar
 import msgspec
 
 from module_agent.mcu.compiler import Compilation, scratch_folder
-from module_agent.mcu.cores import McuError
+from module_agent.mcu.cores import BuildResourceError, McuError
 from module_agent.mcu.file_states import (
     ATTEMPTS,
     FileState,
@@ -63,7 +63,7 @@ def cached_build(
                 return file
     except OSError as error:
         line = f"cannot write to {_folder()}: {error.strerror}; set {CACHE} to another folder"
-        raise McuError(line) from None
+        raise BuildResourceError(line) from None
     raise McuError(
         f"the sources in {compilation.folder} keep changing; wait until they are written"
     )
@@ -78,7 +78,7 @@ def _preprocessed(compilation: Compilation) -> tuple[Preprocessed | None, str]:
         result, states = observed(lambda: preprocess(compilation))
     except OSError as error:
         line = f"cannot write a temporary file: {error.strerror}; set TMPDIR to another folder"
-        raise McuError(line) from None
+        raise BuildResourceError(line) from None
     if states is None:
         known = (*compilation.programs(), *(result.files if result else ()))
         return result, _content_hash({path: file_state(path) for path in known})

@@ -1,6 +1,8 @@
 """A compiler command, and how it is run."""
 
+import errno
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -9,14 +11,20 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from module_agent.mcu.cores import McuError
+from module_agent.mcu.cores import BuildResourceError, McuError
 
 INSTALL = "on Debian: apt install gcc-arm-none-eabi libnewlib-arm-none-eabi"
+INSTALL_CXX = "on Debian: apt install g++ libstdc++-arm-none-eabi-newlib"
 HOST = "the host"
+CXX_SUFFIXES = (".cpp", ".cc", ".cxx")
+CXX_STANDARD = "-std=gnu++17"
+C_ONLY_FLAGS = ("-std=", "-Werror=implicit-function-declaration", "-Wl,", "-shared")
+"""Flags that do not apply to a C++ unit, which is compiled without linking."""
 VARIABLES = (
     "CCC_OVERRIDE_OPTIONS",
     "COMPILER_PATH",
     "CPATH",
+    "CPLUS_INCLUDE_PATH",
     "C_INCLUDE_PATH",
     "DEVELOPER_DIR",
     "GCC_EXEC_PREFIX",
@@ -31,6 +39,25 @@ VARIABLES = (
     "SOURCE_DATE_EPOCH",
 )
 """The environment variables that affect the output of a compiler or linker."""
+_WRITE_ERRORS = {
+    "No space left on device": errno.ENOSPC,
+    "Disk quota exceeded": errno.EDQUOT,
+    "Disc quota exceeded": errno.EDQUOT,
+    "File too large": errno.EFBIG,
+    "File size limit exceeded": errno.EFBIG,
+    "Read-only file system": errno.EROFS,
+}
+_NO_MEMORY = re.compile(
+    r"out of memory allocating|memory exhausted|Cannot allocate memory|Killed signal terminated"
+    r"|terminated with signal 9"
+)
+_NOT_A_CAUSE = re.compile(
+    r"^\s|^$|warning:|note:|ld returned \d+ exit status|linker command failed"
+)
+"""Quoted source lines, remarks, and the driver's summary that follows a linker's message."""
+_NEEDS_CXX_LIBRARY = re.compile(r"fatal error: [a-z_]+: No such file|exception handling disabled")
+_USER_TEXT = re.compile(r":\d+: error: ")
+"""An error in the code, which may quote any text."""
 
 
 class CompileError(McuError):
@@ -42,7 +69,10 @@ class CompileError(McuError):
 
 
 class Compilation(NamedTuple):
-    """One command that compiles and links. Relative paths start at `folder`."""
+    """A command that compiles and links. Relative paths start at `folder`.
+
+    The flags are those for C. The same compiler first translates any C++ units with its own.
+    """
 
     compiler: tuple[str, ...]
     """The program, and the arguments that the user has given it."""
@@ -52,6 +82,8 @@ class Compilation(NamedTuple):
     folder: Path
     target: str
     """`HOST`, or the name of a core."""
+    cxx_flags: tuple[str, ...] = ()
+    """Additional flags for C++ units."""
 
     def identity(self) -> list[object]:
         """Return everything that determines the output, except the content of files."""
@@ -63,6 +95,38 @@ class Compilation(NamedTuple):
         words = [word for word in self.compiler if not word.startswith("-")]
         found = map(shutil.which, [*words, *(["as", "ld"] if self.target == HOST else [])])
         return [os.path.realpath(program) for program in found if program is not None]
+
+    @property
+    def has_cxx(self) -> bool:
+        """Whether a unit is C++."""
+        return any(unit.endswith(CXX_SUFFIXES) for unit in self.units)
+
+    def by_language(self) -> list["Compilation"]:
+        """Split the units into C with assembly, and C++ with its flags. Neither part is empty."""
+        cxx = tuple(unit for unit in self.units if unit.endswith(CXX_SUFFIXES))
+        others = tuple(unit for unit in self.units if unit not in cxx)
+        shared = (flag for flag in self.flags if not flag.startswith(C_ONLY_FLAGS))
+        flags = (CXX_STANDARD, *shared, *self.cxx_flags)
+        parts = (self._replace(units=others), self._replace(units=cxx, flags=flags))
+        return [part for part in parts if part.units]
+
+    def make(
+        self, output: Path, assembler: Sequence[str] = (), linker: Sequence[str] = ()
+    ) -> "subprocess.CompletedProcess[bytes]":
+        """Compile and link into a scratch folder, up to the first error. Raises `McuError`."""
+        inputs, stdout, stderr = list(self.units), b"", b""
+        for index, unit in enumerate(self.units):
+            if unit.endswith(CXX_SUFFIXES):
+                inputs[index] = str(output.with_name(f"{index}.o"))
+                arguments = ["-c", unit, *assembler, "-o", inputs[index]]
+                result = self.by_language()[-1].run(arguments, output.parent)
+                if result.returncode:
+                    return result
+                stdout, stderr = stdout + result.stdout, stderr + result.stderr
+        arguments = [*inputs, *self.libraries, *assembler, *linker, "-o", str(output)]
+        result = self.run(arguments, output.parent)
+        result.stdout, result.stderr = stdout + result.stdout, stderr + result.stderr
+        return result
 
     def path(self, name: str) -> str:
         """Return a file's absolute path. It keeps `..`, whose meaning depends on symbolic links."""
@@ -87,11 +151,28 @@ class Compilation(NamedTuple):
             raise McuError(f"{line}; correct the path or reinstall the compiler") from None
 
     def warnings(self, result: "subprocess.CompletedProcess[bytes]") -> str:
-        """Return the messages of a successful build. Raises `CompileError` for any other."""
+        """Return the messages of a successful build.
+
+        Raises OSError if the tools could not write, and otherwise `McuError` for a failed build.
+        """
         output = result.stderr.decode(errors="replace")
-        if result.returncode != 0:
-            raise CompileError(f"cannot build for {self.target}: {_first_error(output)}", output)
-        return output
+        if result.returncode == 0:
+            return output
+        lines = [line for line in output.splitlines() if not _NOT_A_CAUSE.search(line)]
+        failure = f"cannot build for {self.target}"
+        for line in (line for line in lines if not _USER_TEXT.search(line)):
+            for text, number in _WRITE_ERRORS.items():
+                if text in line:
+                    raise OSError(number, text)
+            if _NO_MEMORY.search(line):
+                raise BuildResourceError(f"{failure}: {line}; free some memory")
+        if result.returncode < 0:
+            raise BuildResourceError(
+                f"{failure}: signal {-result.returncode} ended the compiler; check the memory and"
+                " the resource limits"
+            )
+        lines = lines or output.splitlines() or [f"the compiler exited with {result.returncode}"]
+        raise CompileError(f"{failure}: {_first_error(lines)}", output)
 
     def build(self, file: Path) -> str:
         """Make `file` without the cache, and return the warnings.
@@ -101,7 +182,7 @@ class Compilation(NamedTuple):
         """
         with scratch_folder(file.parent) as scratch:
             output = scratch / "output"
-            warnings = self.warnings(self.run([*self.units, *self.libraries, "-o", str(output)]))
+            warnings = self.warnings(self.make(output))
             output.replace(file)
         return warnings
 
@@ -114,10 +195,12 @@ def scratch_folder(parent: Path) -> Iterator[Path]:
         yield Path(scratch)
 
 
-def _first_error(output: str) -> str:
+def _first_error(lines: Sequence[str]) -> str:
+    output = "\n".join(lines)
     if "nano.specs" in output or "nosys.specs" in output:
         return f"the toolchain has no newlib; {INSTALL}"
-    lines = output.splitlines() or ["the compiler failed"]
+    if re.search(r"cannot execute .cc1plus|cannot find -lstdc\+\+", output):
+        return f"the toolchain has no C++ compiler or library; {INSTALL_CXX}"
     marks = (
         "error:",
         "Error:",
@@ -127,5 +210,14 @@ def _first_error(output: str) -> str:
         "cannot open",
         "cannot find",
     )
-    errors = (line for line in lines if "warning:" not in line)
-    return next((line for line in errors if any(mark in line for mark in marks)), lines[-1])
+    errors = (line for line in lines if any(mark in line for mark in marks))
+    error = next(errors, None) or _linker_error(lines)
+    if _NEEDS_CXX_LIBRARY.search(error):
+        return f"{error}; the standard C++ library may be missing ({INSTALL_CXX})"
+    return error
+
+
+def _linker_error(lines: Sequence[str]) -> str:
+    """Return the first line that is neither context nor the linker's closing summary."""
+    causes = (line for line in lines if not line.endswith((":", ",")) and "final link" not in line)
+    return next(causes, lines[-1])

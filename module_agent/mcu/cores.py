@@ -21,6 +21,10 @@ class McuError(ValueError):
     """Firmware cannot be built, loaded or started. The message is one line for the user."""
 
 
+class BuildResourceError(McuError):
+    """A build lacks disk space, memory or a writable folder. Its sources may be correct."""
+
+
 def require_extra() -> None:
     """Raise `McuError` unless the libraries of the extra `mcu` are installed."""
     missing = [f"'{pin}'" for module, pin in MCU_REQUIREMENTS.items() if find_spec(module) is None]

@@ -58,10 +58,7 @@ def _run(compilation: Compilation, output: Path) -> tuple[str, list[str], list[s
     listing = output.with_name("inputs")
     while True:
         option = options[0] if options else None
-        arguments = [*assembler, *_linker_arguments(option, listing), "-o", str(output)]
-        result = compilation.run(
-            [*compilation.units, *compilation.libraries, *arguments], output.parent
-        )
+        result = compilation.make(output, assembler, _linker_arguments(option, listing))
         errors = os.fsdecode(result.stderr) if result.returncode else ""
         if assembler and ASSEMBLER_OPTION in errors:
             assembler = []

@@ -41,14 +41,34 @@ class Preprocessed(NamedTuple):
 
 def preprocess(compilation: Compilation) -> tuple[Preprocessed | None, Inputs]:
     """Run the preprocessor. The result is None if it fails. Raises `McuError`."""
+    outcomes = [_preprocess_language(part) for part in compilation.by_language()]
+    if len(outcomes) == 1:
+        return outcomes[0]
+    (c, c_inputs), (cxx, cxx_inputs) = outcomes
+    if c is None or cxx is None:
+        return None, Inputs((), (), complete=False)
+    result = Preprocessed(
+        hashlib.sha256(f"{c.sha256}{cxx.sha256}".encode()).hexdigest(),
+        tuple(dict.fromkeys(c.files + cxx.files)),
+        tuple(dict.fromkeys(c.user_files + cxx.user_files)),
+        tuple(dict.fromkeys(c.folders + cxx.folders)),
+        c.assembler_reads_files or cxx.assembler_reads_files,
+    )
+    searched = {*c_inputs.searched, *cxx_inputs.searched}
+    return result, Inputs(result.files, searched, c_inputs.complete and cxx_inputs.complete)
+
+
+def _preprocess_language(compilation: Compilation) -> tuple[Preprocessed | None, Inputs]:
     units = [unit for unit in compilation.units if not unit.endswith(".s")]
     assembly = [compilation.path(unit) for unit in compilation.units if unit not in units]
+    units = units or ["-xc", os.devnull]
     rules = compilation.run([_QUIET, "-M", "-MF", "-", *units])
     text = compilation.run([_QUIET, "-E", "-dI", "-v", *units])
     headers = make_prerequisites(rules.stdout)
     if rules.returncode or text.returncode or not headers:
         return None, Inputs((), (), complete=False)
     report = os.fsdecode(text.stderr)
+    headers = [header for header in headers if header != os.devnull]
     files = tuple(dict.fromkeys([*map(compilation.path, headers), *assembly]))
     folders = tuple(dict.fromkeys(map(compilation.path, _include_path(report))))
     system = _system_folders(compilation)
@@ -79,9 +99,10 @@ def _system_folders(compilation: Compilation) -> tuple[str, ...]:
 
     The others are the user's, whether they come from an option, a variable or a wrapper script.
     """
+    language = "-xc++" if compilation.has_cxx else "-xc"
 
     def folders(*flags: str) -> Counter[str]:
-        report = compilation.run([_QUIET, *flags, "-E", "-v", "-xc", os.devnull]).stderr
+        report = compilation.run([_QUIET, *flags, "-E", "-v", language, os.devnull]).stderr
         names = _include_path(os.fsdecode(report))
         return Counter(f"{os.path.realpath(compilation.path(name))}/" for name in names)
 

@@ -16,11 +16,18 @@ from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError
 from module_agent.mcu.file_states import file_state
 from module_agent.step.sources import Sources, read_sources
 from protocol.process.streams import one_line
+from protocol.robot.step import StepBuild
 
 SUPPORT = ROOT / "module_agent/c/step"
 """The folder with the headers, the port, the templates and the runner."""
 HEADERS = (SUPPORT / "decmesh.h", SUPPORT / "decmesh_chip.h")
+EARLIER_HEADERS = (
+    "2cc3aeb249bb4eebdb316f881444d965302727b608844d9b43f6639348dc05f3",
+    "c5606e04b398ff96f3454d2f2b677ac7aa330721b79dcbd60fab173e364e26e2",
+)
+"""Hashes of earlier versions of `HEADERS`, of which existing projects have copies."""
 PORT_SOURCES = (SUPPORT / "port/main.c", SUPPORT / "port/startup.c")
+CXX_RUNTIME = SUPPORT / "port/runtime.cpp"
 PORT_SCRIPT = SUPPORT / "port/chip.ld"
 RUNNER = SUPPORT / "runner.c"
 COMPILER_WARNING = re.compile(r"\S.*:\d+: warning: ")
@@ -37,9 +44,11 @@ FLAGS = (
     "-Wall",
     "-Wextra",
     "-Werror=implicit-function-declaration",
-    "-I.",
-    f"-I{SUPPORT}",
 )
+CXX_LIBRARY = "-lstdc++"
+HOST_CXX_LIBRARY = "-lc++" if sys.platform == "darwin" else CXX_LIBRARY
+BARE_CXX_FLAGS = ("-fno-exceptions", "-fno-rtti", "-fno-threadsafe-statics")
+"""These features need libstdc++, which Debian packages apart from the Arm compiler."""
 LIBRARY_FLAGS = (
     "-shared",
     "-fPIC",
@@ -60,22 +69,43 @@ def step_compilation(
 ) -> Compilation:
     """Return the command that builds a host library, or firmware if there is a `core`.
 
-    Firmware gets the port unless it has its own. `options` are macros. Raises `McuError`.
+    Firmware gets the port unless it has its own. `options` are macros, which override those of the
+    sources. Raises `McuError`.
     """
-    options, units = options or {}, _units(sources)
-    macros = [f"-D{name}={value}" for name, value in sorted(options.items())]
+    build, units = sources.build or StepBuild(), _units(sources)
+    macros = {**dict(build.defines), **(options or {})}
+    common = [
+        *FLAGS,
+        *(f"-I./{name}" for name in build.include_dirs),
+        "-I.",
+        f"-I{SUPPORT}",
+    ]
+    definitions = [f"-D{name}={value}" for name, value in sorted(macros.items())]
     if core is None:
-        compiler, flags = _host_compiler(), [*FLAGS, *LIBRARY_FLAGS, *macros]
+        compiler, flags = _host_compiler(), [*common, *LIBRARY_FLAGS, *definitions]
     else:
-        compiler, flags = (find_compiler(),), [*CORE_FLAGS[core], *FLAGS, *CHIP_FLAGS, *macros]
-        if "STACK_BYTES" in options:
-            flags.append(f"-Wl,--defsym=STACK_BYTES={options['STACK_BYTES']}")
+        compiler = (find_compiler(),)
+        flags = [*CORE_FLAGS[core], *common, *CHIP_FLAGS, *definitions]
+        if "STACK_BYTES" in macros:
+            flags.append(f"-Wl,--defsym=STACK_BYTES={macros['STACK_BYTES']}")
         if sources.linker_script is None:
             flags.append(f"-T{PORT_SCRIPT}")
             units = [*map(str, PORT_SOURCES), *units]
         else:
             flags.append(f"-T./{sources.linker_script}")
-    return Compilation(compiler, tuple(flags), tuple(units), ("-lm",), sources.folder, core or HOST)
+    command = Compilation(
+        compiler, tuple(flags), tuple(units), ("-lm",), sources.folder, core or HOST
+    )
+    return _with_cxx_runtime(command) if command.has_cxx else command
+
+
+def _with_cxx_runtime(command: Compilation) -> Compilation:
+    """Add the standard C++ library, or the port's runtime if a chip's toolchain has none."""
+    if command.target == HOST:
+        return command._replace(libraries=(HOST_CXX_LIBRARY, *command.libraries))
+    if command.run(["-print-file-name=libstdc++.a"]).stdout.startswith(b"/"):
+        return command._replace(libraries=(CXX_LIBRARY, *command.libraries))
+    return command._replace(units=(*command.units, str(CXX_RUNTIME)), cxx_flags=BARE_CXX_FLAGS)
 
 
 def source_sha256(sources: Sources, core: CoreName | None) -> str:
@@ -101,12 +131,18 @@ def additional_headers(sources: Sources, core: CoreName | None) -> dict[str, str
     except McuError:
         return {}
     found = preprocessed(compilation)
-    known = (*(sources.folder / name for name in sources.hashed), *HEADERS, *PORT_SOURCES)
+    known = (
+        *(sources.folder / name for name in sources.hashed),
+        *HEADERS,
+        *PORT_SOURCES,
+        CXX_RUNTIME,
+    )
     covered = set(map(os.path.realpath, known))
     files = dict.fromkeys(map(os.path.realpath, found.user_files if found else ()))
     states = {file: file_state(file) for file in files if file not in covered}
     # A template has copies of decmesh's headers, which the port reads.
     built_in = {state.sha256 for header in HEADERS if (state := file_state(str(header)))}
+    built_in.update(EARLIER_HEADERS)
     return {
         file: state.sha256
         for file, state in states.items()
@@ -114,17 +150,19 @@ def additional_headers(sources: Sources, core: CoreName | None) -> dict[str, str
     }
 
 
-def cached_step_build(source: Path, sha256: str, core: CoreName | None) -> Path:
+def cached_step_build(
+    source: Path, sha256: str, core: CoreName | None, build: StepBuild | None = None
+) -> Path:
     """Return the host library or firmware of a source, which must have this hash.
 
     Raises `McuError`.
     """
 
     def verified() -> tuple[Sources, str]:
-        sources = read_sources(source)
+        sources = read_sources(source, build)
         current = source_sha256(sources, core)
         # Earlier releases stored the hash without additional headers.
-        if sha256 not in (current, sources.sha256):
+        if sha256 != current and (build is not None or sha256 != sources.sha256):
             raise McuError(f"{source} has changed since the scenario was loaded; start a new run")
         return sources, current
 
@@ -138,7 +176,8 @@ def cached_step_build(source: Path, sha256: str, core: CoreName | None) -> Path:
 
 def cached_runner() -> Path:
     """Return the program that runs a host library. Raises `McuError`."""
-    compilation = Compilation(_host_compiler(), FLAGS, (RUNNER.name,), ("-ldl",), SUPPORT, HOST)
+    flags = (*FLAGS, "-I.")
+    compilation = Compilation(_host_compiler(), flags, (RUNNER.name,), ("-ldl",), SUPPORT, HOST)
     return cached_build("runner", compilation)
 
 

@@ -7,14 +7,20 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from module_agent.firmware.config import BoardConfig
-from module_agent.mcu.cores import CORE_FLAGS, ELF_MAGIC, McuError, require_extra
+from module_agent.mcu.cores import (
+    CORE_FLAGS,
+    ELF_MAGIC,
+    BuildResourceError,
+    McuError,
+    require_extra,
+)
 from module_agent.mcu.image import load_image, load_verified_image
 from module_agent.step.build import SHARED_DIGITS, cached_step_build, source_sha256
 from module_agent.step.chip_engine import ChipEngine
 from module_agent.step.engine import StepEngine
 from module_agent.step.host_library import HostLibrary
 from module_agent.step.sources import read_sources
-from protocol.robot.scenario import ScenarioError
+from protocol.robot.scenario import ScenarioError, UnfitMachineError
 from protocol.robot.step import StepSpec
 
 _started: dict[tuple[int, str, str], Path] = {}
@@ -47,11 +53,11 @@ def firmware_file(config: BoardConfig) -> Path:
     spec, path = config.step.spec, Path(config.step.path).absolute()
     with _as_scenario_error(config):
         if config.mcu is None:
-            return cached_step_build(path, spec.sha256, None)
+            return cached_step_build(path, spec.sha256, None, spec.build)
         require_extra()
         if spec.kind == "elf":
             return path
-        return cached_step_build(path, spec.sha256, config.mcu.core)
+        return cached_step_build(path, spec.sha256, config.mcu.core, spec.build)
 
 
 def find_firmware(folder: Path, spec: StepSpec) -> Path | None:
@@ -59,7 +65,7 @@ def find_firmware(folder: Path, spec: StepSpec) -> Path | None:
     has_hash = _is_elf_with if spec.kind == "elf" else _is_source_with
     for path in _paths_below(folder):
         with suppress(McuError, OSError):
-            if has_hash(path, spec.sha256):
+            if has_hash(path, spec):
                 return path
     return None
 
@@ -71,8 +77,8 @@ def _paths_below(root: Path) -> Iterator[Path]:
         yield from (Path(folder, name) for name in (*sorted(files), *subfolders))
 
 
-def _is_source_with(path: Path, sha256: str) -> bool:
-    sources = read_sources(path)
+def _is_source_with(path: Path, spec: StepSpec) -> bool:
+    sources, sha256 = read_sources(path, spec.build), spec.sha256
     if sources.sha256 == sha256:
         return True
     if sources.sha256[-SHARED_DIGITS:] != sha256[-SHARED_DIGITS:]:
@@ -80,14 +86,14 @@ def _is_source_with(path: Path, sha256: str) -> bool:
     return any(source_sha256(sources, core) == sha256 for core in (None, *CORE_FLAGS))
 
 
-def _is_elf_with(path: Path, sha256: str) -> bool:
+def _is_elf_with(path: Path, spec: StepSpec) -> bool:
     if not path.is_file():
         return False
     with path.open("rb") as file:
         if file.read(len(ELF_MAGIC)) != ELF_MAGIC:
             return False
         file.seek(0)
-        return hashlib.file_digest(file, "sha256").hexdigest() == sha256
+        return hashlib.file_digest(file, "sha256").hexdigest() == spec.sha256
 
 
 @contextmanager
@@ -97,4 +103,5 @@ def _as_scenario_error(config: BoardConfig) -> Iterator[None]:
     try:
         yield
     except McuError as error:
-        raise ScenarioError(f"board.{config.joint}.{key}: {error}") from None
+        kind = UnfitMachineError if isinstance(error, BuildResourceError) else ScenarioError
+        raise kind(f"board.{config.joint}.{key}: {error}") from None

@@ -34,7 +34,7 @@ def skipped_note(folder: Path, names: list[str], *, limit: int | None = NAMES_SH
     if limit is not None and len(names) > limit:
         shown += f" and {len(names) - limit:,} more (decmesh firmware FOLDER lists all)"
     return one_line(
-        f"{folder}: skipped, not compiled: {shown}; move C files to the top of the folder or"
+        f"{folder}: skipped, not compiled: {shown}; list them in the board's source or"
         " #include them, or build an ELF file and name it with mcu.elf"
     )
 

@@ -1,21 +1,25 @@
-"""The C sources of a step board, and the hash that identifies them in the scenario.
+"""The C and C++ sources of a step board, and the hash that identifies them in the scenario.
 
-A source is one C file, or a folder with several. The hash covers these files and every local file
-that they include by name, but not their location. It needs no compiler; `build.source_sha256` adds
-the headers that only a compiler can find.
+A source is a file or a folder, and a `StepBuild` can add more. The hash covers them and the files
+that they include by name, but not the project's location. It needs no compiler;
+`build.source_sha256` adds the headers that only a compiler can find.
 """
 
 import hashlib
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from module_agent.mcu.compiler import CXX_SUFFIXES
 from module_agent.mcu.cores import McuError
+from protocol.robot.step import StepBuild
 
 FILES_MAX = 2000
 BYTES_MAX = 64 << 20
+ASSEMBLY_SUFFIXES = (".s", ".S")
+SUFFIXES = (".c", *CXX_SUFFIXES, *ASSEMBLY_SUFFIXES, ".ld")
 _INCLUDE = re.compile(rb'#[ \t]*+include[ \t]*+(?:["<]([^">\r\n\0]{1,1024})[">]|[A-Za-z_])')
 
 
@@ -30,37 +34,84 @@ class Sources(NamedTuple):
     sha256: str
     hashed: tuple[str, ...]
     """The files that `sha256` covers."""
+    build: StepBuild | None = None
 
 
-def read_sources(source: Path) -> Sources:
+def read_sources(source: Path, build: StepBuild | None = None) -> Sources:
     """Find and hash the files of a source. Raises `McuError`."""
+    include_dirs = build.include_dirs if build else ()
     try:
-        folder, units, script = _inputs(source)
-        files = _with_includes(folder, [*units, *filter(None, [script])])
+        folder = base_folder(source)
+        units, script = _inputs(source, build)
+        for name in include_dirs:
+            if not (folder / name).is_dir():
+                raise McuError(f"the include folder {folder / name} is missing; correct the path")
+        files = _with_includes(folder, [*units, *filter(None, [script])], include_dirs)
     except OSError as error:
         raise McuError(f"cannot read {error.filename}: {error.strerror}") from None
     digest = hashlib.sha256()
     for name in sorted(files):
         digest.update(os.fsencode(name) + b"\0" + files[name])
-    return Sources(folder, units, script, digest.hexdigest(), tuple(files))
+    if build is not None:
+        digest.update(ascii([units, script, include_dirs, build.defines]).encode())
+    return Sources(folder, units, script, digest.hexdigest(), tuple(files), build)
 
 
-def _inputs(source: Path) -> tuple[Path, tuple[str, ...], str | None]:
-    if source.is_file() and source.suffix == ".c":
-        return source.parent, (source.name,), None
-    if not source.is_dir():
-        if source.suffix == ".elf":
-            raise McuError(f"{source} is not C source; name an ELF file with mcu.elf")
-        problem = "is neither a .c file nor a folder" if source.exists() else "does not exist"
-        raise McuError(f"{source} {problem}; correct the path")
-    units, scripts = _names(source, ".c"), _names(source, ".ld")
-    if not units:
-        raise McuError(f"{source} has no .c file; correct the path")
+def base_folder(source: Path) -> Path:
+    """Return the folder at which the paths of a build with this first source start."""
+    return source if os.path.isdir(source) else source.parent  # noqa: PTH112 - never raises
+
+
+def _inputs(source: Path, build: StepBuild | None) -> tuple[tuple[str, ...], str | None]:
+    """Return the units in the order of their listing, each once, and the linker script."""
+    folder = base_folder(source)
+    files: dict[str, str] = {}
+    for entry in ("." if folder == source else source.name, *(build.sources if build else ())):
+        for name in _entry_files(folder, entry, is_listed=build is not None):
+            files.setdefault(os.path.realpath(folder / name) if build else name, name)
+    scripts = [name for name in files.values() if name.endswith(".ld")]
+    units = tuple(name for name in files.values() if name not in scripts)
     if len(scripts) > 1:
         raise McuError(f"{source} has several linker scripts ({', '.join(scripts)}); keep one")
-    if scripts:
-        return source, (*units, *_names(source, ".s", ".S")), scripts[0]
-    return source, units, None
+    if not any(unit.endswith((".c", *CXX_SUFFIXES)) for unit in units):
+        raise McuError(f"{source} has no .c file and no C++ file; correct the path")
+    return units, next(iter(scripts), None)
+
+
+def _entry_files(folder: Path, entry: str, *, is_listed: bool) -> list[str]:
+    """Return the files that one entry of `source` stands for."""
+    path = folder / entry
+    if path.is_file() and path.suffix in SUFFIXES:
+        return [entry]
+    if not path.is_dir():
+        if path.suffix == ".elf":
+            raise McuError(f"{path} is not C source; name an ELF file with mcu.elf")
+        if not path.exists():
+            raise McuError(f"{path} does not exist; correct the path")
+        raise McuError(
+            f"{path} is not a folder or source file ({', '.join(SUFFIXES)}); correct the path"
+        )
+    c, cxx, scripts = _names(path, ".c"), _names(path, *CXX_SUFFIXES), _names(path, ".ld")
+    if c and not is_listed and not _needs_cxx(path, c, cxx, has_script=bool(scripts)):
+        cxx = ()
+    names = (*c, *cxx, *(_names(path, *ASSEMBLY_SUFFIXES) if scripts else ()), *scripts)
+    if not names:
+        raise McuError(f"{path} has no .c file and no C++ file; correct the path")
+    return [str(Path(entry, name)) for name in names]
+
+
+def _needs_cxx(folder: Path, c: Sequence[str], cxx: Sequence[str], *, has_script: bool) -> bool:
+    """Return whether only a C++ file defines an entry point.
+
+    A folder that is complete in C keeps its build and hash, even with unit tests in C++.
+    """
+
+    def defines(names: Sequence[str], function: bytes) -> bool:
+        definition = re.compile(rb"\b%s\s*\([^;{}]*\)[\s\w]*\{" % function)
+        return any(definition.search((folder / name).read_bytes()) for name in names)
+
+    functions = (b"decmesh_step", b"main") if has_script else (b"decmesh_step",)
+    return any(defines(cxx, function) and not defines(c, function) for function in functions)
 
 
 def _names(folder: Path, *suffixes: str) -> tuple[str, ...]:
@@ -69,7 +120,9 @@ def _names(folder: Path, *suffixes: str) -> tuple[str, ...]:
     return tuple(sorted(file.name for file in files if not file.name.startswith(".")))
 
 
-def _with_includes(folder: Path, pending: list[str]) -> dict[str, bytes]:
+def _with_includes(
+    folder: Path, pending: list[str], include_dirs: Sequence[str]
+) -> dict[str, bytes]:
     """Return the hash of each file and of those that it includes, by name."""
     hashes: dict[str, bytes] = {}
     size = 0
@@ -85,17 +138,19 @@ def _with_includes(folder: Path, pending: list[str]) -> dict[str, bytes]:
             )
         content = (folder / name).read_bytes()
         hashes[name] = hashlib.sha256(content).digest()
-        pending += _included(folder, name, content)
+        pending += _included(folder, name, content, include_dirs)
     return hashes
 
 
-def _included(folder: Path, name: str, content: bytes) -> Iterator[str]:
+def _included(
+    folder: Path, name: str, content: bytes, include_dirs: Sequence[str]
+) -> Iterator[str]:
     """Yield the local files that a file may include, whatever its preprocessor conditions."""
     for written in set(_INCLUDE.findall(content)):
         if not written:  # A macro names the file.
             yield from _names(folder, ".h")
             continue
-        for base in (Path(name).parent, Path()):
+        for base in (Path(name).parent, Path(), *map(Path, include_dirs)):
             candidate = os.path.normpath(base / os.fsdecode(written))
             if os.path.isfile(folder / candidate):  # noqa: PTH113 - never raises, unlike is_file
                 yield candidate

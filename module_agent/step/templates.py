@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from module_agent.mcu.compiler import CXX_SUFFIXES
 from module_agent.step.build import SUPPORT
 
 TEMPLATES = {
@@ -34,6 +35,8 @@ def missing_file(name: str, folder: Path) -> str | None:
 
 
 def has_step_sources(folder: Path) -> bool:
-    """Return whether a folder has C code that uses the headers of a step board. Raises OSError."""
-    contents = (file.read_bytes() for file in folder.glob("*.[ch]") if file.is_file())
+    """Return whether a folder has code that uses the headers of a step board. Raises OSError."""
+    suffixes = (".c", ".h", ".hpp", *CXX_SUFFIXES)
+    files = (file for file in folder.glob("*") if file.suffix in suffixes)
+    contents = (file.read_bytes() for file in files if file.is_file())
     return any(header in content for content in contents for header in HEADER_NAMES)

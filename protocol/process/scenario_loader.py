@@ -9,11 +9,12 @@ from pathlib import Path
 
 from msgspec import structs
 
+from protocol.process.exit_codes import ExitCode
 from protocol.process.interpreter import module_command
 from protocol.process.streams import child_environment
 from protocol.process.text_file import TextFileError, decode_text
 from protocol.robot.modules import Module, ModuleError, decode_module
-from protocol.robot.scenario import Scenario, ScenarioError, decode
+from protocol.robot.scenario import Scenario, ScenarioError, UnfitMachineError, decode
 
 
 def is_resolved(source: str) -> bool:
@@ -63,3 +64,8 @@ def _with_keys(scenario: Scenario, folder: Path) -> Scenario:
     if rig.keys is None:
         return scenario
     return structs.replace(scenario, rig=structs.replace(rig, keys=str(folder / rig.keys)))
+
+
+def exit_code_of(error: Exception) -> ExitCode:
+    """Return the exit code for a scenario that could not be loaded or prepared."""
+    return ExitCode.UNFIT if isinstance(error, UnfitMachineError) else ExitCode.BAD_INPUT

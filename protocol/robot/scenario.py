@@ -125,6 +125,10 @@ class ScenarioError(Exception):
     """The scenario is invalid; the message is suitable for display to the user."""
 
 
+class UnfitMachineError(ScenarioError):
+    """The scenario may be valid, but this machine cannot prepare it, e.g. as a disk is full."""
+
+
 class ConflictError(ValueError):
     """Values of a scenario contradict each other."""
 
@@ -461,7 +465,6 @@ def _step_conflicts(scenario: Scenario) -> Iterator[str]:
             rig=scenario.rig,
             election=scenario.election,
             bus=scenario.bus,
-            failsafe=scenario.failsafe,
             in_realtime=scenario.realtime is not None,
             to_lockstep=_to_lockstep(scenario),
             to_wired=_to_wired(scenario),

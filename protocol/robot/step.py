@@ -6,10 +6,25 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
+from protocol.robot.added_keys import ADDED
+
 STEP_PARAMS_MAX = 16
 STEP_PARAM_NAME_MAX = 31
 EXACT_INTEGER_MAX = 2**24
 """Up to this magnitude, a `float` holds every integer."""
+BUILD_ENTRIES_MAX = 2000
+MACRO_NAME = r"^[A-Za-z_][A-Za-z0-9_]{0,254}\Z"
+BuildPath = Annotated[str, Meta(max_length=4096, pattern=r"^[^\x00]+\Z")]
+MacroValue = Annotated[str, Meta(max_length=4096, pattern=r"^[^\x00-\x1f]*\Z")]
+
+
+class StepBuild(Struct, frozen=True, forbid_unknown_fields=True):
+    """The inputs of a build besides its first source, whose folder the paths start at."""
+
+    sources: Annotated[tuple[BuildPath, ...], Meta(max_length=BUILD_ENTRIES_MAX)] = ()
+    include_dirs: Annotated[tuple[BuildPath, ...], Meta(max_length=BUILD_ENTRIES_MAX)] = ()
+    defines: tuple[tuple[Annotated[str, Meta(pattern=MACRO_NAME)], MacroValue], ...] = ()
+    """Each macro's name and replacement text, sorted by name."""
 
 
 class StepSpec(Struct, frozen=True, forbid_unknown_fields=True):
@@ -18,6 +33,8 @@ class StepSpec(Struct, frozen=True, forbid_unknown_fields=True):
     kind: Literal["source", "elf"]
     sha256: Annotated[str, Meta(pattern=r"^[0-9a-f]{64}\Z")]
     """Hash of the ELF file, or of the C sources and the user's files that they include."""
+    build: Annotated[StepBuild | None, ADDED] = None
+    """None for an ELF file, and for a single source without include folders and macros."""
 
 
 def step_param_problems(params: Mapping[str, object]) -> Iterator[str]:

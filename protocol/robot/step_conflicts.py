@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 
 from protocol.robot.bus import BusSettings
-from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
 from protocol.robot.step import step_param_problems
 
@@ -14,7 +13,6 @@ def step_conflicts(
     rig: RigSettings,
     election: ElectionSettings,
     bus: BusSettings | None,
-    failsafe: FailsafeSettings,
     in_realtime: bool,
     to_lockstep: str,
     to_wired: str,
@@ -46,7 +44,6 @@ def step_conflicts(
     yield from _built_in_settings(
         first.joint,
         {
-            "failsafe.mode=basic": failsafe.operational,
             "election.rule": election.rule is not None,
             "election.protocol=max-consensus": election.protocol != "max-consensus",
             "election.incomplete=each-side": election.incomplete != "each-side",

@@ -52,7 +52,12 @@ def required_features(scenario: Scenario) -> int:
 
 
 def declared_features(scenario: Scenario) -> int:
-    """Return the mask that a built-in board declares: all features that the scenario uses."""
+    """Return the mask that a built-in board declares: all features that the scenario uses.
+
+    A step board runs none of the built-in firmware, so it does not declare fail-operational mode.
+    """
+    if scenario.has_step_boards:
+        return required_features(scenario)
     return required_features(scenario) | failsafe_features(scenario.failsafe)
 
 

@@ -85,7 +85,9 @@ def main() -> NoReturn:
         code = error.code
         _log(one_line(str(error)))
     except _scenario_error() as error:
-        code = ExitCode.BAD_INPUT
+        from protocol.process.scenario_loader import exit_code_of
+
+        code = exit_code_of(error)
         _log(str(error))
     except StoppedError:
         code = ExitCode.STOPPED

@@ -3,10 +3,10 @@
 import re
 import shlex
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 import typer
 from rich.table import Table
@@ -15,11 +15,12 @@ from rich.text import Text
 from decmesh.atomic_file import atomic_new
 from decmesh.cli.terminal import JsonOption, SetOption, log, print_json, print_table
 from decmesh.failure import FailedError, writing
-from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError, require_extra
+from module_agent.mcu.cores import CORE_FLAGS, BuildResourceError, CoreName, McuError, require_extra
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
     from module_agent.mcu.compiler import Compilation
+    from protocol.robot.scenario import Scenario
 
 DEFINITION = re.compile(r"([A-Za-z_]\w*)=(-?\d{1,18})", re.ASCII)
 Build = Callable[[CoreName], "Compilation"]
@@ -41,6 +42,16 @@ TemplateOption = Annotated[
 ]
 
 
+class Target(NamedTuple):
+    """One firmware, which is built for each core."""
+
+    build: Build
+    folders: Sequence[Path] = ()
+    """The source folders whose skipped files are reported."""
+    joints: Sequence[str] = ()
+    """The boards that run it, if it comes from a scenario."""
+
+
 def firmware(
     folder: FolderArgument = None,
     template: TemplateOption = None,
@@ -49,7 +60,11 @@ def firmware(
     ] = None,
     scenario: Annotated[
         str | None,
-        typer.Option("--scenario", help="Enlarge the buffers to fit every board of this scenario."),
+        typer.Option(
+            "--scenario",
+            help="Build this scenario's step boards as a run does, or enlarge the built-in "
+            "firmware's buffers to fit its boards.",
+        ),
     ] = None,
     definitions: Annotated[
         list[str] | None,
@@ -73,22 +88,19 @@ def firmware(
     if not cores:
         message = f"unknown core {core!r}; choose from {', '.join(CORE_FLAGS)}"
         raise typer.BadParameter(message, param_hint="--core")
-    options, sized = _parse_definitions(definitions or []), scenario is not None or bool(settings)
+    options, built = _parse_definitions(definitions or []), []
     out_folder = out_folder or (folder or Path()) / "build"
-    build: Build | None
     try:
-        if template is None and not _is_step_folder(folder):
-            build = _mailbox_build(folder, _buffer_sizes(scenario, settings or []) | options)
-        elif sized:
-            message = "only the built-in firmware has buffers to enlarge; remove the option"
-            raise typer.BadParameter(message, param_hint="--scenario" if scenario else "--set")
-        else:
-            build = _step_build(folder, template, options, optional=core is None)
-        if build is not None and folder is not None:
-            _report_skipped(folder, [build(name) for name in cores])
-        built = [_build(build, name, out_folder) for name in cores if build is not None]
+        targets = _targets(folder, template, (scenario, settings or []), options, core)
+        for target in targets:
+            for source_folder in target.folders:
+                _report_skipped(source_folder, [target.build(name) for name in cores])
+            out = out_folder / target.joints[0] if len(targets) > 1 else out_folder
+            joints = {"joints": target.joints} if target.joints else {}
+            built += [_build(target.build, name, out) | joints for name in cores]
     except McuError as error:
-        raise FailedError(ExitCode.BAD_INPUT, str(error)) from None
+        code = ExitCode.UNFIT if isinstance(error, BuildResourceError) else ExitCode.BAD_INPUT
+        raise FailedError(code, str(error)) from None
     if as_json:
         print_json({"firmware": built})
         return
@@ -96,6 +108,54 @@ def firmware(
         print_table(_table(built))
     if folder is not None and template is not None:
         log(f"Run it with: decmesh run {shlex.quote(str(folder / 'robot.toml'))}")
+
+
+def _targets(
+    folder: Path | None,
+    template: str | None,
+    scenario_options: tuple[str | None, list[str]],
+    options: dict[str, int],
+    core: str | None,
+) -> list[Target]:
+    """Provide the sources that the arguments select, and return their builds."""
+    from decmesh.cli.firmware_scenario import folder_scenario, load_for_build
+    from module_agent.mcu.build import has_sources
+
+    name, settings = scenario_options
+    if template is not None and (name or settings):
+        message = "cannot be combined with --template; write the template first"
+        raise typer.BadParameter(message, param_hint="--scenario" if name else "--set")
+    if folder is not None and name is None and template is None:
+        with writing(folder, "FOLDER"):
+            name = None if has_sources(folder) else folder_scenario(folder)
+    scenario = load_for_build(name or "paper", settings) if name or settings else None
+    if scenario is not None and (targets := _scenario_targets(scenario, options)):
+        return targets
+    build: Build | None
+    if template is None and not _is_step_folder(folder):
+        build = _mailbox_build(folder, _buffer_sizes(scenario) | options)
+    elif scenario is not None:
+        message = "needs a scenario whose boards have a source; name one, or remove the option"
+        raise typer.BadParameter(message, param_hint="--scenario" if name else "--set")
+    else:
+        build = _step_build(folder, template, options, optional=core is None)
+    return [] if build is None else [Target(build, [folder] if folder else [])]
+
+
+def _scenario_targets(scenario: "Scenario", options: dict[str, int]) -> list[Target]:
+    from decmesh.cli.firmware_scenario import source_builds
+    from module_agent.step.build import step_compilation
+    from module_agent.step.notes import source_folders
+
+    require_extra()
+    return [
+        Target(
+            partial(step_compilation, sources, options=options),
+            source_folders(path, sources),
+            joints,
+        )
+        for path, sources, joints in source_builds(scenario)
+    ]
 
 
 def _is_step_folder(folder: Path | None) -> bool:
@@ -163,14 +223,12 @@ def _provide_template(folder: Path, template: str) -> None:
     log(f"Wrote the template {template} to {folder}")
 
 
-def _buffer_sizes(source: str | None, settings: list[str]) -> dict[str, int]:
-    if source is None and not settings:
+def _buffer_sizes(scenario: "Scenario | None") -> dict[str, int]:
+    if scenario is None:
         return {}
-    from decmesh.scenario.load import load
     from module_agent.firmware.config import board_config
     from module_agent.mcu.build import buffer_sizes
 
-    scenario = load(source or "paper", settings)
     return buffer_sizes(*(board_config(scenario, joint) for joint in scenario.joints))
 
 

@@ -13,8 +13,7 @@ from decmesh.launch.folders import RUNS
 from decmesh.launch.rigs import remote_boards
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from protocol.process.addresses import address_problem, name_problem
-from protocol.process.exit_codes import ExitCode
-from protocol.process.scenario_loader import is_resolved
+from protocol.process.scenario_loader import exit_code_of, is_resolved
 from protocol.process.streams import printable_json
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
@@ -111,7 +110,7 @@ def check(
             raise
         details = {"mistakes": str(error).splitlines(), "imported": imported}
         print_json({"scenario": scenario, "fine": False, **details})
-        raise typer.Exit(ExitCode.BAD_INPUT) from error
+        raise typer.Exit(exit_code_of(error)) from error
     if resolved:
         print(printable_json(canonical(loaded).decode()))
         return

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from protocol.robot.mcu import CoreName
 from protocol.robot.scenario import Scenario, ScenarioError, run_id
-from protocol.robot.step import rounded_param_problems
+from protocol.robot.step import StepSpec, rounded_param_problems
 
 _printed: set[tuple[str, object]] = set()
 """The notes that this process has printed, with their sources. A study checks many scenarios."""
@@ -101,12 +101,12 @@ def _step_firmware_hashes(scenario: Scenario) -> list[str]:
     return [hashlib.sha256(files[build].read_bytes()).hexdigest() for build in builds.values()]
 
 
-def _source_builds(scenario: Scenario) -> dict[str, tuple[Path, str, CoreName | None]]:
-    """Return the source, its hash and the core of each step board that decmesh builds, by joint."""
+def _source_builds(scenario: Scenario) -> dict[str, tuple[Path, StepSpec, CoreName | None]]:
+    """Return the source, its spec and the core of each step board that decmesh builds, by joint."""
     return {
         board.joint: (
             Path(scenario.rig.firmware[board.joint]),
-            board.step.sha256,
+            board.step,
             board.mcu.core if board.mcu else None,
         )
         for board in scenario.boards

@@ -143,7 +143,7 @@ def _without_custom_code(text: str) -> Scenario:
     if tree["election"].pop("rule", None):
         tree["election"].pop("params", None)
     for board in (*tree["board"], *tree.get("body", {}).get("board", {}).values()):
-        for key in ("controller", "params", "command", "source"):
+        for key in ("controller", "params", "command", "source", "include_dirs", "defines"):
             board.pop(key, None)
         board.get("mcu", {}).pop("elf", None)
     return resolved(WrittenScenario(Path("saved.toml"), tree, []), (), lambda _source: False)

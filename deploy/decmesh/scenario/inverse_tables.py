@@ -10,6 +10,7 @@ from decmesh.scenario.bus_table import BusTable
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.mcu_table import McuTable, register_table
 from decmesh.scenario.module_file import ModuleTable
+from decmesh.scenario.step_firmware import source_keys
 from decmesh.scenario.tables import (
     BoardTable,
     ElectionTable,
@@ -155,9 +156,10 @@ def _board(scenario: Scenario, index: int) -> Table:
         foot=table_of(board_tables.FootTable, board.foot, tick_ms),
         estimators=None,
         mcu=None,
-        source=source,
-        **dict.fromkeys(("host", "listen", "port", "rate_hz")),
+        **dict.fromkeys(("source", "include_dirs", "defines", "host", "listen", "port", "rate_hz")),
     )
+    if source is not None and board.step is not None:
+        table |= source_keys(source, board.step.build)
     if board.estimators is not None:  # Even an empty table enables them.
         table["estimators"] = table_of(board_tables.EstimatorTable, board.estimators, tick_ms)
     if board.mcu is not None:

@@ -21,6 +21,7 @@ from pydantic import (
 from decmesh.scenario.addresses import Host, HostTemplate, Port
 from decmesh.scenario.board_tables import BoardHardware
 from decmesh.scenario.body_tables import BodyTable
+from decmesh.scenario.build_keys import Defines, IncludeDirs, SourcePaths
 from decmesh.scenario.bus_table import BusTable
 from decmesh.scenario.controllers import ControllerReferences, ProtocolOrReference, Reference
 from decmesh.scenario.event_tables import (
@@ -263,9 +264,13 @@ class BoardTable(StrictTable, BoardHardware):
     """Custom servo, e.g. my_module:MyServo. Default: the paper's servo."""
     params: ParamsTable = {}
     """Parameters of the custom servo or step firmware; they override the top-level ones."""
-    source: Annotated[str, Field(min_length=1, max_length=4096)] | None = None
-    """C file or folder of a [step board](mcu.md), relative to this file. It is built as a host
-    library, or as firmware if the board has an `mcu` table without `elf`."""
+    source: SourcePaths | None = None
+    """C or C++ file or folder of a [step board](mcu.md#builds), or a list of them, relative to this
+    file. It is built as a host library, or as firmware with an `mcu` table without `elf`."""
+    include_dirs: IncludeDirs = []
+    """Folders that the build of `source` searches for headers, in order; relative to this file."""
+    defines: Defines = {}
+    """Macros for the build of `source`, e.g. `{ NODE_ID = 3 }`. A string is inserted as C code."""
     host: Host | None = None
     """Host of this board. Default: `rig.board_host` or `rig.host`."""
     port: Port | None = None

@@ -11,6 +11,10 @@
 #include <stdint.h>
 #include <string.h>
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 enum {
   DECMESH_DATA_MAX = 64,     /* Bytes per frame. */
   DECMESH_RECEIVED_MAX = 64, /* Frames per tick. */
@@ -115,5 +119,9 @@ static inline float decmesh_param(const decmesh_config *config, const char *name
       return config->params[i].value;
   return fallback;
 }
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

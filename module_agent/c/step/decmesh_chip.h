@@ -4,6 +4,15 @@
 
 #include "decmesh.h"
 
+#ifdef __cplusplus
+/* The vector table finds a handler only under its C name. */
+extern "C" {
+void NMI_Handler(void), HardFault_Handler(void), MemManage_Handler(void), BusFault_Handler(void);
+void UsageFault_Handler(void), SVC_Handler(void), PendSV_Handler(void), SysTick_Handler(void);
+void Tick_IRQHandler(void), CAN_IRQHandler(void);
+}
+#endif
+
 /* Both interrupts are pulses at the first cycle of a tick; that of CAN only if frames wait. */
 enum { DECMESH_TICK_IRQ, DECMESH_CAN_IRQ };
 

@@ -15,11 +15,20 @@ SECTIONS {
     *(.rodata .rodata.*)
     . = ALIGN(4);
     __init_array_start = .;
-    KEEP(*(SORT(.init_array.*) .init_array))
+    KEEP(*(.preinit_array))
+    KEEP(*(SORT(.init_array.*)))
+    KEEP(*(.init_array))
     __init_array_end = .;
     KEEP(*(.fini_array*))
   } > FLASH
-  .ARM.exidx : { *(.ARM.exidx*) } > FLASH
+
+  /* The unwind tables of C++ exceptions. */
+  .ARM.extab : { *(.ARM.extab*) } > FLASH
+  .ARM.exidx : {
+    __exidx_start = .;
+    *(.ARM.exidx*)
+    __exidx_end = .;
+  } > FLASH
 
   /* The stack is at the start of RAM, so an overflow faults instead of overwriting variables. */
   .stack (NOLOAD) : {

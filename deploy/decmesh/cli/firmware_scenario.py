@@ -1,0 +1,83 @@
+"""The builds that `decmesh firmware` takes from a scenario, so that they equal those of a run."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from decmesh.cli.terminal import log
+from module_agent.mcu.cores import McuError
+from module_agent.step.sources import Sources, read_sources
+from protocol.robot.scenario import Scenario
+
+SCENARIO_FILE = "robot.toml"
+
+
+class SourceBuild(NamedTuple):
+    """A first source, all inputs of its build, and the boards that share it."""
+
+    source: Path
+    sources: Sources
+    joints: list[str]
+
+
+def load_for_build(name: str, settings: Sequence[str]) -> Scenario:
+    """Load a scenario without the ELF files that replace a source. Raises `ScenarioError`."""
+    from decmesh.scenario.load import load, resolved
+    from decmesh.scenario.reading import read_scenario
+    from protocol.process.scenario_loader import is_resolved
+
+    if is_resolved(name):
+        return load(name, list(settings))
+    written = read_scenario(name)
+    for board in _boards(written.tree):
+        if "source" in board and isinstance(board.get("mcu"), dict):
+            board["mcu"].pop("elf", None)
+    return resolved(written, settings, lambda _source: False)
+
+
+def source_builds(scenario: Scenario) -> list[SourceBuild]:
+    """Return the distinct builds of a scenario's step boards. Raises `McuError`."""
+    builds: dict[Sources, SourceBuild] = {}
+    for board in scenario.boards:
+        if board.step is not None and board.step.kind == "source":
+            source = Path(scenario.rig.firmware[board.joint])
+            sources = read_sources(source, board.step.build)
+            builds.setdefault(sources, SourceBuild(source, sources, [])).joints.append(board.joint)
+    return list(builds.values())
+
+
+def folder_scenario(folder: Path) -> str | None:
+    """Return the folder's scenario file if it defines the build. Raises `ScenarioError`.
+
+    A scenario that names only a C file at the folder's top level leaves the folder's own build,
+    with a note if that has other files.
+    """
+    file = folder / SCENARIO_FILE
+    if not file.is_file():
+        return None
+    from decmesh.scenario.reading import read_scenario
+
+    boards = [board for board in _boards(read_scenario(str(file)).tree) if "source" in board]
+    if any(_defines_build(board, folder) for board in boards):
+        return str(file)
+    with suppress(McuError):  # The build reports it.
+        units = {read_sources(Path(board["source"])).units for board in boards}
+        if units - {read_sources(folder).units}:
+            log(f"Building all of {folder}; for the files that a run builds, use --scenario {file}")
+    return None
+
+
+def _defines_build(board: dict[str, Any], folder: Path) -> bool:
+    source = board["source"]
+    if not isinstance(source, str) or board.get("include_dirs") or board.get("defines"):
+        return True
+    path = Path(source).parent if source.endswith(".c") else Path(source)
+    return path.resolve() != folder.resolve()
+
+
+def _boards(tree: dict[str, Any]) -> list[dict[str, Any]]:
+    boards = tree.get("board")
+    return (
+        [board for board in boards if isinstance(board, dict)] if isinstance(boards, list) else []
+    )
