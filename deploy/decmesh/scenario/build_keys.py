@@ -4,7 +4,7 @@ import math
 import re
 from typing import Annotated, Any
 
-from pydantic import AfterValidator, Field, PlainValidator
+from pydantic import AfterValidator, Field, PlainValidator, WithJsonSchema
 
 from protocol.robot.step import BUILD_ENTRIES_MAX, MACRO_NAME
 
@@ -51,7 +51,9 @@ def macro_text(value: MacroValue) -> str:
     return str(int(value) if isinstance(value, bool) else value)
 
 
-SourcePaths = Annotated[str | list[str], PlainValidator(_source)]
+SourcePaths = Annotated[
+    str | list[str], PlainValidator(_source), WithJsonSchema({"type": "string or list of string"})
+]
 IncludeDirs = Annotated[
     list[Annotated[str, AfterValidator(_path)]], Field(max_length=BUILD_ENTRIES_MAX)
 ]
