@@ -129,7 +129,8 @@ def test_a_board_needs_no_more_than_the_protocol_and_zenoh() -> None:
     for path in _files("module_agent"):
         third_party = _imports(path) - set(sys.stdlib_module_names) - {"protocol", "module_agent"}
         emulator = EMULATOR if _name(path).startswith("module_agent/mcu/") else set()
-        assert third_party <= {"msgspec", "zenoh", *emulator}, _name(path)
+        port = {"serial"} if _name(path) == "module_agent/step/serial_chip/line.py" else set()
+        assert third_party <= {"msgspec", "zenoh", *emulator, *port}, _name(path)
 
 
 def test_only_runtimes_and_clients_import_zenoh() -> None:
