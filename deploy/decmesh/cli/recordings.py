@@ -161,7 +161,8 @@ def export(
     """Export ticks, epochs and events as tables, or the CAN traffic.
 
     Column names end in their unit; "Formats" in the manual describes them.
-    --to candump writes a log for CAN tools, and a DBC for compact frames.
+    --to candump writes a log for CAN tools. For compact frames it adds
+    bus.dbc for cantools, and standard.dbc for other tools.
 
     Example: decmesh export runs/storm-20260101-120000 --to csv
     """

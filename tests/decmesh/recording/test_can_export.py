@@ -1,6 +1,7 @@
 """`decmesh export --to candump`, read back with python-can and cantools."""
 
 import json
+import re
 import struct
 from collections import defaultdict
 from itertools import pairwise
@@ -38,6 +39,11 @@ CLASSICAL = "bus.kind=can", "bus.every_ticks=4", "election.rounds=14"
 LINKS = ["hip/link/knee", "knee/link/ankle", "ankle/link/knee", "knee/link/hip"]
 """The links of `can-fd` by priority."""
 AGES = {"echo_age_ticks": "echo_tick", "sample_age_ticks": "sample_tick"}
+TOOLS_NOTE = (
+    "use bus.dbc with cantools, and standard.dbc with canmatrix and other tools;"
+    " standard.dbc gives 16-bit floats as raw integers"
+)
+BIPED = "bus.kind=can-fd", "run.link_frame=compact", "bus.every_ticks=4", "event=[]"
 
 
 def exported(recorded, folder, time_range=WHOLE_RUN):
@@ -88,7 +94,7 @@ def assert_recorded_values(database, message, recorded):
 def test_cantools_decodes_the_recorded_values(tmp_path, settings, log, frames):
     write_mcap(spool("can-fd", BRIEF, *settings), tmp_path / "run.mcap")
     result = CliRunner().invoke(app, ["export", str(tmp_path), "--to", "candump", "--json"])
-    names = dict.fromkeys(["bus.log", log, "bus.dbc"])
+    names = dict.fromkeys(["bus.log", log, "bus.dbc", "standard.dbc"])
     assert json.loads(result.stdout) == {"files": [str(tmp_path / name) for name in names]}
     database = cantools.database.load_file(tmp_path / "bus.dbc")
     recorded, messages = link_messages(tmp_path / "run.mcap"), read_log(tmp_path / log)
@@ -96,6 +102,56 @@ def test_cantools_decodes_the_recorded_values(tmp_path, settings, log, frames):
     assert {message.is_extended_id for message in messages} == {"bus.extended_ids=true" in settings}
     signals = set().union(*(assert_recorded_values(database, m, recorded) for m in messages))
     assert signals >= set(LinkFrame._fields) - {"heard_tick", "felt", "payload", "silent"}
+
+
+def from_binary16(bits):
+    """Apply the conversion in the comments of standard.dbc."""
+    s, e, m = bits >> 15, bits >> 10 & 31, bits & 1023
+    return (-1) ** s * (2 ** (e - 15) * (1 + m / 1024) if e else m / 2**24)
+
+
+@pytest.mark.parametrize(
+    "scenario", [("can-fd",), ("can-fd", "bus.extended_ids=true"), ("biped", *BIPED)]
+)
+def test_the_standard_dbc_has_valid_floats_and_the_same_values(tmp_path, scenario):
+    messages, _ = exported(spool(*scenario, BRIEF), tmp_path)
+    paths = tmp_path / "bus.dbc", tmp_path / "standard.dbc"
+    floats, standard = map(cantools.database.load_file, paths)
+    assert {s.length for m in standard.messages for s in m.signals if s.is_float} == {32}
+    for message in messages:
+        definition = standard.get_message_by_frame_id(message.arbitration_id)
+        values = definition.decode(message.data)
+        for signal in filter(attrgetter("comment"), definition.signals):
+            assert "(-1)^s * 2^(e - 15) * (1 + m / 1024), or (-1)^s * m / 2^24" in signal.comment
+            values[signal.name] = from_binary16(values[signal.name])
+        assert values == floats.decode_message(message.arbitration_id, message.data)
+    fd_format = "15" if messages[0].is_extended_id else "14"
+    for text in map(Path.read_text, paths):
+        marks = re.findall(r'^BA_ "VFrameFormat" BO_ (\d+) (\d+);', text, re.MULTILINE)
+        assert marks == [(number, fd_format) for number in re.findall(r"\nBO_ (\d+)", text)]
+
+
+def test_the_ankle_link_decodes_to_the_torque_and_health_of_each_leg(tmp_path):
+    recorded = spool("biped", *BIPED, BRIEF)
+    write_mcap(recorded, tmp_path / "run.mcap")
+    messages, _ = exported(tmp_path, tmp_path)
+    database = cantools.database.load_file(tmp_path / "bus.dbc")
+    ankles = {recorded.scenario.joints[board]: board for board in recorded.scenario.ankles}
+    answers = {record.tick: record.answers for record in recorded.ticks}
+    reports = defaultdict(list)
+    for message in messages:
+        definition = database.get_message_by_frame_id(message.arbitration_id)
+        (sender,), (receiver,) = definition.senders, definition.signals[0].receivers
+        values = definition.decode(message.data, allow_excess=False)
+        assert ("torque_nm" in values) == ({sender, receiver} == set(ankles))
+        if "torque_nm" in values:
+            tick = values["tick"] - values["sample_age_ticks"]
+            torque_nm = decode(TorqueFrame, answers[tick][ankles[sender]]).torque_nm
+            assert values["torque_nm"] == pytest.approx(torque_nm, rel=2**-11, abs=2**-25)
+            reports[sender].append((values["torque_nm"] != 0, values["healthy"]))
+    assert {sender: sent[-1] for sender, sent in reports.items()} == dict.fromkeys(
+        ankles, (True, 1)
+    )
 
 
 def test_frames_end_at_the_times_of_the_recorded_bus(tmp_path):
@@ -107,7 +163,7 @@ def test_frames_end_at_the_times_of_the_recorded_bus(tmp_path):
     ]
     assert {(message.is_fd, message.bitrate_switch) for message in messages} == {(True, True)}
     assert cantools.database.load_file(tmp_path / "bus.dbc").decode_message(0, bytes(8)) == {}
-    assert notes == []
+    assert notes == [TOOLS_NOTE]
 
 
 @pytest.mark.parametrize(
@@ -165,7 +221,7 @@ def with_last_receipt(recorded, **changes):
 def test_content_that_fails_the_recorded_checksum_is_marked_as_unknown(tmp_path):
     messages, notes = exported(with_last_receipt(spool("can-fd", BRIEF), sent_crc=1), tmp_path)
     assert [(m.arbitration_id, m.data) for m in messages if not any(m.data)] == [(62, bytes(48))]
-    assert " 1 CAN" in notes[0]
+    assert " 1 CAN" in notes[1]
 
 
 def test_an_external_board_has_the_bytes_that_its_neighbour_forwarded(tmp_path):
@@ -179,7 +235,8 @@ def test_an_external_board_has_the_bytes_that_its_neighbour_forwarded(tmp_path):
     )
     write_mcap(external, tmp_path / "run.mcap")
     messages, notes = exported(tmp_path, tmp_path)
-    assert (messages[-4].arbitration_id, messages[-4].data, notes) == (33, sent + bytes(3), [])
+    assert (messages[-4].arbitration_id, messages[-4].data) == (33, sent + bytes(3))
+    assert notes == [TOOLS_NOTE]
 
 
 @pytest.mark.skipif(not which("cc"), reason="needs a C compiler")

@@ -1,7 +1,7 @@
 """A DBC file for compact link frames, with one message per link and layout.
 
-DBC has no type for binary16. These signals are declared as floats of 16 bits, which cantools
-decodes as such.
+DBC has no type for binary16. One variant declares these signals as floats of 16 bits, which only
+cantools decodes. The standard variant declares their raw bits, with the conversion in a comment.
 """
 
 from collections.abc import Container, Iterator, Sequence
@@ -30,7 +30,12 @@ FRAME_FORMATS = (
 KEYWORDS = "CM_", "BA_DEF_", "BA_", "BA_DEF_DEF_", "SIG_VALTYPE_"
 COMMENT = (
     "Compact link frames of decmesh. A message's name ends in the five layout bits, in hex."
-    " Floats of 16 bits are IEEE 754 binary16. An age of 255 means none."
+    " {} are IEEE 754 binary16. An age of 255 means none."
+)
+CONVERSION = (
+    "Raw IEEE 754 binary16{unit}. With s = bit 15, e = bits 14 to 10 and m = bits 9 to 0, the value"
+    " is (-1)^s * 2^(e - 15) * (1 + m / 1024), or (-1)^s * m / 2^24 if e = 0."
+    " With e = 31 it is not finite."
 )
 
 
@@ -41,6 +46,7 @@ class Signal(NamedTuple):
     bits: int
     kind: str = "unsigned"
     unit: str = ""
+    comment: str = ""
 
 
 class Message(NamedTuple):
@@ -76,26 +82,34 @@ def dbc_text(
     joints: Sequence[str],
     identifiers: Container[int],
     ankles: Container[int] = (),
+    *,
+    standard: bool = False,
 ) -> str:
-    """Describe those of the identifiers that are background traffic or compact frames."""
+    """Describe those of the identifiers that are background traffic or compact frames.
+
+    With `standard`, binary16 values are unsigned integers.
+    """
     extended = are_extended(layout)
     messages = [
-        message._replace(identifier=message.identifier | EXTENDED_FLAG * extended)
+        message._replace(
+            identifier=message.identifier | EXTENDED_FLAG * extended,
+            signals=[*map(_standard, message.signals)] if standard else message.signals,
+        )
         for message in _messages(layout, joints, identifiers, ankles)
     ]
     lines = ['VERSION ""', "", "NS_ :", *(f"\t{word}" for word in KEYWORDS), "", "BS_:", ""]
     lines += [f"BU_: {' '.join(joints)}", ""]
     for message in messages:
         lines += _definition(message)
-    formats = ",".join(f'"{name}"' for name in FRAME_FORMATS)
+    halves = "Signals with a comment" if standard else "Floats of 16 bits"
+    lines.append(f'CM_ "{COMMENT.format(halves)}";')
     lines += [
-        f'CM_ "{COMMENT}";',
-        'BA_DEF_ "BusType" STRING;',
-        f'BA_DEF_ BO_ "VFrameFormat" ENUM {formats};',
-        'BA_DEF_DEF_ "BusType" "CAN";',
-        f'BA_DEF_DEF_ "VFrameFormat" "{"Extended" if extended else "Standard"}CAN_FD";',
-        'BA_ "BusType" "CAN FD";',
+        f'CM_ SG_ {message.identifier} {signal.name} "{signal.comment}";'
+        for message in messages
+        for signal in message.signals
+        if signal.comment
     ]
+    lines += _attributes(messages, "ExtendedCAN_FD" if extended else "StandardCAN_FD")
     lines += [
         f"SIG_VALTYPE_ {message.identifier} {signal.name} : 1;"
         for message in messages
@@ -103,6 +117,28 @@ def dbc_text(
         if signal.kind == "float"
     ]
     return "".join(f"{line}\r\n" for line in lines)
+
+
+def _standard(signal: Signal) -> Signal:
+    """Replace a binary16 signal by its raw bits, which have no unit."""
+    if (signal.kind, signal.bits) != ("float", 16):
+        return signal
+    unit = f", in {signal.unit}" if signal.unit else ""
+    return Signal(signal.name, signal.bits, comment=CONVERSION.format(unit=unit))
+
+
+def _attributes(messages: Sequence[Message], frame_format: str) -> list[str]:
+    """Mark each message as CAN-FD, because some tools ignore an attribute's default."""
+    formats = ",".join(f'"{name}"' for name in FRAME_FORMATS)
+    index = FRAME_FORMATS.index(frame_format)
+    return [
+        'BA_DEF_ "BusType" STRING;',
+        f'BA_DEF_ BO_ "VFrameFormat" ENUM {formats};',
+        'BA_DEF_DEF_ "BusType" "CAN";',
+        f'BA_DEF_DEF_ "VFrameFormat" "{frame_format}";',
+        'BA_ "BusType" "CAN FD";',
+        *(f'BA_ "VFrameFormat" BO_ {message.identifier} {index};' for message in messages),
+    ]
 
 
 def _messages(
@@ -136,7 +172,7 @@ def _signals(code: int, body: Sequence[Signal]) -> list[Signal]:
 def _definition(message: Message) -> Iterator[str]:
     yield f"BO_ {message.identifier} {message.name}: {message.size_bytes} {message.sender}"
     start = 0
-    for name, bits, kind, unit in message.signals:
+    for name, bits, kind, unit, _ in message.signals:
         sign = "+" if kind == "unsigned" else "-"
         yield f' SG_ {name} : {start}|{bits}@1{sign} (1,0) [0|0] "{unit}" {message.receiver}'
         start += bits

@@ -1,4 +1,4 @@
-"""Export of a run's CAN traffic in the log format of `candump -L`, with a DBC file."""
+"""Export of a run's CAN traffic in the log format of `candump -L`, with DBC files."""
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
@@ -18,7 +18,8 @@ from protocol.process.exit_codes import ExitCode
 from protocol.robot.bus import padded_data
 from protocol.wire.user_frames import CAN_DATA_BYTES_MAX, STANDARD_ID_MAX
 
-LOG, REASSEMBLED, DBC = "bus.log", "reassembled.log", "bus.dbc"
+LOG, REASSEMBLED = "bus.log", "reassembled.log"
+DBC, STANDARD_DBC = "bus.dbc", "standard.dbc"
 INTERFACE = "can0"
 
 
@@ -67,10 +68,13 @@ def export_can(
         counts = _write_logs(frames, _line_format(layout), files)
     if layout is None:
         return CanExport(files, ["the run has no [bus], so frames have the time of their queuing"])
-    if is_compact:
-        files.append(folder / DBC)
+    for name in (DBC, STANDARD_DBC) if is_compact else ():
+        standard = name == STANDARD_DBC
+        files.append(folder / name)
         with atomic_text(files[-1]) as file:
-            file.write(dbc_text(layout, scenario.joints, counts, scenario.ankles))
+            file.write(
+                dbc_text(layout, scenario.joints, counts, scenario.ankles, standard=standard)
+            )
     notes = [] if layout.user_frames else [*_notes(layout, counts, is_compact=is_compact)]
     return CanExport(files, notes)
 
@@ -127,8 +131,13 @@ def _write_logs(frames: Iterable[CanFrame], form: LineFormat, paths: list[Path])
 def _notes(layout: BusLayout, counts: Counter[int], *, is_compact: bool) -> Iterator[str]:
     if not is_compact:
         yield "no DBC was written: only frames with run.link_frame=compact have a fixed layout"
-    elif layout.settings.kind == "can":
-        yield f"classical CAN splits link frames, so {DBC} describes {REASSEMBLED}"
+    else:
+        yield (
+            f"use {DBC} with cantools, and {STANDARD_DBC} with canmatrix and other tools;"
+            f" {STANDARD_DBC} gives 16-bit floats as raw integers"
+        )
+        if layout.settings.kind == "can":
+            yield f"classical CAN splits link frames, so the DBC files describe {REASSEMBLED}"
     if are_extended(layout) and not layout.settings.extended_ids:
         yield (
             f"{len(layout.sizes)} links need 29-bit identifiers in the log, but its times are those"
