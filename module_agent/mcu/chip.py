@@ -66,7 +66,7 @@ class Chip:
         return self._processor.cycle()
 
     def read(self, address: int, size: int) -> bytes | None:
-        """Read memory or emulated registers without side effects. None if they are not mapped."""
+        """Read memory or registers without side effects. None if the firmware cannot read them."""
         return self._processor.read(address, size)
 
     def write(self, address: int, data: bytes) -> bool:

@@ -1,5 +1,7 @@
 /* Exception entry and return (B1.5.6, B1.5.8). The floating-point state is stacked at once, which
  * firmware cannot distinguish from lazy stacking.
+ *
+ * A fault during entry or return pushes no further frame: its handler is tail-chained (B1.5.11).
  */
 #include <string.h>
 
@@ -49,11 +51,13 @@ static void switch_mode(processor_t *cpu, uint32_t xpsr, uint32_t control) {
   cpu->event = true;
 }
 
+/* The stack pointer moves even if the frame cannot be written. */
 static bool push_frame(processor_t *cpu, bool extended) {
   uint32_t sp = get(cpu, CPU_SP), address = (sp - frame_bytes(extended)) & ~7u;
   uint8_t *stack = ram_at(cpu, address, frame_bytes(extended));
   if (stack == NULL) {
-    fail(cpu, "hard fault (exception frame at 0x%08x is outside RAM)", address);
+    record_cause(cpu, "exception frame at 0x%08x is outside RAM", address);
+    set(cpu, CPU_SP, address);
     return false;
   }
   stack_frame_t frame = {.pc = get(cpu, CPU_PC), .xpsr = get(cpu, CPU_XPSR)};
@@ -68,36 +72,68 @@ static bool push_frame(processor_t *cpu, bool extended) {
   return true;
 }
 
-void enter_exception(processor_t *cpu, int number) {
+/* Returns the vector of an exception, and records a missing handler while its place is known. */
+static uint32_t read_vector(processor_t *cpu, int number) {
   const uint32_t *vector = (uint32_t *)memory_at(cpu, SYSTEM(cpu, VTOR) + 4 * number, 4);
   if (vector == NULL || !(*vector & 1) || !region_at(cpu, *vector)) {
-    fail(cpu, "hard fault (no handler for exception %d in the vector table at 0x%08x)", number,
-         SYSTEM(cpu, VTOR));
-    return;
+    record_cause(cpu, "no handler for exception %d in the vector table at 0x%08x", number,
+                 SYSTEM(cpu, VTOR));
+    cpu->faults.unresolved = true;
   }
-  uint32_t control = get(cpu, CPU_CONTROL), xpsr = get(cpu, CPU_XPSR);
-  bool extended = control & CONTROL_FP_ACTIVE && SYSTEM(cpu, FPCCR) & FPCCR_ASPEN;
-  if (!push_frame(cpu, extended))
+  if (vector == NULL)
+    cpu->stop = FAILED;
+  return vector ? *vector : 0;
+}
+
+/* Jumps to a handler, with the return code `code` in LR. */
+static void start_handler(processor_t *cpu, int number, uint32_t vector, uint32_t code) {
+  record_software_fault(cpu, number);
+  if (cpu->stop == FAILED)
     return;
-  switch_mode(cpu, (xpsr & XPSR_FLAGS) | THUMB_STATE | number, control & CONTROL_UNPRIVILEGED);
+  switch_mode(cpu, (get(cpu, CPU_XPSR) & XPSR_FLAGS) | THUMB_STATE | number,
+              get(cpu, CPU_CONTROL) & CONTROL_UNPRIVILEGED);
   clear_exclusive_monitor(cpu);
-  set(cpu, CPU_LR,
-      RETURN_CONSTANT | (extended ? 0 : RETURN_BASIC_FRAME) |
-          (xpsr & EXCEPTION_NUMBER ? 0 : RETURN_TO_THREAD) |
-          (control & CONTROL_PROCESS_STACK ? RETURN_PROCESS_STACK : 0));
-  set(cpu, CPU_PC, *vector);
+  set(cpu, CPU_LR, code);
+  set(cpu, CPU_PC, vector);
   assign(&cpu->pending, number, false);
   assign(&cpu->active, number, true);
   cpu->other_cycles += ENTRY_CYCLES;
+  if (!(vector & 1) || !region_at(cpu, vector))
+    raise_fault(cpu, fetch_fault(cpu, vector), vector);
 }
 
-static bool is_valid_return(processor_t *cpu, uint32_t code, const stack_frame_t *frame) {
-  uint32_t target = frame->xpsr & EXCEPTION_NUMBER;
-  if ((code & ~(RETURN_PROCESS_STACK | RETURN_TO_THREAD | RETURN_BASIC_FRAME)) != RETURN_CONSTANT)
+/* Takes the most urgent pending exception without pushing a frame. */
+static void tail_chain(processor_t *cpu, uint32_t code) {
+  int number = preempting_exception(cpu, false);
+  start_handler(cpu, number, read_vector(cpu, number), code);
+}
+
+void enter_exception(processor_t *cpu, int number) {
+  uint32_t control = get(cpu, CPU_CONTROL), vector = read_vector(cpu, number);
+  bool extended = control & CONTROL_FP_ACTIVE && SYSTEM(cpu, FPCCR) & FPCCR_ASPEN;
+  uint32_t code = RETURN_CONSTANT | (extended ? 0 : RETURN_BASIC_FRAME) |
+                  (get(cpu, CPU_IPSR) ? 0 : RETURN_TO_THREAD) |
+                  (control & CONTROL_PROCESS_STACK ? RETURN_PROCESS_STACK : 0);
+  if (push_frame(cpu, extended)) {
+    start_handler(cpu, number, vector, code);
+  } else if (pend_fault(cpu, FAULT_STACKING)) {
+    assign(&cpu->pending, number, true);
+    tail_chain(cpu, code);
+  }
+}
+
+static bool is_valid_code(processor_t *cpu, uint32_t code, int number) {
+  if ((code & ~(RETURN_PROCESS_STACK | RETURN_TO_THREAD | RETURN_BASIC_FRAME)) != RETURN_CONSTANT ||
+      number >= EXCEPTIONS || !contains(&cpu->active, number))
     return false;
   if (code & RETURN_TO_THREAD)
-    return target == 0 && (active_count(cpu) == 1 || SYSTEM(cpu, CCR) & CCR_NONBASETHRDENA);
-  return !(code & RETURN_PROCESS_STACK) && target < EXCEPTIONS && contains(&cpu->active, target);
+    return active_count(cpu) == 1 || SYSTEM(cpu, CCR) & CCR_NONBASETHRDENA;
+  return !(code & RETURN_PROCESS_STACK);
+}
+
+static bool matches_mode(uint32_t code, const stack_frame_t *frame) {
+  return code & RETURN_TO_THREAD ? !(frame->xpsr & EXCEPTION_NUMBER)
+                                 : frame->xpsr & EXCEPTION_NUMBER;
 }
 
 static void restore(processor_t *cpu, uint32_t code, const stack_frame_t *frame) {
@@ -116,6 +152,14 @@ static void restore(processor_t *cpu, uint32_t code, const stack_frame_t *frame)
   begin_it_block(cpu, frame->pc & ~1u, (frame->xpsr >> 25 & 3) | (frame->xpsr >> 8 & 12));
 }
 
+static void deactivate(processor_t *cpu, int number) {
+  if (number < EXCEPTIONS)
+    assign(&cpu->active, number, false);
+  if (number != NMI)
+    set(cpu, CPU_FAULTMASK, 0);
+  cpu->other_cycles += RETURN_CYCLES;
+}
+
 void return_from_exception(processor_t *cpu) {
   uint32_t code = get(cpu, CPU_PC) | (get(cpu, CPU_EPSR) & THUMB_STATE ? 1 : 0);
   int number = (int)get(cpu, CPU_IPSR), stack_id = code & RETURN_PROCESS_STACK ? CPU_PSP : CPU_MSP;
@@ -125,18 +169,24 @@ void return_from_exception(processor_t *cpu) {
   stack_frame_t frame = {0};
   if (stack != NULL)
     memcpy(&frame, stack, size);
-  if (stack == NULL || number >= EXCEPTIONS || !is_valid_return(cpu, code, &frame)) {
-    fail(cpu, "hard fault (invalid exception return 0x%08x with the frame at 0x%08x)", code, sp);
+  bool is_valid = is_valid_code(cpu, code, number), ends_fault = in_fault_handler(cpu);
+  deactivate(cpu, number);
+  if (is_valid && stack != NULL && matches_mode(code, &frame)) {
+    if (ends_fault)
+      cpu->faults.returned_at = cpu->instructions;
+    end_incident(cpu);
+    set(cpu, stack_id, sp + size + (frame.xpsr & XPSR_PADDED ? 4 : 0));
+    restore(cpu, code, &frame);
+    if (code & RETURN_TO_THREAD && SYSTEM(cpu, SCR) & SCR_SLEEPONEXIT)
+      cpu->sleep = WAITS_FOR_INTERRUPT;
     return;
   }
-  if (in_fault_handler(cpu))
-    cpu->faults.returned_at = cpu->instructions;
-  assign(&cpu->active, number, false);
-  if (number != NMI)
-    set(cpu, CPU_FAULTMASK, 0);
-  set(cpu, stack_id, sp + size + (frame.xpsr & XPSR_PADDED ? 4 : 0));
-  restore(cpu, code, &frame);
-  cpu->other_cycles += RETURN_CYCLES;
-  if (code & RETURN_TO_THREAD && SYSTEM(cpu, SCR) & SCR_SLEEPONEXIT)
-    cpu->sleep = WAITS_FOR_INTERRUPT;
+  /* A pending exception runs before the frame is read, so a scheduler can replace a lost task. */
+  cpu->faults.unresolved |= ends_fault;
+  if (!is_valid || !preempting_exception(cpu, false)) {
+    record_cause(cpu, "invalid exception return 0x%08x with the frame at 0x%08x", code, sp);
+    if (!pend_fault(cpu, is_valid && stack == NULL ? FAULT_UNSTACKING : FAULT_RETURN))
+      return;
+  }
+  tail_chain(cpu, code);
 }

@@ -134,9 +134,9 @@ static void handle_trap(processor_t *cpu) {
     if (*(uint16_t *)memory_at(cpu, cpu->pc, 2) == SEMIHOSTING_CALL)
       cpu->stop = SEMIHOSTING;
     else if (get(cpu, CPU_IPSR))
-      fail(cpu, "hard fault (breakpoint in the handler of exception %u)", get(cpu, CPU_IPSR));
+      raise_fault(cpu, FAULT_HANDLER_BREAKPOINT, get(cpu, CPU_IPSR));
     else
-      fail(cpu, "hard fault (breakpoint)");
+      raise_fault(cpu, FAULT_BREAKPOINT, 0);
     break;
   case TRAP_NO_COPROCESSOR:
     raise_fault(cpu, FAULT_COPROCESSOR, 0);

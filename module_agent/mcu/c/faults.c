@@ -16,9 +16,12 @@ enum {
   IACCVIOL = 1,
   IBUSERR = 1 << 8,
   PRECISERR = 1 << 9,
+  UNSTKERR = 1 << 11,
+  STKERR = 1 << 12,
   BFARVALID = 1 << 15,
   UNDEFINSTR = 1 << 16,
   INVSTATE = 1 << 17,
+  INVPC = 1 << 18,
   NOCP = 1 << 19,
   UNALIGNED = 1 << 24,
   DIVBYZERO = 1 << 25,
@@ -27,7 +30,7 @@ enum {
 static const struct {
   int exception;
   uint32_t status;
-  const char *format;
+  const char *format; /* NULL for the faults of `pend_fault` */
 } FAULTS[] = {
     [FAULT_READ] = {BUS_FAULT, PRECISERR | BFARVALID, "read from 0x%08x"},
     [FAULT_WRITE] = {BUS_FAULT, PRECISERR | BFARVALID, "write to 0x%08x"},
@@ -41,12 +44,23 @@ static const struct {
     [FAULT_UNALIGNED] = {USAGE_FAULT, UNALIGNED, "unaligned access with the base address 0x%08x"},
     [FAULT_DIVISION] = {USAGE_FAULT, DIVBYZERO, "division by zero"},
     [FAULT_MASKED_SVC] = {HARD_FAULT, 0, "supervisor call while SVCall is masked"},
+    [FAULT_BREAKPOINT] = {HARD_FAULT, 0, "breakpoint"},
+    [FAULT_HANDLER_BREAKPOINT] = {HARD_FAULT, 0, "breakpoint in the handler of exception %u"},
+    [FAULT_STACKING] = {BUS_FAULT, STKERR, NULL},
+    [FAULT_UNSTACKING] = {BUS_FAULT, UNSTKERR, NULL},
+    [FAULT_RETURN] = {USAGE_FAULT, INVPC, NULL},
 };
 
 bool in_fault_handler(const processor_t *cpu) { return cpu->active.words[0] >> HARD_FAULT & 15; }
 
-static bool has_incident(const processor_t *cpu) {
-  return cpu->stop == FAILED || cpu->faults.raised || in_fault_handler(cpu);
+bool has_incident(const processor_t *cpu) {
+  return cpu->stop == FAILED || cpu->faults.raised || cpu->faults.unresolved ||
+         in_fault_handler(cpu);
+}
+
+/* Called when a handler has ended. A fault that is still pending belongs to the same incident. */
+void end_incident(processor_t *cpu) {
+  cpu->faults.unresolved &= (cpu->pending.words[0] >> HARD_FAULT & 15) != 0;
 }
 
 /* Completes an incident whose text has been written, and shows it to the debugger. */
@@ -78,6 +92,27 @@ void fail(processor_t *cpu, const char *format, ...) {
   stop_engine(cpu);
 }
 
+/* Begins an incident, unless the fault follows from an earlier one. */
+void record_cause(processor_t *cpu, const char *format, ...) {
+  faults_t *faults = &cpu->faults;
+  if (has_incident(cpu))
+    return;
+  char cause[128];
+  va_list arguments;
+  va_start(arguments, format);
+  vsnprintf(cause, sizeof cause, format, arguments);
+  va_end(arguments);
+  snprintf(faults->incident.text, sizeof faults->incident.text, "hard fault (%s)", cause);
+  faults->timeout_at = cpu->instructions + HANDLER_INSTRUCTIONS_MAX;
+  record_position(cpu);
+}
+
+/* Called before an exception becomes active. SHCSR can start a fault handler without a fault. */
+void record_software_fault(processor_t *cpu, int number) {
+  if (number >= HARD_FAULT && number <= USAGE_FAULT)
+    record_cause(cpu, "exception %d is pending or active in SHCSR", number);
+}
+
 void raise_fault(processor_t *cpu, fault_t fault, uint32_t address) {
   faults_t *faults = &cpu->faults;
   if (cpu->stop == FAILED || faults->raised)
@@ -85,15 +120,9 @@ void raise_fault(processor_t *cpu, fault_t fault, uint32_t address) {
   /* The handler has returned to the instruction without removing the cause. */
   bool repeats = faults->returned_at && cpu->instructions - faults->returned_at <= 1 &&
                  get(cpu, CPU_PC) == faults->return_address;
-  if (repeats) {
+  if (repeats)
     cpu->stop = FAILED;
-  } else if (!in_fault_handler(cpu)) {
-    char cause[64];
-    snprintf(cause, sizeof cause, FAULTS[fault].format, address);
-    snprintf(faults->incident.text, sizeof faults->incident.text, "hard fault (%s)", cause);
-    faults->timeout_at = cpu->instructions + HANDLER_INSTRUCTIONS_MAX;
-    record_position(cpu);
-  }
+  record_cause(cpu, FAULTS[fault].format, address);
   faults->return_address = get(cpu, CPU_PC);
   SYSTEM(cpu, CFSR) |= FAULTS[fault].status;
   if (FAULTS[fault].status & BFARVALID)
@@ -102,14 +131,33 @@ void raise_fault(processor_t *cpu, fault_t fault, uint32_t address) {
   stop_engine(cpu);
 }
 
-/* A fault that is disabled or masked escalates. If a hard fault is masked, the core locks up. */
+/* A fault that is disabled or masked escalates. If a hard fault is masked, the core locks up, and
+ * the result is 0.
+ */
+static int escalated(processor_t *cpu, int number) {
+  if (number != HARD_FAULT && can_preempt(cpu, number))
+    return number;
+  SYSTEM(cpu, HFSR) |= HFSR_FORCED;
+  if (can_preempt(cpu, HARD_FAULT))
+    return HARD_FAULT;
+  cpu->stop = FAILED;
+  return 0;
+}
+
 void take_fault(processor_t *cpu) {
-  int number = can_preempt(cpu, cpu->faults.raised) ? cpu->faults.raised : HARD_FAULT;
-  if (number == HARD_FAULT)
-    SYSTEM(cpu, HFSR) |= HFSR_FORCED;
-  if (can_preempt(cpu, number))
-    enter_exception(cpu, number);
-  else
-    cpu->stop = FAILED;
+  int number = escalated(cpu, cpu->faults.raised);
   cpu->faults.raised = 0;
+  cpu->faults.unresolved = true;
+  if (number)
+    enter_exception(cpu, number);
+}
+
+/* Pends a fault of exception entry or return, after `record_cause`. Returns false at a lockup. */
+bool pend_fault(processor_t *cpu, fault_t fault) {
+  SYSTEM(cpu, CFSR) |= FAULTS[fault].status;
+  cpu->faults.unresolved = true;
+  int number = escalated(cpu, FAULTS[fault].exception);
+  if (number)
+    set_pending(cpu, number);
+  return number && cpu->stop != FAILED;
 }

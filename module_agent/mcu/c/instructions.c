@@ -45,12 +45,12 @@ static void count_it_block(processor_t *cpu, unsigned mask) {
   cpu->code->counts[(cpu->pc - cpu->code->start) / 2] += count;
 }
 
-/* All offsets of these instructions are multiples of four, so the base decides (A3.2.1). */
-static void require_alignment(processor_t *cpu, unsigned base) {
+/* All offsets of these instructions are multiples of `bytes`, so the base decides (A3.2.1). */
+static void require_alignment(processor_t *cpu, unsigned base, unsigned bytes) {
   if (base == SP || base == PC)
     return;
   uint32_t address = get(cpu, core_register(base));
-  if (address % 4)
+  if (address % bytes)
     raise_fault(cpu, FAULT_UNALIGNED, address);
 }
 
@@ -61,7 +61,9 @@ static void inspect_wide_access(processor_t *cpu, uint16_t first, uint16_t secon
   if ((first & 0xFF70) == 0xE850 && !is_table_branch)
     cpu->exclusive_access = true;
   if (!is_narrow)
-    require_alignment(cpu, first & 15);
+    require_alignment(cpu, first & 15, 4);
+  else if ((second & 0xF0) == 0x50) /* LDREXH, STREXH */
+    require_alignment(cpu, first & 15, 2);
 }
 
 static void inspect_coprocessor(processor_t *cpu, uint16_t first, uint16_t second) {
@@ -72,7 +74,7 @@ static void inspect_coprocessor(processor_t *cpu, uint16_t first, uint16_t secon
   if (access != FULL_ACCESS && !(access == PRIVILEGED_ACCESS && is_privileged(cpu)))
     raise_fault(cpu, FAULT_FPU_DISABLED, 0);
   else if ((first & 0xFE00) == 0xEC00 && (first & 0xFFE0) != 0xEC40)
-    require_alignment(cpu, first & 15);
+    require_alignment(cpu, first & 15, 4);
 }
 
 static void inspect_division(processor_t *cpu, uint16_t second) {
@@ -89,7 +91,7 @@ void inspect_instruction(processor_t *cpu, uint16_t first, uint16_t second) {
   else if ((first & 0xFE00) == 0xE800)
     inspect_wide_access(cpu, first, second);
   else if ((first & 0xF000) == 0xC000)
-    require_alignment(cpu, first >> 8 & 7);
+    require_alignment(cpu, first >> 8 & 7, 4);
   else if ((first & 0xFFD0) == 0xFB90)
     inspect_division(cpu, second);
   else if ((first & 0xFFE0) == 0xB660 || (first & 0xFFF0) == 0xF380)

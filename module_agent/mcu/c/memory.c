@@ -135,7 +135,7 @@ bool on_tlb_fill(void *handle, uint64_t page, int access, tlb_entry_t *entry, vo
   return true;
 }
 
-static fault_t fetch_fault(processor_t *cpu, uint32_t address) {
+fault_t fetch_fault(processor_t *cpu, uint32_t address) {
   bool is_peripheral = address - 0x40000000u < 0x20000000u || address >= 0xA0000000u; /* B3.1 */
   if (is_peripheral)
     return FAULT_EXECUTE_NEVER;

@@ -128,15 +128,42 @@ static void write_icsr(processor_t *cpu, uint32_t value) {
     set_pending(cpu, SYSTICK);
 }
 
-static uint32_t read_shcsr(const processor_t *cpu) {
-  static const int ACTIVE_BITS[12] = {
-      [0] = MEMORY_FAULT, [1] = BUS_FAULT, [3] = USAGE_FAULT,
-      [7] = SVCALL,       [10] = PENDSV,   [11] = SYSTICK,
-  };
-  uint32_t value = (cpu->enabled.words[0] >> MEMORY_FAULT & 7) << 16;
-  for (int bit = 0; bit < 12; bit++)
-    value |= (uint32_t)contains(&cpu->active, ACTIVE_BITS[bit]) << bit;
+/* The exception of each bit of SHCSR. The bits are active, then pending, then enabled flags. */
+enum { SHCSR_PENDING = 12, SHCSR_ENABLED = 16, SHCSR_BITS = 19 };
+static const int SHCSR_EXCEPTIONS[SHCSR_BITS] = {
+    [0] = MEMORY_FAULT,  [1] = BUS_FAULT,    [3] = USAGE_FAULT, [7] = SVCALL,
+    [8] = DEBUG_MONITOR, [10] = PENDSV,      [11] = SYSTICK,    [12] = USAGE_FAULT,
+    [13] = MEMORY_FAULT, [14] = BUS_FAULT,   [15] = SVCALL,     [16] = MEMORY_FAULT,
+    [17] = BUS_FAULT,    [18] = USAGE_FAULT,
+};
+
+static exception_set_t *shcsr_set(processor_t *cpu, int bit) {
+  return bit < SHCSR_PENDING ? &cpu->active : bit < SHCSR_ENABLED ? &cpu->pending : &cpu->enabled;
+}
+
+static uint32_t read_shcsr(processor_t *cpu) {
+  uint32_t value = 0;
+  for (int bit = 0; bit < SHCSR_BITS; bit++)
+    value |= (uint32_t)contains(shcsr_set(cpu, bit), SHCSR_EXCEPTIONS[bit]) << bit;
   return value;
+}
+
+static void write_shcsr(processor_t *cpu, uint32_t value) {
+  bool was_in_fault_handler = in_fault_handler(cpu);
+  for (int bit = 0; bit < SHCSR_BITS; bit++) {
+    if (bit < SHCSR_PENDING && value >> bit & 1)
+      record_software_fault(cpu, SHCSR_EXCEPTIONS[bit]);
+    if (SHCSR_EXCEPTIONS[bit])
+      assign(shcsr_set(cpu, bit), SHCSR_EXCEPTIONS[bit], value >> bit & 1);
+  }
+  if (was_in_fault_handler && !in_fault_handler(cpu))
+    end_incident(cpu);
+}
+
+/* Exceptions 7 to 10 and 13 are reserved. */
+static uint32_t priority_bits(uint32_t offset) {
+  static const uint32_t IMPLEMENTED[] = {0x00FFFFFF, 0xFF000000, 0xFFFF00FF};
+  return PRIORITY_BITS & (offset < SHPR ? UINT32_MAX : IMPLEMENTED[(offset - SHPR) / 4]);
 }
 
 /* Both functions return false for a register that needs no handling here. */
@@ -156,16 +183,14 @@ bool nvic_write(processor_t *cpu, uint32_t offset, uint32_t value, uint32_t mask
   if (is_in_bank(offset)) {
     write_bank(cpu, offset, value);
   } else if (offset - NVIC_IPR < EXCEPTIONS - FIRST_IRQ || offset - SHPR < SHPR_BYTES) {
-    SYSTEM(cpu, offset) = merged(SYSTEM(cpu, offset), value, mask & PRIORITY_BITS);
+    SYSTEM(cpu, offset) = merged(SYSTEM(cpu, offset), value, mask & priority_bits(offset));
   } else if (offset == ICSR) {
     write_icsr(cpu, value);
   } else if (offset == STIR) {
     if (FIRST_IRQ + (value & EXCEPTION_NUMBER) < EXCEPTIONS)
       set_pending(cpu, FIRST_IRQ + (value & EXCEPTION_NUMBER));
   } else if (offset == SHCSR) {
-    uint32_t enables = merged(read_shcsr(cpu), value, mask) >> 16;
-    for (int number = MEMORY_FAULT; number <= USAGE_FAULT; number++)
-      assign(&cpu->enabled, number, enables >> (number - MEMORY_FAULT) & 1);
+    write_shcsr(cpu, merged(read_shcsr(cpu), value, mask));
   } else {
     return false;
   }

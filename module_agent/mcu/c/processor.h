@@ -29,6 +29,7 @@ enum {
   RECEIVED_MAX = 64,
   SENT_MAX = 16,
   STATUS_WORDS = 16,
+  MPU_REGIONS = 8,
 };
 
 enum {
@@ -38,6 +39,7 @@ enum {
   BUS_FAULT = 5,
   USAGE_FAULT = 6,
   SVCALL = 11,
+  DEBUG_MONITOR = 12,
   PENDSV = 14,
   SYSTICK = 15,
   FIRST_IRQ = 16,
@@ -54,7 +56,9 @@ enum {
   ITM_TCR = 0x0E80,
   DWT_CTRL = 0x1000,
   DWT_CYCCNT = 0x1004,
+  SYSTEM_CONTROL_SPACE = 0xE000,
   ICTR = 0xE004,
+  ACTLR = 0xE008,
   SYST_CSR = 0xE010,
   SYST_RVR = 0xE014,
   SYST_CVR = 0xE018,
@@ -74,14 +78,24 @@ enum {
   SHCSR = 0xED24,
   CFSR = 0xED28,
   HFSR = 0xED2C,
+  MMFAR = 0xED34,
   BFAR = 0xED38,
+  ID_PFR0 = 0xED40,
+  CSSELR = 0xED84,
   CPACR = 0xED88,
+  MPU_TYPE = 0xED90,
   MPU_CTRL = 0xED94,
+  MPU_RNR = 0xED98,
+  MPU_RBAR = 0xED9C,
   DEMCR = 0xEDFC,
   STIR = 0xEF00,
   FPCCR = 0xEF34,
+  FPCAR = 0xEF38,
   FPDSCR = 0xEF3C,
   MVFR0 = 0xEF40,
+  ITCMCR = 0xEF90,
+  ABFSR = 0xEFA8,
+  PID0 = 0xEFE0,
   SYSTEM_BYTES = 0x10000,
 };
 enum { SYST_ENABLE = 1, SYST_TICKINT = 2, SYST_CLKSOURCE = 4, SYST_COUNTFLAG = 1 << 16 };
@@ -108,6 +122,11 @@ typedef enum {
   FAULT_UNALIGNED,
   FAULT_DIVISION,
   FAULT_MASKED_SVC,
+  FAULT_BREAKPOINT,
+  FAULT_HANDLER_BREAKPOINT,
+  FAULT_STACKING,
+  FAULT_UNSTACKING,
+  FAULT_RETURN,
 } fault_t;
 
 /* Each note is written to the log once. */
@@ -136,7 +155,7 @@ typedef struct {
 /* An address range of memory-mapped registers. */
 typedef struct {
   processor_t *cpu;
-  uint32_t start;
+  uint32_t start, size;
 } window_t;
 
 typedef struct {
@@ -151,7 +170,8 @@ typedef struct {
 
 typedef struct {
   incident_t incident;
-  int raised; /* the exception to take next, or 0 */
+  int raised;      /* the exception to take next, or 0 */
+  bool unresolved; /* Further faults follow from the incident, until an exception returns. */
   uint32_t return_address;
   uint64_t timeout_at;  /* in instructions: the end of the time for the handler */
   uint64_t returned_at; /* in instructions: the last return from a handler */
@@ -219,6 +239,7 @@ struct processor {
 
   double cycles_per_instruction;
   uint32_t clock_hz;
+  bool is_m7;
   uint64_t other_cycles; /* sleep, exception entry and return */
   uint64_t deadline, timers_updated_at;
   sleep_t sleep;
@@ -232,6 +253,7 @@ struct processor {
   window_t windows[WINDOWS_MAX];
   uint32_t region_count, window_count;
   uint32_t system[SYSTEM_BYTES / 4];
+  uint32_t mpu[MPU_REGIONS][2]; /* RBAR and RASR */
   board_registers_t board;
   vendor_registers_t vendor;
   log_t log;
@@ -302,6 +324,7 @@ bool memory_equals_saved(processor_t *cpu);
 uint64_t instructions_between(processor_t *cpu, uint32_t start, uint32_t end);
 void clear_counts(processor_t *cpu);
 bool on_tlb_fill(void *handle, uint64_t page, int access, tlb_entry_t *entry, void *context);
+fault_t fetch_fault(processor_t *cpu, uint32_t address);
 bool watch_accesses(processor_t *cpu, uint32_t first, uint32_t last);
 
 /* exceptions.c */
@@ -320,8 +343,13 @@ bool nvic_write(processor_t *cpu, uint32_t offset, uint32_t value, uint32_t mask
 
 /* faults.c */
 bool in_fault_handler(const processor_t *cpu);
+bool has_incident(const processor_t *cpu);
+void end_incident(processor_t *cpu);
 void raise_fault(processor_t *cpu, fault_t fault, uint32_t address);
 void take_fault(processor_t *cpu);
+bool pend_fault(processor_t *cpu, fault_t fault);
+void record_software_fault(processor_t *cpu, int number);
+__attribute__((format(printf, 2, 3))) void record_cause(processor_t *cpu, const char *format, ...);
 __attribute__((format(printf, 2, 3))) void fail(processor_t *cpu, const char *format, ...);
 
 /* timers.c */
@@ -346,6 +374,7 @@ void begin_tick(processor_t *cpu);
 /* vendor_registers.c */
 void list_vendor_register(processor_t *cpu, uint32_t address, uint32_t value);
 uint32_t vendor_read(processor_t *cpu, uint32_t address);
+bool vendor_peek(processor_t *cpu, uint32_t address, uint32_t *value);
 void vendor_write(processor_t *cpu, uint32_t address, uint32_t value, uint32_t mask);
 
 /* log.c */

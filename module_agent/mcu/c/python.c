@@ -143,13 +143,14 @@ METHOD(read) {
   if (bytes != NULL)
     return PyBytes_FromStringAndSize((const char *)bytes, size);
   uint32_t words[64];
-  if (address >> 32 || address % 4 || size > sizeof words)
+  size_t skipped = address % 4;
+  if (address >> 32 || size == 0 || size > sizeof words - skipped)
     Py_RETURN_NONE;
-  for (size_t i = 0; 4 * i < size; i++) {
-    if (!peek_register(cpu_of(self), address + 4 * i, &words[i]))
+  for (size_t i = 0; 4 * i < skipped + size; i++) {
+    if (!peek_register(cpu_of(self), address - skipped + 4 * i, &words[i]))
       Py_RETURN_NONE;
   }
-  return PyBytes_FromStringAndSize((const char *)words, size);
+  return PyBytes_FromStringAndSize((const char *)words + skipped, size);
 }
 
 static PyObject *copy_into(PyObject *self, PyObject *arguments,
@@ -189,7 +190,7 @@ METHOD(set_register) {
 QUERY(incident) {
   const processor_t *cpu = cpu_of(self);
   const incident_t *incident = &cpu->faults.incident;
-  if (cpu->stop != FAILED && !in_fault_handler(cpu))
+  if (!has_incident(cpu))
     Py_RETURN_NONE;
   return Py_BuildValue("sIIII", incident->text, incident->pc, incident->lr, incident->sp,
                        incident->msp);

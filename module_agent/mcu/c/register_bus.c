@@ -1,7 +1,7 @@
 /* Routes the accesses to memory-mapped registers. Each becomes an access to one aligned word. */
 #include "processor.h"
 
-enum { SYSTEM_CONTROL_SPACE = 0xE000, BOARD_BYTES = 0x1000 };
+enum { BOARD_BYTES = 0x1000 };
 
 static bool is_system(uint32_t address) { return address - SYSTEM_START < SYSTEM_BYTES; }
 
@@ -94,16 +94,34 @@ bool map_registers(processor_t *cpu, uint32_t start, uint32_t size) {
   if (cpu->window_count == WINDOWS_MAX)
     return false;
   window_t *window = &cpu->windows[cpu->window_count++];
-  *window = (window_t){cpu, start};
+  *window = (window_t){cpu, start, size};
   return cpu->engine.mmio_map(cpu->engine.handle, start, size, on_read, window, on_write, window) ==
          ENGINE_OK;
 }
 
-/* Reads a system or board register for the debugger, without side effects. */
+static bool is_in_window(const processor_t *cpu, uint32_t address) {
+  for (const window_t *window = cpu->windows; window < cpu->windows + cpu->window_count; window++) {
+    if (address - window->start < window->size)
+      return true;
+  }
+  return false;
+}
+
+/* Reads an aligned word for the debugger, as `read_word` but without side effects. */
 bool peek_register(processor_t *cpu, uint32_t address, uint32_t *value) {
-  if (is_system(address))
+  const uint32_t *memory = (uint32_t *)memory_at(cpu, address, 4);
+  if (memory) {
+    *value = *memory;
+  } else if (is_system(address)) {
     *value = system_read(cpu, address - SYSTEM_START);
-  else if (is_board(address))
+  } else if (is_board(address)) {
     *value = board_read(cpu, address - BOARD_START);
-  return is_system(address) || is_board(address);
+  } else if (is_bit_band(address)) {
+    if (!peek_register(cpu, aliased_word(address), value))
+      return false;
+    *value = (*value & aliased_bit(address)) != 0;
+  } else {
+    return is_in_window(cpu, address) && vendor_peek(cpu, address, value);
+  }
+  return true;
 }

@@ -5,17 +5,24 @@
  */
 #include "processor.h"
 
-/* Finds or adds an entry of the hash table. Returns NULL if the table is full. */
-static struct vendor_register *entry_of(processor_t *cpu, uint32_t address) {
+/* Returns an address's entry in the hash table, a free entry for it, or NULL if there is neither.
+ */
+static struct vendor_register *find_entry(processor_t *cpu, uint32_t address) {
   uint32_t hash = address * 2654435761u >> 20;
   for (uint32_t i = 0; i < VENDOR_REGISTERS_MAX; i++) {
     struct vendor_register *entry = &cpu->vendor.table[(hash + i) % VENDOR_REGISTERS_MAX];
-    if (!entry->used)
-      *entry = (struct vendor_register){.address = address, .used = true};
-    if (entry->address == address)
+    if (!entry->used || entry->address == address)
       return entry;
   }
   return NULL;
+}
+
+/* Finds or adds an entry. Returns NULL if the table is full. */
+static struct vendor_register *entry_of(processor_t *cpu, uint32_t address) {
+  struct vendor_register *entry = find_entry(cpu, address);
+  if (entry != NULL && !entry->used)
+    *entry = (struct vendor_register){.address = address, .used = true};
+  return entry;
 }
 
 void list_vendor_register(processor_t *cpu, uint32_t address, uint32_t value) {
@@ -46,6 +53,13 @@ uint32_t vendor_read(processor_t *cpu, uint32_t address) {
   const struct vendor_register *entry = accessed(cpu, address, "read from");
   cpu->vendor.last_read = address;
   return entry ? entry->value : 0;
+}
+
+/* Reads without adding an entry or a note. Returns false if the read would stop the firmware. */
+bool vendor_peek(processor_t *cpu, uint32_t address, uint32_t *value) {
+  const struct vendor_register *entry = find_entry(cpu, address);
+  *value = entry ? entry->value : 0;
+  return entry != NULL && (cpu->vendor.any_listed || address >= SYSTEM_START);
 }
 
 void vendor_write(processor_t *cpu, uint32_t address, uint32_t value, uint32_t mask) {

@@ -1,4 +1,4 @@
-"""Exceptions, faults and a preemptive scheduler behave as in QEMU's model of an STM32F405."""
+"""Exceptions, faults, system registers and a scheduler behave as in QEMU's STM32F405."""
 
 import os
 import shutil
@@ -21,7 +21,7 @@ class ExitError(Exception):
     pass
 
 
-@pytest.fixture(scope="module", params=["exceptions", "scheduler"])
+@pytest.fixture(scope="module", params=["exceptions", "recovery", "registers", "scheduler"])
 def elf(request, tmp_path_factory):
     return build_program(request.param, tmp_path_factory.mktemp("programs"))
 
@@ -41,7 +41,8 @@ def test_the_processor_prints_the_expected_transcript(elf):
     chip.semihosting = _print_or_exit
     with suppress(ExitError):
         chip.reset(b"", b"")
-    assert b"".join(line for _, line in chip.take_log()).decode() == _expected(elf)
+    printed = [line for _, line in chip.take_log() if not line.startswith(b"decmesh: ")]
+    assert b"".join(printed).decode() == _expected(elf)
 
 
 def test_qemu_prints_the_same_transcript(elf):

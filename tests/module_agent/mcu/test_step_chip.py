@@ -95,6 +95,26 @@ def test_listed_vendor_registers_let_the_clock_setup_pass(image):
         _booted(image, "echo", registers=((0x20000000, 0),))
 
 
+def test_a_debugger_reads_vendor_registers_as_the_firmware_does(image):
+    chip = _booted(image, "clock_setup", registers=((RCC_CR, 0x03020500), (0x1FFF7590, 9)))
+    assert chip.read(RCC_CR, 12) == struct.pack("<3I", 0x03020500, 0, 4)
+    assert chip.read(RCC_CR + 1, 2) == b"\x05\x02"
+    assert chip.read(0x1FFF7590, 1) == b"\x09"
+    assert chip.read(0x42420104, 8) == struct.pack("<2I", 0, 1)  # Bits 1 and 2 of RCC_CFGR.
+    assert chip.read(0x70000000, 4) is None
+    assert _booted(image, "echo").read(RCC_CR, 4) is None
+
+
+def test_reading_vendor_registers_leaves_no_trace(image):
+    def trace(read_bytes):
+        chip = StepChip(image, ChipSettings(registers=((RCC_CR, 1 << 25),)))
+        assert all(chip.read(0x40000000 + at, 256) for at in range(0, read_bytes, 256))
+        chip.reset(struct.pack("<I", PROGRAMS.index("clock_setup")), b"")
+        return _words(chip), chip.cycle, chip.take_log()
+
+    assert trace(32768) == trace(0)  # More registers than the firmware may use.
+
+
 @pytest.mark.parametrize(
     ("program", "registers", "message"),
     [
@@ -106,6 +126,13 @@ def test_listed_vendor_registers_let_the_clock_setup_pass(image):
         ("handler_hangs", (), r"hard fault \(unaligned .*0x20000001.* unaligned"),
         ("handler_returns", (), "hard fault .*CPACR.* handler_returns"),
         ("no_handler", (), "hard fault .*exception 15.* delay"),
+        ("null_vector", (), "hard fault .*exception 15.* delay"),
+        ("stacking_hangs", (), "hard fault .*0x700000e0 is outside RAM.* stacking_hangs"),
+        ("stacking_returns", (), "hard fault .*0x700000e0 is outside RAM.* stacking_returns"),
+        ("stacking_call_hangs", (), "hard fault .*0x700000e0 is outside RAM.* stacking_call_hangs"),
+        ("return_repeats", (), "hard fault .*exception return 0xfffffff5.* bad_return"),
+        ("breakpoint_repeats", (), r"hard fault \(breakpoint\).* breakpoint_repeats"),
+        ("pended_fault", (), "hard fault .*exception 5 .*SHCSR.* pended_fault"),
         ("long_frame", (), "65 bytes.* long_frame"),
     ],
 )

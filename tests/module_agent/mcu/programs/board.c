@@ -112,10 +112,60 @@ KEEP void serial_number(void) { STATUS[1] = REG(0x1FFF7590), START = 1, hang(); 
 
 KEEP void long_frame(void) { frame[1] = 65, CAN_SEND = (uint32_t)frame, hang(); }
 
+#define CALL_WITHOUT_STACK                                                                         \
+  ASM("msr psp, %0\n msr control, %1\n isb\n svc 0" ::"r"(0x70000100), "r"(2))
+
+KEEP void stacking_hangs(void) {
+  handlers[HARD_FAULT] = hang, handlers[SVCALL] = ignore;
+  CALL_WITHOUT_STACK;
+}
+
+KEEP void stacking_returns(void) {
+  handlers[HARD_FAULT] = handlers[SVCALL] = ignore;
+  CALL_WITHOUT_STACK;
+}
+
+KEEP void stacking_call_hangs(void) {
+  handlers[HARD_FAULT] = ignore, handlers[SVCALL] = hang;
+  CALL_WITHOUT_STACK;
+}
+
+KEEP void bad_return(void) { ASM("mvn lr, #10\n bx lr"); }
+
+KEEP void return_repeats(void) {
+  handlers[HARD_FAULT] = ignore, handlers[SVCALL] = bad_return;
+  ASM("svc 0");
+}
+
+KEEP void breakpoint_repeats(void) {
+  handlers[HARD_FAULT] = ignore;
+  ASM("bkpt 1");
+}
+
+KEEP void pended_fault(void) { handlers[BUS_FAULT] = hang, SHCSR = 0x24000, barrier(); }
+
+KEEP void null_vector(void) { handlers[HARD_FAULT] = hang, start_systick(100), delay(1); }
+
 static handler_t *const PROGRAMS[] = {
-    echo,         busy,          events,          sleep_on_exit,
-    clock_setup,  handler_hangs, handler_returns, no_handler,
-    system_reset, serial_number, long_frame,      clock_error,
+    echo,
+    busy,
+    events,
+    sleep_on_exit,
+    clock_setup,
+    handler_hangs,
+    handler_returns,
+    no_handler,
+    system_reset,
+    serial_number,
+    long_frame,
+    clock_error,
+    stacking_hangs,
+    stacking_returns,
+    stacking_call_hangs,
+    return_repeats,
+    breakpoint_repeats,
+    pended_fault,
+    null_vector,
 };
 
 int main(void) {
