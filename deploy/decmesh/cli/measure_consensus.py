@@ -184,8 +184,6 @@ def consensus(
         cases = comparison.with_variants(cases, variants, rounds, beyond_r=protocol is None)
     except ValueError as error:
         raise typer.BadParameter(str(error)) from error
-    if processes and scheduler:
-        raise typer.BadParameter("--processes cannot be combined with --scheduler")
     _measure(cases, interpretations, out_folder, scheduler, processes=processes, as_json=as_json)
 
 
@@ -246,6 +244,8 @@ def _measure(
     """Run all cases and print the results."""
     from decmesh.studies.consensus.comparison import unlisted_neighbours_note
 
+    if processes and scheduler:
+        raise typer.BadParameter("--processes cannot be combined with --scheduler")
     _warn_of_few_rounds(cases)
     if note := unlisted_neighbours_note(cases):
         log(note)
