@@ -32,6 +32,7 @@ from protocol.robot.modules import Module, encode_module
 from protocol.robot.occupancy import with_module
 from protocol.robot.scenario import Controls, CustomClass, Params, ProtocolName, Scenario
 from protocol.robot.sensors import EXACT, SensorSpec
+from protocol.robot.serial_port import SerialSpec
 from protocol.robot.step import StepSpec
 from protocol.wire.board_file import BoardFile, Feature, encode_board_file
 from protocol.wire.frames import VERSION
@@ -83,6 +84,8 @@ class StepConfig(NamedTuple):
     """m g h of the supported mass in the upright body."""
     segment_share: float
     """The fraction of that load which turns with the board's own segment."""
+    serial: SerialSpec | None = None
+    """The port of the real chip that runs the source."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -317,6 +320,7 @@ def _step_config(scenario: Scenario, index: int) -> StepConfig | None:
         gains=constant_gains(board.servo, loads_nm_rad[index]),
         load_nm_rad=loads_nm_rad[index],
         segment_share=1.0 - above_nm_rad / loads_nm_rad[index],
+        serial=scenario.rig.serial.get(board.joint),
     )
 
 

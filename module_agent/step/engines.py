@@ -19,6 +19,7 @@ from module_agent.step.build import SHARED_DIGITS, cached_step_build, source_sha
 from module_agent.step.chip_engine import ChipEngine
 from module_agent.step.engine import StepEngine
 from module_agent.step.host_library import HostLibrary
+from module_agent.step.serial_chip.engine import SerialChip
 from module_agent.step.sources import read_sources
 from protocol.robot.scenario import ScenarioError, UnfitMachineError
 from protocol.robot.step import StepSpec
@@ -33,6 +34,8 @@ def build_engine(config: BoardConfig, run_id: int, incarnation: int) -> StepEngi
     Like a real board, one that is plugged in again still has the code with which it started.
     """
     assert config.step is not None
+    if config.step.serial is not None:
+        return SerialChip(config, config.step.serial)
     board = run_id, config.joint, config.step.path
     if incarnation <= 1 or board not in _started:
         _started[board] = firmware_file(config)

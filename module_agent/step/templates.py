@@ -16,6 +16,18 @@ TEMPLATES = {
         "decmesh.h",
         "decmesh_chip.h",
     ),
+    "serial": (
+        "minimal/board.c",
+        "serial/serial.c",
+        "serial/uart.c",
+        "serial/main.c",
+        "serial/robot.toml",
+        "serial/decmesh_serial.h",
+        "port/startup.c",
+        "port/chip.ld",
+        "decmesh.h",
+        "decmesh_chip.h",
+    ),
 }
 """The files of each template, relative to `SUPPORT`. They are written side by side."""
 HEADER_NAMES = (b"decmesh.h", b"decmesh_chip.h")

@@ -12,7 +12,7 @@ _FOLDER = re.compile(r"(^|[\s=:'\"])/(?!/)(?:[^\s/]+/)*(?=[^\s/])")
 
 
 def without_host_paths(scenario: Scenario) -> Scenario:
-    """Reduce every absolute path to its last component. The digest does not change."""
+    """Reduce absolute paths to their last component and drop serial ports. The digest stays."""
     rig = scenario.rig
     shared = replace(
         rig,
@@ -20,6 +20,7 @@ def without_host_paths(scenario: Scenario) -> Scenario:
         sources={module: _strip_folders(path) for module, path in rig.sources.items()},
         firmware={joint: _strip_folders(path) for joint, path in rig.firmware.items()},
         commands={joint: tuple(map(_strip_folders, argv)) for joint, argv in rig.commands.items()},
+        serial={},
     )
     return scenario if shared == rig else replace(scenario, rig=shared)
 

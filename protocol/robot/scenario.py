@@ -30,7 +30,7 @@ from protocol.robot.biped import (
     with_ankle_link,
 )
 from protocol.robot.biped_conflicts import feature_conflicts, unsupported_command
-from protocol.robot.bus import BusSettings, bus_conflicts
+from protocol.robot.bus import BusSettings, broadcast_conflicts, bus_conflicts
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.compact_limits import AGE_NONE, EPOCH_MAX, ROUND_MAX
 from protocol.robot.decode_errors import with_key_path
@@ -426,10 +426,16 @@ def _socket_conflicts(scenario: Scenario) -> Iterator[str]:
 
 
 def _rig_conflicts(scenario: Scenario, joints: list[str]) -> Iterator[str]:
-    for table in ("commands", "addresses", "firmware"):
+    for table in ("commands", "addresses", "firmware", "serial"):
         for joint in getattr(scenario.rig, table):
             if joint not in joints:
                 yield f"rig.{table}: the body has no joint {joint!r}"
+    for board in scenario.boards:
+        key = f"board.{board.joint}"
+        if board.joint in scenario.rig.serial and board.mcu is not None:
+            yield f"{key}.serial: a real chip cannot also be emulated by mcu; remove one of them"
+        elif board.joint in scenario.rig.serial and board.step is None:
+            yield f"{key}.serial: needs the source that the chip runs; set {key}.source"
     custom_classes = [scenario.election.rule, *(board.controller for board in scenario.boards)]
     for custom in custom_classes:
         if custom is not None and custom.module not in scenario.rig.sources:
@@ -479,6 +485,7 @@ def _bus_conflicts(scenario: Scenario) -> Iterator[str]:
     if scenario.election.air is not None:
         yield f"bus: cannot carry wireless elections; set {_to_wired(scenario)} or remove [bus]"
     yield from bus_conflicts(scenario.bus, scenario.run.tick_s)
+    yield from broadcast_conflicts(scenario.bus, has_step_boards=scenario.has_step_boards)
 
 
 def _compact_conflicts(scenario: Scenario) -> Iterator[str]:

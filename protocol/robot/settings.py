@@ -30,6 +30,7 @@ from protocol.robot.hardware import (
 from protocol.robot.link_stack import LinkSchedule
 from protocol.robot.mcu import McuSpec
 from protocol.robot.sensors import SensorName, SensorSpec, sensors_of
+from protocol.robot.serial_port import SerialSpec
 from protocol.robot.step import StepSpec
 
 PositiveTicks = Annotated[int, Meta(ge=1, lt=2**31)]
@@ -181,6 +182,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """Limits on the run's measures. Only the analysis reads them."""
     link_schedule: Annotated[LinkSchedule | None, ADDED] = None
     """The origin of the link events, with which faults that are added during a run stack."""
+    serial: Annotated[dict[Name, SerialSpec], ADDED] = {}
+    """The port of each board that is a real chip, by joint. Recordings omit it."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -37,7 +37,7 @@ TemplateOption = Annotated[
     typer.Option(
         "--template",
         help="Write a board with its own CAN protocol, and a scenario: minimal (one step "
-        "function) or interrupts (bare metal).",
+        "function), interrupts (bare metal) or serial (a real chip in the loop).",
     ),
 ]
 
@@ -107,7 +107,11 @@ def firmware(
     if built:
         print_table(_table(built))
     if folder is not None and template is not None:
-        log(f"Run it with: decmesh run {shlex.quote(str(folder / 'robot.toml'))}")
+        command = f"decmesh run {shlex.quote(str(folder / 'robot.toml'))}"
+        if template == "serial":
+            log(f"Flash the chip, then run: {command} --set board.knee.serial.port=PORT")
+        else:
+            log(f"Run it with: {command}")
 
 
 def _targets(
@@ -119,12 +123,18 @@ def _targets(
 ) -> list[Target]:
     """Provide the sources that the arguments select, and return their builds."""
     from decmesh.cli.firmware_scenario import folder_scenario, load_for_build
+    from decmesh.cli.firmware_serial import is_serial_folder
     from module_agent.mcu.build import has_sources
 
     name, settings = scenario_options
     if template is not None and (name or settings):
         message = "cannot be combined with --template; write the template first"
         raise typer.BadParameter(message, param_hint="--scenario" if name else "--set")
+    if folder is not None and (
+        is_serial_folder(folder) if template is None else template == "serial"
+    ):
+        can_build = _step_build(folder, template, options, optional=core is None) is not None
+        return _serial_targets(folder, scenario_options, options) if can_build else []
     if folder is not None and name is None and template is None:
         with writing(folder, "FOLDER"):
             name = None if has_sources(folder) else folder_scenario(folder)
@@ -155,6 +165,21 @@ def _scenario_targets(scenario: "Scenario", options: dict[str, int]) -> list[Tar
             joints,
         )
         for path, sources, joints in source_builds(scenario)
+    ]
+
+
+def _serial_targets(
+    folder: Path, scenario_options: tuple[str | None, list[str]], options: dict[str, int]
+) -> list[Target]:
+    from decmesh.cli.firmware_scenario import SCENARIO_FILE, load_for_build
+    from decmesh.cli.firmware_serial import serial_builds
+    from module_agent.step.build import step_compilation
+
+    name, settings = scenario_options
+    scenario = load_for_build(name or str(folder / SCENARIO_FILE), settings)
+    return [
+        Target(partial(step_compilation, sources, options=options | macros), [folder], joints)
+        for sources, macros, joints in serial_builds(folder, scenario)
     ]
 
 

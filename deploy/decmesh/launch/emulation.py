@@ -27,6 +27,20 @@ def check_emulation(scenario: Scenario, *, print_notes: bool = True) -> None:
         from module_agent.firmware.config import board_config  # noqa: PLC0415 - as above
 
         build_board(board_config(scenario, scenario.joints[board]), run_id(scenario.digest), 1)
+    for settings in scenario.boards:
+        if settings.step is not None and (port := scenario.rig.serial.get(settings.joint)):
+            from module_agent.step.serial_chip.engine import check_chip  # noqa: PLC0415 - as above
+
+            check_chip(settings.joint, port, settings.step.sha256)
+
+
+def reject_serial_chips(scenario: Scenario, feature: str) -> None:
+    """Raise `ScenarioError` if a feature that has many runs would need a real chip."""
+    if scenario.rig.serial:
+        raise ScenarioError(
+            f"board.{min(scenario.rig.serial)}.serial: the runs of {feature} cannot share one chip;"
+            " remove the table to run the same source as a host library"
+        )
 
 
 def firmware_notes(scenario: Scenario) -> list[str]:

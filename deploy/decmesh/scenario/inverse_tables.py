@@ -10,6 +10,7 @@ from decmesh.scenario.bus_table import BusTable
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.mcu_table import McuTable, register_table
 from decmesh.scenario.module_file import ModuleTable
+from decmesh.scenario.serial_table import SerialTable
 from decmesh.scenario.step_firmware import source_keys
 from decmesh.scenario.tables import (
     BoardTable,
@@ -131,7 +132,7 @@ def _bus(bus: BusSettings) -> Table:
 def _board(scenario: Scenario, index: int) -> Table:
     board, tick_s = scenario.boards[index], scenario.run.tick_s
     tick_ms = in_ms(tick_s)
-    path = scenario.rig.firmware.get(board.joint)
+    path, port = scenario.rig.firmware.get(board.joint), scenario.rig.serial.get(board.joint)
     source = path if board.step is not None and board.step.kind == "source" else None
     overruns = [duration(tick, tick_s) for tick in board.clock.overrun_ticks]
     table = table_of(
@@ -156,6 +157,7 @@ def _board(scenario: Scenario, index: int) -> Table:
         foot=table_of(board_tables.FootTable, board.foot, tick_ms),
         estimators=None,
         mcu=None,
+        serial=port and table_of(SerialTable, port, tick_ms),
         **dict.fromkeys(("source", "include_dirs", "defines", "host", "listen", "port", "rate_hz")),
     )
     if source is not None and board.step is not None:

@@ -40,7 +40,12 @@ from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenar
 from decmesh.scenario.realtime_tables import resolve_realtime
 from decmesh.scenario.settings import apply_setting, in_applicable_order
 from decmesh.scenario.sockets import with_sockets
-from decmesh.scenario.step_firmware import firmware_path, resolve_firmware_paths, step_spec
+from decmesh.scenario.step_firmware import (
+    firmware_path,
+    resolve_firmware_paths,
+    serial_ports,
+    step_spec,
+)
 from decmesh.scenario.stimulus_file import check_total_rows
 from decmesh.scenario.tables import (
     AUTO,
@@ -288,6 +293,7 @@ def _resolve(
             sources=_module_paths(sources),
             commands={board.joint: tuple(board.command) for board in table.board if board.command},
             firmware={board.joint: path for board in table.board if (path := firmware_path(board))},
+            serial=serial_ports(table.board),
             link_schedule=link_schedule,
         ),
         election=_election(table, sources, realtime.ticks_per_round if realtime else 1),

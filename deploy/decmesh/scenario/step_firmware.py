@@ -12,13 +12,14 @@ from module_agent.mcu.cores import ELF_MAGIC, McuError
 from module_agent.mcu.mailbox import MAILBOX_SYMBOL
 from module_agent.step.sources import SUFFIXES, Sources, base_folder, read_sources
 from protocol.robot.scenario import ConflictError
+from protocol.robot.serial_port import SerialSpec
 from protocol.robot.step import StepBuild, StepSpec, rounded_param_problems
 
 SYMBOL_TABLE, MAILBOX_NAME = b".symtab\0", f"{MAILBOX_SYMBOL}\0".encode()
 
 
 def resolve_firmware_paths(tree: dict[str, Any], folder: Path) -> None:
-    """Make the paths of sources, headers and ELF files absolute while their folder is known."""
+    """Make the paths of sources, headers, ELFs and ports absolute while their folder is known."""
 
     def absolute(path: object) -> object:
         return str((folder / path).absolute()) if isinstance(path, str) and path else path
@@ -26,10 +27,25 @@ def resolve_firmware_paths(tree: dict[str, Any], folder: Path) -> None:
     boards = tree.get("board")
     for board in boards if isinstance(boards, list) else []:
         mcu = board.get("mcu") if isinstance(board, dict) else None
-        for table, key in ((board, "source"), (board, "include_dirs"), (mcu, "elf")):
+        serial = board.get("serial") if isinstance(board, dict) else None
+        paths = (board, "source"), (board, "include_dirs"), (mcu, "elf"), (serial, "port")
+        for table, key in paths:
             if isinstance(table, dict) and (value := table.get(key)):
                 is_list = isinstance(value, list)
                 table[key] = list(map(absolute, value)) if is_list else absolute(value)
+
+
+def serial_ports(boards: Sequence[BoardTable]) -> dict[str, SerialSpec]:
+    """Return the ports by joint. Raises `ConflictError` if two boards name the same device."""
+    ports = {board.joint: board.serial.spec() for board in boards if board.serial}
+    users: dict[str, str] = {}
+    for joint, spec in ports.items():
+        if (first := users.setdefault(os.path.realpath(spec.port), joint)) != joint:
+            raise ConflictError(
+                f"board.{joint}.serial.port: {spec.port!r} is also the port of {first}; give each"
+                " board its own chip and port"
+            )
+    return ports
 
 
 def firmware_path(board: BoardTable) -> str | None:

@@ -36,6 +36,7 @@ from decmesh.scenario.programs import validate_command
 from decmesh.scenario.realtime_tables import Rate, RealtimeTable
 from decmesh.scenario.requirements import merged_requirements, normalised
 from decmesh.scenario.segment_tables import BodyLinkTable
+from decmesh.scenario.serial_table import SerialTable
 from decmesh.scenario.strict_table import StrictTable
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot.hardware import BOARDS_MAX, DEFAULT_TORQUE_LIMIT_NM, ServoGains
@@ -285,6 +286,7 @@ class BoardTable(StrictTable, BoardHardware):
     """Optional; by default the gains are derived from the supported mass."""
     link: LinkTable
     mcu: McuTable | None = None
+    serial: SerialTable | None = None
     unattended: UnattendedTable | None = None
     """Behaviour of this joint without a board. Default: the scenario's `[unattended]`."""
 

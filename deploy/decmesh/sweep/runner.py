@@ -13,7 +13,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from decmesh.launch.emulation import built_in_firmware_hashes
+from decmesh.launch.emulation import built_in_firmware_hashes, reject_serial_chips
 from decmesh.launch.workers import LocalPool, LostWorkError, WorkerPool, raise_lost_work
 from decmesh.sweep import user_inputs
 from decmesh.sweep.journal import Entry, Journal
@@ -35,6 +35,7 @@ def journal_key(scenario: Scenario, **inputs: object) -> str:
     valid. Without inputs, an external engine, emulation or fail-operational mode, the key is the
     scenario digest.
     """
+    reject_serial_chips(scenario, "a study")  # No key could cover a chip and its cable.
     if scenario.run.engine == "mujoco":
         inputs["mujoco"] = version("mujoco")
     if scenario.failsafe.operational and scenario.failsafe.rules != FIRST_RULES:

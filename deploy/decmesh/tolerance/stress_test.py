@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 
-from decmesh.launch.emulation import check_emulation
+from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.sweep.runner import Sweep
@@ -60,6 +60,7 @@ class StressTest:
             raise ScenarioError(
                 f"stress runs in-process and does not support realtime; add --set {overrides}"
             )
+        reject_serial_chips(scenario, "stress")
         if scenario.rig.commands:
             raise ScenarioError(
                 f"board.{min(scenario.rig.commands)}.command: stress runs in-process and cannot"

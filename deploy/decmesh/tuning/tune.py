@@ -6,6 +6,7 @@ from functools import partial
 from math import inf, nextafter
 from typing import Any, NamedTuple
 
+from decmesh.launch.emulation import reject_serial_chips
 from decmesh.metrics.fault_free import without_faults
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts, with_parts
@@ -92,6 +93,7 @@ def tune_gains(
     """
     gains = tunable_gains(source.tree, kinds)
     initial = scenario_with(source, gains, tuple(gain.start for gain in gains))
+    reject_serial_chips(initial, "tune")
     cases = tuple(fixed_robots(initial, modules))
     budget *= MODULES_BUDGET_FACTOR if len(cases) > 1 else 1
 

@@ -200,7 +200,7 @@ class RecordedParts:
         file = self._files.get(_firmware_key(config.step.spec.sha256))
         if file is None:
             return RecordedEngine(self._answers, config, incarnation)
-        located = replace(config, step=config.step._replace(path=str(file)))
+        located = replace(config, step=config.step._replace(path=str(file), serial=None))
         try:
             return self._executed.engine(located, run_id, incarnation)
         except ScenarioError as error:

@@ -7,6 +7,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
+from decmesh.launch.emulation import reject_serial_chips
 from decmesh.scenario.load import load
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.step.engines import firmware_file
@@ -63,6 +64,7 @@ def _check_boards(scenario: Scenario) -> None:
     """Raise `ScenarioError` unless one board stands for all, so that there can be any number."""
     if not scenario.has_step_boards:
         raise ScenarioError("the scenario has no step boards; name its protocol instead")
+    reject_serial_chips(scenario, "a consensus measurement")
     first = scenario.boards[0]
     for board in scenario.boards:
         for key, what in (("step", "code"), ("mcu", "chips"), ("params", "parameters")):

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from decmesh.launch.emulation import check_emulation
+from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.fault_free import first_baseline_differs
 from decmesh.metrics.measures import (
     COVERED_BY,
@@ -158,6 +158,7 @@ class Study:
                 return replace(latest, run=replace(latest.run, seed=int(point[SEED])))
         scenario = load(self._source, self.settings_of(point), self._may_import)
         check_requirements(scenario)
+        reject_serial_chips(scenario, "a study")
         check_emulation(scenario)
         self._report_notes(scenario)
         self._latest = others, scenario
