@@ -20,6 +20,7 @@ GROWS = ("board.*.servo.gravity_weight=0.3", "election.period_s=0.02", "board.*.
 FALLS = ("hotplug-limp", 'event=[{at_s=0.0, do="unplug", joint="knee"}]')
 SHIPPED = {
     "bad-sensors": {"fall", "sole-exceeded"},
+    "biped": {"failed-elections"},
     "blackout": {"sole-exceeded", "failed-elections"},
     "bursty": {"failed-elections"},
     "hardware": {"failed-elections"},

@@ -6,6 +6,7 @@ import pytest
 from msgspec import structs
 
 from decmesh.scenario.load import load
+from decmesh.stability.planar_robots import planar_robot
 from decmesh.stability.stability import stability
 from decmesh.stability.stability_text import margins_table, verdict
 from tests.decmesh.emulation import loadable
@@ -22,7 +23,7 @@ def kd(*values: float) -> list[str]:
 @pytest.mark.parametrize("name", loadable())
 def test_every_built_in_scenario_is_stable(name: str) -> None:
     """Scenarios with a custom controller or nonlinear estimators get a reason instead."""
-    result = stability(load(name))
+    result = stability(planar_robot(load(name), 0) if name == "biped" else load(name))
     if name == "computed-torque":
         assert result.stable is None
         assert "hip" in str(result.hindrance)
