@@ -85,6 +85,24 @@ def test_c_and_cxx_run_with_their_constructors(project, core):
 
 
 @needs_cxx
+@needs_arm
+def test_the_standard_library_works_on_a_chip(project):
+    query = ["arm-none-eabi-g++", "-print-file-name=libstdc++.a"]
+    if not Path(subprocess.check_output(query, text=True).strip()).is_absolute():
+        pytest.skip("needs libstdc++ for Arm")
+    (project / "app/board.cpp").write_text("""#include <numeric>
+#include <vector>
+#include "decmesh.h"
+static std::vector<int> gains{1, 2, GAIN};
+void decmesh_step(const decmesh_config *, const decmesh_inputs *, decmesh_outputs *out) {
+  out->torque_nm = std::accumulate(gains.begin(), gains.end(), 0);
+}
+""")
+    *_, last = Twin(robot(project, "board.ankle.mcu.core=cortex-m4f"), build_board).run()
+    assert list(last.torques_nm) == [1 + 2 + 3]
+
+
+@needs_cxx
 def test_every_edit_reaches_the_build_the_digest_and_the_fingerprint(project):
     generator, seen = random.Random(1), {}
     state = {"GAIN": 3, "include/offset": 1, "include/scale": 2}
