@@ -12,6 +12,7 @@ from module_agent.backend import build_in_c, try_in_c
 from module_agent.custom.board_modules import one_board
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
 from module_agent.firmware.board import Board, Parts
+from module_agent.firmware.calling_board import CallingBoard
 from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.control.compensation import estimated_support, with_compensation
 from module_agent.firmware.control.servo import Servo, plain_servo
@@ -123,6 +124,12 @@ def build_native_board(
         engine = custom.engine(config, run_id, incarnation)
         return StepBoard(config, engine, run_id=run_id, incarnation=incarnation)
     in_c = build_in_c(config, run_id, incarnation)
+    if isinstance(in_c, CallingBoard):
+        with one_board():
+            if config.controller is not None:
+                in_c.servo = custom.servo(config.controller, config, incarnation)
+            if config.python_election:
+                in_c.election = _build_election(config, custom, incarnation, always_buffers=False)
     return in_c or assemble(config, run_id, incarnation, custom=custom)
 
 

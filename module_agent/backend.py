@@ -1,6 +1,6 @@
 """Choose between the C and the Python implementation of a board.
 
-Both give bit-identical results. C is faster, but runs no custom Python code.
+Both give bit-identical results. C is faster, and in lockstep it can call custom Python code.
 """
 
 import os
@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Literal, NamedTuple, TypeVar
 
 from module_agent.firmware.board_in_c import C_AVAILABLE, BoardInC
+from module_agent.firmware.calling_board import CallingBoard
 from module_agent.firmware.config import BoardConfig
 
 T = TypeVar("T")
@@ -25,19 +26,31 @@ class BackendChoice(NamedTuple):
 
 
 def choose_backend(config: BoardConfig) -> BackendChoice:
-    """Select C for a built-in board if it is available and supports the configuration."""
+    """Select C for a board if it is available and supports the configuration."""
     if obstacle := _obstacle(config):
         return BackendChoice("Python", obstacle)
     try:
-        BoardInC(config, run_id=0, incarnation=1)  # Only the C code knows its buffer sizes.
+        _board_in_c(config, run_id=0, incarnation=1)  # Only the C code knows its buffer sizes.
     except ValueError as problem:
         return BackendChoice("Python", f"the C board rejects {problem}")
     return choice_of_c(BACKEND_VARIABLE)
 
 
 def build_in_c(config: BoardConfig, run_id: int, incarnation: int) -> BoardInC | None:
-    """Build the C board, or return None if `choose_backend` selects Python."""
-    return try_in_c(config, lambda: BoardInC(config, run_id, incarnation))
+    """Build the C board, or return None if `choose_backend` selects Python.
+
+    A `CallingBoard` is returned without its Python parts.
+    """
+    return try_in_c(config, lambda: _board_in_c(config, run_id, incarnation))
+
+
+def has_python_parts(config: BoardConfig) -> bool:
+    """Return whether a board's servo or election rule exists only as a Python class."""
+    return config.controller is not None or config.python_election
+
+
+def _board_in_c(config: BoardConfig, run_id: int, incarnation: int) -> BoardInC:
+    return (CallingBoard if has_python_parts(config) else BoardInC)(config, run_id, incarnation)
 
 
 def try_in_c(config: BoardConfig, build: Callable[[], T]) -> T | None:
@@ -67,10 +80,12 @@ def _obstacle(config: BoardConfig) -> str | None:
 
 
 def _unsupported_features(config: BoardConfig) -> list[str]:
+    realtime = config.cadence is not None
     used = {
-        "recording an external neighbour": bool(config.foreign_links) and config.cadence is None,
-        "a custom controller": config.controller is not None,
-        "a custom election rule": config.rule is not None,
-        "the event-triggered protocol": config.protocol == "event-triggered",
+        "recording an external neighbour": bool(config.foreign_links) and not realtime,
+        "a custom controller in realtime": realtime and config.controller is not None,
+        "a custom election rule in realtime": realtime and config.rule is not None,
+        "the event-triggered protocol in realtime": realtime
+        and config.protocol == "event-triggered",
     }
     return [feature for feature, is_used in used.items() if is_used]

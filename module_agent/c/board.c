@@ -65,6 +65,7 @@ int board_missing(const board_t *board) {
 /* Consume the frames that arrive in this tick: samples for the view, votes for the election. */
 static void hear(board_t *board, int64_t slot) {
     const link_frame_t *arrived[2 * LATE_FRAMES];
+    if (has_custom_election(board)) board->custom->arrival_count = 0;
     for (int i = 0; i < board->file->neighbours.count; i++) {
         int count = link_take(&board->links[i], slot, &board->now.neighbours[i], arrived);
         if (board->view.positions[i] == OTHER_ANKLE && board->now.neighbours[i].incarnation == 0) {
@@ -77,7 +78,11 @@ static void hear(board_t *board, int64_t slot) {
             }
             view_hear(&board->view, i, arrived[j]);
             if (board->view.positions[i] == BELOW) failsafe_hear_below(&board->failsafe, arrived[j]);
-            election_hear(&board->election, i, arrived[j]);
+            if (has_custom_election(board)) {
+                board->custom->arrivals[board->custom->arrival_count++] = (arrival_t){i, arrived[j]};
+            } else {
+                election_hear(&board->election, i, arrived[j]);
+            }
         }
     }
 }
@@ -95,7 +100,7 @@ static void hold_shared_posture(board_t *board, int64_t slot, sample_t shared) {
     failsafe_t *failsafe = &board->failsafe;
     failsafe_shared(failsafe, slot, &shared);
     angle_t posture = board->file->holds_orientation ? shared.link : controlled_variable(board, &shared);
-    board->isolated_rad = posture.rad - failsafe_sag_rad(failsafe, &shared);
+    board->isolated_rad = posture.rad - (has_custom_servo(board) ? 0.0 : failsafe_sag_rad(failsafe, &shared));
     if (!board->holds || !board->view.revised) board->held_rad = board->isolated_rad;
     failsafe->goal_due = false;
 }
@@ -111,6 +116,11 @@ static double drive(board_t *board, int64_t slot, angle_t controlled, const samp
     angle_t error = {target.rad - (enabled ? board->reference_rad : held_rad), target.rad_s};
     servo_input_t input = {slot, error, sample, board->sample_state, &board->now.readings};
     if (supervised) failsafe_prepare(&board->failsafe, &input, enabled, board->reference_rad);
+    if (has_custom_servo(board)) {
+        double custom_nm = board->custom->torque_nm(board->custom, &input, controlled);
+        if (has_failed(board)) return 0.0;
+        return supervised ? failsafe_torque_nm(&board->failsafe, custom_nm, enabled) : custom_nm;
+    }
     if (has_feature(board->file, FEATURE_ESTIMATORS)) {
         input.error = compensated_error(&board->estimators, &input);
     }
@@ -123,12 +133,21 @@ static bool take_sample(board_t *board, int64_t slot, bool safe, sample_t *sampl
     state_t state = safe ? view_at(&board->view, slot - board->view.delay_ticks, sample) : SAFE;
     bool waits = board->synced_slot > 0 && waits_braked(&board->failsafe);
     if (slot < board->synced_slot || waits) state = SYNCING;
-    bool drives = state != SYNCING && state != SAFE;
+    bool drives = state != SYNCING && state != SAFE && !has_failed(board);
+    if (has_failed(board)) state = FAULT;
     board->state = board->sample_state = state;
     if (board->file->fail_operational) {
         board->state = failsafe_assess(&board->failsafe, slot, drives ? sample : NULL, state);
     }
     return drives;
+}
+
+static void elect(board_t *board, int64_t slot, double urgency) {
+    if (!has_custom_election(board)) {
+        election_step(&board->election, slot, urgency, board->now.neighbours);
+    } else if (board->election.playing || slot % board->file->period_ticks == 0) {
+        board->custom->elect(board->custom, urgency);
+    }
 }
 
 void board_play(board_t *board, int64_t slot) {
@@ -158,17 +177,21 @@ void board_play(board_t *board, int64_t slot) {
         double urgency = fabs(controlled.rad - board->reference_rad);
         if (board->failsafe.holds_posture) urgency = 0.0;
         if (has_feature(board->file, FEATURE_COMPACT_FRAME)) urgency = compact_urgency(urgency);
-        election_step(election, slot, urgency, now->neighbours);
+        elect(board, slot, urgency);
         if (board->file->period_ticks == 0 || (isolated && !board->view.revised)) {
             election->enabled = !isolated;
         }
         if (board->failsafe.paused && board->file->period_ticks != 0) election->enabled = false;
-        torque = drive(board, slot, controlled, &sample);
-    } else if (board->state == SAFE) {
-        election_step(election, slot, 0.0, now->neighbours);
+        if (!has_failed(board)) torque = drive(board, slot, controlled, &sample);
+    } else if (board->state == SAFE || has_failed(board)) {
+        elect(board, slot, 0.0);
         election->enabled = false;
     } else {
         election->heard_count = 0;
+    }
+    if (has_failed(board)) {
+        board->state = board->sample_state = FAULT;
+        election->enabled = board->failsafe.ankle_link.healthy = false;
     }
     board->state_ticks[board->sample_state]++;
     write_output(board, torque, controlled.rad);

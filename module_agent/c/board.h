@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "custom.h"
 #include "election.h"
 #include "estimators.h"
 #include "failsafe.h"
@@ -55,7 +56,20 @@ typedef struct {
     seen_t now, incoming; /* the accepted observation, and one that is being checked */
     output_t output;
     frame_t said[NEIGHBOURS_MAX], torque;
+    custom_t *custom; /* NULL: all parts are built in. */
 } board_t;
+
+static inline bool has_custom_servo(const board_t *board) {
+    return CUSTOM_PARTS && board->custom != NULL && board->custom->torque_nm != NULL;
+}
+
+static inline bool has_custom_election(const board_t *board) {
+    return CUSTOM_PARTS && board->custom != NULL && board->custom->elect != NULL;
+}
+
+static inline bool has_failed(const board_t *board) {
+    return CUSTOM_PARTS && board->custom != NULL && board->custom->failed;
+}
 
 /* The enabling variable y. */
 static inline bool board_is_enabled(const board_t *board) {

@@ -117,10 +117,12 @@ static const char *invalid_key(const board_file_t *file) {
     return NULL;
 }
 
-static const char *unsupported_feature(const board_file_t *file) {
+static const char *unsupported_feature(const board_file_t *file, bool custom) {
     if (file->plain != 1 && file->features == 0) return "features: missing although plain is 0";
-    if (has_feature(file, FEATURE_CUSTOM_CONTROLLER)) return UNSUPPORTED("custom-controller");
-    if (has_feature(file, FEATURE_CUSTOM_RULE)) return UNSUPPORTED("custom-rule");
+    if (!custom || file->realtime) {
+        if (has_feature(file, FEATURE_CUSTOM_CONTROLLER)) return UNSUPPORTED("custom-controller");
+        if (has_feature(file, FEATURE_CUSTOM_RULE)) return UNSUPPORTED("custom-rule");
+    }
     bool skewed = file->realtime && has_feature(file, FEATURE_UNEVEN_CLOCK);
     return skewed ? UNSUPPORTED("uneven-clock in realtime") : NULL;
 }
@@ -147,7 +149,7 @@ static const char *exceeded_capacity(const board_file_t *file) {
     return NULL;
 }
 
-const char *read_board_file(const char *text, board_file_t *file) {
+static const char *read_file(const char *text, board_file_t *file, bool custom) {
     memset(file, 0, sizeof *file);
     for (size_t i = 0; i < sizeof BOARD_FILE / sizeof *BOARD_FILE; i++) {
         char *value = (char *)file + BOARD_FILE[i].place;
@@ -166,6 +168,16 @@ const char *read_board_file(const char *text, board_file_t *file) {
     if (!read_controls(find_value(text, "controls"), file)) return "controls";
     if (!read_features(find_value(text, "features"), file)) return "features: unknown name";
     const char *problem = invalid_key(file);
-    if (problem == NULL) problem = unsupported_feature(file);
+    if (problem == NULL) problem = unsupported_feature(file, custom);
     return problem == NULL ? exceeded_capacity(file) : problem;
 }
+
+const char *read_board_file(const char *text, board_file_t *file) {
+    return read_file(text, file, false);
+}
+
+#if CUSTOM_PARTS
+const char *read_custom_board_file(const char *text, board_file_t *file) {
+    return read_file(text, file, true);
+}
+#endif

@@ -6,6 +6,8 @@
 /* Parse the JSON text, without heap or stdio. Returns NULL on success, else a message that names
  * the invalid key, or the feature or size that this build does not support. */
 const char *read_board_file(const char *text, board_file_t *file);
+/* The same for a host that supplies the custom parts (custom.h). */
+const char *read_custom_board_file(const char *text, board_file_t *file);
 
 static inline bool has_feature(const board_file_t *file, feature_t feature) {
   return file->features >> feature & 1;

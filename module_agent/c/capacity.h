@@ -52,6 +52,11 @@
 #define PORTABLE_ONLY BOARD_ON_CHIP
 #endif
 
+/* 1: a host can supply a board's servo and election (custom.h). */
+#ifndef CUSTOM_PARTS
+#define CUSTOM_PARTS (!BOARD_ON_CHIP)
+#endif
+
 /* 1: `board_play` leaves `said` and `torque` unwritten, and `link_put_direct` exists. This is for
  * the native tick loop, which passes frames as structs and encodes them only where it must.
  * It runs only in lockstep, and takes shortcuts that leave the results unchanged. */

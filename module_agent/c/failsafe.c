@@ -207,7 +207,8 @@ void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input, bool enabled,
     failsafe->servo->high_nm =
         clamp(force_n * file->failsafe_sole_behind_m - spring_nm, -limit_nm, limit_nm);
   }
-  if (failsafe->holds_posture && failsafe->view->revised &&
+  bool knows_gains = !(CUSTOM_PARTS && has_feature(file, FEATURE_CUSTOM_CONTROLLER));
+  if (failsafe->holds_posture && failsafe->view->revised && knows_gains &&
       file->controls == CONTROLS_LINK_ORIENTATION)
     input->error.rad_s *= isolated_rate_factor(failsafe, &input->body->carried);
   if (failsafe->sample_state != RECKONING || file->controls != CONTROLS_BODY_SWAY)

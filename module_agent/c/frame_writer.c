@@ -57,8 +57,21 @@ static void encode(board_t *board, statement_t *statement) {
   torque->tick = tick;
   torque->counter = (int64_t)((uint64_t)slot % COUNTERS);
   torque->counted = counted(board, torque->counter);
-  if (!DIRECT_FRAMES)
-    write_torque_frame(&board->torque, torque, uses, links);
+  if (DIRECT_FRAMES)
+    return;
+  write_torque_frame(&board->torque, torque, uses, links);
+  report_vote_details(board);
+}
+
+static void state_vote_details(const vote_details_t *vote, link_frame_t *frame) {
+  frame->silent = vote->silent;
+  if (vote->silent) {
+    frame->urgency = 0.0;
+    frame->candidate = 0;
+  }
+  frame->payload.count = vote->payload_count;
+  for (int i = 0; i < vote->payload_count; i++)
+    frame->payload.at[i] = vote->payload[i];
 }
 
 static void state_link(const board_t *board, int link, link_frame_t *frame) {
@@ -75,6 +88,8 @@ static void state_link(const board_t *board, int link, link_frame_t *frame) {
   if (decided && has_feature(board->file, FEATURE_COMPACT_FRAME))
     frame->epoch = NO_EPOCH; /* In lockstep no round is left to consume this vote. */
   election_write_payload(election, frame);
+  if (has_custom_election(board))
+    state_vote_details(&board->custom->vote, frame);
   view_tell(&board->view, link, board->sample_state, frame);
   failsafe_tell(&board->failsafe, board->view.positions[link], frame);
   if (frame->sample_tick != NO_TICK)
@@ -107,6 +122,8 @@ void write_output(board_t *board, double torque_nm, double controlled_rad) {
                                        .round = election->round,
                                        .urgency = election->best.urgency,
                                        .candidate = election->best.board};
+  if (has_custom_election(board))
+    board->custom->stated_votes[output->current] = board->custom->vote;
   encode(board, statement);
 }
 

@@ -187,6 +187,24 @@ FLATTEN void write_torque_frame(frame_t *frame, const torque_frame_t *said, cons
     frame->size = write_crc32(&to);
 }
 
+void append_vote_details(frame_t *frame, const vote_details_t *vote) {
+    uint32_t optional = vote->silent ? 2 : vote->payload_count > 0;
+    if (vote->tolerance != NO_ESTIMATE) optional = 4;
+    if (optional == 0) return;
+    const frame_t plain = *frame;
+    size_t header = begin(frame, TORQUE_FRAME_KIND, TORQUE_FRAME_FIELDS).size;
+    size_t required = plain.size - header - CRC_BYTES;
+    writer_t to = begin(frame, TORQUE_FRAME_KIND, TORQUE_FRAME_FIELDS + optional);
+    memcpy(to.bytes + to.size, plain.bytes + header, required);
+    to.size += required;
+    write_array(&to, (uint32_t)vote->payload_count);
+    for (int i = 0; i < vote->payload_count; i++) write_float(&to, vote->payload[i]);
+    if (optional > 1) write_int(&to, vote->silent);
+    if (optional > 2) write_float(&to, vote->estimate);
+    if (optional > 3) write_float(&to, vote->tolerance);
+    frame->size = write_crc32(&to);
+}
+
 uint32_t sent_crc(const frame_t *frame) {
     const uint8_t *last = frame->bytes + frame->size - CRC_BYTES;
     return last[0] | (uint32_t)last[1] << 8 | (uint32_t)last[2] << 16 | (uint32_t)last[3] << 24;

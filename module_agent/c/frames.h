@@ -9,6 +9,7 @@
 #define CRC_RESIDUE 0x2144DF1Cu /* the CRC-32 of anything that ends with its own */
 #define NO_TICK INT32_MIN
 #define NO_EPOCH (-1)
+#define NO_ESTIMATE (-1.0) /* in place of a tolerance */
 #define FINE REASONS /* in place of a refusal_t: the frame is valid */
 
 typedef struct {
@@ -23,6 +24,12 @@ typedef struct { /* an observation with all its parts */
     uint32_t command_size, neighbour_count;
     neighbour_t neighbours[NEIGHBOURS_MAX];
 } seen_t;
+
+typedef struct { /* The optional fields of a torque frame, which describe the board's vote. */
+    double payload[PAYLOAD_MAX], estimate, tolerance;
+    int payload_count;
+    bool silent;
+} vote_details_t;
 
 /* `wrong`: a number is none that can be, which counts only if nothing else is amiss. */
 refusal_t read_link_frame(const uint8_t *payload, size_t size, link_frame_t *said, bool *wrong);
@@ -40,4 +47,6 @@ void write_frame(frame_t *frame, int kind, const field_t *of, uint32_t count, co
 void write_link_frame(frame_t *frame, const link_frame_t *said);
 void write_torque_frame(frame_t *frame, const torque_frame_t *said, const link_use_t *uses,
                         uint32_t links);
+/* Add the fields that are in use to a torque frame. */
+void append_vote_details(frame_t *frame, const vote_details_t *vote);
 uint32_t sent_crc(const frame_t *frame); /* its last four bytes */

@@ -3,6 +3,7 @@
 #include <Python.h>
 
 #include "board.h"
+#include "python_callbacks.h"
 #include "python_cycle.h"
 
 typedef struct {
@@ -10,19 +11,23 @@ typedef struct {
     PyObject *actuation, *state; /* The classes of what a tick says, and of states. */
     board_file_t file;
     board_t board;
+    callbacks_t callbacks;
 } core_t;
 
 static PyObject *core_begin(PyObject *self, PyObject *arguments) {
     core_t *core = (core_t *)self;
     const char *text;
     long long run_id, incarnation;
-    PyObject *said, *state;
-    if (!PyArg_ParseTuple(arguments, "yLLOO", &text, &run_id, &incarnation, &said, &state)) {
+    PyObject *said, *state, *types;
+    if (!PyArg_ParseTuple(arguments, "yLLOOO", &text, &run_id, &incarnation, &said, &state,
+                          &types)) {
         return NULL;
     }
-    const char *wrong = read_board_file(text, &core->file);
+    bool custom = types != Py_None;
+    const char *wrong = (custom ? read_custom_board_file : read_board_file)(text, &core->file);
     if (wrong != NULL) return PyErr_SetString(PyExc_ValueError, wrong), NULL;
     board_begin(&core->board, &core->file, run_id, incarnation);
+    if (custom && !callbacks_begin(&core->callbacks, &core->board, self, types)) return NULL;
     Py_XSETREF(core->actuation, Py_NewRef(said));
     Py_XSETREF(core->state, Py_NewRef(state));
     Py_RETURN_NONE;
@@ -97,6 +102,14 @@ static PyObject *core_play(PyObject *self, PyObject *none) {
     return actuation_of(&core->board, core->actuation);
 }
 
+static PyObject *core_take_interruption(PyObject *self, PyObject *none) {
+    callbacks_t *callbacks = &((core_t *)self)->callbacks;
+    PyObject *error = callbacks->interruption;
+    (void)none;
+    callbacks->interruption = NULL;
+    return error == NULL ? Py_NewRef(Py_None) : error;
+}
+
 /* Of each link, what its model made of the frame of the tick before: the copies' delays in ticks,
  * whether a bit was flipped, and whether the link is cut; None: there was no frame to be used. */
 static PyObject *core_drawn(PyObject *self, PyObject *none) {
@@ -165,6 +178,7 @@ static void core_free(PyObject *self) {
     PyTypeObject *type = Py_TYPE(self);
     Py_XDECREF(((core_t *)self)->actuation);
     Py_XDECREF(((core_t *)self)->state);
+    callbacks_free(&((core_t *)self)->callbacks);
     type->tp_free(self);
     Py_DECREF(type);
 }
@@ -176,6 +190,7 @@ static PyMethodDef METHODS[] = {
     {"observe", core_observe, METH_O, NULL},
     {"awaited_link", core_missing, METH_NOARGS, NULL},
     {"play", core_play, METH_NOARGS, NULL},
+    {"take_interruption", core_take_interruption, METH_NOARGS, NULL},
     {"drawn", core_drawn, METH_NOARGS, NULL},
     {"_refused", core_refused, METH_O, NULL},
     {"_refuse", FAST(core_refuse), METH_FASTCALL, NULL},

@@ -86,7 +86,7 @@ def _agreement(vote: Vote) -> tuple[float | None, float]:
 
 
 def _is_finite(value: Any) -> bool:
-    return isinstance(value, Real) and isfinite(value)
+    return (type(value) is float or isinstance(value, Real)) and isfinite(value)
 
 
 def _invalid(requirement: str, value: object, fix: str = "") -> ValueError:

@@ -31,10 +31,15 @@ class BoardInC(Core, Firmware):
     receive = Core.hear  # type: ignore[assignment]  # The C method takes no keywords.
     run_tick = Core.play
 
-    def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
-        """Raise ValueError, naming the cause, if the C board rejects the configuration."""
+    def __init__(
+        self, config: BoardConfig, run_id: int, incarnation: int, input_types: object = None
+    ) -> None:
+        """Raise ValueError, naming the cause, if the C board rejects the configuration.
+
+        It rejects custom parts without `input_types`, which only `CallingBoard` passes.
+        """
         super().__init__(config, run_id=run_id, incarnation=incarnation)
-        self._begin(config.file, run_id, incarnation, Actuation, State)
+        self._begin(config.file, run_id, incarnation, Actuation, State, input_types)
 
     def _reject(self, payload: bytes) -> NoReturn:
         """Raise the exception for an observation that the C code rejected. Called from C."""

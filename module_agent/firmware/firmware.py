@@ -1,7 +1,7 @@
 """The interface between a board and its runtime, and the validation of observations.
 
 There are two implementations. `Board` is the readable reference and accepts any controller.
-`BoardInC` supports only built-in controllers; it is bit-identical and many times faster.
+`BoardInC` is bit-identical and many times faster; its subclass `CallingBoard` calls custom code.
 """
 
 from abc import ABC, abstractmethod

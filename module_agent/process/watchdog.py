@@ -1,7 +1,7 @@
 """A watchdog thread that reports where the main thread is stuck.
 
-1. It reads only the loop's iteration count. A loop that is waiting still iterates several times per
-   second. A loop that hangs does not, whatever the cause.
+1. It reads only the loop's iteration count or position. A loop that is waiting still iterates
+   several times per second. A loop that hangs does not, whatever the cause.
 2. It takes no action. In lockstep no clock may force a decision, because a controller may be
    stopped in a debugger. A caller with deadlines passes its own `on_stuck`.
 3. It counts its checks, not seconds, so a process that was suspended and resumed is not reported.
@@ -34,7 +34,7 @@ class Watchdog:
 
     def __init__(
         self,
-        iterations: Callable[[], int],
+        iterations: Callable[[], object],
         on_stuck: Callable[[str], None],
         *,
         timeout_s: float = TIMEOUT_S,
@@ -58,7 +58,8 @@ class Watchdog:
         self._thread.join()
 
     def _watch(self) -> None:
-        last_count, idle_checks, quiet_calls = -1, 0, 0
+        last_count: object = None
+        idle_checks = quiet_calls = 0
         while not self._stopped.wait(
             (self.timeout_s / CHECKS) * (1 - quiet_calls / QUIET_CALLS_MAX)
         ):

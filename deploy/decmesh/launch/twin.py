@@ -15,6 +15,7 @@ from decmesh.launch.twin_reports import TwinReports
 from module_agent.assembly import SANDBOXED, CustomParts, assemble, build_board
 from module_agent.custom import sandbox
 from module_agent.firmware.board import Board
+from module_agent.firmware.calling_board import CallingBoard
 from module_agent.firmware.config import BoardConfig, board_config, incarnation_config
 from module_agent.firmware.firmware import Actuation, Firmware
 from plant_server.session.config import plant_config
@@ -76,6 +77,8 @@ class Twin(Generic[F]):
         """For each link of each board: its index, the neighbour, and its index at the neighbour."""
         self.current_board = 0
         """The board that was called last, for reporting which one hangs."""
+        self.interruption: BaseException | None = None
+        """The exception that has stopped custom code in the native loop, until it is raised."""
         if not empty:
             for board in scenario.built_in:
                 self.plug(board)
@@ -96,6 +99,7 @@ class Twin(Generic[F]):
 
         The body does not move until `lockstep.close` is called.
         """
+        self.raise_interruption()
         self.apply_hotplug(self.plug)
         for board, payload in self.lockstep.open():
             firmware = self.boards[board]
@@ -105,6 +109,21 @@ class Twin(Generic[F]):
             actuation = firmware.run_tick()
             self.submit_actuation(board, actuation)
             self.deliver_frames(board, actuation.links)
+
+    def collect_failures(self) -> None:
+        """In a tick that the native loop left open, report faults and keep any `interruption`."""
+        for board, firmware in enumerate(self.boards):
+            if isinstance(firmware, CallingBoard):
+                for frame in firmware.take_fault_frames():
+                    self.lockstep.report(board, frame)
+                if (interruption := firmware.take_interruption()) is not None:
+                    self.interruption = interruption
+
+    def raise_interruption(self) -> None:
+        """Raise the `interruption`, if any. The caller has taken the ticks before it by now."""
+        if self.interruption is not None:
+            interruption, self.interruption = self.interruption, None
+            raise interruption
 
     def apply_hotplug(self, plug: Callable[[int], None]) -> None:
         """Between two ticks, remove a board or call `plug` for one, as the plant requests."""

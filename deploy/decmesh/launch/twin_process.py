@@ -9,7 +9,7 @@ working directory, print, or exit. It can also be started manually, for example 
 import argparse
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,7 +17,10 @@ from decmesh.launch.native.block import Detail
 from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
+from decmesh.launch.watched_parts import WatchedParts
 from module_agent.assembly import build_board
+from module_agent.custom import sandbox
+from module_agent.firmware.config import board_config
 from module_agent.firmware.enrolment import FinishedError
 from module_agent.firmware.firmware import Firmware
 from module_agent.process.watchdog import Watchdog
@@ -37,13 +40,15 @@ from protocol.process.stop_signals import (
     stop_on_signals,
 )
 from protocol.process.streams import reserve_stdout
-from protocol.robot.events import BoardFault
+from protocol.robot.events import BoardFault, Event
 from protocol.robot.scenario import Scenario, ScenarioError
 
 if TYPE_CHECKING:
     from module_agent.process.gdb_server import GdbServer
 
 BLOCK_TICKS = 1024
+CUSTOM_BLOCK_TICKS = 32
+"""Custom code can be slow or end the process, so its ticks are shown and stored more often."""
 LogLine = Callable[[str], None]
 
 
@@ -96,34 +101,38 @@ def run_to_spool(
 
     Raises `ScenarioError` if a controller's file does not match the scenario.
     """
-    for joint in scenario.rig.commands:
-        log(f"{joint}: an in-process run uses the built-in board instead of the external program")
-    twin = Twin(scenario, build_board if gdb is None else gdb.build_board, empty=True)
+    _check_boards(scenario, log)
+    parts, factory = WatchedParts(), build_board if gdb is None else gdb.build_board
+    twin = Twin(scenario, factory, empty=True, custom=parts)
     plant = twin.lockstep.plant
     reports = TwinReports(scenario, twin.boards, {} if gdb is None else {gdb.joint: gdb.display})
     released_s: float | None = None
     cut_short = None
 
+    def position() -> tuple[int, int]:
+        return parts.latest_call or (plant.tick, twin.current_board)
+
     def report_hang(location: str) -> None:
-        joint = scenario.joints[twin.current_board]
+        tick, board = position()
+        joint = scenario.joints[board]
         # A step board that hangs faults, with the location in its own code.
         if not scenario.has_step_boards and (gdb is None or joint != gdb.joint):
-            log(f"{joint}: stuck in tick {plant.tick}, in {location}")
+            log(f"{joint}: stuck in tick {tick}, in {location}")
 
     with SpoolWriter(spool_file, scenario, facts("twin", scenario), log) as spool:
         try:
-            with (
-                Watchdog(lambda: plant.tick * plant.size + twin.current_board, report_hang),
-                gc_disabled(),
-            ):
+            with Watchdog(position, report_hang), gc_disabled():
                 for board in scenario.built_in:
                     twin.plug(board)
                 loop = NativeLoop(twin)
                 while not plant.over:
                     if plant.tick == 0:
                         released_s = time.monotonic()
-                    if not _spool_block(loop, plant.tick, spool):
-                        _log_faults(twin, _spool_tick(twin, reports, spool, gdb), log)
+                    events = _spool_block(twin, loop, parts, spool)
+                    if events is None:
+                        record = _spool_tick(twin, reports, spool, gdb)
+                        events = [(record.tick, event) for event in record.events]
+                    _log_faults(twin, events, log)
                     console.show(plant.tick - 1, released_s)
         except StoppedError:
             cut_short = STOPPED
@@ -136,6 +145,14 @@ def run_to_spool(
     if outcome.ending not in (COMPLETE, STOPPED):
         log(last_line(outcome, scenario.run.tick_s))
     return exit_code(outcome.ending, plant.lost)
+
+
+def _check_boards(scenario: Scenario, log: LogLine) -> None:
+    """Note each replaced external program, and verify the custom files. Raises `ScenarioError`."""
+    for joint in scenario.rig.commands:
+        log(f"{joint}: an in-process run uses the built-in board instead of the external program")
+    for joint in scenario.joints:
+        sandbox.check(board_config(scenario, joint))
 
 
 def _spool_tick(
@@ -153,16 +170,23 @@ def _spool_tick(
     return record
 
 
-def _spool_block(loop: NativeLoop, tick: int, spool: SpoolWriter) -> bool:
-    """Run and record a block of ticks in C, if possible. The release is timed, so it ends one."""
-    with signals_deferred:
-        block = loop.advance(min(-tick, BLOCK_TICKS) if tick < 0 else BLOCK_TICKS, Detail.RECORDS)
+def _spool_block(
+    twin: Twin[Firmware], loop: NativeLoop, parts: WatchedParts, spool: SpoolWriter
+) -> list[tuple[int, Event]] | None:
+    """Run and record a block of ticks in C; return its events, or None if Python must run a tick.
+
+    The release is timed, so it ends a block.
+    """
+    tick = twin.lockstep.plant.tick
+    ticks = CUSTOM_BLOCK_TICKS if twin.scenario.rig.sources else BLOCK_TICKS
+    with parts.block():
+        block = loop.advance(min(-tick, ticks) if tick < 0 else ticks, Detail.RECORDS)
         if block is None:
-            return False
+            return None
         for record in block.records:
             spool.append(record, None)
     spool.wait_for_disk()  # The loop can be faster than the disk.
-    return True
+    return block.events
 
 
 def _spool_reports(reports: TwinReports, spool: SpoolWriter, *, final: bool = False) -> None:
@@ -172,16 +196,16 @@ def _spool_reports(reports: TwinReports, spool: SpoolWriter, *, final: bool = Fa
         spool.add_realtime(board, payload)
 
 
-def _log_faults(twin: Twin[Firmware], record: TickRecord, log: LogLine) -> None:
-    """Log the board faults of a tick as a board process would."""
-    for event in record.events:
+def _log_faults(twin: Twin[Firmware], events: Iterable[tuple[int, Event]], log: LogLine) -> None:
+    """Log the board faults among the latest events as a board process would."""
+    for tick, event in events:
         if isinstance(event, BoardFault):
             firmware = twin.boards[event.board]
             assert firmware is not None
             assert firmware.fault is not None
             fault = firmware.fault
             joint = firmware.config.joint
-            log(f"{joint}: fault {fault.code} in tick {record.tick}\n{fault.trace}")
+            log(f"{joint}: fault {fault.code} in tick {tick}\n{fault.trace}")
 
 
 def _log(line: str) -> None:

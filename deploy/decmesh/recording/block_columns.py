@@ -14,6 +14,7 @@ from decmesh.recording.election_traffic import ElectionTrafficBuilder
 from decmesh.recording.feet import feet_columns, rows_of
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS
+from decmesh.recording.vote_columns import VoteDetails, VoteTrafficBuilder
 from decmesh.tabular.columns import ColumnBuffer, Floats
 from plant_server.session.plant import Plant
 from plant_server.session.record import Outcome, TickRecord
@@ -34,9 +35,19 @@ PENDING_FRAMES_MAX = 4096
 
 
 class BlockColumns:
-    """The columns of an in-process run. `sources` names the torque frame field of each array."""
+    """The columns of an in-process run. `sources` names the torque frame field of each array.
 
-    def __init__(self, scenario: Scenario, plant: Plant, sources: Mapping[str, str]) -> None:
+    `votes` is required if the election has a Python rule.
+    """
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        plant: Plant,
+        sources: Mapping[str, str],
+        votes: VoteDetails | None = None,
+    ) -> None:
+        self._votes = votes
         self._scenario, self._plant, self._sources = scenario, plant, sources
         self.events: list[tuple[int, Event]] = []
         self._columns = {name: ColumnBuffer(float, plant.size) for name in MOTION}
@@ -45,7 +56,9 @@ class BlockColumns:
         for name, width in feet_columns(scenario).items():
             self._columns[name] = ColumnBuffer(float, width)
         self._support = ColumnBuffer(float, len(SupportState._fields))
-        self._traffic = ElectionTrafficBuilder(scenario, ALL_TICKS)
+        self._traffic = (VoteTrafficBuilder if votes else ElectionTrafficBuilder)(
+            scenario, ALL_TICKS
+        )
         self._bus = None if plant.bus is None else BusColumns(plant.bus)
         self._pending: list[Block] = []
         self._pending_ticks = 0
@@ -53,6 +66,8 @@ class BlockColumns:
     def add_block(self, block: Block) -> None:
         """Add the next ticks."""
         self.events += block.events
+        if self._votes is not None:
+            self._votes.collect()
         if block.first_tick + block.ticks <= 0:
             return
         self._pending.append(block)
@@ -74,6 +89,8 @@ class BlockColumns:
         block.stance = _doubles(*record.stance.row) if record.stance else b""
         if block.bus is not None and plant.bus is not None and plant.bus.last is not None:
             block.bus.append(plant.bus.last)
+        if self._votes is not None:
+            self._votes.add_frames(plant.latest)
         self.add_block(block)
 
     def arrays(self, end: Outcome) -> dict[str, Any]:
@@ -102,16 +119,20 @@ class BlockColumns:
             return np.frombuffer(table, dtype).reshape(ticks, -1)[warm_up:]
 
         frames = joined("frames", FRAME_TYPE)
+        details = None if self._votes is None else self._votes.of(frames)
         for name, values in zip(MOTION, np.hsplit(joined("motion"), len(MOTION)), strict=True):
             self._columns[name].append(values)
         for name, source in self._sources.items():
-            self._columns[name].append(_frame_column(frames, source))
+            self._columns[name].append(_frame_column(frames, details, source))
         for name in feet_columns(self._scenario):
             self._columns[name].append(joined(name))
         if self._plant.platform.moves:  # Earlier rows are zeros, which the column fills in.
             rows = np.arange(first_tick, first_tick + len(frames)) + 1
             self._support.put(rows, slice(None), joined("support"))
-        self._traffic.add_frames(first_tick, frames)
+        if details is not None and isinstance(self._traffic, VoteTrafficBuilder):
+            self._traffic.add_votes(first_tick, frames, details)
+        else:
+            self._traffic.add_frames(first_tick, frames)
         if self._bus is not None:
             self._bus.add([block.bus for block in blocks if block.bus is not None])
 
@@ -126,10 +147,10 @@ class BlockColumns:
         return self._support.snapshot()
 
 
-def _frame_column(frames: NDArray[Any], source: str) -> NDArray[Any]:
-    if source in ABSENT_FIELDS:
-        return np.full(frames.shape, ABSENT_FIELDS[source])
-    return frames[source]
+def _frame_column(frames: NDArray[Any], details: NDArray[Any] | None, source: str) -> NDArray[Any]:
+    if source not in ABSENT_FIELDS:
+        return frames[source]
+    return np.full(frames.shape, ABSENT_FIELDS[source]) if details is None else details[source]
 
 
 def _doubles(*values: float) -> bytes:

@@ -24,8 +24,10 @@ from decmesh.recording.receipts import RECEIPT_FIELDS, receipt_columns
 from decmesh.recording.sent_fields import SentFields
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS, EXCERPT
+from decmesh.recording.vote_columns import VoteDetails
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
 from module_agent.assembly import build_board
+from module_agent.firmware.firmware import Firmware
 from plant_server.body.foot_state import FootState
 from plant_server.body.stance import FOOT_COLUMNS
 from plant_server.session.plant import Plant
@@ -354,13 +356,19 @@ def trajectory(
     return builder.finish()
 
 
-def block_columns(scenario: Scenario, plant: Plant) -> BlockColumns | None:
-    """Return the columns for an in-process run; None if its trajectory needs tick records."""
+def block_columns(
+    scenario: Scenario, plant: Plant, boards: Sequence[Firmware | None] = ()
+) -> BlockColumns | None:
+    """Return the columns for an in-process run; None if its trajectory needs tick records.
+
+    With a Python election rule it needs them unless `boards` is given, the run's own list.
+    """
     election = scenario.election
     reports_votes = election.rule is not None or election.protocol == "event-triggered"
-    if loop_obstacle(scenario) or reports_votes:
+    if loop_obstacle(scenario) or (reports_votes and not boards):
         return None
-    return BlockColumns(scenario, plant, frame_sources(scenario))
+    votes = VoteDetails(boards) if reports_votes else None
+    return BlockColumns(scenario, plant, frame_sources(scenario), votes)
 
 
 def block_trajectory(
@@ -386,7 +394,7 @@ class Simulation:
         self.plant = self._twin.lockstep.plant
         self._loop = NativeLoop(self._twin)
         self._records: list[TickRecord] = []
-        self._columns = block_columns(scenario, self.plant)
+        self._columns = block_columns(scenario, self.plant, self._twin.boards)
 
     def run_until(self, stop_tick: int) -> None:
         """Run the ticks before `stop_tick`, or until the run is over."""

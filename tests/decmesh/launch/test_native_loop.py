@@ -276,7 +276,7 @@ def test_a_robot_takes_steps_of_any_length() -> None:
     [
         ("paper", "C", "all features are supported"),
         ("survivor", "C", "all features are supported"),
-        ("computed-torque", "Python", "Python boards at hip"),
+        ("computed-torque", "C", "all features are supported"),
         ("cortex-m", "Python", "emulated boards at ankle, knee, hip"),
     ],
 )
@@ -293,11 +293,12 @@ def test_without_the_extension_python_runs_every_tick(monkeypatch: pytest.Monkey
 
 
 @pytest.mark.slow
-def test_check_names_the_loop() -> None:
+def test_check_names_the_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(BACKEND_VARIABLE, "python")
     text, json = (commands.decmesh("check", "computed-torque", *flag) for flag in ([], ["--json"]))
     assert (text.returncode, json.returncode) == (0, 0)
-    assert "tick loop of in-process runs: Python (Python boards at hip)" in text.stdout
-    expected = {"backend": "Python", "reason": "Python boards at hip"}
+    assert "tick loop of in-process runs: Python (Python boards at ankle, knee, hip)" in text.stdout
+    expected = {"backend": "Python", "reason": "Python boards at ankle, knee, hip"}
     assert msgspec.json.decode(json.stdout)["tick_loop"] == expected
 
 

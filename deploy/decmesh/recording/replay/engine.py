@@ -20,8 +20,10 @@ from decmesh.recording.replay.external_boards import ExternalBoards
 from decmesh.recording.replay.replayed_tick import Link, LinkDraw, ReplayedTick
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import CustomParts, assemble, build_native_board
+from module_agent.backend import has_python_parts
 from module_agent.firmware.board import Board
 from module_agent.firmware.board_in_c import BoardInC
+from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import Firmware
 from module_agent.firmware.links.link_model import FrameDelivery, LinkModel
 from module_agent.firmware.overrun import OverrunRule
@@ -81,6 +83,14 @@ def _link_draw(delivery: FrameDelivery, link: LinkModel) -> LinkDraw:
     )
 
 
+def _build_fast_board(
+    config: BoardConfig, run_id: int, incarnation: int, *, custom: CustomParts
+) -> Firmware:
+    """Prefer C, except with Python parts: only a Python board accepts a recorded final torque."""
+    build = assemble if has_python_parts(config) and config.step is None else build_native_board
+    return build(config, run_id, incarnation, custom=custom)
+
+
 class Replay:
     """The in-process simulation of a recorded run."""
 
@@ -98,7 +108,7 @@ class Replay:
         self.external = external
         """The external boards; None if all boards are built-in."""
         # The recorded events admit the boards.
-        factory = build_native_board if use_c or scenario.has_step_boards else assemble
+        factory = _build_fast_board if use_c or scenario.has_step_boards else assemble
         self.twin: Twin[Any] = Twin(scenario, factory, empty=True, custom=custom)
         self.link_models: list[list[RecordingLinkModel]] = [[] for _ in self.twin.boards]
         self._overruns: dict[int, OverrunRule] = {}

@@ -1,5 +1,9 @@
 #include "loop.h"
 
+#include "module_agent/c/frame_writer.h"
+
+#define ANY_STATE (-1)
+
 static const frame_t ABSENT = {.size = 0};
 static const torque_frame_t NO_FRAME = {.tick = NO_TICK, .epoch = NO_EPOCH, .candidate = -1};
 
@@ -44,19 +48,37 @@ static void deliver_frames(loop_t *loop, int index) {
   }
 }
 
+static void encode_answer(board_t *board) {
+  encode_torque(board);
+  report_vote_details(board);
+}
+
+static bool is_interrupted(const board_t *board) {
+  return board != NULL && board->custom != NULL && board->custom->interrupted;
+}
+
 static void step_board(loop_t *loop, int index) {
   board_t *board = loop->boards[index];
   observe(loop, index);
-  if (loop->detail == FRAMES) {
+  bool needs_bus_order = loop->bus.rules != NULL && has_custom_servo(board);
+  if (loop->detail == FRAMES || needs_bus_order) {
     frame_t observation;
     encode_observation(board, &observation);
-    log_frame(&loop->logs[OBSERVATION_LOG], &observation);
+    if (loop->detail == FRAMES)
+      log_frame(&loop->logs[OBSERVATION_LOG], &observation);
+    if (needs_bus_order) /* A custom servo can read the command, which only the encoding has. */
+      read_observation(observation.bytes, observation.size, &board->now);
   }
+  bool had_failed = has_failed(board);
   board_play(board, loop->progress->tick);
+  if (is_interrupted(board))
+    board_overrun(board); /* Its latest frames keep the content of the last complete tick. */
+  if (has_failed(board) != had_failed || is_interrupted(board))
+    loop->joints[index].mode_change_states = ANY_STATE; /* Return to Python with the tick open. */
   motor_command(&loop->motors[index], current_output(board)->torque.torque_nm);
   deliver_frames(loop, index);
   if (loop->detail != NUMBERS)
-    encode_torque(board);
+    encode_answer(board);
 }
 
 static void log_links(loop_t *loop, int index) {
@@ -85,6 +107,8 @@ void step_boards(loop_t *loop) {
       log_frame(&loop->logs[ANSWER_LOG], board == NULL ? &ABSENT : &board->torque);
     if (loop->detail == FRAMES)
       log_links(loop, i);
+    if (is_interrupted(board))
+      return;
   }
 }
 
@@ -93,7 +117,7 @@ void log_latest_frames(loop_t *loop) {
     board_t *board = loop->boards[i];
     if (board != NULL) {
       encode_links(board);
-      encode_torque(board);
+      encode_answer(board);
     }
     log_frame(&loop->logs[LATEST_LOG], board == NULL ? &ABSENT : &board->torque);
   }

@@ -1,0 +1,69 @@
+"""Custom servos and rules that can be located and stopped while the native loop calls them.
+
+Within a block of ticks, the plant's tick is out of date and stop signals are deferred. A call of
+custom code may never return, so it notes its tick and board, and lets the signals through.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any, NamedTuple, TypeVar
+
+from module_agent.assembly import SandboxedParts
+from module_agent.firmware.config import BoardConfig, Source
+from module_agent.firmware.controller import Controller, ElectionRule, Round, ServoInput, Vote
+from protocol.process.stop_signals import signals_deferred
+
+Input = TypeVar("Input", ServoInput, Round)
+T = TypeVar("T")
+
+
+class WatchedParts(SandboxedParts):
+    """Builds sandboxed servos and rules, and follows their calls within `block`."""
+
+    def __init__(self) -> None:
+        self.latest_call: tuple[int, int] | None = None
+        """The tick and the board of the latest call in the current block."""
+        self._in_block = False
+
+    def servo(self, source: Source, config: BoardConfig, incarnation: int) -> Controller:
+        """Load the custom controller."""
+        return _Watched(self, config.index, super().servo(source, config, incarnation))
+
+    def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
+        """Load the custom election rule."""
+        return _Watched(self, config.index, super().rule(source, config, incarnation))
+
+    @contextmanager
+    def block(self) -> Iterator[None]:
+        """Defer stop signals, except during the calls of custom code."""
+        with signals_deferred:
+            self._in_block = True
+            try:
+                yield
+            finally:
+                self._in_block, self.latest_call = False, None
+
+    def call(self, board: int, method: Callable[[Input], T], argument: Input) -> T:
+        """Call custom code. Raises `StoppedError` if a stop signal has arrived or arrives."""
+        if not self._in_block:
+            return method(argument)
+        self.latest_call = argument.tick, board
+        try:
+            signals_deferred.__exit__(None, None, None)
+            return method(argument)
+        finally:
+            signals_deferred.__enter__()
+
+
+class _Watched(NamedTuple):
+    parts: WatchedParts
+    board: int
+    sandboxed: Any
+
+    def torque_nm(self, seen: ServoInput) -> float:
+        torque_nm: float = self.parts.call(self.board, self.sandboxed.torque_nm, seen)
+        return torque_nm
+
+    def vote(self, now: Round) -> Vote:
+        vote: Vote = self.parts.call(self.board, self.sandboxed.vote, now)
+        return vote

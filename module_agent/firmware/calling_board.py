@@ -1,0 +1,127 @@
+"""A C board that calls Python for its servo, its election, or both (`c/python_callbacks.h`).
+
+1. The servo receives the same `ServoInput` as on a Python board; the C code builds it.
+2. An election with a Python rule is the Python board's `Election`. The C code calls it only in the
+   rounds of an epoch, and writes its results into the frames.
+3. A failure of custom code puts the board into the fault state, as on a Python board. Any other
+   exception is an interruption, which `run_tick` raises and the native loop collects.
+"""
+
+from collections import deque
+from typing import NamedTuple
+
+from module_agent.firmware.board_in_c import BoardInC
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.controller import Candidate, Controller, FaultError, ServoInput
+from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
+from module_agent.firmware.firmware import Actuation
+from module_agent.firmware.links.frame_writer import fault_frames
+from module_agent.firmware.sensing.body_view import AngleAndRate, BodySample
+from module_agent.firmware.sensing.dynamics import JointDynamics
+from module_agent.firmware.sensing.kinematics import CarriedMass, PortableMass
+from protocol.robot.sensors import Readings
+from protocol.robot.states import State
+from protocol.wire.frames import NO_ESTIMATE, Neighbour, Observation
+
+Arrival = tuple[int, int, int, float, int, tuple[float, ...], bool]
+"""A link's index, and its frame's epoch, round, urgency, candidate, payload and silence."""
+RoundResult = tuple[
+    int, int, float, int, tuple[float, ...], bool, float, float, int, bool, bool, bool
+]
+"""The torque frame's vote fields, incomplete epochs, y, whether a round follows, and failure."""
+STATES_BY_VALUE = tuple(map({state.value: state for state in State}.get, range(max(State) + 1)))
+
+
+class InputTypes(NamedTuple):
+    """The classes from which the C code builds a `ServoInput`."""
+
+    servo_input: type = ServoInput
+    angle: type = AngleAndRate
+    body: type = BodySample
+    mass: type = CarriedMass
+    dynamics: type = JointDynamics
+    observation: type = Observation
+    readings: type = Readings
+    neighbour: type = Neighbour
+    states: tuple[State | None, ...] = STATES_BY_VALUE
+
+
+class CallingBoard(BoardInC):
+    """A lockstep C board with Python parts. Assign the parts before its first tick."""
+
+    servo: Controller
+    """Required if the configuration has a custom controller."""
+    election: Election | None = None
+    """Required if the configuration has an election with a Python rule."""
+
+    def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
+        """Raise ValueError, naming the cause, if the C board rejects the configuration."""
+        types = InputTypes(mass=PortableMass if config.math.portable else CarriedMass)
+        super().__init__(config, run_id, incarnation, types)
+        self.votes: deque[Gossip] = deque(maxlen=1)
+        """The latest vote that is silent or has a payload or an estimate. A reader that needs all
+        of them replaces the queue with an unbounded one."""
+        self._fault_frames: tuple[bytes, ...] = ()
+        self._voting_links = [
+            link for link, other in enumerate(config.neighbours) if other != config.other_ankle
+        ]
+
+    def run_tick(self) -> Actuation:
+        """Run the tick of the stored observation."""
+        actuation = self.play()
+        if (interruption := self.take_interruption()) is not None:
+            raise interruption
+        if self._fault_frames:
+            return Actuation(actuation.torque, actuation.links, self.take_fault_frames())
+        return actuation
+
+    def take_fault_frames(self) -> tuple[bytes, ...]:
+        """Remove and return the report of a fault in the last tick."""
+        frames, self._fault_frames = self._fault_frames, ()
+        return frames
+
+    def _torque_nm(self, seen: ServoInput) -> float | None:
+        """Return the servo's torque, or None if it fails. Called from C."""
+        try:
+            return self.servo.torque_nm(seen)
+        except FaultError as fault:
+            self._fail(seen.tick, fault)
+            return None
+
+    def _run_round(
+        self,
+        tick: int,
+        urgency: float,
+        arrivals: list[Arrival],
+        present: int,
+        enabled: bool,
+    ) -> RoundResult:
+        """Run a round. `present` has a bit for each link with a neighbour on the roster."""
+        election = self.election
+        assert election is not None
+        received = [
+            ReceivedGossip(link, Gossip(epoch, round_, Candidate(value, board), payload, silent))
+            for link, epoch, round_, value, board, payload, silent in arrivals
+        ]
+        present_links = [link for link in self._voting_links if present >> link & 1]
+        election.enabled = enabled
+        try:
+            election.tick(tick, urgency, received, present_links)
+        except FaultError as fault:
+            self._fail(tick, fault)
+            election.tick(tick, 0.0, received, present_links)
+        vote = election.gossip
+        if vote.silent or vote.payload or vote.estimate is not None:
+            self.votes.append(vote)
+        agreement = (0.0, NO_ESTIMATE) if vote.estimate is None else (vote.estimate, vote.tolerance)
+        flags = election.enabled, election.due(tick + 1), self.fault is not None
+        fields = vote.epoch, vote.round, *vote.best, vote.payload, vote.silent, *agreement
+        return *fields, election.incomplete_epochs, *flags
+
+    def _fail(self, tick: int, fault: FaultError) -> None:
+        """Report a fault. The board still forwards its neighbours' votes."""
+        self.fault = fault
+        identity = self.run_id, self.incarnation
+        self._fault_frames = fault_frames(*identity, tick, fault.code, fault.summary)
+        if self.election is not None:
+            self.election.relay(self.config)
