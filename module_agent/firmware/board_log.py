@@ -93,6 +93,21 @@ class BoardLog:
         self._taken_lines += len(lines)
         return [(tick, number, start_ns + line.offset_ns, line.text) for number, line in numbered]
 
+    @property
+    def can_skip(self) -> bool:
+        """Whether `take` would return nothing until there is new output, or is never called."""
+        return self._taken_tick is None or not (
+            self._dropping or self._dropped_bytes or self._lines
+        )
+
+    def skip(self, ticks: int) -> None:
+        """End ticks without output, in place of calling `take` for each. Requires `can_skip`."""
+        if self._taken_tick is not None:
+            self._taken_tick += ticks
+            self._tokens = min(BURST_LINES, self._tokens + ticks * LINES_PER_TICK)
+            self._open_ns -= ticks * self._tick_ns
+            self._taken_lines = 0
+
     def _collect(self) -> None:
         """Fetch the output of a source that does not call `write` by itself."""
 

@@ -19,13 +19,24 @@ from module_agent.firmware.controller import FaultError
 from module_agent.mcu.cores import McuError
 from module_agent.step.build import cached_runner
 from module_agent.step.engine import StepInputs, StepOutputs
-from module_agent.step.layout import FRAME, STATUS, pack_config, pack_readings, unpack_outputs
+from module_agent.step.layout import (
+    CONFIG,
+    FRAME,
+    PARAM,
+    STATUS,
+    pack_config,
+    pack_readings,
+    unpack_outputs,
+)
 from protocol.robot.states import FaultCode
+from protocol.robot.step import STEP_PARAMS_MAX
 from protocol.wire.user_frames import SENT_MAX, USER_DATA_BYTES_MAX, UserFrame
 
 COUNT = Struct("<I")
-REPLY_HEAD = Struct("<III")
-"""The signal that ends the runner, and the sizes of the outputs and the text that follow."""
+REPLY_HEAD = Struct("<IIQ")
+"""The signal that ends the runner, the size of the outputs that follow, and the number of bytes
+printed. Up to `TEXT_BYTES_MAX` of those follow the outputs."""
+CONFIG_BYTES = CONFIG.size + STEP_PARAMS_MAX * PARAM.size
 FRAMES_START = STATUS.size + COUNT.size
 READ_BYTES = 4096
 TEXT_BYTES_MAX = 16 << 10
@@ -58,6 +69,7 @@ class HostLibrary:
         assert self._runner.stdin is not None
         assert self._runner.stdout is not None
         self._requests, self._replies = self._runner.stdin.fileno(), self._runner.stdout.fileno()
+        self._started_reply: bytes | None = None
         try:
             self._receive()
         except FaultError as error:
@@ -67,37 +79,56 @@ class HostLibrary:
 
     def step(self, inputs: StepInputs) -> StepOutputs:
         """Call `decmesh_step`. Raises `FaultError`."""
-        if inputs.config is not self._config:
-            self._config, self._packed_config = inputs.config, pack_config(inputs.config)
-        request = self._packed_config + pack_readings(inputs) + COUNT.pack(len(inputs.frames))
-        for identifier, data, _queued_ns in inputs.frames:
-            request += FRAME.pack(identifier, len(data), data)
-        try:
-            os.write(self._requests, request)
-        except BrokenPipeError:
-            raise self._failure(0, b"") from None
+        if self._started_reply is None:
+            self._send(inputs)
         outputs = self._receive()
         return unpack_outputs(outputs, self._sent_frames(outputs))
 
     def load_report(self, *, final: bool) -> None:
         """Return no report, because only a chip has a CPU load."""
 
+    @property
+    def pipes(self) -> tuple[int, int]:
+        """The file descriptors of the requests and the replies, for the native tick loop."""
+        return self._requests, self._replies
+
+    def packed(self, config: BoardConfig) -> bytes:
+        """Return the `decmesh_config` with which each request starts."""
+        if config is not self._config:
+            self._config, self._packed_config = config, pack_config(config)
+        return self._packed_config
+
+    def resume(self, reply: bytes) -> None:
+        """Note that the request of the next `step` is sent, and this part of its reply is read."""
+        self._started_reply = reply
+
+    def _send(self, inputs: StepInputs) -> None:
+        request = (
+            self.packed(inputs.config) + pack_readings(inputs) + COUNT.pack(len(inputs.frames))
+        )
+        for identifier, data, _queued_ns in inputs.frames:
+            request += FRAME.pack(identifier, len(data), data)
+        try:
+            os.write(self._requests, request)
+        except BrokenPipeError:
+            raise self._failure(0, b"") from None
+
     def _receive(self) -> bytes:
         """Return the `decmesh_outputs` of a reply, and log its text. Raises `FaultError`."""
-        reply = os.read(self._replies, READ_BYTES)
+        reply = self._started_reply or os.read(self._replies, READ_BYTES)
+        self._started_reply = None
         if len(reply) < REPLY_HEAD.size:
             raise self._failure(0, b"")
-        signal_number, outputs_size, text_size = REPLY_HEAD.unpack_from(reply)
+        signal_number, outputs_size, printed_size = REPLY_HEAD.unpack_from(reply)
         text_start = REPLY_HEAD.size + outputs_size
-        end = text_start + text_size
+        end = text_start + min(printed_size, TEXT_BYTES_MAX)
         while len(reply) < end:
             if not (rest := os.read(self._replies, end - len(reply))):
                 raise self._failure(0, b"")
             reply += rest
-        if text_size:
-            self.log.write(reply[text_start:end][:TEXT_BYTES_MAX])
-        if text_size > TEXT_BYTES_MAX:
-            self.log.drop(text_size - TEXT_BYTES_MAX)
+        if printed_size:
+            self.log.write(reply[text_start:end])
+            self.log.drop(printed_size - (end - text_start))
         if not outputs_size:
             raise self._failure(signal_number, reply[end:])
         return reply[REPLY_HEAD.size : text_start]

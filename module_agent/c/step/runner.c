@@ -9,11 +9,13 @@
 #define _GNU_SOURCE
 #include "decmesh.h"
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/time.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -26,7 +28,7 @@
 /* A step times out after so many checks. Counting checks instead of seconds ignores the time for
  * which the process is suspended, for example by a debugger. */
 enum { CHECK_US = 250000, CHECKS_MAX = 8, BETWEEN_STEPS = -1 };
-enum { TEXT_MAX = 1 << 16, CALLS_MAX = 24, SIGNAL_STACK_BYTES = 1 << 17 };
+enum { TEXT_MAX = 1 << 14, CALLS_MAX = 24, SIGNAL_STACK_BYTES = 1 << 17 };
 enum { EXIT_NO_STEP = 65 };
 enum { INTERRUPTED_CALL = 2 }; /* A handler's stack starts with itself and the kernel's return. */
 
@@ -36,26 +38,57 @@ typedef struct {
 } request_t;
 
 typedef struct {
-  uint32_t signal, outputs_size, text_size;
+  uint32_t signal, outputs_size;
+  uint64_t printed_size; /* Only the first TEXT_MAX bytes are sent. */
 } reply_head_t;
 
 static const int SIGNALS[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT, SIGALRM};
 static int requests, replies, library_output;
+static volatile uint64_t trimmed_size;
 static const char *library_path;
 static volatile sig_atomic_t checks = BETWEEN_STEPS;
 
-/* Moves the channel to new descriptors, and gives the library standard streams that never block. */
+static int anonymous_file(void) {
+#ifdef MFD_CLOEXEC
+  int in_memory = memfd_create("output", 0);
+  if (in_memory >= 0)
+    return in_memory;
+#endif
+  FILE *file = tmpfile();
+  return file ? fileno(file) : -1;
+}
+
+/* Moves the channel to new descriptors, and gives the library standard streams that never block.
+ * They go to a file, because a full pipe would lose output without counting it. */
 static int redirect_streams(void) {
-  int text[2];
   requests = dup(STDIN_FILENO);
   replies = dup(STDOUT_FILENO);
-  if (requests < 0 || replies < 0 || pipe(text) != 0 || !freopen("/dev/null", "r", stdin))
+  library_output = anonymous_file();
+  if (requests < 0 || replies < 0 || library_output < 0 || !freopen("/dev/null", "r", stdin))
     return 0;
-  library_output = text[0];
-  fcntl(text[0], F_SETFL, O_NONBLOCK);
-  fcntl(text[1], F_SETFL, O_NONBLOCK);
+  fcntl(library_output, F_SETFL, O_APPEND);
   setvbuf(stdout, NULL, _IONBF, 0);
-  return dup2(text[1], STDOUT_FILENO) >= 0 && dup2(text[1], STDERR_FILENO) >= 0;
+  return dup2(library_output, STDOUT_FILENO) >= 0 && dup2(library_output, STDERR_FILENO) >= 0;
+}
+
+/* Counts and removes the output that will not be sent, so that an endless flood stays bounded. */
+static void trim_output(void) {
+  int interrupted_errno = errno;
+  off_t size = lseek(library_output, 0, SEEK_END);
+  if (size > TEXT_MAX && ftruncate(library_output, TEXT_MAX) == 0)
+    trimmed_size += size - TEXT_MAX;
+  errno = interrupted_errno;
+}
+
+/* Moves up to TEXT_MAX bytes of output to `text`. Returns the number of all bytes printed. */
+static uint64_t take_output(char *text) {
+  off_t size = lseek(library_output, 0, SEEK_END);
+  if (size <= 0 || pread(library_output, text, TEXT_MAX, 0) < 0 ||
+      ftruncate(library_output, 0) != 0)
+    return 0;
+  uint64_t printed_size = size + trimmed_size;
+  trimmed_size = 0;
+  return printed_size;
 }
 
 static int receive_request(request_t *request) {
@@ -72,15 +105,15 @@ static int receive_request(request_t *request) {
 
 static void send_reply(int signal_number, const decmesh_outputs *outputs) {
   static char text[TEXT_MAX];
-  ssize_t text_size = read(library_output, text, sizeof text);
-  reply_head_t head = {signal_number, 0, text_size > 0 ? text_size : 0};
+  reply_head_t head = {signal_number, 0, take_output(text)};
+  size_t text_size = head.printed_size < TEXT_MAX ? head.printed_size : TEXT_MAX;
   if (outputs) {
     uint32_t frames = outputs->frame_count;
     frames = frames < DECMESH_SENT_MAX ? frames : DECMESH_SENT_MAX;
     head.outputs_size = offsetof(decmesh_outputs, frames) + frames * sizeof(decmesh_frame);
   }
   struct iovec parts[] = {
-      {&head, sizeof head}, {(void *)outputs, head.outputs_size}, {text, head.text_size}};
+      {&head, sizeof head}, {(void *)outputs, head.outputs_size}, {text, text_size}};
   for (struct iovec *part = parts; part < parts + 3;) { /* The timer can interrupt a long write. */
     ssize_t written = writev(replies, part, parts + 3 - part);
     if (written < 0)
@@ -106,8 +139,12 @@ static void send_calls(void *const *calls, int count) {
 }
 
 static void on_signal(int number) {
-  if (number == SIGALRM && (checks == BETWEEN_STEPS || ++checks < CHECKS_MAX))
+  if (number == SIGALRM && checks == BETWEEN_STEPS)
     return;
+  if (number == SIGALRM && ++checks < CHECKS_MAX) {
+    trim_output();
+    return;
+  }
   alarm(0);
   send_reply(number, NULL);
   /* Unwinding a damaged stack may crash or hang, which must then end the process. */

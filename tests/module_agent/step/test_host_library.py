@@ -127,9 +127,12 @@ def test_the_largest_number_of_frames_passes_in_both_directions(scenario_with):
     assert step(4).frames == []
 
 
-def test_a_flood_of_output_does_not_block(scenario_with):
-    _, step = knee(scenario_with("flood"))
+def test_a_flood_of_output_does_not_block_and_is_counted(scenario_with):
+    engine, step = knee(scenario_with("flood"))
     assert step(3).enabled
+    *lines, note = (text for *_, text in engine.log.take(3, final=True))
+    dropped = len("about to fail") + 100_000 * len("flood\n") - sum(len(line) + 1 for line in lines)
+    assert note.startswith(f"decmesh: {dropped:,} bytes")
     assert step(101).torque_nm == 3
 
 
