@@ -45,7 +45,7 @@ class BusHistory:
     """The senders of each identifier that several step boards sent with different data."""
 
 
-class _IdentifierUse:
+class IdentifierUse:
     """Finds the identifiers of user frames that can collide on a real bus."""
 
     def __init__(self) -> None:
@@ -76,7 +76,7 @@ class BusHistoryBuilder:
         layout, self._ticks = bus_layout(scenario), ticks
         self._bus = None if layout is None else bus_of(layout, first_tick=ticks.start)
         self._load, self._transmissions = ColumnBuffer(float), ColumnBuffer(np.int64, 4)
-        self._identifiers = _IdentifierUse()
+        self._identifiers = IdentifierUse()
 
     def add(self, chunk: RecordChunk) -> None:
         """Process the next chunk. Raises ValueError for a wrong number of receipts."""

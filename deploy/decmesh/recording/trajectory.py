@@ -22,6 +22,7 @@ from decmesh.recording.feet import feet_columns, rows_of
 from decmesh.recording.mcu_load import McuLoad, McuLoadBuilder
 from decmesh.recording.receipts import RECEIPT_FIELDS, receipt_columns
 from decmesh.recording.sent_fields import SentFields
+from decmesh.recording.step_columns import StepColumns
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS, EXCERPT
 from decmesh.recording.vote_columns import VoteDetails
@@ -367,6 +368,8 @@ def block_columns(
     reports_votes = election.rule is not None or election.protocol == "event-triggered"
     if loop_obstacle(scenario) or (reports_votes and not boards):
         return None
+    if scenario.has_step_boards:
+        return StepColumns(scenario, plant, frame_sources(scenario))
     votes = VoteDetails(boards) if reports_votes else None
     return BlockColumns(scenario, plant, frame_sources(scenario), votes)
 

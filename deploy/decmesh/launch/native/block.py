@@ -54,6 +54,7 @@ class Stretch(NamedTuple):
     bus_ticks: bytes
     settled: bytes
     transmissions: bytes
+    user_frames: bytes
     answers: list[bytes]
     observations: list[bytes]
     links: list[bytes]
@@ -82,6 +83,8 @@ class Block:
         self.stance = b""
         """The `Stance` before each tick; empty unless the body has two legs."""
         self.bus = None if bus is None else BusLog(bus)
+        self.user_frames = b""
+        """The frames that step boards have sent, as rows of `FRAME_ROW`."""
         self.answers: list[bytes] = []
         """The torque frames, (T N,); needs `Detail.RECORDS`."""
         self.observations: list[bytes] = []
@@ -97,6 +100,7 @@ class Block:
         self.support += stretch.support
         self.foot += stretch.foot
         self.stance += stretch.stance
+        self.user_frames += stretch.user_frames
         self.answers = _joined(self.answers, stretch.answers)
         self.observations = _joined(self.observations, stretch.observations)
         self.links = _joined(self.links, stretch.links)

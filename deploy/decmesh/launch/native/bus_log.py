@@ -7,7 +7,7 @@ from typing import NamedTuple
 from plant_server.body.table import layout, pack, unpack
 from plant_server.bus.links import BusLayout
 from plant_server.bus.robot_bus import BusStatus, BusTick
-from plant_server.bus.scheduler import NO_LINK, BusFrame, Transmission
+from plant_server.bus.scheduler import BROADCAST, NO_LINK, BusFrame, Transmission
 
 
 class BusTickRow(NamedTuple):
@@ -27,7 +27,7 @@ class SettledRow(NamedTuple):
 
 
 class TransmissionRow(NamedTuple):
-    """A `Transmission`. Background traffic has `NO_LINK`."""
+    """A `Transmission`. Background traffic has `NO_LINK`, and a user frame its sender as link."""
 
     line: int
     start_ns: int
@@ -42,6 +42,8 @@ class BusLog:
 
     def __init__(self, bus: BusLayout) -> None:
         self._links = list(bus.sizes)
+        senders = [(board, BROADCAST) for board in range(len(bus.adjacency))]
+        self._sources = senders if bus.user_frames else self._links
         self.tick_rows, self.settled, self.transmissions = b"", b"", b""
 
     def extend(self, tick_rows: bytes, settled: bytes, transmissions: bytes) -> None:
@@ -53,6 +55,7 @@ class BusLog:
     def append(self, tick: BusTick) -> None:
         """Append a tick of the Python bus."""
         number = {link: i for i, link in enumerate(self._links)}
+        source = {link: i for i, link in enumerate(self._sources)}
         settled = [
             SettledRow(number[link], sent_tick, status.value)
             for (link, sent_tick), status in tick.settled.items()
@@ -60,7 +63,7 @@ class BusLog:
         transmissions = [
             TransmissionRow(line, start_ns, end_ns, NO_LINK, 0, 0)
             if frame is None
-            else TransmissionRow(line, start_ns, end_ns, number[frame[:2]], *frame[2:4])
+            else TransmissionRow(line, start_ns, end_ns, source[frame[:2]], *frame[2:4])
             for line, start_ns, end_ns, frame in tick.transmissions
         ]
         totals = BusTickRow(tick.load, len(settled), len(transmissions))
@@ -69,7 +72,7 @@ class BusLog:
         self.transmissions += pack(TransmissionRow, transmissions)
 
     def ticks(self) -> list[BusTick]:
-        """Return every tick as `RobotBus.step` does."""
+        """Return every tick as `RobotBus.step` does, without the content of user frames."""
         settled = iter(unpack(SettledRow, self.settled))
         sent = iter(unpack(TransmissionRow, self.transmissions))
         return [
@@ -95,7 +98,7 @@ class BusLog:
     def _transmission(self, row: TransmissionRow) -> Transmission:
         frame = None
         if row.link != NO_LINK:
-            frame = BusFrame(*self._links[row.link], row.size_bytes, row.ready_ns)
+            frame = BusFrame(*self._sources[row.link], row.size_bytes, row.ready_ns)
         return Transmission(row.line, row.start_ns, row.end_ns, frame)
 
 

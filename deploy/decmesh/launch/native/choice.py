@@ -25,19 +25,27 @@ def loop_obstacle(scenario: Scenario) -> str | None:
         return f"{LOOP_VARIABLE}=python is set"
     if not LOOP_AVAILABLE:
         return "the C extension is not built"
+    return _feature_obstacle(scenario) or native_obstacle()
+
+
+def _feature_obstacle(scenario: Scenario) -> str | None:
     if scenario.realtime is not None:
         return "realtime mode needs processes"
-    if scenario.has_step_boards:
-        return "the boards are step boards"
+    if scenario.bus is not None and scenario.bus.broadcast:
+        return "bus.broadcast is set"
     if emulated := [board.joint for board in scenario.boards if board.mcu is not None]:
         return f"emulated boards at {', '.join(emulated)}"
-    return native_obstacle()
+    if scenario.rig.serial:
+        return f"real chips at {', '.join(scenario.rig.serial)}"
+    return None
 
 
 def choose_loop(scenario: Scenario) -> BackendChoice:
     """Return the tick loop of an in-process run with the initial boards, and the reason."""
     if obstacle := loop_obstacle(scenario):
         return BackendChoice("Python", obstacle)
+    if scenario.has_step_boards:
+        return choice_of_c(LOOP_VARIABLE)
     joints = [scenario.joints[board] for board in scenario.built_in]
     in_python = [
         joint for joint in joints if choose_backend(board_config(scenario, joint)).backend != "C"

@@ -6,7 +6,8 @@
 The Python objects own the state: each call copies it to C and back, so the two can alternate
 freely. Python runs the ticks in which a command is executed or sent to a board, a board is
 admitted or a motor fault ends. It also brakes and releases joints, which interrupts a tick but does
-not end a block.
+not end a block. With step boards, Python runs that whole tick, and the others that `step_transfer`
+names.
 The counters and rounds in the plant's `telemetry` omit the native ticks. Only the plant process
 reads them, and it does not use this loop.
 """
@@ -16,6 +17,8 @@ from typing import Any, NamedTuple
 from decmesh.launch.native.block import Block, Detail, Stretch
 from decmesh.launch.native.bus_log import BusTickRow
 from decmesh.launch.native.choice import LOOP_AVAILABLE, loop_obstacle
+from decmesh.launch.native.open_tick import drop_open_tick
+from decmesh.launch.native.step_transfer import StepTransfer
 from decmesh.launch.native.transfer import (
     cable_table,
     export_bus,
@@ -62,6 +65,9 @@ class NativeLoop:
         self._twin, self._plant = twin, twin.lockstep.plant
         scenario = twin.scenario
         self._usable = loop_obstacle(scenario) is None
+        self._steps = None
+        if scenario.has_step_boards:
+            self._steps = StepTransfer(scenario, self._plant, twin.boards)
         self._cables = cable_table(scenario.adjacency)
         self._ticks_max = max(1, BLOCK_STEPS_MAX // (self._plant.size * scenario.run.substeps))
 
@@ -73,23 +79,60 @@ class NativeLoop:
         return self.run(ticks_max, detail)
 
     def run(self, ticks_max: int, detail: Detail = Detail.NUMBERS) -> Block | None:
-        """Run at most so many ticks; return None if the run is over or Python must run a tick."""
+        """Run at most so many ticks; return None if the run is over or Python must run a tick.
+
+        If an exception such as Ctrl-C interrupts custom code, the next call raises it.
+        """
         plant = self._plant
+        self._twin.raise_interruption()
         ticks_max = int(min(ticks_max, plant.actuators.faults.next_change_tick - plant.tick))
         if not self._usable or ticks_max <= 0 or plant.over or not plant.roster.is_quiet:
             return None
+        if self._steps is not None:
+            return (
+                None if detail is Detail.FRAMES else self._run_steps(self._steps, ticks_max, detail)
+            )
         if not all(map(self._can_step, self._twin.boards)):
             return None
         stop_tick = min(plant.tick + min(ticks_max, self._ticks_max), plant.config.run.ticks)
         block = Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
         plant.start_tick()
         is_open = self._run_stretch(block, stop_tick, detail, is_open=False)
-        while is_open:
+        while is_open and self._twin.interruption is None:
             is_open = self._run_stretch(block, stop_tick, detail, is_open=True)
         block.ticks = plant.tick - block.first_tick
+        if is_open:
+            drop_open_tick(block, sum(map(len, self._twin.scenario.adjacency)))
+        if not block.ticks:
+            self._twin.raise_interruption()
         if plant.bus is not None and block.bus is not None:
             plant.bus.last = block.bus.last()
         return block
+
+    def _run_steps(self, steps: StepTransfer, ticks_max: int, detail: Detail) -> Block | None:
+        """Run step boards, up to the first tick that needs Python."""
+        plant, run = self._plant, self._plant.config.run
+        if not (ticks_max := min(ticks_max, self._ticks_max, steps.ticks_possible())):
+            return None
+        block = Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
+        plant.start_tick()
+        body = NativeBody(plant.body, plant.disturbances, plant.platform)
+        tables, boards = export_plant(plant, self._cables, is_open=False), steps.export()
+        settings, stop_tick = (run.seed, run.tick_s, run.math.portable), plant.tick + ticks_max
+        stretch = Stretch._make(
+            loop_core.run(body.capsule, [], tables, (), settings, stop_tick, detail, boards)
+        )
+        if stretch.frames:
+            body.store()
+            import_plant(plant, tables)
+            plant.latest = [decode(TorqueFrame, one) if one else None for one in stretch.latest]
+            block.extend(stretch)
+            block.ticks = plant.tick - block.first_tick
+            self._record_events(block, block.first_tick, unpack(EventRow, stretch.events))
+            if plant.bus is not None and block.bus is not None:
+                plant.bus.last = block.bus.last()
+        steps.store(boards, block.ticks)
+        return block if block.ticks else None
 
     def _can_step(self, board: Firmware | None) -> bool:
         """A board is ahead of the plant if an exception has interrupted a block or a tick."""
@@ -116,6 +159,8 @@ class NativeLoop:
         block.extend(stretch)
         self._record_events(block, first_tick, unpack(EventRow, stretch.events))
         if is_open:
+            self._twin.collect_failures()
+        if is_open and self._twin.interruption is None:
             plant.update_joint_modes(stretch.latest)
         return is_open
 

@@ -8,5 +8,6 @@ def run(
     sensor_settings: tuple[int, float, bool],
     stop_tick: int,
     detail: int,
+    steps: tuple[Any, ...] = ...,
     /,
 ) -> tuple[Any, ...]: ...

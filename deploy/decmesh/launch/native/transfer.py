@@ -85,7 +85,7 @@ def export_bus(bus: RobotBus) -> tuple[bytearray, ...]:
     state = bus.export_state()
     return (
         pack(BusRules, [bus.rules]),
-        _fragment_table(bus.layout.settings),
+        fragment_table(bus.layout.settings),
         pack(LinkState, state.links),
         pack(QueuedFrame, state.queues),
         pack(ArbiterState, state.arbiters),
@@ -106,5 +106,6 @@ def import_bus(bus: RobotBus, tables: tuple[bytearray, ...], ticks: int) -> None
 
 
 @lru_cache(maxsize=16)
-def _fragment_table(settings: BusSettings) -> bytearray:
+def fragment_table(settings: BusSettings) -> bytearray:
+    """Return the `Fragments` of each frame size."""
     return pack(Fragments, (fragments(settings, size) for size in range(FRAME_BYTES_MAX + 1)))

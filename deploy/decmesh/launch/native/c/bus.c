@@ -1,6 +1,6 @@
 #include "bus.h"
 
-static void log_status(bus_t *bus, int64_t link, int64_t sent_tick, bus_status_t status) {
+void bus_log_status(bus_t *bus, int64_t link, int64_t sent_tick, bus_status_t status) {
   int64_t row[] = {link, sent_tick, status}; /* `SettledRow` */
   log_append(bus->settled_log, row, sizeof row);
   bus->totals.settled++;
@@ -10,7 +10,7 @@ void bus_settle(bus_t *bus, int64_t link, int64_t ready_ns, bus_status_t status,
                 int64_t arrived_ns) {
   bus_link_t *state = &bus->links[link];
   int64_t sent_tick = ready_ns / bus->rules->tick_ns;
-  log_status(bus, link, sent_tick, status);
+  bus_log_status(bus, link, sent_tick, status);
   state->dropped += status == DROPPED;
   if (status != DELIVERED)
     return;
@@ -53,7 +53,7 @@ void bus_offer(bus_t *bus, int64_t link, int64_t sender_incarnation, int64_t rec
   if (sender_incarnation == 0 || receiver_incarnation == 0)
     return;
   if (bus->tick % bus->rules->every_ticks != 0) {
-    log_status(bus, link, bus->tick, SKIPPED);
+    bus_log_status(bus, link, bus->tick, SKIPPED);
     return;
   }
   state->offered_bytes = size_bytes;
@@ -76,6 +76,11 @@ static double load(bus_t *bus) {
   return (double)busiest_ns / (double)bus->rules->tick_ns;
 }
 
+void bus_log_tick(bus_t *bus) {
+  bus->totals.load = load(bus);
+  log_append(bus->tick_log, &bus->totals, sizeof bus->totals);
+}
+
 void bus_end_tick(bus_t *bus) {
   const bus_rules_t *rules = bus->rules;
   int64_t start_ns = bus->tick * rules->tick_ns, end_ns = start_ns + rules->tick_ns;
@@ -86,6 +91,5 @@ void bus_end_tick(bus_t *bus) {
     discard_frames(bus, (int64_t)i, expired_ns, DROPPED);
     count_gap(&bus->links[i]);
   }
-  bus->totals.load = load(bus);
-  log_append(bus->tick_log, &bus->totals, sizeof bus->totals);
+  bus_log_tick(bus);
 }

@@ -70,6 +70,11 @@ void bus_settle(bus_t *bus, int64_t link, int64_t ready_ns, bus_status_t status,
                 int64_t arrived_ns);
 void bus_occupy(bus_t *bus, const arbiter_t *arbiter, int64_t link, queued_frame_t frame);
 
+/* The parts that the bus of step boards shares. */
+void bus_log_status(bus_t *bus, int64_t link, int64_t sent_tick, bus_status_t status);
+void bus_log_tick(bus_t *bus);
+void transmit_background(bus_t *bus, arbiter_t *arbiter);
+
 /* Queue the offered frames at `ready_ns`, and advance to `end_ns`. */
 void arbiter_run(bus_t *bus, arbiter_t *arbiter, int64_t ready_ns, int64_t end_ns);
 /* Remove a link's frames that were ready before a time. A fragment that has started still ends. */

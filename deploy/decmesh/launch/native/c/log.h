@@ -23,11 +23,15 @@ static inline void log_append(log_t *log, const void *row, size_t size) {
   log->size += size;
 }
 
-static inline void log_frame(log_t *log, const frame_t *frame) {
-  PyObject *item = PyBytes_FromStringAndSize((const char *)frame->bytes, (Py_ssize_t)frame->size);
+static inline void log_bytes(log_t *log, const uint8_t *bytes, size_t size) {
+  PyObject *item = PyBytes_FromStringAndSize((const char *)bytes, (Py_ssize_t)size);
   if (item == NULL || log->object == NULL || PyList_Append(log->object, item) < 0) {
     PyErr_Clear();
     Py_CLEAR(log->object);
   }
   Py_XDECREF(item);
+}
+
+static inline void log_frame(log_t *log, const frame_t *frame) {
+  log_bytes(log, frame->bytes, frame->size);
 }

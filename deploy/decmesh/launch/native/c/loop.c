@@ -1,4 +1,4 @@
-#include "loop.h"
+#include "step.h"
 
 #define TIPPING_EVENT (-1)
 
@@ -31,7 +31,7 @@ static bool needs_mode_change(const loop_t *loop) {
   return false;
 }
 
-static void open_tick(loop_t *loop) {
+static void log_state(loop_t *loop) {
   const simulated_body_t *body = loop->body;
   log_joints(loop, body->angles_rad);
   log_joints(loop, body->rates_rad_s);
@@ -39,7 +39,6 @@ static void open_tick(loop_t *loop) {
     log_append(&loop->logs[FOOT_LOG], body->foot, sizeof *body->foot);
   if (body->stance != NULL)
     log_append(&loop->logs[STANCE_LOG], body->stance, sizeof *body->stance);
-  step_boards(loop);
 }
 
 static void apply_torques(loop_t *loop, double *applied_nm) {
@@ -78,11 +77,11 @@ static bool close_tick(loop_t *loop) {
     memset(applied_nm, 0, sizeof applied_nm);
   log_joints(loop, applied_nm);
   for (int i = 0; i < loop->size; i++) {
-    if (loop->boards[i] != NULL)
+    if (loop->steps == NULL ? loop->boards[i] != NULL : is_present(loop, i))
       loop->joints[i].completed_tick = tick;
   }
   if (loop->bus.rules != NULL && tick >= 0)
-    step_bus(loop);
+    (loop->steps == NULL ? step_bus : step_user_bus)(loop);
   if (!body->step(body, tick, applied_nm))
     return false;
   log_support(loop, body->support);
@@ -95,17 +94,35 @@ static bool close_tick(loop_t *loop) {
   return true;
 }
 
+static bool continues(const loop_t *loop, int64_t stop_tick) {
+  const simulated_body_t *body = loop->body;
+  return loop->progress->tick < stop_tick && !body->status->fallen && !body->status->diverged;
+}
+
+static bool run_step_boards(loop_t *loop, int64_t stop_tick) {
+  while (continues(loop, stop_tick) && step_user_boards(loop)) {
+    log_state(loop);
+    if (!close_tick(loop))
+      return false;
+  }
+  for (int i = 0; i < loop->size && !PyErr_Occurred(); i++)
+    log_user_torque(loop, i, &loop->logs[LATEST_LOG]);
+  return !PyErr_Occurred();
+}
+
 bool loop_run(loop_t *loop, int64_t stop_tick) {
   progress_t *progress = loop->progress;
   size_t rows = (size_t)(stop_tick - progress->tick + 1) * (size_t)loop->size;
   log_resize(&loop->logs[MOTION_LOG], rows * 3 * sizeof(double));
   log_resize(&loop->logs[TORQUE_FRAME_LOG], rows * sizeof(torque_frame_t));
+  if (loop->steps != NULL)
+    return run_step_boards(loop, stop_tick);
   if (progress->is_open && !close_tick(loop))
     return false;
   progress->is_open = false;
-  while (progress->tick < stop_tick && !loop->body->status->fallen &&
-         !loop->body->status->diverged) {
-    open_tick(loop);
+  while (continues(loop, stop_tick)) {
+    log_state(loop);
+    step_boards(loop);
     if (PyErr_Occurred())
       return false;
     progress->is_open = needs_mode_change(loop);

@@ -21,6 +21,7 @@ typedef enum { /* The results, in the order of `Stretch`. */
                BUS_TICK_LOG,
                SETTLED_LOG,
                TRANSMISSION_LOG,
+               USER_FRAME_LOG,
                /* The following are lists of encoded frames. */
                ANSWER_LOG,
                OBSERVATION_LOG,
@@ -42,6 +43,10 @@ typedef struct { /* `Cable` */
   int64_t neighbour, place_there;
 } cable_t;
 
+typedef struct steps steps_t; /* `step.h` */
+
+enum { SENSOR_TABLES = 3 }; /* that a reading changes: boards, faults and fault memory */
+
 typedef struct {
   int size;
   detail_t detail;
@@ -50,7 +55,9 @@ typedef struct {
   const cable_t (*cables)[NEIGHBOURS_MAX]; /* by board; unused ones have a negative neighbour */
   joint_t *joints;
   simulated_body_t *body;
+  steps_t *steps; /* NULL unless the boards are step boards, which are not in `boards` */
   sensors_t sensors;
+  size_t sensor_bytes[SENSOR_TABLES];
   motor_t *motors;
   sole_t *sole;
   bus_t bus;
@@ -58,8 +65,8 @@ typedef struct {
 } loop_t;
 
 /* Run until `stop_tick` or the end of the motion. If a board's state calls for another mode of its
- * joint, return with that tick open; the next call closes it. Returns false if a board or the body's
- * step has raised a Python exception. */
+ * joint, return with that tick open; the next call closes it. Returns false if a board or the
+ * body's step has raised a Python exception. */
 bool loop_run(loop_t *loop, int64_t stop_tick);
 
 static inline int64_t incarnation_of(const board_t *board) {

@@ -1,5 +1,5 @@
 /* The loop for Python. Its state comes in tables (`table.py`), which it updates in place. */
-#include "loop.h"
+#include "step.h"
 
 static void take_plant(loop_t *loop, PyObject *tuple) {
   tables_t tables = {.tuple = tuple};
@@ -10,8 +10,11 @@ static void take_plant(loop_t *loop, PyObject *tuple) {
   TAKE(loop->sole, 1);
   TAKE(loop->sensors.boards, loop->size);
   TAKE(loop->sensors.noises, ANY_ROWS);
+  loop->sensor_bytes[0] = (size_t)loop->size * sizeof *loop->sensors.boards;
   TAKE(loop->sensors.faults, ANY_ROWS);
+  loop->sensor_bytes[1] = (size_t)tables.rows * sizeof *loop->sensors.faults;
   TAKE(loop->sensors.fault_memory, ANY_ROWS);
+  loop->sensor_bytes[2] = (size_t)tables.rows * sizeof *loop->sensors.fault_memory;
 }
 
 static void take_bus(loop_t *loop, PyObject *tuple) {
@@ -26,9 +29,6 @@ static void take_bus(loop_t *loop, PyObject *tuple) {
   bus->arbiter_count = (size_t)tables.rows;
   TAKE(bus->lines, ANY_ROWS);
   bus->line_count = (size_t)tables.rows;
-  bus->tick_log = &loop->logs[BUS_TICK_LOG];
-  bus->settled_log = &loop->logs[SETTLED_LOG];
-  bus->transmission_log = &loop->logs[TRANSMISSION_LOG];
 }
 
 static void take_boards(loop_t *loop, PyObject *capsules) {
@@ -53,16 +53,27 @@ static PyObject *results(loop_t *loop) {
   return logs;
 }
 
+static bool run_with_steps(loop_t *loop, PyObject *tables, int64_t stop_tick) {
+  steps_t steps = {0};
+  loop->steps = &steps;
+  take_steps(loop, tables);
+  if (!PyErr_Occurred() && loop_run(loop, stop_tick))
+    store_steps(loop, tables);
+  release_steps(loop);
+  loop->steps = NULL;
+  return !PyErr_Occurred();
+}
+
 static PyObject *run(PyObject *module, PyObject *arguments) {
-  PyObject *body, *boards, *plant, *bus, *result = NULL;
+  PyObject *body, *boards, *plant, *bus, *steps = NULL, *result = NULL;
   long long stop_tick;
   unsigned long long seed;
   int detail, portable;
   loop_t loop = {0};
   (void)module;
-  if (!PyArg_ParseTuple(arguments, "OO!O!O!(Kdp)Li", &body, &PyList_Type, &boards, &PyTuple_Type,
+  if (!PyArg_ParseTuple(arguments, "OO!O!O!(Kdp)Li|O!", &body, &PyList_Type, &boards, &PyTuple_Type,
                         &plant, &PyTuple_Type, &bus, &seed, &loop.sensors.tick_s, &portable,
-                        &stop_tick, &detail))
+                        &stop_tick, &detail, &PyTuple_Type, &steps))
     return NULL;
   loop.body = PyCapsule_GetPointer(body, SIMULATED_BODY_CAPSULE);
   if (loop.body == NULL)
@@ -75,11 +86,16 @@ static PyObject *run(PyObject *module, PyObject *arguments) {
   loop.boards = board_pointers;
   for (int i = 0; i < LOGS; i++)
     loop.logs[i].object = i < ANSWER_LOG ? PyBytes_FromStringAndSize(NULL, 1) : PyList_New(0);
-  take_boards(&loop, boards);
+  loop.bus.tick_log = &loop.logs[BUS_TICK_LOG];
+  loop.bus.settled_log = &loop.logs[SETTLED_LOG];
+  loop.bus.transmission_log = &loop.logs[TRANSMISSION_LOG];
+  if (steps == NULL)
+    take_boards(&loop, boards);
   take_plant(&loop, plant);
   if (PyTuple_GET_SIZE(bus) > 0)
     take_bus(&loop, bus);
-  if (!PyErr_Occurred() && loop_run(&loop, stop_tick))
+  if (!PyErr_Occurred() &&
+      (steps == NULL ? loop_run(&loop, stop_tick) : run_with_steps(&loop, steps, stop_tick)))
     result = results(&loop);
   for (int i = 0; i < LOGS; i++)
     Py_XDECREF(loop.logs[i].object);

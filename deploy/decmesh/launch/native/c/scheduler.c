@@ -86,7 +86,7 @@ static void transmit_frame(bus_t *bus, arbiter_t *arbiter, int64_t link) {
   bus_occupy(bus, arbiter, link, frame);
 }
 
-static void transmit_background(bus_t *bus, arbiter_t *arbiter) {
+void transmit_background(bus_t *bus, arbiter_t *arbiter) {
   arbiter->background_ns += arbiter->background_period_ns;
   arbiter->free_ns = arbiter->now_ns + arbiter->background_length_ns;
   bus_occupy(bus, arbiter, NO_LINK, (queued_frame_t){0});

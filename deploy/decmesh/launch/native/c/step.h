@@ -1,0 +1,138 @@
+/* Step boards with host libraries: `step_boards.c` mirrors module_agent/step/board.py,
+ * `step_links.c` receiver.py, and `step_bus.c` plant_server/bus/user_bus.py.
+ *
+ * The libraries stay in their own processes. If a reply is not an ordinary one, the tick is undone,
+ * and Python runs it with the replies that have been read. */
+#pragma once
+
+#include "loop.h"
+
+#include "module_agent/c/step/decmesh.h"
+
+#define ON_BUS INT64_MIN /* This and the next are special values of `due_tick`. */
+#define CONSUMED (ON_BUS + 1)
+
+typedef struct { /* `FRAME_ROW`; unused data bytes are 0 */
+  int64_t tick, sender, place;
+  decmesh_frame frame;
+} user_frame_t;
+
+typedef struct { /* `StepRules` */
+  int64_t run_id, message_kind, identifier_max, bytes_max, ready_ns, has_bus;
+  double no_estimate;
+} step_rules_t;
+
+typedef struct { /* `BoardRow` */
+  int64_t incarnation, requests, replies, first_tick, synced_tick, period_ticks, rounds;
+  double reference_rad;
+  int64_t state, elects;
+} step_board_t;
+
+typedef struct { /* `LinkRow` */
+  int64_t in_burst, newest_tick, unheard_ticks, corrupt, overflowed;
+} step_link_t;
+
+typedef struct { /* `FLIGHT_ROW`: a frame, or one copy of it, that a receiver holds */
+  int64_t link, due_tick, heard_tick, frame_count, unconsumed, corrupt, copies, late_ticks[2];
+  user_frame_t user;
+} flight_t;
+
+typedef struct { /* `QUEUED_ROW` */
+  int64_t routes, batch_dropped, is_ending;
+  user_frame_t user;
+} queued_t;
+
+typedef struct { /* `DeliveryRow` */
+  int64_t receiver, link, age, place;
+} delivery_t;
+
+typedef struct { /* `TALLY_ROW` */
+  int64_t number, sent, delivered, late, dropped, delay_ns, delay_ns_max, gap_ticks, gap_ticks_max;
+} tally_t;
+
+typedef struct { /* `UserFrameReceiver` */
+  step_link_t state;
+  uint64_t heard_mask;
+  size_t count, capacity;
+  flight_t *flights; /* Copies that are due in the same tick are in the order of delivery. */
+} receiver_t;
+
+typedef struct { /* the request of `runner.c` */
+  decmesh_config config;
+  decmesh_inputs inputs;
+} request_t;
+
+typedef struct { /* the reply of `runner.c`, without text */
+  uint32_t signal, outputs_size;
+  uint64_t printed_size;
+  decmesh_outputs outputs;
+} reply_t;
+
+typedef struct { /* the working memory of one board */
+  receiver_t receivers[NEIGHBOURS_MAX];
+  receiver_t before[NEIGHBOURS_MAX]; /* at the start of the tick */
+  request_t request;
+  reply_t reply;
+  bool is_requested;
+  size_t reply_size;
+  torque_frame_t torque; /* of the last tick, as are the frames */
+  size_t sent_count;
+  user_frame_t sent[DECMESH_SENT_MAX];
+  size_t queued_count, upcoming_count; /* The upcoming frames follow the queued ones. */
+  queued_t queue[2 * DECMESH_SENT_MAX];
+  unsigned arrivals; /* Bit i: a frame has reached neighbour i in this tick. */
+} station_t;
+
+struct steps {
+  const step_rules_t *rules;
+  const int64_t *padded_sizes;
+  step_board_t *boards;
+  const decmesh_config *configs;
+  const int64_t (*counters)[COUNTERS];
+  step_link_t (*links)[NEIGHBOURS_MAX];
+  const double (*parameters)[NEIGHBOURS_MAX][PARAMETERS];
+  tally_t *senders, (*routes)[NEIGHBOURS_MAX];
+  station_t *stations;
+  queued_t ending; /* on the line if `is_ending` */
+  size_t delivery_count, delivery_capacity;
+  delivery_t *deliveries; /* for the next tick */
+  char *sensors_before;
+  double deadline_s;
+  bool is_undone; /* Python must run the next tick. */
+};
+
+/* Copy the state from a `StepTables`, and back. `release_steps` ends every `take_steps`. */
+void take_steps(loop_t *loop, PyObject *tables);
+void store_steps(loop_t *loop, PyObject *tables);
+void release_steps(loop_t *loop);
+
+/* Run the boards' part of a tick. Returns false, with the state unchanged, if the block ends. */
+bool step_user_boards(loop_t *loop);
+/* Append a board's encoded torque frame of the last tick to a log. */
+void log_user_torque(loop_t *loop, int board, log_t *log);
+/* Queue the frames of the tick, and advance the bus to its end. */
+void step_user_bus(loop_t *loop);
+
+/* Fill the frames of each board's request. Returns false if memory has run out. */
+bool receive_user_frames(loop_t *loop);
+void undo_reception(loop_t *loop);
+bool reserve_flights(receiver_t *receiver, size_t count);
+
+/* Send every request and read every reply; return whether all are complete, without text. */
+bool exchange_with_libraries(loop_t *loop);
+double monotonic_s(void);
+
+static inline int link_count(const loop_t *loop, int64_t board) {
+  int count = 0;
+  while (count < NEIGHBOURS_MAX && loop->cables[board][count].neighbour >= 0)
+    count++;
+  return count;
+}
+
+static inline bool is_present(const loop_t *loop, int64_t board) {
+  return loop->steps->boards[board].incarnation != 0;
+}
+
+static inline bool runs_library(const loop_t *loop, int board) {
+  return is_present(loop, board) && loop->steps->boards[board].state != FAULT;
+}

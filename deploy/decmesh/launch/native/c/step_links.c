@@ -1,0 +1,227 @@
+#include "step.h"
+
+#include "module_agent/c/chance.h"
+
+enum { PURPOSES_PER_FRAME = 16, LATE_TICKS_MAX = 63 };
+
+typedef struct { /* one link of a board in one tick */
+  loop_t *loop;
+  int64_t board, sender, tick;
+  const double *parameters;
+  receiver_t *receiver;
+} reception_t;
+
+bool reserve_flights(receiver_t *receiver, size_t count) {
+  if (count <= receiver->capacity)
+    return true;
+  flight_t *flights = PyMem_Realloc(receiver->flights, 2 * count * sizeof *flights);
+  if (flights == NULL) {
+    PyErr_NoMemory();
+    return false;
+  }
+  receiver->flights = flights;
+  receiver->capacity = 2 * count;
+  return true;
+}
+
+static uint64_t draw(const reception_t *at, int64_t place, purpose_t purpose) {
+  return chance_draw(at->loop->sensors.seed, at->sender, at->board, at->tick - 1,
+                     (purpose_t)(purpose + PURPOSES_PER_FRAME * place));
+}
+
+static bool occurs(const reception_t *at, parameter_t parameter, int64_t place, purpose_t purpose) {
+  double probability = at->parameters[parameter];
+  return probability > 0.0 && chance_uniform(draw(at, place, purpose)) < probability;
+}
+
+static int64_t late_ticks(const reception_t *at, int64_t place, purpose_t purpose) {
+  uint64_t jitter = (uint64_t)at->parameters[JITTER_TICKS];
+  uint64_t extra = jitter > 0 ? draw(at, place, purpose) % (jitter + 1) : 0;
+  return (int64_t)at->parameters[DELAY_TICKS] + (int64_t)extra;
+}
+
+static void draw_faults(const reception_t *at, flight_t *flight) {
+  int64_t place = flight->user.place;
+  if (flight->user.tick < 0) {
+    flight->copies = 1;
+    return;
+  }
+  if (at->parameters[CUT] != 0.0 || occurs(at, LOSS, place, FOR_LOSS))
+    return;
+  if (at->receiver->state.in_burst && occurs(at, BURST_LOSS, place, FOR_BURST_LOSS))
+    return;
+  flight->corrupt = occurs(at, CORRUPT, place, FOR_CORRUPT);
+  if (flight->corrupt)
+    return;
+  flight->late_ticks[flight->copies++] =
+      late_ticks(at, place, FOR_JITTER) + occurs(at, REORDER, place, FOR_REORDER);
+  if (occurs(at, DUPLICATE, place, FOR_DUPLICATE))
+    flight->late_ticks[flight->copies++] = late_ticks(at, place, FOR_DUPLICATE_JITTER);
+}
+
+static void add_receipt(const reception_t *at, const flight_t *flight) {
+  step_link_t *state = &at->receiver->state;
+  int64_t sent_tick = flight->user.tick;
+  at->receiver->heard_mask |= UINT64_C(1) << (at->tick - 1 - sent_tick);
+  if (sent_tick > state->newest_tick) {
+    state->newest_tick = sent_tick;
+    state->unheard_ticks = earlier(later(sent_tick - 1 - flight->heard_tick, 0), UNHEARD_TICKS_MAX);
+  }
+}
+
+static void consume(const reception_t *at, const flight_t *flight) {
+  steps_t *steps = at->loop->steps;
+  receiver_t *receiver = at->receiver;
+  decmesh_inputs *inputs = &steps->stations[at->board].request.inputs;
+  if (flight->frame_count > 0) {
+    if (inputs->frame_count == DECMESH_RECEIVED_MAX) {
+      receiver->state.overflowed++;
+      return;
+    }
+    decmesh_frame *frame = &inputs->frames[inputs->frame_count++];
+    *frame = flight->user.frame;
+    frame->size = (uint32_t)steps->padded_sizes[frame->size];
+  }
+  int64_t bit = INT64_C(1) << flight->user.place;
+  if (flight->unconsumed == bit)
+    add_receipt(at, flight);
+  for (size_t i = 0; i < receiver->count; i++) {
+    if (receiver->flights[i].user.tick == flight->user.tick)
+      receiver->flights[i].unconsumed &= ~bit;
+  }
+}
+
+/* Apply the faults of a frame that has left the bus. */
+static void deliver(const reception_t *at, int64_t age, int64_t place) {
+  receiver_t *receiver = at->receiver;
+  for (size_t i = receiver->count; i-- > 0;) {
+    flight_t *flight = &receiver->flights[i];
+    if (flight->due_tick != ON_BUS || flight->user.tick != at->tick - 1 - age ||
+        flight->user.place != place)
+      continue;
+    flight->due_tick = CONSUMED;
+    receiver->state.corrupt += flight->corrupt;
+    for (int copy = 0; copy < flight->copies; copy++) {
+      int64_t late = flight->late_ticks[copy];
+      if (late == 0) {
+        consume(at, flight);
+      } else if (age + late <= LATE_TICKS_MAX) {
+        receiver->flights[receiver->count] = *flight;
+        receiver->flights[receiver->count++].due_tick = at->tick + late;
+      }
+    }
+    return;
+  }
+}
+
+/* Hold the frames that the neighbour sent in the previous tick. None count as one empty frame. */
+static void hold_newest(const reception_t *at, int link) {
+  receiver_t *receiver = at->receiver;
+  const station_t *sender = &at->loop->steps->stations[at->sender];
+  int64_t place_there = at->loop->cables[at->board][link].place_there;
+  int64_t count = later((int64_t)sender->sent_count, 1), *in_burst = &receiver->state.in_burst;
+  if (at->tick > 0 && at->parameters[BURST_START] > 0.0)
+    *in_burst ^= occurs(at, *in_burst ? BURST_END : BURST_START, 0, FOR_BURST);
+  for (int64_t place = 0; place < count; place++) {
+    flight_t *flight = &receiver->flights[receiver->count++];
+    *flight = (flight_t){.link = at->board * NEIGHBOURS_MAX + link,
+                         .due_tick = ON_BUS,
+                         .heard_tick = sender->before[place_there].state.newest_tick,
+                         .frame_count = (int64_t)sender->sent_count,
+                         .unconsumed = (INT64_C(1) << count) - 1,
+                         .user = {.tick = at->tick - 1, .sender = at->sender}};
+    if (sender->sent_count > 0)
+      flight->user = sender->sent[place];
+    draw_faults(at, flight);
+  }
+  if (sender->sent_count > 0)
+    return;
+  if (receiver->flights[receiver->count - 1].copies > 0)
+    deliver(at, 0, 0);
+  else
+    receiver->count--;
+}
+
+static reception_t reception(loop_t *loop, int64_t board, int64_t link) {
+  return (reception_t){loop,
+                       board,
+                       loop->cables[board][link].neighbour,
+                       loop->progress->tick,
+                       loop->steps->parameters[board][link],
+                       &loop->steps->stations[board].receivers[link]};
+}
+
+static void begin(loop_t *loop, int board, int link) {
+  reception_t at = reception(loop, board, link);
+  receiver_t *receiver = at.receiver;
+  if (is_present(loop, at.sender))
+    hold_newest(&at, link);
+  for (size_t i = 0; i < receiver->count; i++) {
+    if (receiver->flights[i].due_tick == at.tick) {
+      receiver->flights[i].due_tick = CONSUMED;
+      consume(&at, &receiver->flights[i]);
+    }
+  }
+}
+
+/* Keep a receiver as `before`, and continue with a copy that lacks the frames that are done. */
+static bool fork_receiver(receiver_t *receiver, receiver_t *before, int64_t tick) {
+  receiver_t spare = *before;
+  *before = *receiver;
+  *receiver = (receiver_t){before->state, 0, 0, spare.capacity, spare.flights};
+  if (!reserve_flights(receiver, 3 * (before->count + DECMESH_SENT_MAX)))
+    return false;
+  for (size_t i = 0; i < before->count; i++) {
+    const flight_t *flight = &before->flights[i];
+    bool expired = flight->due_tick == ON_BUS && flight->user.tick < tick - BUS_AGE_TICKS_MAX;
+    if (flight->due_tick != CONSUMED && !expired)
+      receiver->flights[receiver->count++] = *flight;
+  }
+  return true;
+}
+
+static void deliver_without_bus(loop_t *loop, int board) {
+  for (int link = 0; link < link_count(loop, board); link++) {
+    reception_t at = reception(loop, board, link);
+    for (size_t place = 0; place < loop->steps->stations[at.sender].sent_count; place++)
+      deliver(&at, 0, (int64_t)place);
+  }
+}
+
+bool receive_user_frames(loop_t *loop) {
+  steps_t *steps = loop->steps;
+  bool uses_bus = steps->rules->has_bus && loop->progress->tick > 0;
+  for (int board = 0; board < loop->size; board++) {
+    station_t *station = &steps->stations[board];
+    station->request.inputs.frame_count = 0;
+    for (int link = 0; link < link_count(loop, board); link++) {
+      if (!fork_receiver(&station->receivers[link], &station->before[link], loop->progress->tick))
+        return false;
+    }
+  }
+  for (int board = 0; board < loop->size; board++) {
+    if (!is_present(loop, board))
+      continue;
+    for (int link = 0; link < link_count(loop, board); link++)
+      begin(loop, board, link);
+    if (!uses_bus)
+      deliver_without_bus(loop, board);
+  }
+  for (size_t i = 0; uses_bus && i < steps->delivery_count; i++) {
+    delivery_t delivery = steps->deliveries[i];
+    reception_t at = reception(loop, delivery.receiver, delivery.link);
+    deliver(&at, delivery.age, delivery.place);
+  }
+  return true;
+}
+
+void undo_reception(loop_t *loop) {
+  for (int board = 0; board < loop->size; board++) {
+    station_t *station = &loop->steps->stations[board];
+    for (int link = 0; link < link_count(loop, board); link++) {
+      receiver_t spare = station->receivers[link];
+      station->receivers[link] = station->before[link];
+      station->before[link] = spare;
+    }
+  }
+}

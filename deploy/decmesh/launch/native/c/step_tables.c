@@ -1,0 +1,131 @@
+/* The state of step boards from and to Python (`step_transfer.py`). */
+#include "step.h"
+
+/* A block of slow libraries ends after this time, so that Python handles signals. */
+#define BLOCK_S_MAX 0.1
+
+/* The places in `StepTables` of the tables whose size changes, and of the list of replies. */
+enum { FLIGHTS, QUEUED, DELIVERIES, SENT, REPLIES, FIXED_TABLES };
+
+static void take_fixed(loop_t *loop, PyObject *tuple) {
+  tables_t tables = {.tuple = tuple, .next = FIXED_TABLES};
+  steps_t *steps = loop->steps;
+  TAKE(steps->rules, 1);
+  TAKE(steps->padded_sizes, DECMESH_DATA_MAX + 1);
+  TAKE(steps->boards, loop->size);
+  TAKE(steps->configs, loop->size);
+  TAKE(steps->counters, loop->size);
+  TAKE(steps->links, loop->size);
+  TAKE(steps->parameters, loop->size);
+  if (PyErr_Occurred() || !steps->rules->has_bus)
+    return;
+  TAKE(steps->senders, loop->size);
+  TAKE(steps->routes, loop->size);
+  TAKE(loop->bus.rules, 1);
+  TAKE(loop->bus.fragments, FRAME_BYTES_MAX + 1);
+  TAKE(loop->bus.arbiters, 1);
+  TAKE(loop->bus.lines, ANY_ROWS);
+  loop->bus.line_count = (size_t)tables.rows;
+}
+
+static void take_frames(loop_t *loop, PyObject *tuple) {
+  tables_t tables = {.tuple = tuple};
+  steps_t *steps = loop->steps;
+  const flight_t *flight = TAKE(flight, ANY_ROWS);
+  for (int i = 0; i < tables.rows && !PyErr_Occurred(); i++, flight++) {
+    station_t *station = &steps->stations[flight->link / NEIGHBOURS_MAX];
+    receiver_t *receiver = &station->receivers[flight->link % NEIGHBOURS_MAX];
+    if (reserve_flights(receiver, receiver->count + 1))
+      receiver->flights[receiver->count++] = *flight;
+  }
+  const queued_t *queued = TAKE(queued, ANY_ROWS);
+  for (int i = 0; queued != NULL && i < tables.rows; i++) {
+    station_t *station = &steps->stations[queued[i].user.sender];
+    *(queued[i].is_ending ? &steps->ending : &station->queue[station->queued_count++]) = queued[i];
+  }
+  const delivery_t *deliveries = TAKE(deliveries, ANY_ROWS);
+  for (int i = 0; deliveries != NULL && i < tables.rows && (size_t)i < steps->delivery_capacity;
+       i++)
+    steps->deliveries[steps->delivery_count++] = deliveries[i];
+  const user_frame_t *sent = TAKE(sent, ANY_ROWS);
+  for (int i = 0; sent != NULL && i < tables.rows; i++) {
+    station_t *station = &steps->stations[sent[i].sender];
+    station->sent[station->sent_count++] = sent[i];
+  }
+}
+
+void take_steps(loop_t *loop, PyObject *tables) {
+  steps_t *steps = loop->steps;
+  size_t size = (size_t)loop->size, sensor_bytes = 0;
+  for (size_t i = 0; i < SENSOR_TABLES; i++)
+    sensor_bytes += loop->sensor_bytes[i];
+  steps->deadline_s = monotonic_s() + BLOCK_S_MAX;
+  /* In one tick, each board's old and new queue can be sent, besides the frame on the line. */
+  steps->delivery_capacity = (2 * DECMESH_SENT_MAX * size + 1) * NEIGHBOURS_MAX;
+  steps->deliveries = PyMem_Malloc(steps->delivery_capacity * sizeof(delivery_t));
+  steps->stations = PyMem_Calloc(size, sizeof(station_t));
+  steps->sensors_before = PyMem_Malloc(sensor_bytes);
+  if (steps->deliveries == NULL || steps->stations == NULL || steps->sensors_before == NULL)
+    PyErr_NoMemory();
+  take_fixed(loop, tables);
+  if (PyErr_Occurred())
+    return;
+  take_frames(loop, tables);
+  for (size_t board = 0; board < size; board++) {
+    steps->stations[board].request.config = steps->configs[board];
+    for (int link = 0; link < NEIGHBOURS_MAX; link++)
+      steps->stations[board].receivers[link].state = steps->links[board][link];
+  }
+}
+
+static void append(PyObject *tables, int index, const void *rows, size_t size) {
+  PyObject *table = PyTuple_GET_ITEM(tables, index);
+  Py_ssize_t start = PyByteArray_GET_SIZE(table);
+  if (size > 0 && !PyErr_Occurred() && PyByteArray_Resize(table, start + (Py_ssize_t)size) == 0)
+    memcpy(PyByteArray_AS_STRING(table) + start, rows, size);
+}
+
+static void store_station(loop_t *loop, int board, PyObject *tables) {
+  const station_t *station = &loop->steps->stations[board];
+  for (int link = 0; link < NEIGHBOURS_MAX; link++) {
+    const receiver_t *receiver = &station->receivers[link];
+    loop->steps->links[board][link] = receiver->state;
+    for (size_t i = 0; i < receiver->count; i++) {
+      if (receiver->flights[i].due_tick != CONSUMED)
+        append(tables, FLIGHTS, &receiver->flights[i], sizeof(flight_t));
+    }
+  }
+  append(tables, QUEUED, station->queue, station->queued_count * sizeof(queued_t));
+  if (!loop->steps->is_undone || !station->is_requested || PyErr_Occurred())
+    return;
+  PyObject *reply =
+      Py_BuildValue("iy#", board, (const char *)&station->reply, (Py_ssize_t)station->reply_size);
+  if (reply != NULL)
+    PyList_Append(PyTuple_GET_ITEM(tables, REPLIES), reply);
+  Py_XDECREF(reply);
+}
+
+void store_steps(loop_t *loop, PyObject *tables) {
+  const steps_t *steps = loop->steps;
+  for (int index = FLIGHTS; index <= DELIVERIES; index++) {
+    if (PyByteArray_Resize(PyTuple_GET_ITEM(tables, index), 0) < 0)
+      return;
+  }
+  for (int board = 0; board < loop->size; board++)
+    store_station(loop, board, tables);
+  append(tables, QUEUED, &steps->ending, steps->ending.is_ending ? sizeof(queued_t) : 0);
+  append(tables, DELIVERIES, steps->deliveries, steps->delivery_count * sizeof(delivery_t));
+}
+
+void release_steps(loop_t *loop) {
+  steps_t *steps = loop->steps;
+  for (int board = 0; steps->stations != NULL && board < loop->size; board++) {
+    for (int link = 0; link < NEIGHBOURS_MAX; link++) {
+      PyMem_Free(steps->stations[board].receivers[link].flights);
+      PyMem_Free(steps->stations[board].before[link].flights);
+    }
+  }
+  PyMem_Free(steps->stations);
+  PyMem_Free(steps->deliveries);
+  PyMem_Free(steps->sensors_before);
+}

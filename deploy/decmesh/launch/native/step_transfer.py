@@ -1,0 +1,231 @@
+"""The state of step boards with host libraries as tables for the C code, and back.
+
+The C code writes to the same pipes as `HostLibrary`. If a library prints, fails, returns an invalid
+output or is slow, the C code undoes that tick. Python then runs it with the replies that are
+already under way, so each library computes each tick once.
+"""
+
+# ruff: noqa: SLF001 - the C code continues from the boards' private state
+
+from array import array
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+from decmesh.launch.native import step_bus, step_links
+from decmesh.launch.native.step_links import FLIGHT_ROW, LinkRow
+from decmesh.launch.native.user_frames import sent_frames
+from module_agent.firmware.firmware import Firmware
+from module_agent.step.board import StepBoard
+from module_agent.step.host_library import CONFIG_BYTES, HostLibrary
+from module_agent.step.receiver import UserFrameReceiver
+from plant_server.body.table import pack, unpack
+from plant_server.bus.user_bus import UserBus
+from plant_server.session.plant import Plant
+from protocol.robot.bus import padded_length
+from protocol.robot.events import PERFECT
+from protocol.robot.scenario import Scenario
+from protocol.robot.states import COUNTERS, State
+from protocol.robot.structure import NEIGHBOURS_MAX
+from protocol.wire.frames import KINDS, NO_ESTIMATE
+from protocol.wire.user_frames import USER_DATA_BYTES_MAX, UserFrames, frame_limits
+
+WORTHWHILE_TICKS = 4
+"""A shorter block takes longer than its ticks do in Python."""
+PAUSE_TICKS_MAX = 64
+
+
+class StepRules(NamedTuple):
+    """The constants of a run with step boards."""
+
+    run_id: int
+    message_kind: int
+    identifier_max: int
+    bytes_max: int
+    ready_ns: int
+    has_bus: bool
+    no_estimate: float
+
+
+class BoardRow(NamedTuple):
+    """A `StepBoard` without its links. By default it is absent."""
+
+    incarnation: int = 0
+    requests: int = -1
+    replies: int = -1
+    first_tick: int = 0
+    synced_tick: int = 0
+    period_ticks: int = 0
+    """0 without elections."""
+    rounds: int = 0
+    reference_rad: float = 0.0
+    state: int = 0
+    elects: bool = False
+
+
+class StepTables(NamedTuple):
+    """The boards in the order of `step_tables.c`. The tables of the bus follow them."""
+
+    flights: bytearray
+    queued: bytearray
+    deliveries: bytearray
+    sent: bytearray
+    replies: list[tuple[int, bytes]]
+    """The boards that got the request of an undone tick, and the start of their replies."""
+    rules: bytearray
+    padded_sizes: "array[int]"
+    boards: bytearray
+    configs: bytearray
+    counters: "array[int]"
+    links: bytearray
+    parameters: "array[float]"
+
+
+class StepTransfer:
+    """Passes the step boards of one in-process run to the native loop."""
+
+    def __init__(self, scenario: Scenario, plant: Plant, boards: Sequence[Any]) -> None:
+        """Keep a reference to `boards`, the run's own list, which changes with every plug."""
+        self._plant, self._adjacency = plant, scenario.adjacency
+        self._boards: Sequence[StepBoard | None] = boards
+        self._bus = plant.bus if isinstance(plant.bus, UserBus) else None
+        self._limits = frame_limits(scenario.bus, scenario.run.tick_s)
+        self._ready_ns = 0 if self._bus is None else self._bus.rules.ready_ns
+        sizes = range(USER_DATA_BYTES_MAX + 1)
+        self._padded_sizes = array("q", sizes if self._bus is None else map(padded_length, sizes))
+        self._pause_ticks, self._resume_tick = 0, plant.tick
+
+    def ticks_possible(self) -> int:
+        """Return how many of the next ticks C can run at most. The bus starts in Python."""
+        tick, incarnations = self._plant.tick, self._plant.roster.incarnations
+        if tick < self._resume_tick or self._ready_ns >= self._limits.tick_ns:
+            return 0
+        if not all(map(self._can_step, self._boards)):
+            return 0
+        for _, receiver in self._receivers():
+            if not step_links.is_in_step(receiver, tick, incarnations[receiver.link.sender]):
+                return 0
+        if self._bus is not None and tick <= 0:
+            return -tick
+        if self._bus is not None and not step_bus.knows_boards(self._bus, incarnations):
+            return 0
+        return self._plant.config.run.ticks - tick
+
+    def export(self) -> tuple[Any, ...]:
+        """Return the `StepTables`, followed by the `UserBusTables` if there is a bus.
+
+        Until `store`, the boards reject every tick, because their libraries may be ahead.
+        """
+        plant, bus, limits = self._plant, self._bus, self._limits
+        frames = limits.identifier_max, limits.bytes_max, self._ready_ns
+        rules = StepRules(plant.run_id, KINDS[UserFrames], *frames, bus is not None, NO_ESTIMATE)
+        places = plant.size * NEIGHBOURS_MAX
+        links, parameters, flights = [LinkRow()] * places, [PERFECT] * places, bytearray()
+        for link, receiver in self._receivers():
+            links[link], parameters[link] = step_links.link_row(receiver), receiver.link.parameters
+            flights += b"".join(step_links.flight_rows(receiver, link))
+        self._expect_tick(plant.config.run.ticks + 1)
+        counters = range(len(COUNTERS))
+        tables = StepTables(
+            flights,
+            bytearray() if bus is None else step_bus.export_queued(bus),
+            bytearray() if bus is None else step_bus.export_deliveries(bus),
+            sent_frames(plant.latest),
+            [],
+            pack(StepRules, [rules]),
+            self._padded_sizes,
+            pack(BoardRow, map(_board_row, self._boards)),
+            bytearray().join(map(_packed_config, self._boards)),
+            array("q", [one._count(i) if one else 0 for one in self._boards for i in counters]),
+            pack(LinkRow, links),
+            array("d", [value for faults in parameters for value in faults]),
+        )
+        return (*tables, *(() if bus is None else step_bus.export_user_bus(bus)))
+
+    def store(self, exported: tuple[Any, ...], ticks: int) -> None:
+        """Update the boards and the bus after some ticks. The plant must be up to date."""
+        count = len(StepTables._fields)
+        tables = StepTables._make(exported[:count])
+        for index, reply in tables.replies:
+            _library(self._boards[index]).resume(reply)
+        self._pause(ticks, is_undone=bool(tables.replies))
+        if ticks:
+            self._store_boards(tables, ticks)
+        if ticks and self._bus is not None and self._plant.tick > 0:
+            step_bus.import_user_bus(self._bus, step_bus.UserBusTables(*exported[count:]), ticks)
+            step_bus.import_frames(self._bus, tables.queued, tables.deliveries)
+        self._expect_tick(self._plant.tick)
+
+    def _expect_tick(self, tick: int) -> None:
+        for board in filter(None, self._boards):
+            board.next_tick = tick
+
+    def _store_boards(self, tables: StepTables, ticks: int) -> None:
+        for board, row in zip(self._boards, unpack(BoardRow, tables.boards), strict=True):
+            if board is not None:
+                board.state, board._elects = State(row.state), bool(row.elects)
+                _library(board).log.skip(ticks)
+        self._store_links(tables)
+
+    def _pause(self, ticks: int, *, is_undone: bool) -> None:
+        """Leave more and more ticks to Python while a library prints in almost every tick."""
+        if ticks >= WORTHWHILE_TICKS:
+            self._pause_ticks = 0
+        elif is_undone:
+            self._pause_ticks = min(2 * self._pause_ticks + 1, PAUSE_TICKS_MAX)
+        self._resume_tick = self._plant.tick + is_undone * max(1, self._pause_ticks)
+
+    def _store_links(self, tables: StepTables) -> None:
+        plant, rows = self._plant, unpack(LinkRow, tables.links)
+        flights = defaultdict(list)
+        for flight in FLIGHT_ROW.iter_unpack(tables.flights):
+            flights[flight[0]].append(flight)
+        for link, receiver in self._receivers():
+            sender = receiver.link.sender
+            step_links.import_link(receiver, rows[link], plant.tick)
+            step_links.import_flights(receiver, flights[link], self._ready_ns)
+            if (sent := plant.latest[sender]) is not None:
+                back = sender * NEIGHBOURS_MAX + self._adjacency[sender].index(
+                    receiver.link.receiver
+                )
+                head = sent.run_id, sent.incarnation, sent.tick, rows[back].newest_tick
+                step_links.import_message(receiver, UserFrames(*head, sent.frames))
+
+    def _receivers(self) -> Iterator[tuple[int, UserFrameReceiver]]:
+        """Yield the receivers of the present boards, each with its row in the tables of links."""
+        for index, board in enumerate(self._boards):
+            if board is not None:
+                yield from enumerate(board.receivers, index * NEIGHBOURS_MAX)
+
+    def _can_step(self, board: Firmware | None) -> bool:
+        if board is None:
+            return True
+        if not isinstance(board, StepBoard) or not isinstance(board.engine, HostLibrary):
+            return False
+        return board.next_tick == self._plant.tick and board.engine.log.can_skip
+
+
+def _library(board: StepBoard | None) -> HostLibrary:
+    assert board is not None
+    assert isinstance(board.engine, HostLibrary)
+    return board.engine
+
+
+def _packed_config(board: StepBoard | None) -> bytes:
+    return bytes(CONFIG_BYTES) if board is None else _library(board).packed(board._commanded)
+
+
+def _board_row(board: StepBoard | None) -> BoardRow:
+    if board is None:
+        return BoardRow()
+    election = board.config.election
+    return BoardRow(
+        board.incarnation,
+        *_library(board).pipes,
+        board._first_tick,
+        board._synced_tick,
+        *((0, 0) if election is None else (election.period_rounds, election.rounds)),
+        board._commanded.reference_rad,
+        board.state,
+        board._elects,
+    )
