@@ -14,6 +14,7 @@ from pathlib import Path
 from rich.console import Console
 
 from tests.bench import (
+    callbacks,
     commands,
     decmesh_job,
     emulator,
@@ -48,6 +49,8 @@ GROUPS = {
     "decmesh": decmesh_job.group,
     "twin": twin.group,
     "ticks": ticks.group,
+    "callbacks": callbacks.group,
+    "libraries": step_boards.whole_runs,
     "plant": plant.group,
     "growth": growth.in_twin,
     "processes": growth.processes,

@@ -4,7 +4,9 @@
 standard library at the top, and `tests.bench` in the functions below is that of the checkout.
 """
 
+import gc
 import json
+import resource
 import subprocess
 import sys
 import time
@@ -55,14 +57,29 @@ def _ticks(name: str, cpu_s: str, detail: str = "NUMBERS") -> dict[str, float]:
     return rates
 
 
+def _trajectory(name: str, cpu_s: str) -> dict[str, float]:
+    """Measure whole runs of step boards with their trajectory, once the libraries are built."""
+    scenario = import_module("decmesh.scenario.load").load(name)
+    build_board = import_module("module_agent.assembly").build_board
+    import_module("decmesh.launch.twin").Twin(scenario, build_board)
+    simulated = import_module("decmesh.recording.trajectory").simulated
+    return {"trajectory_ticks_per_s": _rate(lambda s: simulated(s).ticks, name, float(cpu_s))}
+
+
+def _children_cpu_s() -> float:
+    gc.collect()  # A library's process counts once its board is freed.
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
 def _rate(run: Callable[[Any], int], name: str, cpu_s: float) -> float:
     """Repeat a function that returns the ticks it ran, for at least `cpu_s` of CPU time."""
     load = _module("scenario.load", "scenario_file.load").load
     run(load("paper", WARM_UP))
-    scenario, ticks, started_s = load(name), 0, time.process_time()
+    scenario, children_s, ticks, started_s = load(name), _children_cpu_s(), 0, time.process_time()
     while not ticks or time.process_time() - started_s < cpu_s:
         ticks += run(scenario)
-    return ticks / (time.process_time() - started_s)
+    return ticks / (time.process_time() - started_s + _children_cpu_s() - children_s)
 
 
 def _run_ticks(scenario: Any, detail: str) -> int:
@@ -87,7 +104,7 @@ def _recorded_processes(warm_up: str, ticks: str) -> dict[str, float]:
     return module.lockstep(settings._replace(warm_up=int(warm_up), ticks=int(ticks)), recorded=True)
 
 
-JOBS = {"ticks": _ticks, "recorded-processes": _recorded_processes}
+JOBS = {"ticks": _ticks, "trajectory": _trajectory, "recorded-processes": _recorded_processes}
 
 if __name__ == "__main__":
     print(json.dumps(JOBS[sys.argv[1]](*sys.argv[2:])))

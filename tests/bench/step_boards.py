@@ -1,6 +1,7 @@
 """The templates of `decmesh firmware` against Python boards and the built-in ELF.
 
-All run the paper's robot in-process, with the Python plant and a CAN-FD bus.
+All run the paper's robot in-process on a CAN-FD bus. `group` steps every tick from Python, and
+`whole_runs` uses the tick loop in C.
 """
 
 import resource
@@ -14,12 +15,26 @@ from decmesh.scenario.load import load
 from module_agent.assembly import assemble, build_board
 from module_agent.step.templates import write_template
 from protocol.robot.scenario import ScenarioError
+from tests.bench.callbacks import VARIANTS
 from tests.bench.children import UnavailableError
-from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
+from tests.bench.in_checkout import measure_in
+from tests.bench.registry import (
+    BASELINE,
+    LOOP_OFF,
+    PYTHON_LOOP,
+    Contender,
+    Figures,
+    Group,
+    Ratio,
+    Settings,
+)
+from tests.bench.ticks import TICKS_PER_CPU_S
 
 IN_PYTHON, BUILT_IN_ELF = "Python boards", "built-in ELF"
 ON_HOST, ON_CHIP, INTERRUPTS = "minimal, host library", "minimal, ELF", "interrupts"
 CHIPS = "board.*.mcu.core=cortex-m4f"
+GOAL = 6
+"""The speed-up of `minimal` over a checkout that runs step boards in the Python loop."""
 
 
 def group(settings: Settings) -> Group:
@@ -40,6 +55,39 @@ def group(settings: Settings) -> Group:
             Ratio("interrupts, of built-in ELF (goal: 5)", INTERRUPTS, BUILT_IN_ELF, "ticks_per_s"),
         ],
     )
+
+
+def whole_runs(settings: Settings) -> Group:
+    """Return the group that measures `minimal`, without and with loss, a cut and a hot-plug."""
+    contenders, ratios, figure = [], [], "trajectory_ticks_per_s"
+    for suffix, tables in VARIANTS.items():
+        name, measure = "minimal" + suffix, partial(_whole_run, settings, tables)
+        contenders += [
+            Contender(name, partial(measure, None)),
+            Contender(name + LOOP_OFF, partial(measure, None, PYTHON_LOOP)),
+        ]
+        ratios.append(Ratio(f"{name}, of loop off", name, name + LOOP_OFF, figure))
+        if settings.baseline:
+            contenders.append(Contender(name + BASELINE, partial(measure, settings.baseline)))
+            label = f"{name}, of baseline (goal: {GOAL})"
+            ratios.append(Ratio(label, name, name + BASELINE, figure))
+    return Group("libraries", "host libraries, ticks per second of CPU time", contenders, ratios)
+
+
+def minimal_robot(folder: Path, tables: str) -> Path:
+    """Write the template `minimal`, and return a scenario file that adds some tables to it."""
+    write_template("minimal", folder)
+    path = folder / "variant.toml"
+    path.write_text(f'extends = "robot.toml"\n{tables}', encoding="utf-8")
+    return path
+
+
+def _whole_run(
+    settings: Settings, tables: str, checkout: str | None, environment: dict[str, str] | None = None
+) -> Figures:
+    with TemporaryDirectory(prefix="decmesh-bench-") as folder:
+        job = "trajectory", minimal_robot(Path(folder), tables), settings.ticks / TICKS_PER_CPU_S
+        return measure_in(checkout, *job, environment=environment)
 
 
 def _template(settings: Settings, name: str, *overrides: str) -> Figures:
