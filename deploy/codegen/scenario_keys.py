@@ -10,6 +10,7 @@ from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
 from decmesh.scenario.body_tables import HINGE_PATTERN
 from decmesh.scenario.event_tables import LINK_PATTERN
 from decmesh.scenario.programs import PLACEHOLDERS
+from decmesh.scenario.serial_table import PORT_PATTERN
 from decmesh.scenario.tables import NAME_PATTERN, ScenarioTable
 from deploy.codegen.markdown import attribute_docs, table
 
@@ -56,6 +57,7 @@ PATTERN_TYPES = {
     LINK_PATTERN: "link",
     HOST_PATTERN: "address",
     HOST_TEMPLATE_PATTERN: "addresses",
+    PORT_PATTERN: "path",
 }
 """Displayed type of the strings that match each pattern."""
 DISCRIMINATORS = ("do", "kind")

@@ -14,6 +14,8 @@ from protocol.robot.serial_port import (
     SerialSpec,
 )
 
+PORT_PATTERN = r"^[^\x00]*$"
+
 
 class SerialTable(StrictTable):
     """A [real chip](mcu.md#a-real-chip-in-the-loop) that runs the board's `source`.
@@ -21,7 +23,7 @@ class SerialTable(StrictTable):
     It is not part of the scenario digest.
     """
 
-    port: Annotated[str, Field(min_length=1, max_length=4096, pattern=r"^[^\x00]*$")]
+    port: Annotated[str, Field(min_length=1, max_length=4096, pattern=PORT_PATTERN)]
     """Serial device, e.g. /dev/ttyUSB0. A relative path starts at this file."""
     baud: Annotated[int, Field(ge=BAUD_MIN, le=BAUD_MAX)] = BAUD_DEFAULT
     """Baud rate of the firmware's UART; 8 data bits, no parity, 1 stop bit."""

@@ -38,13 +38,17 @@ from tests.recorded import read_spool_of, write_mcap
 ANKLE, KNEE, HIP = range(3)
 TICK_NS = 1_000_000
 CAN_FD = "bus.kind=can-fd"
+BROADCAST = "bus.broadcast=true"
 
 
 class Scripted:
     """A run of `paper` in which `script(board, tick)` returns the outputs of every step board."""
 
     def __init__(self, script, *overrides, ticks=20, events=()):
-        plain = load("paper", [f"run.duration_s={ticks / 1000}", *overrides])
+        others = [override for override in overrides if override != BROADCAST]
+        plain = load("paper", [f"run.duration_s={ticks / 1000}", *others])
+        if BROADCAST in overrides:  # It is valid only once the boards are step boards.
+            plain = replace(plain, bus=replace(plain.bus, broadcast=True))
         self.scenario = replace(
             plain,
             boards=tuple(replace(b, step=StepSpec("source", "0" * 64)) for b in plain.boards),
