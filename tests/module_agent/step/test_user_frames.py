@@ -47,14 +47,14 @@ class Scripted:
     def __init__(self, script, *overrides, ticks=20, events=()):
         others = [override for override in overrides if override != BROADCAST]
         plain = load("paper", [f"run.duration_s={ticks / 1000}", *others])
-        if BROADCAST in overrides:  # It is valid only once the boards are step boards.
-            plain = replace(plain, bus=replace(plain.bus, broadcast=True))
         self.scenario = replace(
             plain,
             boards=tuple(replace(b, step=StepSpec("source", "0" * 64)) for b in plain.boards),
             rig=replace(plain.rig, firmware=dict.fromkeys(plain.joints, "board.c")),
             events=tuple(ScenarioEvent(*event) for event in events),
         )
+        if BROADCAST in overrides:  # It is valid only once the boards are step boards.
+            self.scenario = replace(self.scenario, bus=replace(plain.bus, broadcast=True))
         self.script, self.received = script, [defaultdict(list) for _ in plain.boards]
         twin = Twin(self.scenario, build_board, custom=self)
         records = list(twin.run())
