@@ -6,7 +6,7 @@
 
 To add a region, write a function without arguments that returns Markdown, register it in `TABLES`,
 put the two markers into the document and run `make docs`. A test checks that every region is up to
-date.
+date. The region `contents` needs no function: it lists the headings of its own document.
 """
 
 import re
@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 
 from deploy.codegen.commands import commands, options
+from deploy.codegen.contents import contents
 from deploy.codegen.run_tables import channels, exit_codes, run_ends, scenarios
 from deploy.codegen.scenario_keys import command_placeholders, scenario_keys
 from deploy.codegen.study_measures import study_measures
@@ -41,6 +42,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "verdict-kinds": verdict_kinds,
     **message_tables(),
 }
+CONTENTS = "contents"
 REGION = re.compile(
     r"^<!-- generated: (?P<name>[a-z0-9-]+) -->\n.*?^<!-- end -->$", re.MULTILINE | re.DOTALL
 )
@@ -56,9 +58,22 @@ def documents() -> list[Path]:
 
 def regenerate(text: str, tables: Mapping[str, Callable[[], str]] = TABLES) -> str:
     """Return a document with all regions regenerated. Raises `KeyError` for an unknown name."""
+    text = _fill(text, lambda name: "" if name == CONTENTS else tables[name]())
+    # Generated regions contain headings, so the contents list comes last.
+    return with_contents(text)
 
-    def region(match: re.Match[str]) -> str:
-        name = match["name"]
-        return f"<!-- generated: {name} -->\n{tables[name]()}\n<!-- end -->"
 
-    return REGION.sub(region, text)
+def with_contents(text: str) -> str:
+    """Return a document with only its contents list regenerated."""
+    return REGION.sub(
+        lambda match: _region(CONTENTS, contents(text)) if match["name"] == CONTENTS else match[0],
+        text,
+    )
+
+
+def _fill(text: str, generate: Callable[[str], str]) -> str:
+    return REGION.sub(lambda match: _region(match["name"], generate(match["name"])), text)
+
+
+def _region(name: str, body: str) -> str:
+    return f"<!-- generated: {name} -->\n{body}\n<!-- end -->"

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import pytest
 
 from deploy.codegen.markdown import attribute_docs, table
-from deploy.codegen.regions import ROOT, TABLES, documents, regenerate
+from deploy.codegen.regions import CONTENTS, ROOT, TABLES, documents, regenerate
 from deploy.codegen.scenario_keys import unit
 
 
@@ -28,7 +28,7 @@ def test_every_region_has_an_end_marker(path: Path) -> None:
 def test_every_table_is_in_a_document() -> None:
     text = "".join(path.read_text(encoding="utf-8") for path in documents())
     used = re.findall(r"<!-- generated: ([^ ]+) -->", text)
-    assert sorted(used) == sorted(TABLES)
+    assert sorted(name for name in used if name != CONTENTS) == sorted(TABLES)
 
 
 def test_only_the_region_is_replaced() -> None:
@@ -37,6 +37,20 @@ def test_only_the_region_is_replaced() -> None:
     assert new == "before\n<!-- generated: one -->\nnew\n<!-- end -->\nafter\n"
     with pytest.raises(KeyError):
         regenerate(text, {})
+
+
+def test_contents_list_has_generated_headings_and_numbers_repeated_anchors() -> None:
+    text = (
+        "# Page\n<!-- generated: contents -->\n<!-- end -->\n## 1. Keys\n### `[bus]`\n#### Deep\n"
+        "```\n## a comment\n```\n<!-- generated: one -->\n## Old\n<!-- end -->\n"
+    )
+    tables = {"one": lambda: "## Results\n### `bus`\n### Two legs"}
+    new = regenerate(text, tables)
+    assert [line for line in new.splitlines() if line.startswith("- ")] == [
+        "- [1. Keys](#1-keys): [`[bus]`](#bus)",
+        "- [Results](#results): [`bus`](#bus-1) · [Two legs](#two-legs)",
+    ]
+    assert regenerate(new, tables) == new
 
 
 def test_cell_joins_lines_and_escapes_bars() -> None:
