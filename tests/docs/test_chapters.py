@@ -77,7 +77,8 @@ def test_documented_settings_are_valid() -> None:
     assert len(settings) > 8
     of_two_legs = {s for s in settings if re.match(r"body\.|board\.(left_|right_|\w+_roll)", s)}
     of_realtime = {s for s in settings if "realtime" in s}
-    load("paper", sorted(settings - of_two_legs - of_realtime))
+    of_step_boards = {"bus.broadcast=true"}  # tests/module_agent/step/test_broadcast.py runs it.
+    load("paper", sorted(settings - of_two_legs - of_realtime - of_step_boards))
     load("paper", sorted(of_realtime))
     for setting in of_two_legs:
         load("biped", [setting])

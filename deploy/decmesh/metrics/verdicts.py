@@ -29,6 +29,7 @@ from decmesh.metrics.stance import failing_feet, topple
 from decmesh.metrics.starved_joints import starvation_line, starved_joints
 from decmesh.metrics.toppling import toppling_capture_m
 from decmesh.metrics.undriven import safe_boards
+from decmesh.metrics.wrong_winners import wrong_winner_line
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
@@ -94,6 +95,9 @@ class VerdictKind(StrEnum):
     """At least one election ended without agreement, or without exactly one winner. A quorum
     election with one winner needs no agreement. The message names the faults or settings that
     caused it."""
+    WRONG_WINNER = "wrong-winner"
+    """With a custom election rule or step boards, all boards agreed on a leader, but the only
+    enabled board was a less urgent one."""
     OVERLAPPING_LEASES = "overlapping-leases"
     """With quorum elections, several boards were enabled in the same tick. In realtime this
     means that a board stalled or its clock was off; in lockstep, that custom firmware is wrong."""
@@ -486,6 +490,8 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
             metrics.trajectory, epochs, (metrics.whole or metrics).bus, metrics.realtime_times
         )
         yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, f"{message}; {explanation}")
+    if line := wrong_winner_line(metrics.trajectory, epochs):
+        yield RunVerdict(VerdictKind.WRONG_WINNER.value, line)
 
 
 def _leases(metrics: RunMetrics) -> Iterator[RunVerdict]:

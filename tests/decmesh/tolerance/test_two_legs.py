@@ -62,7 +62,7 @@ def test_the_rows_cover_both_legs_the_holders_and_the_ankle_link():
 
 
 def test_claims_and_random_plans_push_in_eight_directions_and_name_them():
-    subject, random = Subject(biped("run.duration_s=0.02"), 0.1), Random(1)
+    subject, random = Subject(biped("run.duration_s=0.5"), 0.1), Random(1)
     push = Push(push_target(subject.scenario), 30.0, 100)
     space = PlanSpace([], subject.start_times(()), faults=0, longest_ticks=1, push=push)
     claimed = claim_space(parse_claim("push=30N"), subject).required()

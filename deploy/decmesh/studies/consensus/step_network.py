@@ -14,6 +14,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from decmesh.recording.bus_history import IdentifierUse
 from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.graphs import Topology, arc_table
 from decmesh.studies.consensus.round_cost import round_ticks
@@ -121,6 +122,7 @@ class _StepNetwork:
         self._arcs = list(self._cables.models.values())
         self._inboxes: defaultdict[tuple[int, int], list[UserFrame]] = defaultdict(list)
         """By tick and receiver."""
+        self._identifiers = IdentifierUse()
         self._votes: list[Vote] = []
         """The votes at the end of the previous election, or of the warm-up."""
 
@@ -150,6 +152,7 @@ class _StepNetwork:
                 ends_ticks.append(
                     ends_ticks[-1] + round_ticks(case.variant, case.topology, sent, 0)
                 )
+        self._check_identifiers()
         largest = max(errors_rad)
         correct = {board for board, error in enumerate(errors_rad) if error == largest}
         enabled = {board for board, output in enumerate(outputs) if output.enabled}
@@ -179,7 +182,19 @@ class _StepNetwork:
                 time = "warm-up" if tick < 0 else f"epoch {epoch}, round {round_}"
                 place = f"{self._case.topology.label(board)}, {time}"
                 raise _BoardFailedError(f"{place}: {fault.summary}") from None
+            self._identifiers.add(board, outputs[-1].frames)
         return outputs
+
+    def _check_identifiers(self) -> None:
+        """Raise `_BoardFailedError` if frames would have collided on the bus."""
+        if self._case.variant.bus is None:
+            return
+        for identifier, senders in self._identifiers.shared().items():
+            first, second = map(self._case.topology.label, senders[:2])
+            raise _BoardFailedError(
+                f"{first} and {second} sent the identifier {identifier:#x} with different data,"
+                " which collides on a real bus; give each board its own identifiers"
+            )
 
     def _send(self, tick: int, outputs: Sequence[StepOutputs]) -> list[int]:
         """Deliver the frames that are not lost; return the size of each transmission."""

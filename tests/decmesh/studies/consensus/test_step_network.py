@@ -77,6 +77,13 @@ def test_a_crash_fails_all_remaining_elections(project, epoch):
     assert row.messages_per_election == (18 if epoch else None)
 
 
+def test_colliding_identifiers_fail_all_elections_on_a_bus(project):
+    edit(project / "board.c", "FIRST_ID + config->board", "FIRST_ID")
+    (row,), (result,) = measure(project, bus="can-fd")
+    assert "board 0 and board 1 sent the identifier 0x100" in result.failure
+    assert (row.faulted_epochs, row.agreed_epochs) == (EPOCHS, 0)
+
+
 def test_a_broadcast_agrees_in_one_round_and_counts_once(project):
     edit(project / "robot.toml", "[bus]\n", "[bus]\nbroadcast = true\n")
     (row,), _ = measure(project / "robot.toml")

@@ -1,0 +1,62 @@
+"""The warning `wrong-winner`."""
+
+# ruff: noqa: F811 - the tests take an imported fixture
+
+import pytest
+
+import decmesh
+from decmesh.controller import Candidate, Vote
+from tests.module_agent.step.projects import _cache, needs_compiler, project  # noqa: F401
+
+pytestmark = pytest.mark.slow
+DECISION = "out->enabled = own.best.board == config->board;"
+BRIEF = {"run.duration_s": 0.5}
+
+
+class FixedWinner:
+    """Agrees on the hip as the leader, and enables the board `winner`."""
+
+    def __init__(self, config, winner=0):
+        self.board, self.winner = config.index, winner
+
+    def vote(self, now):
+        if now.number == 0:
+            self.best = Candidate(float(self.board), self.board)
+        self.best = max([self.best, *now.heard])
+        return Vote(self.best, self.board == self.winner)
+
+
+def warnings(source, settings):
+    verdicts = decmesh.run(str(source), set=BRIEF | settings).summary["verdicts"]
+    return [verdict["message"] for verdict in verdicts if verdict["kind"] == "wrong-winner"]
+
+
+def test_a_rule_must_enable_the_leader_that_it_agrees_on():
+    assert warnings("paper", {"election": FixedWinner, "election.params.winner": 2}) == []
+    assert warnings("paper", {"election": FixedWinner}) == [
+        (
+            "5 of 5 elections enabled a board other than the agreed leader, first at 0.002 s:"
+            " ankle instead of hip"
+        )
+    ]
+
+
+@needs_compiler
+def test_a_step_board_that_takes_turns_is_reported(project):
+    source = project / "board.c"
+    turns = source.read_text().replace(DECISION, "out->enabled = config->board == epoch % 3;")
+    source.write_text(turns)
+    (message,) = warnings(project / "robot.toml", {})
+    assert "enabled a board other than the agreed leader" in message
+
+
+@needs_compiler
+@pytest.mark.parametrize("seed", range(3))
+def test_correct_elections_give_no_warning_under_faults(project, seed):
+    events = [
+        {"at_s": 0.101, "do": "unplug", "joint": "hip"},
+        {"at_s": 0.2 + seed / 1000, "do": "plug", "joint": "hip"},
+    ]
+    faults = {"run.seed": seed, "link.loss": 0.3, "event": events}
+    assert warnings(project / "robot.toml", faults) == []
+    assert warnings("hysteresis", faults) == []
