@@ -12,13 +12,12 @@ The counters and rounds in the plant's `telemetry` omit the native ticks. Only t
 reads them, and it does not use this loop.
 """
 
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from decmesh.launch.native.block import Block, Detail, Stretch
 from decmesh.launch.native.bus_log import BusTickRow
 from decmesh.launch.native.choice import LOOP_AVAILABLE, loop_obstacle
 from decmesh.launch.native.open_tick import drop_open_tick
-from decmesh.launch.native.step_transfer import StepTransfer
 from decmesh.launch.native.transfer import (
     cable_table,
     export_bus,
@@ -36,6 +35,8 @@ from protocol.wire.frames import TorqueFrame, decode
 
 if LOOP_AVAILABLE:
     from decmesh.launch.native import loop_core
+if TYPE_CHECKING:
+    from decmesh.launch.native.step_transfer import StepTransfer
 
 BLOCK_STEPS_MAX = 8192
 """Ticks times joints times substeps in a block. This bounds its memory and its time, a few
@@ -67,6 +68,9 @@ class NativeLoop:
         self._usable = loop_obstacle(scenario) is None
         self._steps = None
         if scenario.has_step_boards:
+            # The import loads the tools that build step boards, which other runs do not need.
+            from decmesh.launch.native.step_transfer import StepTransfer  # noqa: PLC0415
+
             self._steps = StepTransfer(scenario, self._plant, twin.boards)
         self._cables = cable_table(scenario.adjacency)
         self._ticks_max = max(1, BLOCK_STEPS_MAX // (self._plant.size * scenario.run.substeps))
@@ -109,7 +113,7 @@ class NativeLoop:
             plant.bus.last = block.bus.last()
         return block
 
-    def _run_steps(self, steps: StepTransfer, ticks_max: int, detail: Detail) -> Block | None:
+    def _run_steps(self, steps: "StepTransfer", ticks_max: int, detail: Detail) -> Block | None:
         """Run step boards, up to the first tick that needs Python."""
         plant, run = self._plant, self._plant.config.run
         if not (ticks_max := min(ticks_max, self._ticks_max, steps.ticks_possible())):
