@@ -20,8 +20,10 @@ pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not 
         ("paper", [], "C", "all features"),
         ("paper", ["run.mode=realtime"], "C", "all features"),
         ("paper", ["board.0.lumped_delay_ms=1000"], "Python", "lumped_delay_ticks"),
-        ("hysteresis", [], "Python", "custom election rule"),
-        ("computed-torque", [], "Python", "custom controller"),
+        ("hysteresis", [], "C", "all features"),
+        ("hysteresis", ["run.mode=realtime"], "Python", "custom election rule in realtime"),
+        ("computed-torque", [], "C", "all features"),
+        ("computed-torque", ["run.mode=realtime"], "Python", "custom controller in realtime"),
     ],
 )
 def test_reason_names_the_feature(name, settings, backend, reason):
@@ -31,8 +33,8 @@ def test_reason_names_the_feature(name, settings, backend, reason):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted(set(available()) - {"computed-torque", "hysteresis"}))
-def test_shipped_scenarios_without_custom_code_run_in_c(name):
+@pytest.mark.parametrize("name", sorted(available()))
+def test_shipped_scenarios_run_in_c(name):
     scenario = load(name)
     for joint in scenario.joints[: len(scenario.built_in)]:
         choice = choose_backend(board_config(scenario, joint))
