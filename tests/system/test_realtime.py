@@ -11,7 +11,9 @@ import os
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from itertools import pairwise
 from pathlib import Path
+from statistics import median
 
 import pytest
 
@@ -134,22 +136,25 @@ def test_processes_can_be_started_in_any_order(
     assert replay(spool).differences == ()
 
 
-def periods_per_slot(iterations: list[TickTrace]) -> float:
-    """Return the periods that pass on the board's clock per period of the plant's ticks."""
-    due_us = [iteration.woke_us - iteration.late_us for iteration in iterations]
-    return (due_us[-1] - due_us[0]) / 10_000 / (iterations[-1].slot - iterations[0].slot)
+def due_times_us(iterations: list[TickTrace]) -> dict[int, int]:
+    """Return the time at which each slot was due, on the board's own clock."""
+    return {iteration.slot: iteration.woke_us - iteration.late_us for iteration in iterations}
 
 
 def test_clock_skew_changes_the_loop_period(tmp_path: Path) -> None:
-    """One clock is 1 % fast and one 1 % slow. Their ratio is independent of the plant's pace."""
+    """Both loops keep the nominal period on their own clocks, which run 2 % apart."""
     folder = tmp_path / "run"
     skews = ["board.0.clock.skew_ppm=10000", "board.2.clock.skew_ppm=-10000"]
     settings = [*SLOW, "run.duration_s=3", *skews]
     result = decmesh("run", "paper", *options(*settings), "--out", str(folder))
     assert result.returncode == ExitCode.OK, result.stderr
     spool = read_spool_of(folder)
-    ankle, _knee, hip = (periods_per_slot(iterations) for (iterations,) in loop_iterations(spool))
-    assert ankle / hip == pytest.approx(1.02, abs=0.008)
+    ankle, _knee, hip = (due_times_us(iterations) for (iterations,) in loop_iterations(spool))
+    for board in (ankle, hip):
+        periods_us = [later - earlier for earlier, later in pairwise(board.values())]
+        assert median(min(period % 10_000, -period % 10_000) for period in periods_us) <= 2
+    ratios = [ankle[slot] / hip[slot] for slot in ankle.keys() & hip.keys()]
+    assert median(ratios) == pytest.approx(1.01 / 0.99, abs=0.002)
     assert replay(spool).differences == ()
 
 
