@@ -7,6 +7,9 @@
 
     run, load     run a scenario; read a recording
     stress        search for the smallest faults that fail a scenario
+    study         run a parameter sweep, and return a `Table`
+    measure_consensus
+                  measure elections without a body, and return a `Table`
     Scenario      build, edit, validate and save a scenario
     Robot         step a simulation tick by tick and inject events
     Result        the data of a run, as arrays
@@ -26,6 +29,8 @@ from typing import TYPE_CHECKING, Any
 from decmesh.packages import BOARD_NAMES, NAMES, shadowed_packages, shadowing_error
 
 if TYPE_CHECKING:
+    __version__: str
+
     from decmesh.api.names import (
         EventError,
         FailedError,
@@ -34,9 +39,12 @@ if TYPE_CHECKING:
         Scenario,
         ScenarioError,
         StressResult,
+        Table,
         load,
+        measure_consensus,
         run,
         stress,
+        study,
     )
     from decmesh.controller import (
         BoardConfig,
@@ -68,15 +76,23 @@ __all__ = [
     "ServoInput",
     "State",
     "StressResult",
+    "Table",
     "Vote",
     "load",
+    "measure_consensus",
     "run",
     "stress",
+    "study",
 ]
 
 
 def __getattr__(name: str) -> Any:
     """Import a public name on first use. Raises ImportError if a package is shadowed."""
+    if name == "__version__":
+        _require(BOARD_NAMES)
+        from protocol.version import RELEASE  # noqa: PLC0415 - only after the check
+
+        return RELEASE
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     # A deployed board has neither the other packages nor their dependencies.

@@ -10,6 +10,14 @@ from protocol.robot.scenario import ScenarioError
 ARGUMENTS = {
     **{name: name for name in ("runs", "only", "faults", "random", "tolerate", "out", "scheduler")},
     **{name: name for name in ("set", "seed", "require", "allow", "rows")},
+    **{
+        name: name for name in ("workers", "vary", "seeds", "samples", "measure", "boards", "graph")
+    },
+    **{name: name for name in ("loss", "epochs", "rounds", "protocol", "bus", "frame", "edges")},
+    **{name: name for name in ("channel", "range", "weakest", "noise")},
+    "third-column": "third_column",
+    "delay": "delay_ms",
+    "tick": "tick_ms",
     "longest": "longest_s",
     "push": "push_n",
 }

@@ -1,10 +1,13 @@
 """The public names of the `decmesh` package."""
 
+from decmesh.api.measure_consensus import measure_consensus
 from decmesh.api.result import Result
 from decmesh.api.robot import Robot
 from decmesh.api.run import load, run
 from decmesh.api.scenario import EditableScenario as Scenario
 from decmesh.api.stress import stress
+from decmesh.api.study import study
+from decmesh.api.table import Table
 from decmesh.failure import FailedError
 from decmesh.tolerance.results import StressResult
 from protocol.robot.events import EventError
@@ -18,7 +21,10 @@ __all__ = [
     "Scenario",
     "ScenarioError",
     "StressResult",
+    "Table",
     "load",
+    "measure_consensus",
     "run",
     "stress",
+    "study",
 ]

@@ -1,6 +1,7 @@
 """`decmesh.Result`: the data of a run as arrays, indices and figures."""
 
 import base64
+from collections.abc import Mapping
 from functools import cached_property
 from html import escape
 from io import BytesIO
@@ -9,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from decmesh.api.in_process_run import InProcessRun
+from decmesh.api.measures import Measures
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.processes import SCENARIO
 from decmesh.launch.run import SUMMARY
@@ -81,6 +83,7 @@ class Result:
 
         result.verdicts         warnings, e.g. a fall or growing sway; empty for a healthy run
         result.requirements     the scenario's requirements, each with `value` and `met`
+        result.measures         the values that requirements see, by name, e.g. `leader_p99_ms`
         result.ticks            arrays per tick: `angles_rad`, `torques_nm`, `enabled`, …
         result.epochs           arrays per election: `w_rad`, `rounds_to_agreement`, `enabled`, …
         result.latency          arrays per election: `agreement_ms`, `decision_ms`, `messages`, …
@@ -143,6 +146,14 @@ class Result:
     def requirements(self) -> list[RequirementResult]:
         """The scenario's requirements, each with `value`, `limit`, `met` and `message`."""
         return list(self._analysis.requirements) if self.scenario.requirements else []
+
+    @cached_property
+    def measures(self) -> Mapping[str, float | None]:
+        """The values that requirements see, by name, e.g. `measures["leader_p99_ms"]`.
+
+        None is undefined. A percentile is infinite if failed elections reach its rank.
+        """
+        return Measures(self._analysis)
 
     def require(self, *requirements: str) -> None:
         """Assert that the run meets requirements, e.g. `result.require("leader_p99_ms <= 5")`.

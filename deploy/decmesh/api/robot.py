@@ -22,6 +22,7 @@ from decmesh.recording.trajectory import block_columns, block_trajectory
 from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.ticks import ResolutionError
+from decmesh.scenario.validation_errors import error_lines
 from decmesh.tabular.columns import Floats
 from module_agent.assembly import SANDBOXED, SandboxedParts, build_board
 from module_agent.custom.sandbox import SandboxedController, SandboxedRule
@@ -30,11 +31,13 @@ from module_agent.firmware.controller import Controller, ElectionRule
 from plant_server.body.stance import Stance
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
+from plant_server.session.status import ABSENT
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.facts import facts
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Command, EventError
 from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.states import State
 from protocol.wire.frames import Report, decode_report
 
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
@@ -177,6 +180,19 @@ class Robot:
         """Whether each board reported being enabled in the last tick; bool, shape (N,)."""
         return np.array([frame is not None and frame.enabled > 0 for frame in self._plant.latest])
 
+    @property
+    def boards(self) -> dict[str, str]:
+        """The state of each board by joint, as in `decmesh status`, e.g. "running" or "holding".
+
+        A joint without a board is "absent", and a board that is starting is "enrolling".
+        """
+        return {joint: self._state(board) for board, joint in enumerate(self.joints)}
+
+    def _state(self, board: int) -> str:
+        if (frame := self._plant.latest[board]) is not None:
+            return State(frame.state).name.lower()
+        return State.ENROLLING.name.lower() if self._plant.roster.present(board) else ABSENT
+
     def step(self, ticks: int = 1) -> bool:
         """Advance by `ticks` ticks, or to the end of the run if that comes first.
 
@@ -275,6 +291,7 @@ class Robot:
         """Schedule any event that a scenario's `[[event]]` table can describe.
 
             robot.do("cut", link="ankle-knee", duration_s=0.5)
+            robot.do("loss", loss=0.2, duration_s=1.0)
             robot.do("unplug", joint="knee", duration_s=1.0)
 
         Args:
@@ -291,8 +308,7 @@ class Robot:
             number = self._plant.link_stack.new_number()
             self._schedule(commands(event_table, self._event_context, number))
         except ValidationError as error:
-            issues = [(*issue["loc"][1:], issue["msg"]) for issue in error.errors()]
-            raise EventError("; ".join(": ".join(map(str, issue)) for issue in issues)) from error
+            raise EventError("; ".join(error_lines(error, AnyEvent))) from None
         except ResolutionError as error:
             raise EventError(str(error)) from error
 

@@ -10,14 +10,15 @@ from pathlib import Path
 from traceback import walk_stack
 from typing import TYPE_CHECKING, Any, Self
 
+from decmesh.api.key_values import key_value
 from decmesh.atomic_file import atomic_text
 from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.class_objects import replace_classes, require_importable
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import WrittenScenario, read_scenario
-from decmesh.scenario.settings import KeyPathError, put, value_at
+from decmesh.scenario.settings import KeyPathError, put
 from decmesh.scenario.stimulus_notes import stimulus_notes
-from decmesh.scenario.writing import scenario_text
+from decmesh.scenario.writing import inline, scenario_text
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario, ScenarioError
 
@@ -60,12 +61,20 @@ class EditableScenario:
             self._file, self.tables, self._folders = None, _to_toml_types(source), [Path()]
         else:
             self._file, self.tables, self._folders = read_scenario(fspath(source))
+        self._assigned: tuple[str, ...] = ()
         for key, value in (changes or {}).items():
             self[key] = value
 
     def __getitem__(self, key: str) -> Any:
-        """Return a key's value. Raises `KeyError` if it is not set, even if it has a default."""
-        return value_at(self.tables, key)
+        """Return a key's value, or else its default; None if it is optional or derived.
+
+        Raises `KeyError` if the key is unknown, or selects several values that differ.
+        """
+        return key_value(self.tables, key, self._resolve_tables)
+
+    def _resolve_tables(self, tables: dict[str, Any]) -> Scenario:
+        source = WrittenScenario(self._file or UNNAMED, tables, self._folders)
+        return resolved(source, (), lambda _source: False, assigned=self._assigned)
 
     def __setitem__(self, key: str, value: Any) -> None:
         """Set a key's value. Raises `ScenarioError` if its path does not exist."""
@@ -73,6 +82,7 @@ class EditableScenario:
             put(self.tables, key, _to_toml_types(value))
         except KeyPathError as error:
             raise ScenarioError(f"unknown key {key!r}{error}") from error
+        self._assigned = (*(other for other in self._assigned if other != key), key)
 
     def __repr__(self) -> str:
         return f"<Scenario {(self._file or UNNAMED).stem}>"
@@ -97,7 +107,7 @@ class EditableScenario:
             ScenarioError: The scenario is invalid; the message has one line per error.
 
         """
-        scenario = resolved(self._written())
+        scenario = resolved(self._written(), assigned=self._assigned)
         check_requirements(scenario)
         return scenario
 
@@ -176,8 +186,32 @@ def importable_tables(
     require_importable(replace_classes(source.tree), "used by worker processes")
     if require and isinstance(stated := source.tree.get("require", []), list):
         source.tree["require"] = [*stated, *require]
-    check_requirements(_warn_about_stimuli(resolved(source, (), lambda _source: False)))
+    check_requirements(_warn_about_stimuli(edited._resolve_tables(source.tree)))  # noqa: SLF001
     return source
+
+
+def class_reference(cls: type) -> str:
+    """Return the `module:Class` by which workers import a class. Raises `ScenarioError`."""
+    classes = replace_classes({"controller": cls})
+    require_importable(classes, "used by worker processes")
+    return next(iter(classes))
+
+
+def setting_text(key: str, value: Any) -> str:
+    """Return a key's value as `--set` takes it. Raises `ScenarioError`."""
+
+    def with_references(item: Any) -> Any:
+        if isinstance(item, dict):
+            return {name: with_references(inner) for name, inner in item.items()}
+        if isinstance(item, list):
+            return list(map(with_references, item))
+        return class_reference(item) if isinstance(item, type) else item
+
+    plain = with_references(_to_toml_types(value))
+    try:
+        return inline(plain)
+    except ValueError as error:
+        raise ScenarioError(f"{key}: {error}") from error
 
 
 def _warn_about_stimuli(scenario: Scenario) -> Scenario:

@@ -2,18 +2,14 @@
 
 from collections.abc import Iterable, Mapping
 from os import PathLike, fspath
-from pathlib import Path
 from typing import Literal
 
 from decmesh.api.argument_errors import naming_arguments
 from decmesh.api.scenario import Changes, EditableScenario, importable_tables
+from decmesh.api.sweeps import open_sweep
 from decmesh.failure import FailedError, writing
-from decmesh.launch.cluster import ClusterPool
-from decmesh.launch.workers import LocalPool
 from decmesh.metrics.verdicts import VerdictKind
 from decmesh.scenario.settings import hint
-from decmesh.sweep.journal import Journal, locked_folder
-from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.claims import Claim, parse_claim
 from decmesh.tolerance.options import StressOptions
 from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
@@ -40,6 +36,7 @@ def stress(
     tolerate: str | Iterable[str] | Mapping[str, str | float] | None = None,
     out: str | PathLike[str] | None = None,
     scheduler: str | None = None,
+    workers: int | None = None,
 ) -> StressResult:
     """Search for the smallest faults that make a scenario fail, as `decmesh stress` does.
 
@@ -61,7 +58,8 @@ def stress(
         tolerate: Test only these claims, e.g. `["loss=20%", "cut=100ms"]` or `{"cut": "100ms"}`.
             `StressResult.claims_hold` is the verdict.
         out: The output folder; runs already in it are reused. Default: a new folder in `runs/`.
-        scheduler: The address of a Dask scheduler. Default: all cores of this machine.
+        scheduler: The address of a Dask scheduler. Default: this machine.
+        workers: The number of worker processes. Default: one per core, within the CPU quota.
 
     Returns:
         The result, even if the scenario fails without added faults (see `StressResult.baseline`).
@@ -80,7 +78,7 @@ def stress(
         options = StressOptions(
             runs, allowed, longest_s, only, faults, push_n, random, claims, patterns
         )
-        return _run(StressTest(source, options), None if out is None else Path(out), scheduler)
+        return _run(StressTest(source, options), out, scheduler, workers)
 
 
 def _claims(tolerate: str | Iterable[str] | Mapping[str, str | float] | None) -> tuple[Claim, ...]:
@@ -106,20 +104,11 @@ def _kinds(allow: str | Iterable[str]) -> frozenset[str]:
     return frozenset(kinds)
 
 
-def _run(test: StressTest, out: Path | None, scheduler: str | None) -> StressResult:
-    work = TRIALS.work
-    with (
-        LocalPool(work, import_main=False)
-        if scheduler is None
-        else ClusterPool(work, scheduler) as pool,
-        locked_folder(out, folder_name(test)) as folder,
-        Journal(folder) as journal,
-    ):
-        try:
-            result = run_with_progress(test, Sweep(TRIALS, journal, pool))
-        except KeyboardInterrupt as interrupt:
-            interrupt.add_note(f"To resume, repeat the call with out={str(folder)!r}.")
-            raise
-        with writing(folder):
+def _run(
+    test: StressTest, out: str | PathLike[str] | None, scheduler: str | None, workers: int | None
+) -> StressResult:
+    with open_sweep(TRIALS, out, scheduler, workers, name=folder_name(test)) as sweep:
+        result = run_with_progress(test, sweep)
+        with writing(sweep.folder):
             write_results(result)
     return result

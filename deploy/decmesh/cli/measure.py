@@ -10,6 +10,7 @@ from decmesh.cli.measure_posture import posture
 from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
+    WorkersOption,
     close_study,
     open_study,
     statuses_of,
@@ -34,6 +35,7 @@ def te(
             metavar="S:S or S,S,…", help="Election periods T_e in seconds: a range or a list."
         ),
     ] = "0.02:1",
+    workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     settings: SetOption = None,
     out_folder: OutOption = None,
@@ -71,6 +73,7 @@ def te(
         runs=len(points),
         summarise=True,
         scheduler=scheduler,
+        workers=workers,
     ) as study:
         study.run(points)
     if study.rows:

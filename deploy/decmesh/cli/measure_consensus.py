@@ -2,8 +2,6 @@
 
 from collections.abc import Sequence
 from contextlib import closing
-from functools import partial
-from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Literal
 
@@ -13,6 +11,7 @@ from rich.table import Table
 from decmesh.cli.study_runner import (
     SchedulerOption,
     SweepOutcome,
+    WorkersOption,
     run_sweep,
     stop_with_hint,
 )
@@ -28,10 +27,8 @@ if TYPE_CHECKING:
     from decmesh.studies.consensus.arc_file import GraphInterpretation
     from decmesh.studies.consensus.case import ConsensusCase
     from decmesh.studies.consensus.network import BatchResult
-    from decmesh.studies.consensus.variants import Variant
 
 NAME = "measure-consensus"
-EPOCHS, PROTOCOL_EPOCHS = 1000, 100
 FAMILIES = "line,ring,tree,random"
 BoardsOption = Annotated[
     str, typer.Option(metavar="N,N,…", help="Numbers of boards; ignored for a graph file.")
@@ -144,6 +141,7 @@ def consensus(
     range_: RangeOption = "1,all",
     weakest: WeakestOption = 0.001,
     noise: NoiseOption = 0.0,
+    workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
@@ -157,79 +155,25 @@ def consensus(
 
     Example: decmesh measure consensus --boards 3,10,100 --loss 0,0.2
     """
-    from decmesh.studies.consensus import arc_file, comparison, wireless_cases
-    from decmesh.studies.consensus.run import grid
+    from decmesh.studies.consensus.arc_file import GraphFileOptions
+    from decmesh.studies.consensus.request import ConsensusRequest, cases_of
 
-    sizes = parse_numbers(boards, int, "--boards", "3,5,10")
-    losses = parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
-    epochs = epochs or (EPOCHS if protocol is None else PROTOCOL_EPOCHS)
-    interpretations: list[GraphInterpretation] = []
+    graph_files: list[GraphInterpretation] = []
+    request = ConsensusRequest(
+        parse_numbers(boards, int, "--boards", "3,5,10"),
+        list(map(str.strip, graph.split(","))),
+        parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%"),
+        *(epochs, rounds, seed, protocol, bus, delay, frame, tick),
+        *(channel == "superposition", range_, weakest, noise),
+        GraphFileOptions(edges, third_column, log, graph_files.append),
+    )
     try:
-        variants = _variants(protocol, bus, delay, frame, tick)
-        if processes:
-            _check_ideal(variants, "--processes")
-        if scheduler:
-            _check_local(variants)
-        if channel == "wires":
-            files = arc_file.GraphFileOptions(edges, third_column, log, interpretations.append)
-            networks = partial(grid, graphs=list(map(str.strip, graph.split(","))), files=files)
-        else:
-            _check_wireless_options(graph, processes=processes)
-            _check_ideal(variants, "--channel superposition")
-            air = wireless_cases.wireless_channel(weakest, noise)
-            networks = partial(
-                wireless_cases.wireless_grid, air, wireless_cases.parse_ranges(range_)
-            )
-        cases = networks(boards=sizes, losses=losses, rounds=rounds, epochs=epochs, seed=seed)
-        cases = comparison.with_variants(cases, variants, rounds, beyond_r=protocol is None)
+        cases = cases_of(request, processes=processes, on_cluster=bool(scheduler))
     except ValueError as error:
         raise typer.BadParameter(str(error)) from error
-    _measure(cases, interpretations, out_folder, scheduler, processes=processes, as_json=as_json)
-
-
-def _variants(
-    protocol: str | None, bus: str | None, delay: str, frame: str | None, tick: str
-) -> "list[Variant]":
-    """Return all combinations of the options. Raises ValueError."""
-    from decmesh.studies.consensus import variants
-
-    tick_ns = variants.parse_tick_ns(tick)
-    delays = variants.parse_delays(delay, tick_ns)
-    buses = variants.parse_buses(variants.NO_BUS if bus is None else bus, tick_ns)
-    compact = any(buses) if frame is None else frame == "compact"
-    protocols = (
-        [variants.ProtocolChoice()] if protocol is None else variants.parse_protocols(protocol)
+    _measure(
+        cases, graph_files, out_folder, scheduler, workers, processes=processes, as_json=as_json
     )
-    return [
-        variants.Variant(choice, medium, ticks, compact, tick_ns)
-        for ticks, medium, choice in product(delays, buses, protocols)
-    ]
-
-
-def _check_ideal(variants: "Sequence[Variant]", option: str) -> None:
-    """Raise ValueError unless all variants are max-consensus on links without delay or bus."""
-    for variant in variants:
-        if options := variant.options:
-            raise ValueError(f"{option} cannot be combined with {options[0]}; omit one of them")
-
-
-def _check_local(variants: "Sequence[Variant]") -> None:
-    """Raise ValueError for step firmware, which is built on this machine."""
-    for protocol in (variant.protocol for variant in variants if variant.protocol.firmware):
-        raise ValueError(
-            f"--scheduler cannot be combined with the step firmware {protocol.label}; omit it"
-        )
-
-
-def _check_wireless_options(graph: str, *, processes: bool) -> None:
-    """Raise ValueError if an option is not supported with the wireless channel."""
-    if graph not in (FAMILIES, "line"):
-        raise ValueError(
-            f"--graph {graph}: --channel superposition supports only line; use --range to vary"
-            " connectivity"
-        )
-    if processes:
-        raise ValueError("--processes cannot be combined with --channel superposition")
 
 
 def _measure(
@@ -237,24 +181,26 @@ def _measure(
     graph_files: "Sequence[GraphInterpretation]",
     out_folder: Path | None,
     scheduler: str | None,
+    workers: int | None,
     *,
     processes: bool,
     as_json: bool,
 ) -> None:
     """Run all cases and print the results."""
-    from decmesh.studies.consensus.comparison import unlisted_neighbours_note
+    from decmesh.studies.consensus.request import case_notes
 
     if processes and scheduler:
         raise typer.BadParameter("--processes cannot be combined with --scheduler")
-    _warn_of_few_rounds(cases)
-    if note := unlisted_neighbours_note(cases):
+    if processes and workers:
+        raise typer.BadParameter("--processes cannot be combined with --workers")
+    for note in case_notes(cases):
         log(note)
     if processes:
         cases = _runnable_as_processes(cases)
         folder = new_folder(out_folder, NAME)
         results, complete = _run_as_processes(cases)
     else:
-        results, folder, complete = _run_in_process(cases, out_folder, scheduler)
+        results, folder, complete = _run_in_process(cases, out_folder, scheduler, workers)
     if any(result.epochs for result in results):
         _print_results(cases, graph_files, results, folder, complete=complete, as_json=as_json)
     if not complete:
@@ -270,17 +216,6 @@ def _measure(
         for line in failures.values():
             log(line)
         raise typer.Exit(ExitCode.FAULTED)
-
-
-def _warn_of_few_rounds(cases: "Sequence[ConsensusCase]") -> None:
-    from decmesh.studies.consensus.comparison import needed_rounds
-
-    wired = [case for case in cases if case.air is None and not case.variant.broadcasts]
-    if too_short := [case for case in wired if case.rounds < needed_rounds(case)]:
-        log(
-            f"--rounds {too_short[0].rounds} is too few for the graph diameter, so an election may"
-            f" fail even without loss; use at least {max(map(needed_rounds, too_short))}"
-        )
 
 
 def _runnable_as_processes(cases: "Sequence[ConsensusCase]") -> "list[ConsensusCase]":
@@ -301,7 +236,10 @@ def _runnable_as_processes(cases: "Sequence[ConsensusCase]") -> "list[ConsensusC
 
 
 def _run_in_process(
-    cases: "Sequence[ConsensusCase]", out_folder: Path | None, scheduler: str | None
+    cases: "Sequence[ConsensusCase]",
+    out_folder: Path | None,
+    scheduler: str | None,
+    workers: int | None,
 ) -> "SweepOutcome[BatchResult]":
     from decmesh.studies.consensus import network
     from decmesh.studies.consensus.journal import EPOCH_BATCHES
@@ -312,6 +250,7 @@ def _run_in_process(
         out_folder,
         NAME,
         scheduler,
+        workers,
         cost=lambda batch: batch.epochs * batch.case.boards,
     )
 

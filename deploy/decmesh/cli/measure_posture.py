@@ -9,6 +9,7 @@ import typer
 from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
+    WorkersOption,
     close_runs,
     run_sweep,
     stop_with_hint,
@@ -67,6 +68,7 @@ def posture(
     ] = 1,
     humans: HumansOption = None,
     settings: SetOption = None,
+    workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
@@ -90,7 +92,7 @@ def posture(
         warn_of_replaced(settings, cases)
         likeness = _human_likeness(humans)
         runs = _measure_frequency_responses(
-            cases, likeness, out_folder, scheduler=scheduler, as_json=as_json
+            cases, likeness, out_folder, scheduler=scheduler, workers=workers, as_json=as_json
         )
     elif sines is None:
         runs = _measure_step_responses(
@@ -100,6 +102,7 @@ def posture(
             settings,
             out_folder,
             scheduler=scheduler,
+            workers=workers,
             as_json=as_json,
         )
     else:
@@ -125,12 +128,13 @@ def _measure_frequency_responses(
     out_folder: Path | None,
     *,
     scheduler: str | None,
+    workers: int | None,
     as_json: bool,
 ) -> "list[RunStatus]":
     from decmesh.studies.posture.journal import FREQUENCY_RESPONSES
 
     results, folder, complete = run_sweep(
-        FREQUENCY_RESPONSES, cases, out_folder, "measure-posture", scheduler
+        FREQUENCY_RESPONSES, cases, out_folder, "measure-posture", scheduler, workers
     )
     if results:
         _print_results(results, likeness, folder, complete=complete, as_json=as_json)
@@ -147,6 +151,7 @@ def _measure_step_responses(
     out_folder: Path | None,
     *,
     scheduler: str | None,
+    workers: int | None,
     as_json: bool,
 ) -> "list[RunStatus]":
     from decmesh.studies.posture import raised_cosine
@@ -157,7 +162,7 @@ def _measure_step_responses(
     cases = raised_cosine.grid(scenarios, out_s=out_s, amplitude=amplitude, settings=settings)
     warn_of_replaced(settings, cases)
     results, folder, complete = run_sweep(
-        STEP_RESPONSES, cases, out_folder, "measure-posture", scheduler
+        STEP_RESPONSES, cases, out_folder, "measure-posture", scheduler, workers
     )
 
     def write() -> list[Path]:

@@ -14,7 +14,7 @@ from decmesh.cli.requirements import JunitOption, with_require_setting, write_ju
 from decmesh.cli.run import SeedOption
 from decmesh.cli.scenarios import ScenarioArgument
 from decmesh.cli.strict import AllowOption, strict_code
-from decmesh.cli.study_runner import SchedulerOption, open_sweep, stop_with_hint
+from decmesh.cli.study_runner import SchedulerOption, WorkersOption, open_sweep, stop_with_hint
 from decmesh.cli.terminal import (
     JsonOption,
     OutOption,
@@ -145,6 +145,7 @@ def stress(
     push: PushOption = None,
     random: RandomOption = None,
     out_folder: OutOption = None,
+    workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     as_json: JsonOption = False,
     strict: StrictOption = False,
@@ -174,7 +175,7 @@ def stress(
     test = StressTest(_edited_scenario(scenario, overrides, require), options)
     _check_strict_rows(test, strict=strict)
     _protect_input(test, junit)
-    result = _run(test, out_folder, scheduler)
+    result = _run(test, out_folder, scheduler, workers)
     _write_and_print(result, junit, strict=strict, as_json=as_json)
     if strict and result.other_findings:
         (log if as_json else out.print_line)(left_out(result))
@@ -244,14 +245,16 @@ def _protect_input(test: "StressTest", junit: Path | None) -> None:
         raise typer.BadParameter(line, param_hint="--junit")
 
 
-def _run(test: "StressTest", out_folder: Path | None, scheduler: str | None) -> "StressResult":
+def _run(
+    test: "StressTest", out_folder: Path | None, scheduler: str | None, workers: int | None
+) -> "StressResult":
     """Run or resume the test. Raises `StoppedError` after printing how to resume it."""
     from decmesh.tolerance.output import folder_name, run_with_progress
     from decmesh.tolerance.result_text import counted
     from decmesh.tolerance.trial import TRIALS
 
     with (
-        open_sweep(TRIALS, out_folder, folder_name(test), scheduler) as sweep,
+        open_sweep(TRIALS, out_folder, folder_name(test), scheduler, workers) as sweep,
         preloading(_import_page),
     ):
         try:

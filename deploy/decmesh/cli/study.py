@@ -11,6 +11,7 @@ from decmesh.cli.control.faults import quantity
 from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
+    WorkersOption,
     check_run_count,
     close_runs,
     close_study,
@@ -47,7 +48,7 @@ class StudyCommands(TyperGroup):
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse the arguments after `decmesh study`."""
-        is_sweep = args and args[0] not in {*self.commands, "--help"}
+        is_sweep = args and args[0] not in {*self.commands, "-h", "--help"}
         return super().parse_args(ctx, [SWEEP_COMMAND, *args] if is_sweep else args)
 
 
@@ -63,6 +64,7 @@ app.command(SWEEP_COMMAND)(study_scenario.study)
 def loss(
     seeds: Annotated[int, typer.Option(min=1, help="Runs per combination of loss and rounds.")] = 5,
     duration: Annotated[str, typer.Option(help="Duration of each run, e.g. 10s.")] = "10s",
+    workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
@@ -92,6 +94,7 @@ def loss(
         seeds=seeds,
         further=True,
         scheduler=scheduler,
+        workers=workers,
     ) as study:
         study.run(points)
     if study.rows:
@@ -120,6 +123,7 @@ def readings(
         ),
     ] = False,
     seed: Annotated[int, typer.Option(min=0, help="Seed for the search.")] = 1,
+    workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
@@ -146,7 +150,7 @@ def readings(
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--only") from error
     results, folder, complete = run_sweep(
-        fitting.FITS, cases, out_folder, "study-readings", scheduler
+        fitting.FITS, cases, out_folder, "study-readings", scheduler, workers
     )
     runs = [status for result in results for status in fitting.statuses(result)]
     if results:
@@ -177,6 +181,7 @@ def posture(
         int, typer.Option(min=2, help="Stimulus periods; the first is discarded.")
     ] = 3,
     settings: SetOption = None,
+    workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     out_folder: OutOption = None,
     as_json: JsonOption = False,
@@ -206,8 +211,9 @@ def posture(
         cycles=cycles,
     )
     warn_of_replaced(settings, cases)
-    experiment = journal.FREQUENCY_RESPONSES
-    results, folder, complete = run_sweep(experiment, cases, out_folder, "study-posture", scheduler)
+    results, folder, complete = run_sweep(
+        journal.FREQUENCY_RESPONSES, cases, out_folder, "study-posture", scheduler, workers
+    )
     rows, runs = elections.compare_with_original(results), [result.status for result in results]
 
     def write() -> list[Path]:

@@ -9,10 +9,10 @@ import typer
 
 from decmesh.cli.strict import strict_code
 from decmesh.cli.terminal import log
-from decmesh.launch.cluster import ClusterPool
 from decmesh.launch.workers import Result, Work
 from decmesh.progress import progress
 from decmesh.sweep.journal import Journal, study_folder
+from decmesh.sweep.pool import worker_pool
 from decmesh.sweep.runner import Experiment, Sweep
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError
@@ -22,6 +22,12 @@ if TYPE_CHECKING:
     from decmesh.studies.run_status import RunStatus
     from decmesh.studies.study.run import Study
 
+WorkersOption = Annotated[
+    int | None,
+    typer.Option(
+        metavar="N", help="Number of worker processes. Default: one per core, within the CPU quota."
+    ),
+]
 SchedulerOption = Annotated[
     str | None,
     typer.Option(
@@ -45,6 +51,7 @@ def open_study(
     measured: Sequence[str] = (),
     optimising: bool = False,
     scheduler: str | None = None,
+    workers: int | None = None,
 ) -> "Iterator[Study]":
     """Yield a study with a progress bar. It writes to `out_folder`, or to a new folder.
 
@@ -57,7 +64,7 @@ def open_study(
     check_run_count(runs * seeds)
     load(source, list(settings))
     with (
-        open_sweep(SCENARIO_RUNS, out_folder, name, scheduler) as sweep,
+        open_sweep(SCENARIO_RUNS, out_folder, name, scheduler, workers) as sweep,
         progress(name, runs * seeds) as advance,
     ):
         study = Study(
@@ -163,12 +170,13 @@ def run_sweep(
     out_folder: Path | None,
     name: str,
     scheduler: str | None,
+    workers: int | None,
     *,
     cost: Callable[[Work], float] = lambda _case: 1,
 ) -> SweepOutcome[Result]:
     """Run or resume a fixed list of cases; `cost` weights them in the progress bar."""
     with (
-        open_sweep(experiment, out_folder, name, scheduler) as sweep,
+        open_sweep(experiment, out_folder, name, scheduler, workers) as sweep,
         progress(name, sum(map(cost, cases))) as advance,
     ):
         results = sweep.run(cases, lambda case, _result: advance(cost(case)))
@@ -177,13 +185,15 @@ def run_sweep(
 
 @contextmanager
 def open_sweep(
-    experiment: Experiment[Work, Result], out_folder: Path | None, name: str, scheduler: str | None
+    experiment: Experiment[Work, Result],
+    out_folder: Path | None,
+    name: str,
+    scheduler: str | None,
+    workers: int | None,
 ) -> Iterator[Sweep[Work, Result]]:
     """Yield a sweep on local workers or a cluster, in a locked folder that is new or resumed."""
     with (
-        experiment.local_pool()
-        if scheduler is None
-        else ClusterPool(experiment.work, scheduler) as pool,
+        worker_pool(experiment.work, scheduler, workers, may_fork=experiment.may_fork) as pool,
         Journal(study_folder(out_folder, name, exclusive=True)) as journal,
     ):
         if len(journal):

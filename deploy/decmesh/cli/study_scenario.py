@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from pathlib import Path
 from statistics import fmean
-from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 from rich.table import Table
@@ -13,6 +13,7 @@ from decmesh.cli.scenarios import ScenarioArgument
 from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
+    WorkersOption,
     close_study,
     open_study,
     statuses_of,
@@ -24,7 +25,8 @@ from decmesh.launch.preload import preloading
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
-    from decmesh.studies.study.design import Point, ValueRange
+    from decmesh.studies.study.design import Point
+    from decmesh.studies.study.request import StudyRequest
     from decmesh.studies.study.run import Study
     from decmesh.studies.study.task import Row
     from decmesh.tabular.junit import JunitCase
@@ -55,39 +57,24 @@ MeasureOption = Annotated[
         metavar="NAME,…", help="Measures for the table and the figure; runs.csv has all of them."
     ),
 ]
+SeedsOption = Annotated[
+    int, typer.Option(min=1, help="Runs per point, with seeds counting up from run.seed.")
+]
 OptimiseOption = Annotated[
     str | None,
     typer.Option(metavar="NAME", help="Minimise this measure within the --vary ranges."),
 ]
 
 
-class StudyRequest(NamedTuple):
-    """A study as specified on the command line."""
-
-    scenario: str
-    settings: Sequence[str]
-    keys: Sequence[str]
-    """All varied keys."""
-    axes: Sequence[str]
-    """The keys against which the runs are plotted."""
-    points: "Sequence[Point]"
-    """Empty for an optimisation, which searches within `ranges`."""
-    ranges: "dict[str, ValueRange]"
-    in_samples: bool
-    measured: Sequence[str]
-    """Names of the measures. In an optimisation, the first one is minimised."""
-
-
 def study(
     scenario: ScenarioArgument,
     vary: VaryOption,
-    seeds: Annotated[
-        int, typer.Option(min=1, help="Runs per point, with seeds counting up from run.seed.")
-    ] = 1,
+    seeds: SeedsOption = 1,
     samples: SamplesOption = None,
     sampling: SamplingOption = "latin",
     measure: MeasureOption = DEFAULT_MEASURES,
     optimise: OptimiseOption = None,
+    workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     settings: SetOption = None,
     out_folder: OutOption = None,
@@ -119,10 +106,11 @@ def study(
             f"study-{Path(scenario).stem}",
             runs=runs,
             seeds=seeds,
-            further=_needs_further_runs(request),
+            further=request.further,
             measured=request.measured,
             optimising=optimise is not None,
             scheduler=scheduler,
+            workers=workers,
         ) as sweep,
         preloading(_import_figure),
     ):
@@ -143,7 +131,7 @@ def _import_figure() -> None:
     import decmesh.studies.study.figure  # noqa: F401 - Matplotlib takes a second
 
 
-def _optimise(request: StudyRequest, study: "Study", candidates: int) -> "tuple[Point, float]":
+def _optimise(request: "StudyRequest", study: "Study", candidates: int) -> "tuple[Point, float]":
     from decmesh.studies.study.optimise import minimise
 
     return minimise(
@@ -156,7 +144,9 @@ def _optimise(request: StudyRequest, study: "Study", candidates: int) -> "tuple[
     )
 
 
-def _is_violated(request: StudyRequest, study: "Study", best: "tuple[Point, float] | None") -> bool:
+def _is_violated(
+    request: "StudyRequest", study: "Study", best: "tuple[Point, float] | None"
+) -> bool:
     """Return whether a run violates a requirement, unless an optimisation found a solution."""
     from decmesh.studies.study.requirements import violates
 
@@ -165,7 +155,7 @@ def _is_violated(request: StudyRequest, study: "Study", best: "tuple[Point, floa
 
 
 def _junit_cases(
-    request: StudyRequest,
+    request: "StudyRequest",
     study: "Study",
     best: "tuple[Point, float] | None",
     allowed: Sequence[str] | None,
@@ -197,62 +187,23 @@ def _parse_request(
     *,
     seeds: int,
     search: bool,
-) -> StudyRequest:
-    """Parse the options of a study. Raises `typer.BadParameter`."""
-    from decmesh.studies.study import design
-    from decmesh.studies.study.overlaps import overlap_warnings
+) -> "StudyRequest":
+    """Parse the options of a study. Raises `typer.BadParameter` or `ScenarioError`."""
+    from decmesh.studies.study.design import DesignError, parse_vary
+    from decmesh.studies.study.request import OptionError, check_request, study_request
 
     try:
-        variations = [design.parse_vary(text) for text in vary]
-        if seeds > 1 and (key := design.seed_key(variations)):
-            raise typer.BadParameter(f"--seeds cannot be combined with --vary {key}")
-        request = StudyRequest(
-            scenario=scenario,
-            settings=[*settings, *design.constructor_settings(variations, settings)],
-            keys=[varied.key for keys in variations for varied in keys],
-            axes=design.axes(variations, in_samples=samples is not None),
-            points=[]
-            if search
-            else design.points(variations, samples, sampling, runs_per_point=seeds),
-            ranges=design.search_ranges(variations) if search else {},
-            in_samples=samples is not None,
-            measured=list(dict.fromkeys(measured)),
+        groups = [parse_vary(text) for text in vary]
+        request = study_request(
+            scenario, settings, groups, measured, samples, sampling, seeds=seeds, search=search
         )
-        for warning in (
-            *design.step_warnings(variations),
-            *overlap_warnings(scenario, settings, variations),
-        ):
+        for warning in request.warnings:
             log(warning)
-    except design.DesignError as error:
-        raise typer.BadParameter(str(error), param_hint="--vary") from error
+        check_request(request)
+    except DesignError as error:
+        option = error.option if isinstance(error, OptionError) else "--vary"
+        raise typer.BadParameter(str(error), param_hint=option) from error
     return request
-
-
-def _needs_further_runs(request: StudyRequest) -> bool:
-    """Validate the scenario and the measures; return whether the measures need extra runs.
-
-    Raises `ScenarioError` or `typer.BadParameter`.
-    """
-    from decmesh.metrics.measures import FURTHER_MEASURES, STANCE_MEASURES, measure_names
-    from decmesh.scenario.load import load
-    from decmesh.scenario.settings import hint
-    from protocol.robot.scenario import lockstep_overrides
-
-    scenario = load(request.scenario, list(request.settings))
-    if scenario.realtime is not None:
-        options = " --set ".join(lockstep_overrides(scenario.rig.transport))
-        raise typer.BadParameter(
-            f"studies run in-process and do not support realtime; add --set {options}"
-        )
-    available = measure_names(scenario)
-    for name in request.measured:
-        if name in STANCE_MEASURES and scenario.body is None:
-            line = f"{name} needs two legs; add --set body.legs=2, also if you vary body.legs"
-            raise typer.BadParameter(line, param_hint="--measure")
-        if name not in available:
-            line = f"unknown measure {name!r}; {hint(name, available)}"
-            raise typer.BadParameter(line, param_hint="--measure")
-    return not set(request.measured).isdisjoint(FURTHER_MEASURES)
 
 
 def _rows_at(point: "Point", rows: "Sequence[Row]") -> "list[Row]":
@@ -265,7 +216,7 @@ def _rows_at(point: "Point", rows: "Sequence[Row]") -> "list[Row]":
     return list({row.get(SEED): row for row in matching}.values())
 
 
-def _is_solution(request: StudyRequest, study: "Study", point: "Point") -> bool:
+def _is_solution(request: "StudyRequest", study: "Study", point: "Point") -> bool:
     """Return whether the runs of all seeds at a point are valid for the optimisation."""
     from decmesh.studies.study.optimise import NEVER, cost
 
@@ -299,7 +250,7 @@ def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
 
 
 def _print_results(
-    request: StudyRequest, study: "Study", best: "tuple[Point, float] | None", *, as_json: bool
+    request: "StudyRequest", study: "Study", best: "tuple[Point, float] | None", *, as_json: bool
 ) -> None:
     """Write all rows and print their summary. Raises `FailedError` if every run failed."""
     from decmesh.studies.run_status import FAILED
@@ -330,7 +281,7 @@ def _print_results(
         files = write_rows(study)
         if best is not None:
             files.append(study.folder / BEST)
-            write_scenario(request.scenario, study.settings_of(best[0]), files[-1])
+            write_scenario(str(request.scenario), study.settings_of(best[0]), files[-1])
         figure_stem = study.folder / "runs"
         figure_files = study_figure(
             study.rows, request.axes, request.measured, figure_stem, sampled=request.in_samples

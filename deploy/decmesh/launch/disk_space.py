@@ -56,7 +56,7 @@ def size_notes(size: RecordingSize) -> list[str]:
 
 def space_warnings(size: RecordingSize, folder: Path) -> list[str]:
     """Return a warning if the recording may not fit in `folder`, which need not exist yet."""
-    free = _free_bytes(folder)
+    free = free_bytes(folder)
     if free is None or free >= sum(size):
         return []
     warning = (
@@ -66,7 +66,8 @@ def space_warnings(size: RecordingSize, folder: Path) -> list[str]:
     return [warning]
 
 
-def _free_bytes(folder: Path) -> int | None:
+def free_bytes(folder: Path) -> int | None:
+    """Return the free space of the disk on which `folder` is or would be; None if unknown."""
     for path in (folder, *folder.parents):
         with suppress(OSError):
             return shutil.disk_usage(path).free

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from decmesh.launch.emulation import built_in_firmware_hashes, reject_serial_chips
-from decmesh.launch.workers import LocalPool, LostWorkError, WorkerPool, raise_lost_work
+from decmesh.launch.workers import LostWorkError, WorkerPool, raise_lost_work
 from decmesh.sweep import user_inputs
 from decmesh.sweep.journal import Entry, Journal
 from protocol.robot.canonical_json import canonical_json
@@ -78,12 +78,12 @@ class Experiment(Generic[Case, Result]):
         """The function for the worker pool of a `Sweep`."""
         return partial(_run_case, self.task, self.folder_of)
 
-    def local_pool(self) -> LocalPool[tuple[int, Case], FinishedCase[Result]]:
-        """Return a pool for a command. Cases without custom code use forks.
+    def may_fork(self, numbered_case: tuple[int, Case]) -> bool:
+        """Return whether a command can run a case in a fork, which needs it to lack custom code.
 
         In a fork, the inputs of custom code would lack the libraries that are already imported.
         """
-        return LocalPool(self.work, may_fork=lambda numbered: self.folder_of(numbered[1]) is None)
+        return self.folder_of(numbered_case[1]) is None
 
 
 def _scenario_folder(scenario: Callable[[Case], Scenario] | None, case: Case) -> Path | None:

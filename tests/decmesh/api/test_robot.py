@@ -94,7 +94,7 @@ def test_save_rejects_a_non_empty_folder(tmp_path: Path) -> None:
     ("kind", "event", "message"),
     [
         ("push", {"segment": "arm", "force_n": 1.0}, "unknown segment 'arm'"),
-        ("push", {"segment": "trunk", "force_n": "1"}, "force_n: Input should be a valid number"),
+        ("push", {"segment": "trunk", "force_n": "1"}, "force_n: '1' is not a number"),
         ("plug", {"joint": "knee"}, "knee is plugged in already"),
         ("unload", {"segment": "trunk", "mass_kg": 99.0}, "trunk: "),
         ("sing", {}, "'sing'"),

@@ -76,9 +76,9 @@ def test_changed_leaves_the_original_unmodified() -> None:
     assert (first["board.hip.servo.kp_nm_rad"], second["board.hip.servo.kp_nm_rad"]) == (73.57, 99)
 
 
-def test_reading_an_unset_key_raises_key_error() -> None:
+def test_reading_an_unknown_or_ambiguous_key_raises_key_error() -> None:
     scenario = decmesh.Scenario("paper")
-    for key in ("board.hip.estimators.tilt_gain", "board.*.joint", "board.arm.joint", "run.seeds"):
+    for key in ("board.hip.estimators.tilt", "board.*.joint", "board.arm.joint", "run.seeds"):
         with pytest.raises(KeyError):
             scenario[key]
     assert nameless(scenario.resolved()) == nameless(load("paper"))
@@ -87,9 +87,9 @@ def test_reading_an_unset_key_raises_key_error() -> None:
 def test_all_errors_are_reported_together_with_their_keys(tmp_path: Path) -> None:
     with pytest.raises(decmesh.ScenarioError) as caught:
         decmesh.Scenario("paper", {"run.duration_s": -1, "run.seed": "one"}).check()
-    assert [line.split(": ")[1] for line in str(caught.value).splitlines()] == [
-        "run.duration_s",
-        "run.seed",
+    assert [line.split(": ")[0] for line in str(caught.value).splitlines()] == [
+        "setting run.duration_s",
+        "setting run.seed",
     ]
     with pytest.raises(decmesh.ScenarioError, match="did you mean 'hip'"):
         decmesh.Scenario("paper", {"board.hipp.imu": True})

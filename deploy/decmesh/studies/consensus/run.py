@@ -25,6 +25,11 @@ BOARDS_MIN, BOARDS_MAX = 2, 100_000
 LOSS_MAX = 0.9
 NEVER = "never"
 CSV = "consensus.csv"
+CASE_COLUMNS = (
+    *("graph", "boards", "arcs", "diameter", "loss", "rounds", "seed", "weakest", "noise", "links"),
+    *("protocol", "bus", "delay_ms", "tick_ms", "frame", "observed_rounds"),
+)
+"""The columns that do not depend on the outcome of the epochs."""
 
 
 class Quantiles(NamedTuple):
@@ -129,6 +134,25 @@ def rows(cases: Iterable[ConsensusCase], results: Iterable[BatchResult]) -> Iter
     """Yield a summary of each case that has epochs, in the order of the cases."""
     for case, epochs in by_case(cases, results).items():
         yield _row(case, epochs)
+
+
+def records(
+    cases: Sequence[ConsensusCase], results: Sequence[BatchResult]
+) -> Iterator[dict[str, object]]:
+    """Yield the cells of every case, even one without epochs. One that failed has `failure`."""
+    epochs = by_case(cases, results)
+    failures = {result.case: result.failure for result in results[::-1] if result.failure}
+    for case in dict.fromkeys(cases):
+        record = _flatten(_row(case, epochs[case])) if case in epochs else _without_epochs(case)
+        yield record | ({"failure": failures[case]} if case in failures else {})
+
+
+def _without_epochs(case: ConsensusCase) -> dict[str, object]:
+    """Return the cells that describe a case, and None for all that would be measured."""
+    cells = _flatten(_row(case, [Epoch(0, None, 0, faulted=True)]))
+    return {name: cell if name in CASE_COLUMNS else None for name, cell in cells.items()} | {
+        "epochs": 0
+    }
 
 
 def by_case(

@@ -11,7 +11,7 @@ from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.scenario.writing import scenario_text
 from decmesh.studies.study.requirements import requirement_columns
 from decmesh.studies.study.run import Study
-from decmesh.studies.study.task import SUMMARY
+from decmesh.studies.study.task import SUMMARY, Row
 
 RUNS = "runs"
 
@@ -25,15 +25,20 @@ def write_scenario(source: str, settings: Sequence[str], file: Path) -> None:
 
 def write_rows(study: Study) -> list[Path]:
     """Write all rows as CSV and, if pyarrow is installed, as Parquet. Raises OSError."""
-    rows = [row | requirement_columns(row) for row in study.rows]
-    names = dict.fromkeys(name for row in rows for name in row if name != SUMMARY)
-    table = {name: _column([row.get(name) for row in rows]) for name in names}
+    table = row_columns(study.rows)
     extensions = ["csv", *(["parquet"] if find_spec("pyarrow") else [])]
     return [
         file
         for extension in extensions
         for file in write_tables({RUNS: table}, study.folder, extension)
     ]
+
+
+def row_columns(study_rows: Sequence[Row]) -> dict[str, Column]:
+    """Return the columns of `runs.csv`."""
+    rows = [row | requirement_columns(row) for row in study_rows]
+    names = dict.fromkeys(name for row in rows for name in row if name != SUMMARY)
+    return {name: _column([row.get(name) for row in rows]) for name in names}
 
 
 def _column(values: list[Any]) -> Column:

@@ -15,8 +15,6 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any
 
-from decmesh.scenario.load import load
-from decmesh.scenario.reading import read_scenario
 from decmesh.scenario.settings import (
     ALL_LINKS,
     LINK,
@@ -27,6 +25,7 @@ from decmesh.scenario.settings import (
     value_of,
 )
 from decmesh.studies.study.design import DesignError, KeyGroup, Point, ValueRange, VariedKey
+from decmesh.studies.study.source import StudySource, load_source, written
 from module_agent.firmware.config import Source
 from protocol.robot.scenario import ScenarioError
 
@@ -40,12 +39,12 @@ Pattern = tuple[Part, ...]
 class SettingOrder:
     """The order, by rule 1, in which the settings of a run are applied."""
 
-    def __init__(self, source: str, settings: Sequence[str]) -> None:
+    def __init__(self, source: StudySource, settings: Sequence[str]) -> None:
         """Store the `settings` that apply to all runs."""
         self._settings = list(settings)
         self._tree: dict[str, Any] = {}
         with suppress(ScenarioError, RecursionError):  # Loading a run reports the error.
-            self._tree = read_scenario(source).tree
+            self._tree = written(source).tree
             for setting in settings:
                 list(apply_setting(self._tree, setting))
 
@@ -132,7 +131,7 @@ def _contains(setting: str, path: Pattern) -> bool:
 
 
 def replaced_settings(
-    source: str, settings: Sequence[str], runs: Iterable[Sequence[str]]
+    source: StudySource, settings: Sequence[str], runs: Iterable[Sequence[str]]
 ) -> Iterator[str]:
     """Warn of each `--set` that a built-in study replaces. `runs` has the settings of each run."""
     order = SettingOrder(source, settings)
@@ -144,7 +143,9 @@ def replaced_settings(
             yield f"warning: --set {setting} is overridden, because this study sets the key itself"
 
 
-def overlap_warnings(source: str, settings: Sequence[str], given: Sequence[KeyGroup]) -> list[str]:
+def overlap_warnings(
+    source: StudySource, settings: Sequence[str], given: Sequence[KeyGroup]
+) -> list[str]:
     """Apply rule 2 and return its warnings. Raises `DesignError`."""
     check = _EffectCheck(source, settings, given)
     return [*check.varied_keys(), *check.settings()]
@@ -153,7 +154,9 @@ def overlap_warnings(source: str, settings: Sequence[str], given: Sequence[KeyGr
 class _EffectCheck:
     """A check that finds keys without effect by resolving the scenario at a few points."""
 
-    def __init__(self, source: str, settings: Sequence[str], given: Sequence[KeyGroup]) -> None:
+    def __init__(
+        self, source: StudySource, settings: Sequence[str], given: Sequence[KeyGroup]
+    ) -> None:
         self._source, self._settings = source, tuple(settings)
         self._order = SettingOrder(source, settings)
         self._probes = {varied.key: _probes(varied) for keys in given for varied in keys}
@@ -235,7 +238,7 @@ class _EffectCheck:
         """Return the digest of a run, or None if its scenario is invalid."""
         ordered = SettingOrder(self._source, settings).for_point(dict(point))
         try:
-            return load(self._source, ordered, self._may_import).digest
+            return load_source(self._source, ordered, self._may_import).digest
         except ScenarioError:
             return None
 

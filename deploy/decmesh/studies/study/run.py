@@ -22,7 +22,6 @@ from decmesh.metrics.measures import (
     LATENCY_MEASURES,
 )
 from decmesh.metrics.requirements import check_requirements
-from decmesh.scenario.load import load
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.tables import SEED_LIMIT
 from decmesh.studies.run_status import COLLAPSE_CHECKED, FAILED, stored_status
@@ -33,6 +32,7 @@ from decmesh.studies.study.requirements import (
     REQUIREMENTS,
     row_results,
 )
+from decmesh.studies.study.source import StudySource, load_source
 from decmesh.studies.study.task import FURTHER, Row, StudyTask, failure_row, run_task
 from decmesh.sweep.journal import DIGEST, Entry
 from decmesh.sweep.runner import Experiment, Sweep, journal_key
@@ -53,7 +53,7 @@ class Study:
 
     def __init__(
         self,
-        source: str,
+        source: StudySource,
         settings: Sequence[str],
         sweep: Sweep[StudyTask, Row],
         *,
@@ -103,7 +103,7 @@ class Study:
     def requirements(self) -> tuple[str, ...]:
         """The requirements before any variation. They also apply to a point that is invalid."""
         try:
-            return load(self._source, self._settings, self._may_import).requirements
+            return load_source(self._source, self._settings, self._may_import).requirements
         except ScenarioError:
             return ()
 
@@ -113,7 +113,7 @@ class Study:
         Raises `StoppedError` if interrupted; `rows` then contains the finished runs.
         """
         if self._seeds > 1:
-            first = load(self._source, self._settings, self._may_import).run.seed
+            first = load_source(self._source, self._settings, self._may_import).run.seed
             seeds = range(first, first + self._seeds)
             points = [{**point, SEED: str(seed)} for point in points for seed in seeds]
         by_number: dict[int, Row] = {}
@@ -156,7 +156,7 @@ class Study:
             latest_others, latest = self._latest
             if others == latest_others:
                 return replace(latest, run=replace(latest.run, seed=int(point[SEED])))
-        scenario = load(self._source, self.settings_of(point), self._may_import)
+        scenario = load_source(self._source, self.settings_of(point), self._may_import)
         check_requirements(scenario)
         reject_serial_chips(scenario, "a study")
         check_emulation(scenario)

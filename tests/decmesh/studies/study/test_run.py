@@ -60,7 +60,7 @@ def test_each_seed_has_its_own_point_and_is_validated(tmp_path: Path) -> None:
 def test_invalid_scenario_gives_a_failed_row_with_its_error(tmp_path: Path) -> None:
     rows = rows_of(tmp_path / "study", SerialPool(), points([parse_vary("run.duration_s=0.01,-1")]))
     assert [row["ending"] for row in rows] == ["complete", "failed"]
-    assert "run.duration_s: input should be greater than 0" in rows[1]["failure"]
+    assert "run.duration_s: -1 is too small" in rows[1]["failure"]
 
 
 def test_only_runs_missing_from_the_journal_are_executed(tmp_path: Path) -> None:

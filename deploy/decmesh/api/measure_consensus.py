@@ -1,0 +1,141 @@
+"""`decmesh.measure_consensus`: elections without a body, as a table."""
+
+from collections.abc import Iterable
+from math import isfinite
+from numbers import Real
+from os import PathLike, fspath
+from typing import Any, Literal
+
+from decmesh.api.argument_errors import naming_arguments
+from decmesh.api.scenario import class_reference
+from decmesh.api.sweeps import listed, one_of, open_sweep, reject, warn, whole_number
+from decmesh.api.table import Table
+from decmesh.failure import writing
+from decmesh.progress import progress
+from decmesh.studies.consensus import network, run
+from decmesh.studies.consensus.arc_file import GraphFileOptions
+from decmesh.studies.consensus.journal import EPOCH_BATCHES
+from decmesh.studies.consensus.request import FAMILIES, ConsensusRequest, case_notes, cases_of
+from decmesh.tabular.csv_file import write_csv_records
+from protocol.process.stop_signals import StoppedError
+
+Name = str | PathLike[str]
+
+
+def measure_consensus(
+    *,
+    boards: int | Iterable[int] = (3, 5, 10, 20, 50),
+    graph: Name | Iterable[Name] = FAMILIES,
+    loss: float | Iterable[float] = (0.0, 0.1, 0.3),
+    epochs: int | None = None,
+    rounds: int | None = None,
+    seed: int = 1,
+    protocol: Name | type | Iterable[Name | type] | None = None,
+    bus: str | Iterable[str] | None = None,
+    delay_ms: float | Iterable[float] = 0,
+    frame: Literal["full", "compact"] | None = None,
+    tick_ms: float = 1,
+    edges: Literal["directed", "undirected"] | None = None,
+    third_column: Literal["rounds", "weight"] | None = None,
+    channel: Literal["wires", "superposition"] = "wires",
+    range: int | str | Iterable[int | str] = (1, "all"),  # noqa: A002 - as on the command line
+    weakest: float = 0.001,
+    noise: float = 0.0,
+    workers: int | None = None,
+    out: Name | None = None,
+    scheduler: str | None = None,
+) -> Table:
+    """Run `decmesh measure consensus` in-process, and return the rows of its `consensus.csv`.
+
+        table = decmesh.measure_consensus(boards=[3, 10], graph="line", loss=[0, 0.2])
+
+    The arguments are the command's options. Those with several values take a list, and every
+    combination is a row. If a custom protocol fails, its row has the error in `failure`. No files
+    are kept without `out`. Raises `FailedError` if an argument is invalid.
+    """
+    notes: list[str] = []
+    with naming_arguments():
+        one_of("frame", frame, None, "full", "compact")
+        one_of("edges", edges, None, "directed", "undirected")
+        one_of("third_column", third_column, None, "rounds", "weight")
+        one_of("channel", channel, "wires", "superposition")
+        request = ConsensusRequest(
+            boards=[whole_number("boards", size, least=2) for size in _items("boards", boards)],
+            graphs=_graphs(graph),
+            losses=[_number("loss", value) for value in _items("loss", loss)],
+            epochs=None if epochs is None else whole_number("epochs", epochs),
+            rounds=None if rounds is None else whole_number("rounds", rounds),
+            seed=whole_number("seed", seed, least=0),
+            protocol=None if protocol is None else _joined("protocol", protocol),
+            bus=None if bus is None else _joined("bus", bus),
+            delay=",".join(_duration("delay_ms", ms) for ms in _items("delay_ms", delay_ms)),
+            frame=frame,
+            tick=_duration("tick_ms", tick_ms),
+            wireless=channel == "superposition",
+            ranges=_joined("range", range),
+            weakest=_number("weakest", weakest),
+            noise=_number("noise", noise),
+            files=GraphFileOptions(edges, third_column, notes.append),
+        )
+        table = _measure(request, out, scheduler, workers, notes)
+    warn(notes)
+    return table
+
+
+def _measure(
+    request: ConsensusRequest,
+    out: Name | None,
+    scheduler: str | None,
+    workers: int | None,
+    notes: list[str],
+) -> Table:
+    try:
+        cases = cases_of(request, on_cluster=scheduler is not None)
+    except ValueError as error:
+        reject(str(error))
+    batches = network.split_into_batches(cases)
+    with (
+        open_sweep(EPOCH_BATCHES, out, scheduler, workers) as sweep,
+        progress("consensus", sum(batch.epochs for batch in batches), "left") as advance,
+    ):
+        results = sweep.run(batches, lambda batch, _result: advance(batch.epochs))
+        if not sweep.complete:
+            raise StoppedError
+        table = Table(run.records(cases, results))
+        with writing(sweep.folder):
+            write_csv_records(table, sweep.folder / run.CSV)
+    failures = dict.fromkeys(result.failure for result in results if result.failure)
+    notes += [*case_notes(cases), *list(failures)[:1]]
+    return table
+
+
+def _items(name: str, values: Any) -> list[Any]:
+    if not (items := listed(values)):
+        reject(f"{name} is empty; give at least one value")
+    return [item for index, item in enumerate(items) if item not in items[:index]]
+
+
+def _number(name: str, value: Any) -> float:
+    if isinstance(value, bool) or not isinstance(value, Real) or not isfinite(value):
+        reject(f"{name}: {value!r:.40} is invalid; expected a finite number")
+    return float(value)
+
+
+def _duration(name: str, value_ms: Any) -> str:
+    return f"{_number(name, value_ms):.9f}".rstrip("0").rstrip(".") + "ms"
+
+
+def _graphs(graph: Any) -> list[str]:
+    """Split text at its commas, as the command does; the items of a list stay whole."""
+    items = map(str.strip, graph.split(",")) if isinstance(graph, str) else _items("graph", graph)
+    return list(map(_text, items))
+
+
+def _joined(name: str, values: Any) -> str:
+    return ",".join(map(_text, _items(name, values)))
+
+
+def _text(value: object) -> str:
+    if isinstance(value, type):
+        return class_reference(value)
+    return str(fspath(value) if isinstance(value, PathLike) else value)

@@ -1,0 +1,45 @@
+"""`Result.measures`: the measures of a run by name."""
+
+from collections.abc import Iterator, Mapping
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.measures import measure_names
+from decmesh.metrics.requirements import checked_requirement, required_value
+
+
+class Measures(Mapping[str, float | None]):
+    """The values that requirements see. Each is computed on first access."""
+
+    def __init__(self, run: RunAnalysis) -> None:
+        self._run = run
+        self._values: dict[str, float | None] = {}
+        names = measure_names(run.trajectory.scenario)
+        self._names = [name for name in dict.fromkeys(names) if self._obstacle(name) is None]
+
+    def __getitem__(self, name: str) -> float | None:
+        if name not in self._names:
+            raise KeyError(self._obstacle(name) or name)
+        if name not in self._values:
+            self._values[name] = required_value(self._run, name)
+        return self._values[name]
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._names
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._names)
+
+    def __len__(self) -> int:
+        return len(self._names)
+
+    def __repr__(self) -> str:
+        return repr(dict(self))
+
+    def _obstacle(self, name: str) -> str | None:
+        """Return the reason why a requirement cannot use a name, if there is one."""
+        text = f"{name} == 0"
+        try:
+            checked_requirement(text, self._run.trajectory.scenario, recorded=True)
+        except ValueError as error:
+            return str(error).removeprefix(f"{text!r}: ")
+        return None

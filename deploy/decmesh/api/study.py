@@ -1,0 +1,148 @@
+"""`decmesh.study`: a parameter sweep of a scenario, as a table."""
+
+from collections.abc import Iterable, Mapping
+from os import PathLike, fspath
+from typing import Any, Literal
+
+from decmesh.api.argument_errors import naming_arguments
+from decmesh.api.scenario import Changes, EditableScenario, importable_tables, setting_text
+from decmesh.api.sweeps import listed, one_of, open_sweep, reject, warn, whole_number
+from decmesh.api.table import Table
+from decmesh.failure import writing
+from decmesh.metrics.requirements import check_requirements
+from decmesh.progress import progress
+from decmesh.studies.study import design
+from decmesh.studies.study.files import row_columns, write_rows
+from decmesh.studies.study.request import StudyRequest, check_request, study_request
+from decmesh.studies.study.run import SCENARIO_RUNS, Study
+from decmesh.studies.study.source import StudySource, load_source
+
+Variation = Mapping[str | tuple[str, ...], Any] | str | Iterable[str]
+
+
+def study(
+    scenario: str | PathLike[str] | EditableScenario,
+    vary: Variation = (),
+    *,
+    set: Changes | None = None,  # noqa: A002 - as on the command line
+    seed: int | None = None,
+    seeds: int = 1,
+    samples: int | None = None,
+    sampling: Literal["latin", "random"] = "latin",
+    measure: str | Iterable[str] = (),
+    require: str | Iterable[str] = (),
+    workers: int | None = None,
+    out: str | PathLike[str] | None = None,
+    scheduler: str | None = None,
+) -> Table:
+    """Run a parameter sweep, as `decmesh study` does, and return the rows of its `runs.csv`.
+
+        table = decmesh.study("paper", {"link.loss": [0, 0.2, 0.4]}, seeds=3)
+
+    A run that is invalid or crashes is a row with `ending` = `failed` and its error in `failure`.
+    Raises `ScenarioError` if the scenario is invalid before any variation, and `FailedError` if
+    another argument is.
+
+    Args:
+        scenario: A built-in scenario's name, a TOML file or a `decmesh.Scenario`.
+        vary: The values of each key: a list, or text as for `--vary`, e.g. `"0:0.4:0.2"`. The keys
+            form a grid. A tuple of keys changes together, and takes a list of tuples.
+        set: Overrides by key, as for `--set`. A class object must come from an importable module.
+        seed: Overrides `run.seed`.
+        seeds: Runs per point, with seeds counting up from `run.seed`.
+        samples: Sample this many points from the ranges instead of running the full grid.
+        sampling: Latin hypercube or independent random points.
+        measure: Measures that must be among the columns. Only `astray_deg` is not by default.
+        require: Requirements besides those of the scenario; see the column `requirements_met`.
+        workers: The number of worker processes. Default: one per core, within the CPU quota.
+        out: A folder for `runs.csv` and the journal, whose runs are reused. Default: no files.
+        scheduler: The address of a Dask scheduler. Default: this machine.
+
+    """
+    notes: list[str] = []
+    with naming_arguments():
+        seeds = whole_number("seeds", seeds)
+        changes = {**(set or {}), **({} if seed is None else {"run.seed": seed})}
+        source, settings = _base(scenario, changes, listed(require))
+        request = _request(source, settings, vary, listed(measure), (samples, sampling), seeds)
+        with open_sweep(SCENARIO_RUNS, out, scheduler, workers) as sweep:
+            table = _run(request, sweep, seeds, notes, write=out is not None)
+    if failures := [row["failure"] for row in table if row.get("failure")]:
+        notes.append(f"{len(failures)} of {len(table)} runs failed; first error: {failures[0]}")
+    warn([*request.warnings, *notes])
+    return table
+
+
+def _base(
+    scenario: str | PathLike[str] | EditableScenario, changes: Changes, require: list[str]
+) -> tuple[StudySource, list[str]]:
+    """Return the scenario and its `--set` options, which a study orders among the varied keys."""
+    is_object = isinstance(scenario, EditableScenario)
+    source: StudySource = (
+        importable_tables(scenario, None, None, ()) if is_object else fspath(scenario)  # type: ignore[arg-type]
+    )
+    settings = [f"{key}={setting_text(key, value)}" for key, value in changes.items()]
+    if require:
+        stated = load_source(source, settings, lambda _source: False).requirements
+        settings.append(f"require={setting_text('require', [*stated, *require])}")
+    check_requirements(load_source(source, settings, lambda _source: False))
+    return source, settings
+
+
+def _request(
+    source: StudySource,
+    settings: list[str],
+    vary: Variation,
+    measured: list[str],
+    sampled: tuple[int | None, design.Sampling],
+    seeds: int,
+) -> StudyRequest:
+    samples, sampling = sampled
+    one_of("sampling", sampling, "latin", "random")
+    samples = None if samples is None else whole_number("samples", samples)
+    try:
+        if isinstance(vary, Mapping):
+            groups = [_key_group(keys, values) for keys, values in vary.items()]
+        else:
+            groups = [design.parse_vary(str(text)) for text in listed(vary)]
+        request = study_request(source, settings, groups, measured, samples, sampling, seeds=seeds)
+        check_request(request)
+    except design.DesignError as error:
+        reject(str(error))
+    return request
+
+
+def _key_group(keys: str | tuple[str, ...], values: Any) -> list[design.VariedKey]:
+    if isinstance(keys, str) and isinstance(values, str):
+        return design.parse_vary(f"{keys}={values}")
+    if not (items := listed(values)):
+        reject(f"vary: {keys!r} has no values; give at least one")
+    names, rows = (keys, [*map(listed, items)]) if isinstance(keys, tuple) else ((keys,), None)
+    if rows is not None and any(len(row) != len(names) for row in rows):
+        reject(f"vary: {keys!r} change together, so each point needs {len(names)} values")
+    columns = [items] if rows is None else zip(*rows, strict=True)
+    return [
+        design.VariedKey(str(name), tuple(setting_text(name, value) for value in column))
+        for name, column in zip(names, columns, strict=True)
+    ]
+
+
+def _run(request: StudyRequest, sweep: Any, seeds: int, notes: list[str], *, write: bool) -> Table:
+    with progress("study", len(request.points) * seeds, "left") as advance:
+        runner = Study(
+            request.scenario,
+            request.settings,
+            sweep,
+            seeds=seeds,
+            further=request.further,
+            measured=request.measured,
+            on_row=lambda _row: advance(1),
+            on_note=notes.append,
+        )
+        runner.run(request.points)
+    if write:
+        with writing(runner.folder):
+            write_rows(runner)
+    columns = row_columns(runner.rows)
+    rows = zip(*(column.tolist() for column in columns.values()), strict=True)
+    return Table(dict(zip(columns, row, strict=True)) for row in rows)

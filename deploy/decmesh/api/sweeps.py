@@ -1,0 +1,77 @@
+"""The arguments, workers and output folder that the sweeps of the Python API share."""
+
+import operator
+import warnings
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from os import PathLike
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, NoReturn
+
+from decmesh.api.argument_errors import with_arguments
+from decmesh.failure import FailedError
+from decmesh.sweep.journal import Journal, locked_folder
+from decmesh.sweep.pool import worker_pool
+from decmesh.sweep.runner import Case, Experiment, Result, Sweep
+from protocol.process.exit_codes import ExitCode
+
+
+@contextmanager
+def open_sweep(
+    experiment: Experiment[Case, Result],
+    out: str | PathLike[str] | None,
+    scheduler: str | None,
+    workers: int | None,
+    *,
+    name: str | None = None,
+) -> Iterator[Sweep[Case, Result]]:
+    """Yield a sweep whose workers do not execute the main script.
+
+    Without `out`, its folder is a new one in `runs/` if it has a `name`, and else temporary.
+    """
+    workers = None if workers is None else whole_number("workers", workers)
+    with ExitStack() as stack:
+        pool = worker_pool(experiment.work, scheduler, workers, import_main=False)
+        stack.enter_context(pool)
+        is_kept = out is not None or name is not None
+        target = out if is_kept else stack.enter_context(TemporaryDirectory(prefix="decmesh-"))
+        path = None if target is None else Path(target)
+        folder = stack.enter_context(locked_folder(path, name or ""))
+        try:
+            yield Sweep(experiment, stack.enter_context(Journal(folder)), pool)
+        except KeyboardInterrupt as interrupt:
+            if is_kept:
+                interrupt.add_note(f"To resume, repeat the call with out={str(folder)!r}.")
+            raise
+
+
+def whole_number(name: str, value: Any, least: int = 1) -> int:
+    """Return an argument as an integer. Raises `FailedError`."""
+    if isinstance(value, bool) or not hasattr(value, "__index__") or value < least:
+        reject(f"{name}={value!r:.40} is invalid; expected an integer of at least {least}")
+    return operator.index(value)
+
+
+def one_of(name: str, value: object, *choices: object) -> None:
+    """Raise `FailedError` unless an argument is one of the choices."""
+    if value not in choices:
+        reject(f"{name}={value!r:.40} is invalid; choose from {', '.join(map(repr, choices))}")
+
+
+def listed(values: Any) -> list[Any]:
+    """Return the items of an argument that takes one value or several."""
+    values = values.tolist() if hasattr(values, "tolist") else values
+    is_single = isinstance(values, str | type | dict) or not isinstance(values, Iterable)
+    return [values] if is_single else list(values)
+
+
+def reject(line: str) -> NoReturn:
+    """Raise the `FailedError` of an invalid argument."""
+    raise FailedError(ExitCode.BAD_INPUT, line) from None
+
+
+def warn(notes: Iterable[str]) -> None:
+    """Issue a command's notes as warnings at the line that called the public function."""
+    for note in notes:
+        warnings.warn(with_arguments(note.removeprefix("warning: ")), stacklevel=3)

@@ -1,0 +1,92 @@
+"""A study as the command or `decmesh.study` specifies it, and its validation."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from decmesh.metrics.measures import FURTHER_MEASURES, STANCE_MEASURES, measure_names
+from decmesh.scenario.settings import hint
+from decmesh.studies.study import design
+from decmesh.studies.study.design import DesignError, KeyGroup, Point, Sampling, ValueRange
+from decmesh.studies.study.overlaps import overlap_warnings
+from decmesh.studies.study.source import StudySource, load_source
+from protocol.robot.scenario import lockstep_overrides
+
+
+class OptionError(DesignError):
+    """An option other than `--vary` is invalid."""
+
+    def __init__(self, message: str, option: str | None = None) -> None:
+        super().__init__(message)
+        self.option = option
+
+
+class StudyRequest(NamedTuple):
+    """The scenario, points and measures of a study."""
+
+    scenario: StudySource
+    settings: Sequence[str]
+    keys: Sequence[str]
+    """All varied keys."""
+    axes: Sequence[str]
+    """The keys against which the runs are plotted."""
+    points: Sequence[Point]
+    """Empty for an optimisation, which searches within `ranges`."""
+    ranges: dict[str, ValueRange]
+    in_samples: bool
+    measured: Sequence[str]
+    """Names of the measures. In an optimisation, the first one is minimised."""
+    warnings: Sequence[str]
+
+    @property
+    def further(self) -> bool:
+        """Whether a measure needs a second run."""
+        return not set(self.measured).isdisjoint(FURTHER_MEASURES)
+
+
+def study_request(
+    scenario: StudySource,
+    settings: Sequence[str],
+    variations: Sequence[KeyGroup],
+    measured: Sequence[str],
+    samples: int | None,
+    sampling: Sampling,
+    *,
+    seeds: int,
+    search: bool = False,
+) -> StudyRequest:
+    """Expand the varied keys into points. Raises `DesignError`."""
+    if seeds > 1 and (key := design.seed_key(variations)):
+        raise OptionError(f"--seeds cannot be combined with --vary {key}")
+    return StudyRequest(
+        scenario=scenario,
+        settings=[*settings, *design.constructor_settings(variations, settings)],
+        keys=[varied.key for keys in variations for varied in keys],
+        axes=design.axes(variations, in_samples=samples is not None),
+        points=[] if search else design.points(variations, samples, sampling, runs_per_point=seeds),
+        ranges=design.search_ranges(variations) if search else {},
+        in_samples=samples is not None,
+        measured=list(dict.fromkeys(measured)),
+        warnings=[
+            *design.step_warnings(variations),
+            *overlap_warnings(scenario, settings, variations),
+        ],
+    )
+
+
+def check_request(request: StudyRequest) -> None:
+    """Validate the scenario and the measures. Raises `ScenarioError` or `OptionError`."""
+    scenario = load_source(request.scenario, request.settings)
+    if scenario.realtime is not None:
+        options = " --set ".join(lockstep_overrides(scenario.rig.transport))
+        raise OptionError(
+            f"studies run in-process and do not support realtime; add --set {options}"
+        )
+    available = measure_names(scenario)
+    for name in request.measured:
+        if name in STANCE_MEASURES and scenario.body is None:
+            line = f"{name} needs two legs; add --set body.legs=2, also if you vary body.legs"
+            raise OptionError(line, "--measure")
+        if name not in available:
+            raise OptionError(
+                f"unknown measure {name!r}; {hint(str(name), available)}", "--measure"
+            )

@@ -1,0 +1,25 @@
+"""The scenario that a study varies: a name or path, or tables that a program has built."""
+
+from collections.abc import Sequence
+from copy import deepcopy
+
+from decmesh.scenario.controllers import MayImport
+from decmesh.scenario.load import load, resolved
+from decmesh.scenario.reading import WrittenScenario, read_scenario
+from protocol.robot.scenario import Scenario
+
+StudySource = str | WrittenScenario
+
+
+def written(source: StudySource) -> WrittenScenario:
+    """Return tables that the caller may modify. Raises `ScenarioError`."""
+    return read_scenario(source) if isinstance(source, str) else deepcopy(source)
+
+
+def load_source(
+    source: StudySource, settings: Sequence[str], may_import: MayImport = lambda _source: True
+) -> Scenario:
+    """Resolve a scenario with `--set` options. Raises `ScenarioError`."""
+    if isinstance(source, str):
+        return load(source, list(settings), may_import)
+    return resolved(written(source), settings, may_import)

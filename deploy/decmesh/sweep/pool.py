@@ -1,0 +1,60 @@
+"""The worker pool of a sweep: its size on this machine, or a cluster."""
+
+from collections.abc import Callable
+from math import ceil
+
+from decmesh.failure import FailedError
+from decmesh.launch import machine
+from decmesh.launch.cluster import ClusterPool
+from decmesh.launch.workers import LocalPool, Result, Work, WorkerPool
+from protocol.process.cpu_times import cpu_quota
+from protocol.process.exit_codes import ExitCode
+
+WORKERS_MAX = 1024
+
+
+def usable_cores() -> int:
+    """Return the cores of this process, limited by its CPU quota rounded up.
+
+    A quota hides no core, so a container on a large host sees many more than it may use.
+    """
+    quota = cpu_quota()
+    return machine.cores() if quota is None else min(machine.cores(), ceil(quota.cores))
+
+
+class SizedPool(LocalPool[Work, Result]):
+    """A local pool with a given number of workers; by default, one per usable core."""
+
+    def __init__(
+        self,
+        work: Callable[[Work], Result],
+        workers: int | None,
+        *,
+        import_main: bool,
+        may_fork: Callable[[Work], bool] | None,
+    ) -> None:
+        # Forks start before the tasks are known, so a large pool starts its workers on demand.
+        cores = usable_cores()
+        forks = may_fork if (workers or cores) <= cores else None
+        super().__init__(work, import_main=import_main, may_fork=forks)
+        self._workers_max = workers or cores
+
+
+def worker_pool(
+    work: Callable[[Work], Result],
+    scheduler: str | None,
+    workers: int | None,
+    *,
+    import_main: bool = True,
+    may_fork: Callable[[Work], bool] | None = None,
+) -> WorkerPool[Work, Result]:
+    """Return a cluster's pool or a local one; see `LocalPool`. Raises `FailedError`."""
+    if workers is not None and not 1 <= workers <= WORKERS_MAX:
+        line = f"--workers {workers} is out of range; use 1 to {WORKERS_MAX}"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    if scheduler is None:
+        return SizedPool(work, workers, import_main=import_main, may_fork=may_fork)
+    if workers is not None:
+        line = "--workers cannot be combined with --scheduler, whose cluster has its own workers"
+        raise FailedError(ExitCode.BAD_INPUT, f"{line}; omit one of them")
+    return ClusterPool(work, scheduler)
