@@ -71,7 +71,7 @@ def main() -> int:
             zenoh_config=arguments.zenoh_config,
             priority=arguments.realtime_priority,
         )
-        return serve(scenario, options)
+        return serve(scenario, options, _board_options(arguments.scenario, arguments.set))
     except ScenarioError as error:
         print(error, file=sys.stderr)
         return ExitCode.BAD_INPUT
@@ -85,14 +85,15 @@ def board_command(scenario: str, settings: Sequence[str], joint: str) -> str:
     deployed = deployed_board_command(joint)
     if deployed is not None:
         return deployed
+    return shlex.join(["decmesh", "board", joint, *_board_options(scenario, settings)])
+
+
+def _board_options(scenario: str, settings: Sequence[str]) -> list[str]:
     source = os.path.abspath(scenario) if Path(scenario).exists() else scenario  # noqa: PTH100 - keeps symbolic links unresolved
-    argv = ["python", "-m", "module_agent", joint, "--scenario", source]
-    return shlex.join(
-        [*argv, *(argument for setting in settings for argument in ("--set", setting))]
-    )
+    return ["--scenario", source, *(word for setting in settings for word in ("--set", setting))]
 
 
-def serve(scenario: Scenario, options: PlantOptions) -> int:
+def serve(scenario: Scenario, options: PlantOptions, board_options: Sequence[str] = ()) -> int:
     """Run the plant over Zenoh and return the exit code.
 
     Raises `stopping.StoppedError` if the process is stopped before the run begins, and
@@ -101,7 +102,7 @@ def serve(scenario: Scenario, options: PlantOptions) -> int:
     if options.spool is not None and (problem := create_spool_folder(options.spool)):
         _log(problem)
         return ExitCode.NO_OUTPUT
-    registration = _registration(scenario, options)
+    registration = _registration(scenario, options, board_options)
     if options.spool is not None or options.progress:
         return _serve(scenario, options, registration)
     with temporary_spool(scenario) as spool:
@@ -153,12 +154,15 @@ def _serve(
     return _report(outcome, runtime.lost, scenario, options)
 
 
-def _registration(scenario: Scenario, options: PlantOptions) -> AbstractContextManager[None]:
+def _registration(
+    scenario: Scenario, options: PlantOptions, board_options: Sequence[str]
+) -> AbstractContextManager[None]:
     """Register the plant for commands such as `decmesh status`, unless a launcher does so."""
     if options.progress:
         return nullcontext()
     folder = None if options.spool is None else options.spool.parent
-    return registered(describe_rig(rig_of(scenario), scenario.name, folder))
+    for_boards = {"board_options": board_options} if board_options else {}
+    return registered(describe_rig(rig_of(scenario), scenario.name, folder) | for_boards)
 
 
 def _recording(

@@ -6,6 +6,7 @@ This precedes the parsing of the command line and the import of any library, as 
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
 
 OPTION = "--junit"
@@ -14,7 +15,7 @@ HEAD_BYTES = 1024
 
 def remove_stale_junit(arguments: Sequence[str]) -> None:
     """Remove the files of `--junit` that contain test results. Any other file is kept."""
-    if "--help" in arguments:
+    if {"--help", "-h"} & {*takewhile(lambda argument: argument != "--", arguments)}:
         return
     for name in _values(arguments):
         with suppress(OSError, ValueError):  # The command reports an unusable path.

@@ -332,7 +332,7 @@ def test_manual_plug_and_unplug_give_instructions_and_time_out(
     plant = rig.plant(*SLOWLY, "--plug-within", "1s", "--spool", str(rig.folder / "run.spool"))
     boards = {joint: rig.board(joint) for joint in rig.scenario.joints}
     eventually(lambda: "the run begins" in output_of(plant))
-    start = f"start knee within 1 s: python -m module_agent knee --scenario {rig.file}"
+    start = f"start knee within 1 s: decmesh board knee --scenario {rig.file}"
     with ControlClient(rig_of(rig.scenario)) as client:
 
         def wait_for_next_tick() -> None:

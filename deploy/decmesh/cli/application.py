@@ -7,7 +7,13 @@ from typing import Annotated, Any, NoReturn
 import typer
 from typer.core import TyperGroup
 
-from decmesh.cli.command_table import LazyCommands, hide_flag_types, listed_commands
+from decmesh.cli.command_table import (
+    HELP_OPTIONS,
+    LazyCommands,
+    command_groups,
+    hide_flag_types,
+    listed_commands,
+)
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.stop_signals import StoppedError, ignore_signals, stop_on_signals
@@ -20,14 +26,24 @@ Emulate the distributed joint boards of a humanoid robot.
 Each board is a separate process. The boards elect, over Zenoh, the joint
 that may move, while a plant process simulates the body. In lockstep mode,
 the same scenario and seed give bit-identical motion.
-
-\b
-Getting started:
-  [bold]decmesh doctor[/bold]        check that this machine can run decmesh
-  [bold]decmesh paper[/bold]         run the paper's experiment and compare Table II
-  [bold]decmesh run blackout[/bold]  cut a link while the robot straightens up;
-                        inspect it from another terminal: [bold]decmesh status[/bold]
 """
+OVERVIEW = """\
+Usage: decmesh COMMAND [OPTIONS]
+Emulate a robot with one controller board per joint.
+
+Run the boards as separate processes:
+  decmesh run paper                      start the plant and all boards
+  decmesh plant paper                    or start the plant yourself,
+  decmesh board ankle                    and likewise knee and hip
+Test link loss and hot-plug:
+  decmesh run paper --loss 20%           lose frames on every link
+  decmesh unplug hip; decmesh plug hip   replace a board of a running robot
+Measure consensus:
+  decmesh measure consensus              rounds and latency of elections
+"""
+FOOTER = """
+decmesh help COMMAND shows options and an example; help --all describes all.
+Options: -h, --help, --version, --install-completion, --show-completion"""
 
 
 class RootCommand(TyperGroup):
@@ -38,6 +54,9 @@ class RootCommand(TyperGroup):
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         """Print the help without importing any command."""
+        if not ctx.meta.get("all_commands"):
+            print(OVERVIEW, *command_groups(), FOOTER, sep="\n")
+            return
         hide_flag_types(self)
         listing = copy(self)
         listing.commands = listed_commands()
@@ -48,6 +67,7 @@ app = typer.Typer(
     cls=RootCommand,
     name="decmesh",
     no_args_is_help=True,
+    context_settings={"help_option_names": HELP_OPTIONS},
     pretty_exceptions_enable=False,
     rich_markup_mode="rich",
     help=GUIDE,

@@ -5,12 +5,13 @@ from typing import Annotated
 import typer
 
 from decmesh.cli import terminal
-from decmesh.cli.recordings import EndOption, RecordingArgument, StartOption, time_range
+from decmesh.cli.latest_run import latest_run
+from decmesh.cli.recordings import EndOption, LatestArgument, StartOption, time_range
 from decmesh.cli.terminal import JsonOption, print_json
 
 
 def log(
-    recording: RecordingArgument,
+    recording: LatestArgument = None,
     joint: Annotated[str | None, typer.Option(help="Print only the lines of this joint.")] = None,
     start: StartOption = None,
     end: EndOption = None,
@@ -28,7 +29,7 @@ def log(
     from decmesh.recording.source import RecordSource
     from module_agent.process.log_display import format_line
 
-    source = RecordSource(recording)
+    source = RecordSource(recording or latest_run())
     joints = source.scenario.joints
     if joint is not None and joint not in joints:
         line = f"unknown joint {joint!r}; the robot has {', '.join(joints)}"

@@ -4,6 +4,7 @@ To add a command, add its name to `SECTIONS` and run `make docs`, which copies t
 of its docstring to `command_summaries`.
 """
 
+import textwrap
 from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib import import_module
@@ -24,6 +25,8 @@ SECTIONS = (
     (LIVE, "live_page", "live"),
     (LIVE, "top", "top"),
     (RUN, "run", "paper run"),
+    (RUN, "programs", "plant board"),
+    (RUN, "help_command", "help"),
     (SCENARIOS, "scenarios", "scenarios check"),
     (SCENARIOS, "new", "new"),
     (SCENARIOS, "tune", "tune"),
@@ -42,7 +45,8 @@ SECTIONS = (
     (MEASURE, "measure", "measure"),
 )
 """The help panel, the module in `decmesh.cli` and the names of its commands, in listed order."""
-ATTRIBUTES = {"import": "import_robot", "study": "app", "measure": "app"}
+HELP_OPTIONS = ["--help", "-h"]
+ATTRIBUTES = {"help": "show_help", "import": "import_robot", "study": "app", "measure": "app"}
 """The function or Typer application of each command that is not named like its function."""
 
 
@@ -83,9 +87,18 @@ def listed_commands() -> dict[str, Any]:
     }
 
 
+def command_groups() -> Iterator[str]:
+    """Yield the names of all commands, as one paragraph per group."""
+    for panel in (RUN, SCENARIOS, RECORDINGS, MEASURE, LIVE):
+        names = " ".join(name for name, entry in ENTRIES.items() if entry.panel == panel)
+        yield textwrap.fill(f"{panel:20}{names}", 79, subsequent_indent=" " * 20)
+
+
 def hide_flag_types(command: Any) -> None:
     """Stop Typer from printing `<bool>` after flags, which suggests that they take a value."""
-    for parameter in command.get_params(command.context_class(command)):
+    for parameter in command.get_params(
+        command.context_class(command, help_option_names=HELP_OPTIONS)
+    ):
         if getattr(parameter, "is_flag", False):
             parameter.metavar = ""
 

@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from decmesh.atomic_file import atomic_new
+from decmesh.cli.latest_run import latest_run
 from decmesh.cli.terminal import JsonOption, log, print_files, print_json
 from decmesh.failure import writing
 from decmesh.launch.allocator import retain_freed_memory
@@ -17,6 +18,12 @@ from protocol.process.streams import one_line
 
 RecordingArgument = Annotated[
     Path, typer.Argument(metavar="RECORDING", help="Run folder, its run.mcap, or a spool.")
+]
+LatestArgument = Annotated[
+    Path | None,
+    typer.Argument(
+        metavar="RECORDING", help="Run folder, its run.mcap, or a spool. Default: the latest run."
+    ),
 ]
 OutOption = Annotated[
     Path | None, typer.Option("--out", help="Output folder. Default: beside the recording.")
@@ -67,7 +74,7 @@ def time_range(start: str | None, end: str | None) -> TimeRange:
 
 
 def replay(
-    recording: RecordingArgument,
+    recording: LatestArgument = None,
     controllers: ControllersOption = None,
     python_boards: PythonBoardsOption = False,
     as_json: JsonOption = False,
@@ -87,7 +94,7 @@ def replay(
     from decmesh.recording.source import RecordSource
 
     retain_freed_memory()
-    source = RecordSource(recording)
+    source = RecordSource(recording or latest_run())
     custom = RecordedParts(source.head, permitted_files(source.scenario, controllers))
     with (
         background_comparison(source) as match,
@@ -151,8 +158,8 @@ def recover(
 
 
 def export(
-    recording: RecordingArgument,
-    to: Annotated[Format, typer.Option("--to", help="File format.")],
+    recording: LatestArgument = None,
+    to: Annotated[Format, typer.Option("--to", help="File format.")] = Format.CSV,
     start: StartOption = None,
     end: EndOption = None,
     out_folder: OutOption = None,
@@ -168,6 +175,7 @@ def export(
     """
     from decmesh.recording.files import recording_file
 
+    recording = recording or latest_run()
     selected, folder = time_range(start, end), out_folder or recording_file(recording).parent
     if to is Format.CANDUMP:
         files = _export_traffic(recording, selected, folder)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.cli.control.faults import quantity
+from decmesh.cli.latest_run import latest_run
 from decmesh.cli.recordings import EndOption, StartOption, time_range
 from decmesh.cli.terminal import JsonOption, log, print_dim, print_files, print_json
 from decmesh.extras import missing_extra
@@ -41,9 +42,9 @@ NO_OPENGL = (
 
 def report(
     runs: Annotated[
-        list[Path],
-        typer.Argument(metavar="DIR", help="Run folders or run.mcap files."),
-    ],
+        list[Path] | None,
+        typer.Argument(metavar="DIR", help="Run folders or run.mcap files. Default: latest run."),
+    ] = None,
     epoch: Annotated[
         int | None,
         typer.Option(help="Epoch to draw frame by frame. Default: the first with a lost frame."),
@@ -75,6 +76,7 @@ def report(
     """
     from decmesh.report.compose import write
 
+    runs = runs or [latest_run()]
     times_s = [quantity(time, "time") for time in still or []]
     if len(runs) > 1 and (animation or times_s):
         raise typer.BadParameter(

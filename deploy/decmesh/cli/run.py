@@ -11,10 +11,18 @@ from typing import TYPE_CHECKING, Annotated, NamedTuple
 import typer
 
 from decmesh.cli.gdb_option import GdbOption, gdb_target
+from decmesh.cli.latest_run import remember_run
 from decmesh.cli.rate_option import RateOption, load_at_rate
 from decmesh.cli.requirements import JunitOption, RequireOption, required, write_junit
 from decmesh.cli.run_page import run_page
-from decmesh.cli.scenarios import ScenarioArgument
+from decmesh.cli.run_shortcuts import (
+    DelayOption,
+    DurationOption,
+    LossOption,
+    load_with_shortcuts,
+    parse_shortcuts,
+)
+from decmesh.cli.scenarios import OptionalScenarioArgument, named_scenario
 from decmesh.cli.strict import AllowOption, StrictOption, strict_code
 from decmesh.cli.terminal import (
     JsonOption,
@@ -210,7 +218,10 @@ def paper(
 
 
 def run(
-    scenario: ScenarioArgument,
+    scenario: OptionalScenarioArgument = None,
+    duration: DurationOption = None,
+    loss: LossOption = None,
+    delay: DelayOption = None,
     twin: TwinOption = False,
     seed: SeedOption = None,
     settings: SetOption = None,
@@ -239,10 +250,13 @@ def run(
     the run ended, warnings, and consensus rounds and latency. Writes the
     recording to run.mcap and all performance indices to summary.json.
 
-    Example: decmesh run paper --set run.duration_s=2 --out short
+    Example: decmesh run paper --duration 2 --loss 20% --out short
     """
+    source, shortcuts = named_scenario(scenario), parse_shortcuts(duration, loss, delay)
     overrides = _overrides(settings or [], seed, realtime=realtime)
-    resolved = required(_load(scenario, overrides, rate, twin=twin), require, recorded=True)
+    load = partial(_load, rate_hz=rate, twin=twin)
+    loaded = load_with_shortcuts(load, source, shortcuts, overrides)
+    resolved = required(loaded, require, recorded=True)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
@@ -254,16 +268,9 @@ def run(
     options += _priority_options(resolved) if realtime_priority else []
     folder = new_folder(out_folder, resolved.name)
     launch = partial(
-        _run,
-        resolved,
-        twin=twin,
-        by_hand=by_hand,
-        namespaces=namespaces,
-        cable_losses=losses,
-        label=resolved.name,
-        plant_options=options,
-        gdb=target,
+        _run, resolved, twin=twin, by_hand=by_hand, namespaces=namespaces, label=resolved.name
     )
+    launch = partial(launch, cable_losses=losses, plant_options=options, gdb=target)
     if junit is not None:
         launch = partial(_with_junit, launch, junit, (allow or []) if strict else None)
     run_once = partial(_run_once, launch, as_json=as_json, report=report)
@@ -513,6 +520,7 @@ def _run(
     """
     from decmesh.launch.run import run as run_scenario
 
+    remember_run(folder)
     _print_notes(scenario, folder, twin=twin)
     stop_on_signals()
     stop_type: type[StoppedError] = _StopCommandError

@@ -13,8 +13,9 @@ from decmesh.launch.folders import RUNS
 from decmesh.launch.rigs import remote_boards
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from protocol.process.addresses import address_problem, name_problem
+from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import exit_code_of, is_resolved
-from protocol.process.streams import printable_json
+from protocol.process.streams import printable_json, write_utf8
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario, ScenarioError, canonical
 from protocol.wire.wiring import rig_of
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
 SCENARIO_COLUMNS = 80
 
 
-def _complete_name(prefix: str) -> list[str]:
+def complete_name(prefix: str) -> list[str]:
     """Return built-in scenario names for shell completion. The shell completes file names."""
     from decmesh.scenario.reading import available
 
@@ -38,24 +39,77 @@ def _complete_name(prefix: str) -> list[str]:
 ScenarioArgument = Annotated[
     str,
     typer.Argument(
-        help="Scenario name (see `decmesh scenarios`) or TOML file.", autocompletion=_complete_name
+        help="Scenario name (see `decmesh scenarios`) or TOML file.", autocompletion=complete_name
     ),
 ]
 
 
-def scenarios(as_json: JsonOption = False) -> None:
-    """List the built-in scenarios.
+OptionalScenarioArgument = Annotated[
+    str | None,
+    typer.Argument(
+        help="Scenario name or TOML file. Omit it for suggestions.", autocompletion=complete_name
+    ),
+]
+USEFUL = {
+    "paper": "the body rises from a bow, one elected joint at a time",
+    "tour": "frame loss, a cut link and a replaced board in one run",
+    "lossy": "every link loses 20 % of its frames",
+    "blackout": "a link is cut for 1 s",
+    "hotplug": "the hip board is unplugged and replaced",
+    "push": "a standing body is pushed",
+}
 
-    Example: decmesh scenarios
+
+def named_scenario(scenario: str | None) -> str:
+    """Return the argument of `run`. If it is missing, list useful scenarios and exit."""
+    if scenario is None:
+        log("decmesh run: Missing argument 'scenario'; name a TOML file, or try one of these:")
+        for name, summary in USEFUL.items():
+            log(f"  decmesh run {name:9} {summary}")
+        log("decmesh scenarios lists all of them.")
+        raise typer.Exit(ExitCode.BAD_INPUT)
+    return scenario
+
+
+def _print_scenario(name: str, *, as_json: bool) -> None:
+    from decmesh.scenario.reading import SCENARIOS, available
+    from decmesh.scenario.settings import hint
+
+    if name not in (names := available(emulated=True)):
+        raise ScenarioError(f"{name}: no such built-in scenario; {hint(name, names)}")
+    file = SCENARIOS / f"{name}.toml"
+    text = file.read_text(encoding="utf-8")
+    if as_json:
+        print_json({"name": name, "file": file, "text": text})
+        return
+    write_utf8()
+    print(text, end="")
+
+
+def scenarios(
+    name: Annotated[
+        str | None,
+        typer.Argument(help="Print this scenario's TOML file.", autocompletion=complete_name),
+    ] = None,
+    as_json: JsonOption = False,
+) -> None:
+    """List the built-in scenarios, or print one for copying.
+
+    A copy that is saved as NAME.toml has the same digest.
+
+    Example: decmesh scenarios lossy
     """
     from decmesh.scenario.summaries import SUMMARIES
 
+    if name is not None:
+        _print_scenario(name, as_json=as_json)
+        return
     if as_json:
         print_json(SUMMARIES)
         return
     width = max(map(len, SUMMARIES))
-    for name, description in SUMMARIES.items():
-        line = f"{name:{width}} {description}"
+    for listed, description in SUMMARIES.items():
+        line = f"{listed:{width}} {description}"
         print(
             textwrap.fill(
                 line, SCENARIO_COLUMNS, subsequent_indent=" " * (width + 1), break_on_hyphens=False

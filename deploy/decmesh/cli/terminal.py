@@ -16,6 +16,7 @@ from rich.table import Table
 from decmesh.cli.table_layout import fitted, natural_width
 from decmesh.failure import write_failure
 from decmesh.progress import PlainConsole, err
+from decmesh.scenario.key_completion import complete_key
 from decmesh.tabular.json_types import to_json_types
 from protocol.process.streams import printable_json, write_utf8
 
@@ -24,10 +25,20 @@ Value = TypeVar("Value")
 
 out = PlainConsole()
 
+
+def _complete_setting(incomplete: str) -> list[str]:
+    """Complete a key. A shell appends a space to a sole match, so that gets `KEY=` beside it."""
+    keys = complete_key(incomplete)
+    return [*keys, f"{keys[0]}="] if len(keys) == 1 else keys
+
+
 SetOption = Annotated[
     list[str] | None,
     typer.Option(
-        "--set", metavar="KEY=VALUE", help="Override a scenario key, e.g. run.duration_s=2."
+        "--set",
+        metavar="KEY=VALUE",
+        autocompletion=_complete_setting,
+        help="Override a scenario key, e.g. run.duration_s=2.",
     ),
 ]
 OutOption = Annotated[

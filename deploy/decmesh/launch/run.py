@@ -54,7 +54,7 @@ def run(
         raise RunFailedError(
             ExitCode.BAD_INPUT,
             f"{joint} has host {host}, which is not an address of this machine; start the plant"
-            f" with --by-hand, then start each board on its host: python -m module_agent {joint}"
+            f" with --by-hand, then start each board on its host: decmesh board {joint}"
             " --scenario FILE",
         )
     try:
@@ -81,4 +81,4 @@ def start_instructions(processes: Processes) -> str:
         return f"start the boards that are not running: {deployed}{also}"
     remote = [f"{joint} at {host}" for joint, host in remote_boards(processes.scenario)]
     copies = f"; copy that file for {', '.join(remote)}" if remote else ""
-    return f"start the boards: python -m module_agent {joint} --scenario {scenario}{also}{copies}"
+    return f"start the boards: decmesh board {joint} --scenario {scenario}{also}{copies}"

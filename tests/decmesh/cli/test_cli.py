@@ -41,8 +41,8 @@ def commands(group: Any, prefix: tuple[str, ...] = ()) -> Iterator[tuple[str, ..
 
 
 COMMANDS = list(commands(typer.main.get_command(app)))
-INTERACTIVE = [("live",), ("top",)]
-"""Commands that run until the user quits. They have no `--json`; scripts use `status`."""
+INTERACTIVE = [("live",), ("top",), ("plant",), ("board",), ("help",)]
+"""Commands without a result of their own. They have no `--json`; scripts use `status`."""
 WIDTH = 76
 """Usable line width in an 80-column terminal, without the margins."""
 
@@ -57,8 +57,11 @@ def help_text(*argv: str) -> str:
 
 def test_the_main_help_lists_first_steps_and_all_commands() -> None:
     guide = decmesh("--help").stdout
-    first = [guide.index(f"decmesh {word}") for word in ("doctor", "paper", "run blackout")]
+    assert len(guide.splitlines()) <= 24
+    assert {argv[0] for argv in COMMANDS} <= set(guide.split())
+    first = [guide.index(f"decmesh {word}") for word in ("board", "unplug", "measure")]
     assert first == sorted(first)
+    guide = decmesh("help", "--all").stdout
     panels = ("Run", "Scenarios", "On a running robot", "Measure")
     assert all(f"─ {panel} ─" in guide for panel in panels)
     assert "─ Commands ─" not in guide, "every command is in a named panel"
@@ -110,7 +113,8 @@ def test_every_non_interactive_command_has_json_output(argv: tuple[str, ...]) ->
     ("arguments", "line"),
     [
         (["walk"], "decmesh: No such command 'walk'; see decmesh --help"),
-        (["run"], "decmesh run: Missing argument 'scenario'; see decmesh run --help"),
+        (["run", "paper", "--loss", "20"], "invalid loss '20'"),
+        (["run", "paper", "--duration", "1", "--set", "run.duration_s=2"], "conflicts with"),
         (["run", "paper", "--twins"], "decmesh run: No such option: --twins"),
         (["run", "papr"], "papr: no such scenario; did you mean 'paper'?"),
         (["run", "paper", "--patience", "5"], "200ms or 1.5s"),

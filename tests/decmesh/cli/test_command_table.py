@@ -40,12 +40,12 @@ def test_a_command_imports_no_other() -> None:
 
 
 def test_the_listed_help_equals_that_of_the_imported_commands(monkeypatch) -> None:
-    listed = CliRunner().invoke(app, ["--help"]).output
+    listed = CliRunner().invoke(app, ["help", "--all"]).output
     monkeypatch.setattr(
         "decmesh.cli.application.listed_commands",
         lambda: dict(typer.main.get_command(app).commands),
     )
-    assert listed == CliRunner().invoke(app, ["--help"]).output
+    assert listed == CliRunner().invoke(app, ["help", "--all"]).output
     assert all(f"│ {name} " in listed for name in ENTRIES)
 
 

@@ -1,0 +1,75 @@
+"""The latest run of the working folder, which is the default of the commands on recordings.
+
+A run counts from its start, so an unfinished or failed one is never passed over. Each start leaves
+a note in the cache folder, because `--out` can be anywhere. Folders below the working folder are
+searched as well, because the Python API and earlier versions leave no note.
+"""
+
+import hashlib
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from decmesh.cli.terminal import log
+from decmesh.failure import FailedError
+from decmesh.launch.folders import CLAIM, RUNS
+from decmesh.launch.processes import SCENARIO, SPOOL
+from decmesh.recording.files import MCAP
+from protocol.process.exit_codes import ExitCode
+
+
+def remember_run(recording: Path | None) -> None:
+    """Note the folder or spool of a run that starts now; None if the run is not recorded."""
+    with suppress(OSError, RuntimeError):  # Without a cache, only the search remains.
+        note = _note()
+        note.parent.mkdir(parents=True, exist_ok=True)
+        if recording is not None and recording.name == SPOOL:
+            recording = recording.parent
+        note.write_bytes(b"" if recording is None else os.fsencode(recording.absolute()))
+
+
+def latest_run() -> Path:
+    """Return the run that started last, and name it on standard error. Raises `FailedError`."""
+    folders = [*RUNS.glob("*"), *RUNS.glob("*/original"), *RUNS.glob("*/distributed")]
+    folders += (file.parent for name in (MCAP, SPOOL) for file in Path().glob(f"*/{name}"))
+    starts = {folder: start for folder in folders if (start := _start(folder)) is not None}
+    with suppress(OSError, RuntimeError):
+        noted, noted_ns = _noted_run()
+        if noted is not None and noted.exists():
+            starts[noted] = max(starts.get(noted, 0), noted_ns)
+        elif noted_ns >= max(starts.values(), default=0):
+            log(
+                "skipping a plant that was started without --spool and has no recording"
+                if noted is None
+                else f"skipping {noted}, which was moved or deleted"
+            )
+    if not starts:
+        line = "no run was found in this folder; name a run folder, or start decmesh run paper"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    latest = max(starts, key=lambda folder: (starts[folder], folder))
+    state = " (still running, or killed)" if (latest / CLAIM).exists() else ""
+    log(f"using the latest run: {latest}{state}")
+    return latest
+
+
+def _start(folder: Path) -> int | None:
+    times = []
+    for name in (SCENARIO, SPOOL, MCAP):
+        with suppress(OSError):
+            times.append((folder / name).stat().st_mtime_ns)
+    return min(times, default=None)
+
+
+def _noted_run() -> tuple[Path | None, int]:
+    """Return the argument and the time of the last `remember_run`. Raises OSError."""
+    note = _note()
+    text, noted_ns = os.fsdecode(note.read_bytes()), note.stat().st_mtime_ns
+    if not text:
+        return None, noted_ns
+    path = Path(text)
+    return path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path, noted_ns
+
+
+def _note() -> Path:
+    cache = Path(os.environ.get("DECMESH_CACHE") or Path.home() / ".cache" / "decmesh")
+    return cache / "latest-run" / hashlib.sha256(os.fsencode(Path.cwd())).hexdigest()[:32]

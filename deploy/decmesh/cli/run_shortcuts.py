@@ -1,0 +1,139 @@
+"""The options that abbreviate a `--set`: `--duration`, `--loss` and `--delay`."""
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from decimal import Decimal
+from typing import Annotated, NamedTuple
+
+import typer
+
+from decmesh.cli.terminal import fraction, log
+from protocol.process.scenario_loader import is_resolved
+from protocol.robot.events import LinkChange, LinkCommand
+from protocol.robot.link_stack import FaultEnd
+from protocol.robot.scenario import Scenario, ScenarioError
+
+DurationOption = Annotated[
+    str | None, typer.Option(metavar="TIME", help="Simulated time, e.g. 1, 1.5s or 200ms.")
+]
+LossOption = Annotated[
+    str | None, typer.Option(metavar="P", help="Frame loss on all links, e.g. 0.2 or 20%.")
+]
+DelayOption = Annotated[
+    str | None, typer.Option(metavar="TIME", help="Frame delay on all links, e.g. 5ms.")
+]
+UNITS_MS = {"us": "0.001", "µs": "0.001", "μs": "0.001", "ms": "1", "s": "1e3", "sec": "1e3"}
+UNITS_MS |= {"m": "6e4", "min": "6e4", "h": "3.6e6"}
+LINK_PARAMETERS = {"--loss": "loss", "--delay": "delay_ticks"}
+LISTED_MAX = 3
+
+
+class Shortcut(NamedTuple):
+    """An option as it was typed, and the scenario value that it sets."""
+
+    flag: str
+    text: str
+    key: str
+    value: float
+
+
+def parse_shortcuts(duration: str | None, loss: str | None, delay: str | None) -> list[Shortcut]:
+    """Parse the options that were given. Raises `typer.BadParameter`."""
+    shortcuts = []
+    if duration is not None:
+        seconds = _milliseconds(duration, "--duration", "1, 1.5s or 200ms", "s") / 1000
+        shortcuts.append(Shortcut("--duration", duration, "run.duration_s", float(seconds)))
+    if loss is not None:
+        shortcuts.append(Shortcut("--loss", loss, "link.loss", _probability(loss)))
+    if delay is not None:
+        delay_ms = _milliseconds(delay, "--delay", "5ms, with its unit")
+        shortcuts.append(Shortcut("--delay", delay, "link.delay_ms", float(delay_ms)))
+    return shortcuts
+
+
+def with_shortcuts(
+    source: str, shortcuts: Sequence[Shortcut], settings: Sequence[str]
+) -> list[str]:
+    """Return the equivalent settings, followed by `settings`, which may refine single links.
+
+    Raises `typer.BadParameter` if one of `settings` would replace a shortcut.
+    """
+    for shortcut in shortcuts:
+        if is_resolved(source):
+            line = f"{source} is a resolved scenario and cannot be changed; name a TOML file"
+            raise typer.BadParameter(line, param_hint=shortcut.flag)
+        table, name = shortcut.key.split(".")
+        for setting in settings:
+            if re.match(rf"\s*{table}((\.(\*|all|-?\d+))?\.{name})?\s*=", setting):
+                line = f"{shortcut.flag} conflicts with --set {setting}; omit one"
+                raise typer.BadParameter(line)
+    return [*(f"{shortcut.key}={shortcut.value!r}" for shortcut in shortcuts), *settings]
+
+
+def load_with_shortcuts(
+    load: Callable[[str, list[str]], Scenario],
+    source: str,
+    shortcuts: Sequence[Shortcut],
+    settings: Sequence[str],
+) -> Scenario:
+    """Load a scenario, and print which of its events override a shortcut.
+
+    Raises `typer.BadParameter`, or a `ScenarioError` that names the options instead of their keys.
+    """
+    try:
+        scenario = load(source, with_shortcuts(source, shortcuts, settings))
+    except ScenarioError as error:
+        message = str(error)
+        for flag, text, key, _ in shortcuts:
+            message = message.replace(f"--set {key}:", f"{flag} {text}:")
+            message = re.sub(rf"(?<![\w.]){re.escape(key)}(?![\w=])", flag, message)
+        error.args = (message,)
+        raise
+    for note in _override_notes(shortcuts, scenario):
+        log(note)
+    return scenario
+
+
+def _override_notes(shortcuts: Sequence[Shortcut], scenario: Scenario) -> Iterator[str]:
+    """Yield a note for each link option that an event of the scenario overrides or clears."""
+    schedule = scenario.rig.link_schedule
+    events = schedule.events if schedule else [(e.tick, e.command) for e in scenario.events]
+    for flag, text, _, _ in shortcuts:
+        if flag not in LINK_PARAMETERS:
+            continue
+        ticks = {
+            tick
+            for tick, action in events
+            if isinstance(action, LinkCommand) and not isinstance(action, FaultEnd)
+            if not isinstance(action, LinkChange) or LINK_PARAMETERS[flag] in action.changes
+        }
+        if ticks:
+            times = [f"{tick * scenario.run.tick_s:g} s" for tick in sorted(ticks)]
+            listed = ", ".join(times[:LISTED_MAX]) + ", ..." * (len(times) > LISTED_MAX)
+            yield (
+                f"{flag} {text} applies from the start, but the scenario's events at {listed}"
+                " override it on their links"
+            )
+
+
+def _milliseconds(text: str, option: str, example: str, default_unit: str = "") -> Decimal:
+    number = r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[-+]?[0-9]{1,2})?"
+    match = re.fullmatch(rf"({number})\s*({'|'.join(UNITS_MS)})?", text.strip())
+    if match is None or not (match[2] or default_unit or Decimal(match[1]) == 0):
+        raise typer.BadParameter(
+            f"invalid time {text!r}; expected e.g. {example}", param_hint=option
+        )
+    return Decimal(match[1]) * Decimal(UNITS_MS[match[2] or default_unit or "ms"])
+
+
+def _probability(text: str) -> float:
+    error = typer.BadParameter(
+        f"invalid loss {text!r}; expected 0 to 1, or a percentage such as 20%", param_hint="--loss"
+    )
+    try:
+        value = fraction(text)
+    except ValueError as cause:
+        raise error from cause
+    if not 0.0 <= value <= 1.0:
+        raise error
+    return value

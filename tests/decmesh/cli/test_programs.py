@@ -1,0 +1,86 @@
+"""`decmesh plant` and `decmesh board` pass every flag of their programs on."""
+
+import re
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+import typer
+
+import module_agent.__main__ as board_program
+import plant_server.__main__ as plant_program
+from decmesh.cli.application import app
+
+
+@pytest.fixture
+def started(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[str]:
+    """Return the list that receives the program's arguments, in place of starting it."""
+    argv: list[str] = []
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(
+        "os.execv", lambda _, command: argv.extend(command[command.index("-m") + 1 :])
+    )
+    return argv
+
+
+PLANT = (
+    "--scenario lossy --set run.seed=2 --spool a/run.spool --pace 0.5 --patience 200ms --hold"
+    " --plug-within 2s --zenoh-config z.json5 --realtime-priority --progress --by-hand --lifeline"
+)
+BOARD = (
+    "neck --scenario paper --set run.seed=2 --module head --gdb 0 --realtime-priority --lifeline"
+)
+PARSERS = {"plant": plant_program._arguments, "board": board_program._parse_arguments}
+
+
+@pytest.mark.parametrize(
+    ("command", "line"), [("plant", PLANT), ("board", BOARD), ("board", "--configuration b.json")]
+)
+def test_the_program_gets_the_same_values_as_from_its_own_command_line(
+    command: str, line: str, started: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sys, "argv", ["program", *line.split()])
+    expected = PARSERS[command]()
+    app([command, *line.split()], standalone_mode=False)
+    monkeypatch.setattr(sys, "argv", started)
+    assert PARSERS[command]() == expected
+
+
+@pytest.mark.parametrize(
+    ("command", "added"), [("plant", {"--duration", "--loss", "--delay"}), ("board", {"--rig"})]
+)
+def test_a_command_has_all_flags_of_its_program(
+    command: str,
+    added: set[str],
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    """The manual documents the programs' flags by those of the commands."""
+    monkeypatch.setattr(sys, "argv", ["program", "--help"])
+    with pytest.raises(SystemExit):
+        PARSERS[command]()
+    flags = set(re.findall(r"^  (--[\w-]+)", capsys.readouterr().out, re.MULTILINE))
+    root: Any = typer.main.get_command(app)
+    names = {name for parameter in root.commands[command].params for name in parameter.opts}
+    assert {name for name in names if name.startswith("--")} == flags | added
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("plant paper --scenario lossy", "omit one"),
+        ("plant --pace fast", "invalid pace 'fast'"),
+        ("plant --patience 5", "invalid duration '5'"),
+        ("board", "joint"),
+        ("board knee --gdb x", "invalid port 'x'"),
+        ("board knee --set run.seed=2", "--set needs --scenario"),
+        ("board knee --configuration b.json", "omit knee"),
+        ("board --configuration b.json --module head", "omit --module"),
+        ("board knee --scenario paper --rig 1", "omit --rig"),
+    ],
+)
+def test_bad_input_starts_nothing(line: str, message: str, started: list[str]) -> None:
+    with pytest.raises(typer.BadParameter, match=message):
+        app(line.split(), standalone_mode=False)
+    assert not started

@@ -1,0 +1,106 @@
+"""`--duration`, `--loss` and `--delay`, and the scenarios that `run` and `scenarios` offer."""
+
+import re
+from pathlib import Path
+
+import pytest
+import typer
+from typer.testing import CliRunner
+
+from decmesh.cli.application import app
+from decmesh.cli.run_shortcuts import load_with_shortcuts, parse_shortcuts
+from decmesh.scenario.load import load
+from decmesh.scenario.reading import available
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.scenario import Scenario, ScenarioError
+
+
+def loaded(source: str, *settings: str, **options: str) -> Scenario:
+    shortcuts = parse_shortcuts(*map(options.get, ("duration", "loss", "delay")))
+    return load_with_shortcuts(load, source, shortcuts, settings)
+
+
+@pytest.mark.parametrize(
+    ("option", "texts", "setting"),
+    [
+        ("duration", ["0.3", ".3s", "300ms", "300 ms", "3e-1", "0.005min"], "run.duration_s=0.3"),
+        ("duration", ["120", "2min", "2m", "120sec"], "run.duration_s=120"),
+        ("loss", ["0.011", "1.1%", "1.1 %"], "link.loss=0.011"),
+        ("delay", ["7ms", "0.007s", "7000us"], "link.delay_ms=7"),
+        ("delay", ["0", "0ms"], "link.delay_ms=0"),
+    ],
+)
+def test_an_option_equals_its_setting(option: str, texts: list[str], setting: str) -> None:
+    digests = {loaded("paper", **{option: text}).digest for text in texts}
+    assert digests == {load("paper", [setting]).digest}
+
+
+def test_loss_replaces_that_of_the_file_and_a_setting_refines_one_link() -> None:
+    faults = loaded("lossy", "link.knee-hip.loss=0.5", loss="5%").link_faults
+    assert [link.changes["loss"] for link in faults] == [0.05, 0.05, 0.5, 0.5]
+
+
+@pytest.mark.parametrize(
+    ("argv", "message"),
+    [
+        ("paper --duration soon", "--duration: invalid time 'soon'"),
+        ("paper --duration -1", "--duration: invalid time '-1'"),
+        ("paper --duration 0", "--duration 0: "),
+        ("paper --duration 0.5ms", "--duration 0.5ms: .* whole number of ticks"),
+        ("paper --delay 5", "--delay: invalid time '5'.* unit"),
+        ("paper --delay 5s", "--delay 5s: "),
+        ("paper --loss 20", "--loss: invalid loss '20'.* 20%"),
+        ("paper --loss nan", "--loss: invalid loss 'nan'"),
+        ("paper --loss 0.1 --set link.*.loss=0.2", "--loss conflicts with --set"),
+        ("paper --duration 1 --set run.duration_s=2", "--duration conflicts with --set"),
+        ("blackout --duration 0.2", "event.0.at_s: .* increase --duration"),
+        ("scenario.json --loss 0.1", "--loss: scenario.json is a resolved scenario"),
+    ],
+)
+@pytest.mark.parametrize("command", ["run", "plant"])
+def test_an_error_names_the_option(
+    command: str, argv: str, message: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delattr("os.execv")  # A plant must not replace the test process.
+    with pytest.raises((typer.BadParameter, ScenarioError)) as caught:
+        app([command, *argv.split()], standalone_mode=False)
+    error = caught.value
+    text = error.format_message() if isinstance(error, typer.BadParameter) else str(error)
+    assert re.search(message, text)
+
+
+def test_only_events_that_override_an_option_get_a_note(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    loaded("tour", delay="2ms")
+    assert capsys.readouterr().err == ""
+    loaded("tour", loss="10%")
+    assert re.search(r"--loss 10% .* at 0\.5 s", capsys.readouterr().err, re.DOTALL)
+    file = tmp_path / "healed.toml"
+    file.write_text('extends = "paper"\n[[event]]\nat_s = 2\ndo = "heal"\nlink = "all"\n')
+    loaded(str(file), delay="2ms")
+    assert re.search(r"--delay 2ms .* at 2 s", capsys.readouterr().err, re.DOTALL)
+
+
+def test_run_without_a_scenario_suggests_some_that_need_no_extra() -> None:
+    result = CliRunner().invoke(app, ["run"])
+    suggested = set(re.findall(r"^ +decmesh run (\S+)", result.stderr, re.MULTILINE))
+    assert (result.exit_code, result.stdout) == (ExitCode.BAD_INPUT, "")
+    assert {"paper", "lossy", "hotplug"} <= suggested <= set(available())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", available(emulated=True))
+def test_a_printed_scenario_has_the_same_digest_elsewhere(
+    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if name not in available():
+        pytest.importorskip("mujoco")
+    monkeypatch.chdir(tmp_path)
+    Path(f"{name}.toml").write_bytes(CliRunner().invoke(app, ["scenarios", name]).stdout_bytes)
+    assert load(f"{name}.toml").digest == load(name).digest
+
+
+def test_an_unknown_scenario_cannot_be_printed() -> None:
+    with pytest.raises(ScenarioError, match="did you mean 'paper'"):
+        app(["scenarios", "papr"], standalone_mode=False)
