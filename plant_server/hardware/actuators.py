@@ -213,7 +213,7 @@ class Actuators:
         """Return the state of each joint's motor, and that of the foot."""
         columns = self._limits_nm, self._hold_ticks, self._commands_nm, self._invalid_ticks
         motors = list(map(MotorState, *columns, self._applied_nm))
-        for joint, (kind, fault_nm) in self.faults.applying.items():
+        for joint, (kind, fault_nm, _) in self.faults.applying.items():
             fault = get_args(MotorFaultKind).index(kind)
             motors[joint] = motors[joint]._replace(fault=fault, fault_nm=fault_nm)
         for joint, motor in self._motors.items():

@@ -22,6 +22,8 @@ class ActiveMotorFault(NamedTuple):
     kind: MotorFaultKind
     torque_nm: float
     """The reduced limit of a weak motor, or the torque of a stuck one."""
+    share: float = 0.0
+    """The share of its limit that a weak motor has left."""
 
 
 class MotorFaults:
@@ -38,7 +40,7 @@ class MotorFaults:
     ) -> None:
         """Start or clear a fault of a motor with this limit and this latest torque."""
         torque_nm = applied_nm if command.fault == "stuck" else command.share * limit_nm
-        self._stack.apply(tick, command, ActiveMotorFault(command.fault, torque_nm))
+        self._stack.apply(tick, command, ActiveMotorFault(command.fault, torque_nm, command.share))
         self.next_change_tick = tick
 
     def remove_motor(self, joint: int) -> None:

@@ -29,6 +29,7 @@ from protocol.robot.sensors import (
     EXACT,
     READINGS,
     SENSORS,
+    SHIFTS,
     FaultKind,
     Readings,
     SensorName,
@@ -336,6 +337,11 @@ class Sensors:
     def faults(self, board: int, tick: int) -> dict[SensorName, FaultKind]:
         """Return the kind of fault of each of a board's faulty sensors."""
         return self._faults[board].active(tick) if board in self._faults else {}
+
+    def shifts(self, board: int, tick: int) -> dict[SensorName, float]:
+        """Return the size of each offset or drift that applies to a board's sensors."""
+        active = self._faults[board].stack.active(tick) if board in self._faults else {}
+        return {name: last.amount for name, (*_, last) in active.items() if last.kind in SHIFTS}
 
     def export_state(self) -> SensorState:
         """Return the parameters and the state of all sensors, which are read in every tick."""

@@ -72,15 +72,8 @@ def status(driver: Lockstep | RealtimeDriver, watch: PlantWatch) -> RobotStatus:
         instructions=list(plugs.instructions()),
         sides=[[joints[board] for board in side] for side in plant.roster.sides()],
         boards=[_board(plant, watch, board) for board in range(len(joints))],
-        sensor_faults=[
-            SensorFaultStatus(joint, sensor, fault)
-            for board, joint in enumerate(joints)
-            for sensor, fault in plant.sensors.faults(board, plant.tick).items()
-        ],
-        motor_faults=[
-            MotorFaultStatus(joints[board], fault.kind)
-            for board, fault in sorted(plant.actuators.faults.applying.items())
-        ],
+        sensor_faults=_sensor_faults(plant, joints),
+        motor_faults=_motor_faults(plant, joints),
         links=_links(plant, joints),
         floods=[FloodStatus(*flood) for flood in watch.floods.active],
         events=plant.events_recorded,
@@ -108,6 +101,21 @@ def _missing(plant: Plant, watch: PlantWatch) -> list[int]:
         return [board for board in expected if board not in watch.enrolled]
     ignored = watch.enrolled | plant.sockets.boards
     return [board for board in range(plant.size) if board not in ignored]
+
+
+def _sensor_faults(plant: Plant, joints: list[str]) -> list[SensorFaultStatus]:
+    return [
+        SensorFaultStatus(joint, sensor, fault, plant.sensors.shifts(board, plant.tick).get(sensor))
+        for board, joint in enumerate(joints)
+        for sensor, fault in plant.sensors.faults(board, plant.tick).items()
+    ]
+
+
+def _motor_faults(plant: Plant, joints: list[str]) -> list[MotorFaultStatus]:
+    return [
+        MotorFaultStatus(joints[board], fault.kind, fault.share if fault.kind == "weak" else None)
+        for board, fault in sorted(plant.actuators.faults.applying.items())
+    ]
 
 
 def _links(plant: Plant, joints: list[str]) -> list[LinkStatus]:

@@ -292,9 +292,13 @@ def describe_sensor_fault(command: SensorFault) -> str:
     """Name a sensor fault, with the size of an offset or a drift."""
     if command.fault not in SHIFTS:
         return command.fault
-    unit = SHIFT_UNITS[command.sensor][SHIFTS.index(command.fault)]
-    size = math.degrees(command.amount) if "°" in unit else command.amount
-    return f"{command.fault} of {size:+g}{unit}"
+    return f"{command.fault} of {describe_shift(command.sensor, command.fault, command.amount)}"
+
+
+def describe_shift(sensor: str, fault: str, amount: float) -> str:
+    """Format the size of an offset or a drift, which is given in SI units."""
+    unit = SHIFT_UNITS[sensor][SHIFTS.index(fault)]
+    return f"{math.degrees(amount) if '°' in unit else amount:+g}{unit}"
 
 
 def describe_motor_fault(command: MotorFault) -> str:

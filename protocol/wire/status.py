@@ -70,19 +70,23 @@ class BoardStatus(Struct, frozen=True, kw_only=True, omit_defaults=True):
     controlled_rad: float | None = None
 
 
-class SensorFaultStatus(Struct, frozen=True):
+class SensorFaultStatus(Struct, frozen=True, omit_defaults=True):
     """An active sensor fault."""
 
     joint: str
     sensor: str
     fault: str
+    amount: float | None = None
+    """The size of an offset or a drift, in SI units."""
 
 
-class MotorFaultStatus(Struct, frozen=True):
+class MotorFaultStatus(Struct, frozen=True, omit_defaults=True):
     """An active motor fault."""
 
     joint: str
     fault: str
+    share: float | None = None
+    """The share of its torque limit that a weak motor can apply."""
 
 
 class _DirectedLink(Struct, frozen=True):

@@ -113,7 +113,7 @@ def test_a_long_error_wraps_between_words(start: Start) -> None:
 
 def test_by_hand_until_ctrl_c(narrow: Start, tmp_path: Path) -> None:
     with narrow(f"run paper --by-hand {ENDLESS} --out run") as screen, ExitStack() as boards:
-        screen.wait_for("start the boards: python -m module_agent ankle --scenario")
+        screen.wait_for("start the boards: decmesh board ankle --scenario")
         for joint in ("ankle", "knee", "hip"):
             command = [sys.executable, "-m", "module_agent", joint, "--scenario"]
             board = subprocess.Popen([*command, tmp_path / "run" / "scenario.json"])
@@ -147,7 +147,7 @@ def test_top_and_the_stop_command(narrow: Start, tmp_path: Path) -> None:
     with narrow(f"run paper {ENDLESS} --out run") as screen:
         wait_for_ticks(screen, tmp_path / "run")
         with narrow("top --rig run") as top:
-            top.wait_for("ticks/s; press q to quit .*ankle")
+            top.wait_for(r"ticks/s .*latency \(ms\) all 0 of .*ankle .*press q to quit")
             top.press(b"q")
             assert top.finish() == ExitCode.OK
         decmesh("stop", "--rig", tmp_path / "run")

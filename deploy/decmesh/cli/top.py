@@ -1,6 +1,7 @@
 """`decmesh top`: a continuously refreshed status display in the terminal."""
 
 import os
+import re
 import select
 import sys
 import termios
@@ -8,28 +9,33 @@ import time
 import tty
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from rich.console import Group
 from rich.live import Live
 
 from decmesh.cli.control.faults import RigOption
 from decmesh.cli.terminal import out
 from decmesh.failure import FailedError
-from decmesh.launch.status import render_status
 from protocol.process.exit_codes import ExitCode
-
-if TYPE_CHECKING:
-    from protocol.wire.status import RobotStatus
 
 REFRESH_EVERY_S = 0.25
 QUIT = (b"q", b"Q", b"\x1b")
+KEYS = re.compile(rb"\x1b[\[O][0-9;]*.|.", re.DOTALL)
+"""One key press: an escape sequence or a single byte."""
+SCROLL_LINES = {
+    **dict.fromkeys((b"\x1b[A", b"\x1bOA", b"k"), -1),
+    **dict.fromkeys((b"\x1b[B", b"\x1bOB", b"j"), 1),
+    b"\x1b[5~": -10,
+    **dict.fromkeys((b"\x1b[6~", b" "), 10),
+}
+READ_BYTES = 1024
 
 
 def top(rig: RigOption = None) -> None:
     """Monitor boards, links and rates in the terminal; press q to quit.
 
-    For a graphical view, use `decmesh live`.
+    Also shows failed elections, and the rounds and latency to agreement. The
+    arrow keys scroll. For a graphical view, use `decmesh live`.
 
     Example: decmesh top
     """
@@ -42,43 +48,46 @@ def top(rig: RigOption = None) -> None:
     if not (sys.stdin.isatty() and out.is_terminal):
         line = "top needs an interactive terminal; use decmesh status in scripts"
         raise FailedError(ExitCode.BAD_INPUT, line)
-    with ControlClient(find_rig(rig)) as client:
+    address = find_rig(rig)
+    from decmesh.cli.top_screen import TopScreen
+    from decmesh.live.lifecycle import yield_to_robot
+    from decmesh.live.live_timeline import LiveTimeline, local_spool
+
+    yield_to_robot()
+    timeline, layout, rate = LiveTimeline(local_spool(address)), TopScreen(out), 0.0
+    with ControlClient(address) as client:
         previous, previous_s = client.status(), time.monotonic()
         with (
-            _key_reader() as read_key,
+            _key_reader() as read_keys,
             Live(console=out, screen=True, auto_refresh=False) as screen,
         ):
-            while read_key(REFRESH_EVERY_S) not in QUIT:
+            while set(QUIT).isdisjoint(keys := read_keys(REFRESH_EVERY_S)):
+                layout.first_line += sum(SCROLL_LINES.get(key, 0) for key in keys)
                 try:
                     current, now_s = client.status(), time.monotonic()
                 except LiveError:
                     break
-                rate = (current.tick - previous.tick) / (now_s - previous_s)
-                screen.update(render_screen(current, rate), refresh=True)
-                previous, previous_s = current, now_s
+                if now_s - previous_s >= REFRESH_EVERY_S:  # A key press shortens the interval.
+                    rate = (current.tick - previous.tick) / (now_s - previous_s)
+                    previous, previous_s = current, now_s
+                screen.update(layout.render(current, timeline.totals(), rate), refresh=True)
             else:
                 return
     out.print("The run is over.")
 
 
-def render_screen(status: "RobotStatus", ticks_per_s: float) -> Group:
-    """Render the status of a robot with its simulation speed."""
-    speed = "paused" if status.paused else f"{ticks_per_s:,.0f} ticks/s"
-    return Group(f"{speed}; press q to quit", *render_status(status))
-
-
 @contextmanager
 def _key_reader() -> Iterator[Any]:
-    """Yield a function that waits for a key press with a timeout. Echo is off in the block."""
+    """Yield a function that waits for key presses with a timeout. Echo is off in the block."""
     descriptor = sys.stdin.fileno()
     saved_attributes = termios.tcgetattr(descriptor)
 
-    def read_key(timeout_s: float) -> bytes:
+    def read_keys(timeout_s: float) -> list[bytes]:
         ready, _, _ = select.select([descriptor], [], [], timeout_s)
-        return os.read(descriptor, 1) if ready else b""
+        return KEYS.findall(os.read(descriptor, READ_BYTES)) if ready else []
 
     try:
         tty.setcbreak(descriptor)
-        yield read_key
+        yield read_keys
     finally:
         termios.tcsetattr(descriptor, termios.TCSADRAIN, saved_attributes)

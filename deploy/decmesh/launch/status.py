@@ -6,17 +6,51 @@ from typing import TYPE_CHECKING
 
 from rich.table import Table
 
-from protocol.robot.event_text import is_partitioned
+from protocol.robot.event_text import (
+    SHIFT_UNITS,
+    describe_link_faults,
+    describe_shift,
+    is_partitioned,
+)
+from protocol.robot.sensors import SHIFTS
 from protocol.robot.states import FaultCode
 from protocol.wire.floods import FrameFlood
 from protocol.wire.frames import Reason
 
 if TYPE_CHECKING:
-    from protocol.wire.status import BoardStatus, DeadlineStatus, RobotStatus
+    from protocol.wire.status import BoardStatus, DeadlineStatus, RobotStatus, SensorFaultStatus
 
 
-def render_status(status: "RobotStatus") -> Iterator[Table | str]:
-    """Yield the plant's status reply as tables and lines of text."""
+COUNTER_TEXTS = {
+    "held_ticks": "held a missing sample for {} tick{}",
+    "extrapolated_ticks": "extrapolated for {} tick{}",
+    "reckoned_ticks": "reckoned for {} tick{}",
+    "incomplete_epochs": "missed a frame in {} election{}",
+    "implausible_samples": "{} implausible sensor sample{}",
+    "inconsistent_samples": "{} inconsistent sensor sample{}",
+    "stuck_samples": "{} stuck sensor sample{}",
+}
+"""The description of each counter, with places for the count and a plural ending."""
+REJECTED = "refused_"
+"""The prefix of the counters of rejected frames, which the reason follows."""
+REASON_TEXTS: dict[str, str] = {
+    Reason.SIZE: "wrong size",
+    Reason.CORRUPT: "wrong checksum",
+    Reason.VERSION: "wrong version",
+    Reason.MALFORMED: "malformed",
+    Reason.RUN: "from another run",
+    Reason.INCARNATION: "from a replaced board",
+    Reason.EPOCH: "wrong epoch",
+    Reason.TICK: "too late or too early",
+    Reason.RANGE: "value out of range",
+}
+
+
+def render_status(status: "RobotStatus", *, compact: bool = False) -> Iterator[Table | str]:
+    """Yield the plant's status reply as tables and lines of text, the headline first.
+
+    The compact form counts the healthy links instead of listing them, and has the counters last.
+    """
     yield "; ".join(_headline(status))
     yield from status.instructions
     if _is_partitioned(status):
@@ -25,20 +59,10 @@ def render_status(status: "RobotStatus") -> Iterator[Table | str]:
     for board in status.boards:
         for line in _board_notes(board):
             yield f"{board.joint}: {line}"
-    for sensor in status.sensor_faults:
-        state = {"drift": "drifting"}.get(sensor.fault, sensor.fault)
-        yield f"{sensor.joint}: {sensor.sensor} is {state}"
-    for motor in status.motor_faults:
-        applied_nm = status.torques_nm[status.joints.index(motor.joint)]
-        yield f"{motor.joint}: motor is {motor.fault}; it applies {applied_nm:.2f} N m"
-    links = Table("link", "faults", "", box=None)
-    for link in status.links:
-        faults = ", ".join(
-            "cut" if name == "cut" else f"{name} {value:g}" for name, value in link.faults.items()
-        )
-        one_way = "not received" if link.one_way else ""
-        links.add_row(f"{link.sender} to {link.receiver}", faults or "none", one_way)
-    yield links
+    if not compact:
+        yield from _counter_lines(status.boards)
+    yield from _hardware_faults(status)
+    yield _links(status, compact=compact)
     if support := status.support:
         tilt_deg, translation_cm = degrees(support.tilt_rad), 100.0 * support.translation_m
         yield f"support: tilt {tilt_deg:+.2f}°, translation {translation_cm:+.2f} cm"
@@ -46,6 +70,55 @@ def render_status(status: "RobotStatus") -> Iterator[Table | str]:
         yield _deadlines(status.realtime, status.tick_s)
     for flood in status.floods:
         yield str(FrameFlood(flood.origin, flood.per_s, Reason(flood.reason)))
+    if compact:
+        yield from _counter_lines(status.boards)
+
+
+def _hardware_faults(status: "RobotStatus") -> Iterator[str]:
+    for sensor in status.sensor_faults:
+        yield f"{sensor.joint}: {sensor.sensor} {_sensor_state(sensor)}"
+    for motor in status.motor_faults:
+        applied_nm = status.torques_nm[status.joints.index(motor.joint)]
+        share = "" if motor.share is None else f" at {100.0 * motor.share:g} % of its limit"
+        yield f"{motor.joint}: motor is {motor.fault}{share}; it applies {applied_nm:.2f} N m"
+
+
+def _sensor_state(sensor: "SensorFaultStatus") -> str:
+    """Describe a sensor's fault, with the size of an offset or a drift if the plant reports it."""
+    if sensor.amount is None or sensor.fault not in SHIFTS or sensor.sensor not in SHIFT_UNITS:
+        return f"is {'drifting' if sensor.fault == 'drift' else sensor.fault}"
+    size = describe_shift(sensor.sensor, sensor.fault, sensor.amount)
+    return f"is {'drifting' if sensor.fault == 'drift' else 'offset'} by {size}"
+
+
+def _links(status: "RobotStatus", *, compact: bool) -> Table:
+    table = Table("link", "faults", "", box=None)
+    listed = [link for link in status.links if not compact or link.faults or link.one_way]
+    for link in listed:
+        faults = describe_link_faults(link.faults, status.tick_s) if link.faults else "none"
+        one_way = "not received" if link.one_way else ""
+        table.add_row(f"{link.sender} to {link.receiver}", faults, one_way)
+    if healthy := len(status.links) - len(listed):
+        table.add_row(f"{healthy} other" if listed else f"all {healthy}", "none", "")
+    return table
+
+
+def _counter_lines(boards: "list[BoardStatus]") -> Iterator[str]:
+    """Yield a line for each board that has counted anything since its admission."""
+    for board in boards:
+        if texts := [_counter_text(name, count) for name, count in board.counters.items() if count]:
+            yield f"{board.joint}: {', '.join(texts)}"
+
+
+def _counter_text(name: str, count: int) -> str:
+    """Describe a counter, including one that only a newer plant knows."""
+    plural = "" if count == 1 else "s"
+    if name in COUNTER_TEXTS:
+        return COUNTER_TEXTS[name].format(f"{count:,}", plural)
+    words = name.removeprefix(REJECTED).replace("_", " ")
+    if name.startswith(REJECTED):
+        return f"rejected {count:,} frame{plural} ({REASON_TEXTS.get(words, words)})"
+    return f"{count:,} {words}"
 
 
 def _is_partitioned(status: "RobotStatus") -> bool:
@@ -90,12 +163,9 @@ def _boards(boards: "list[BoardStatus]") -> Table:
 
 
 def _board_notes(board: "BoardStatus") -> Iterator[str]:
-    """Yield a board's module, non-zero counters and failures."""
+    """Yield a board's module and failures."""
     if board.socket:
         yield "empty socket" if board.module is None else f"module {board.module}"
-    counted = [f"{name} {count}" for name, count in board.counters.items() if count]
-    if counted:
-        yield ", ".join(counted)
     if board.stuck:
         yield f"stalled {board.stuck} times"
     if board.plug_failure:

@@ -3,7 +3,7 @@
 from itertools import islice
 from pathlib import Path
 from threading import Lock
-from typing import Any
+from typing import Any, NamedTuple
 from weakref import finalize
 
 from decmesh.launch.control_client import rig_file_entry
@@ -15,6 +15,7 @@ from decmesh.live.live_elections import LiveElections
 from decmesh.live.server import Request, Routes
 from decmesh.live.spool_tail import SpoolPart, SpoolTail
 from decmesh.recording.source import INVALID
+from protocol.robot.biped import SIDES
 from protocol.robot.scenario import Scenario
 from protocol.wire.frames import decode_report
 from protocol.wire.mcu import Mcu
@@ -32,6 +33,16 @@ def local_spool(rig: Rig) -> Path | None:
     return Path(rig_info["run"], SPOOL) if rig_info else None
 
 
+class ElectionTotals(NamedTuple):
+    """The elections of one leg so far."""
+
+    side: str
+    """Empty for a planar robot."""
+    failed: int
+    consensus: dict[str, Any]
+    """The figures, under the keys that `summary.json` has in `consensus`."""
+
+
 class LiveTimeline:
     """A timeline shared by any number of pages. `spool` is None if there is no local spool."""
 
@@ -42,6 +53,24 @@ class LiveTimeline:
         self._elections: list[LiveElections] = []
         """One for each leg; empty if elections are off."""
         self._loads: _PeakLoads | None = None
+
+    def totals(self) -> list[ElectionTotals] | str:
+        """Return the totals of each leg, or the reason why there are none."""
+        with self._lock:
+            if self._read():
+                return "Reading earlier elections…"
+            scenario = self._tail.scenario if self._tail else None
+            if self._problem or self._spool is None:
+                return self._problem or NO_SPOOL
+            if scenario is None:
+                return "No election has been recorded yet."
+            if not scenario.election.enabled:
+                return "Elections are disabled; all joints move at once."
+            sides = SIDES if scenario.body else ("",)
+            return [
+                ElectionTotals(side, leg.failed, leg.figures())
+                for side, leg in zip(sides, self._elections, strict=True)
+            ]
 
     def _updates(self, request: Request) -> dict[str, Any]:
         """Return the totals, and the cells and loads that start in tick `from` or later."""
