@@ -1,5 +1,7 @@
 """`decmesh live`: serve a local web page for watching and controlling a robot."""
 
+import os
+import sys
 import time
 from pathlib import Path
 from typing import Annotated
@@ -26,7 +28,8 @@ def live(
     """Watch a robot in a browser; push it, cut links and unplug boards.
 
     Given one or more recordings, plays them back side by side. The page is
-    reachable only from this machine. Press Ctrl-C to stop.
+    reachable only from this machine. Press Ctrl-C to stop. If no robot is
+    running, it offers to start one; in a script, it exits with code 2.
 
     Example: decmesh live runs/storm-20260101-120000
     """
@@ -45,15 +48,31 @@ def live(
     if runs:
         open_browser(lifecycle.serve(port, lifecycle.recorded_source(runs)).address)
     else:
-        from decmesh.launch import control_client
+        from decmesh.launch import control_client, rigs
         from decmesh.live.page_sources import PlaceholderSource
 
+        if rig is None and _can_ask() and not rigs.running():
+            from decmesh.cli import endless_run
+
+            if endless_run.user_wants_robot():
+                endless_run.run_until_stopped(port)
+                return
         address = control_client.find_rig(rig)
         server = lifecycle.serve(port, PlaceholderSource("Connecting to the robot…"))
         open_browser(server.address)
         lifecycle.follow(server, address, PageCommands)
     while True:
         time.sleep(lifecycle.POLL_S)
+
+
+def _can_ask() -> bool:
+    """Return whether this process is in the foreground of a terminal, without redirection."""
+    if not all(stream and stream.isatty() for stream in (sys.stdin, sys.stdout, sys.stderr)):
+        return False
+    try:
+        return os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp()
+    except OSError:  # Not the controlling terminal, so reading cannot suspend this process.
+        return True
 
 
 def serve_foxglove(rig: str | None, port: int) -> None:

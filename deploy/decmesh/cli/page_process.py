@@ -5,6 +5,7 @@ replies with the new run folder as a JSON string. The process exits when standar
 """
 
 import json
+import os
 import sys
 import time
 from pathlib import Path
@@ -15,7 +16,7 @@ from decmesh.cli.run_page import AGAIN
 from decmesh.launch.control_client import LiveError, find_rig
 from decmesh.live.lifecycle import POLL_S, follow, serve, show_recording
 from decmesh.live.page_sources import PlaceholderSource
-from decmesh.live.server import PageServer
+from decmesh.live.server import PORT_VARIABLE, PageServer
 from decmesh.recording.files import MCAP
 from protocol.process.stop_signals import StoppedError, stop_at_end_of_input, stop_on_signals
 
@@ -28,7 +29,7 @@ def main() -> None:
     folders.put(sys.argv[1])
     stop_on_signals()
     stop_at_end_of_input(lambda line: folders.put(json.loads(line)))
-    server = serve(0, PlaceholderSource(STARTING))
+    server = serve(int(os.environ.get(PORT_VARIABLE, "0")), PlaceholderSource(STARTING))
     while True:
         if folders.empty():
             time.sleep(POLL_S)

@@ -22,6 +22,8 @@ from protocol.process.exit_codes import ExitCode
 
 LOOPBACK = "127.0.0.1"
 PAGE = Path(__file__).parent / "page"
+PORT_VARIABLE = "DECMESH_PAGE_PORT"
+"""The environment variable with which a launcher sets the port of its page's process."""
 CONTENT_TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css"}
 BODY_BYTES_MAX = 4096
 DIGITS_MAX = 18
