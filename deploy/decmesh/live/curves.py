@@ -51,7 +51,7 @@ def curves(
     In realtime no frame is due in a fixed tick, so missed deadlines replace packet loss.
     """
     if two_legs:
-        segments, joints = [*map(_short, segments)], [*map(_short, joints)]
+        segments, joints = [*map(_segment_label, segments)], [*map(_short, joints)]
         links = [(_short(sender), _short(receiver)) for sender, receiver in links]
     boards = [joints[index] for index in plotted_boards(len(joints), two_legs=two_legs)]
     lines = plotted_segments(len(segments), two_legs=two_legs)
@@ -70,10 +70,16 @@ def curves(
     return [*plots, Curves("Bus load", "%", ["bus"])] if with_bus else plots
 
 
-def _short(name: str) -> str:
-    """Abbreviate the side in a name, as in `L knee`."""
+def _segment_label(name: str) -> str:
+    """Name a segment of a body with two legs as the report does, as in `left shank`."""
     side, _, part = name.partition("_")
-    return part if part == SEGMENTS[-1] else f"{side[0].upper()} {part}"
+    return part if part == SEGMENTS[-1] else f"{side} {part}"
+
+
+def _short(name: str) -> str:
+    """Abbreviate the side in a joint's name, as in `L knee`."""
+    side, _, part = name.partition("_")
+    return f"{side[0].upper()} {part}"
 
 
 def mcu_boards(scenario: Scenario) -> list[int]:

@@ -6,6 +6,8 @@ const SVG = "http://www.w3.org/2000/svg";
 const LAYERS = ["support", "leaders", "segments", "links", "boards", "labels", "marks"];
 const MARGIN = { top: 22, right: 34, bottom: 18 };
 const LABEL = { spacing: 15, characterWidth: 6.7, charactersMax: 14 };
+// A symbol repeats a board's state for readers who cannot tell the colours apart. They fit a radius of 6.
+const SYMBOLS = { starting: "M-2.6,0h.01M0,0h.01M2.6,0h.01", degraded: "M0,-3V.5M0,3v.01", "shut-down": "M-2.6,0H2.6", failed: "M-2,-2L2,2M2,-2L-2,2" };
 
 function create(parent, tag, attributes = {}) {
   const element = parent.appendChild(document.createElementNS(SVG, tag));
@@ -59,12 +61,16 @@ function arc([x, y], [a, b], offset) {
 export function drawKey(parent, hasSockets, twoLegs) {
   const entry = (row, label, tag, attributes) => {
     const item = row.appendChild(document.createElement("span"));
-    create(create(item, "svg", { viewBox: "-7 -7 14 14", "aria-hidden": true }), tag, attributes);
+    const icon = create(item, "svg", { viewBox: "-7 -7 14 14", "aria-hidden": true });
+    create(icon, tag, attributes);
     item.append(label);
+    return icon;
   };
   const [boards, links] = [0, 1].map(() => parent.appendChild(document.createElement("p")));
   for (const [status, label] of Object.entries(BOARD_LABELS)) {
-    if (status !== "socket" || hasSockets) entry(boards, label, "circle", { r: 5.5, class: `board ${status}` });
+    if (status === "socket" && !hasSockets) continue;
+    const icon = entry(boards, label, "circle", { r: 6.2, class: `board ${status}` });
+    if (SYMBOLS[status]) create(icon, "path", { d: SYMBOLS[status], class: `symbol ${status}` });
   }
   entry(boards, "enabled", "circle", { r: 5, class: "ring enabled" });
   for (const [status, label] of Object.entries(LINK_LABELS)) entry(links, label, "path", { d: "M-6,0H7", class: `cable ${status}` });
@@ -198,6 +204,8 @@ export class Drawing {
     for (const { joint, status, enabled } of view.boards) {
       const [[cx, cy], r] = [positions.get(joint), this.boardRadius(joint)];
       this.shape("boards", "circle", `board ${joint}`, { cx, cy, r, class: `board ${status}` });
+      const transform = `translate(${cx} ${cy}) scale(${r / 6})`;
+      this.shape("boards", "path", `symbol ${joint}`, { d: SYMBOLS[status] ?? "", transform, class: `symbol ${status}` });
       this.shape("boards", "circle", `ring ${joint}`, { cx, cy, r: r + 2, class: enabled ? "ring enabled" : "ring" });
       const description = `Board ${joint}: ${BOARD_LABELS[status]}${enabled ? ", enabled" : ""}`;
       this.grip("boards", "circle", "board", joint, description, { cx, cy, r: r + 4 });

@@ -4,7 +4,7 @@ import { MARGIN } from "./time_axis.js";
 
 const COLOURS = ["#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9"];
 const DASHES = [[], [6, 3], [8, 2, 2, 2], [2, 2], [12, 3], [4, 4]];
-export const [INK, SOFT, GRID, FAILED] = ["#1d2326", "#5b656b", "#e4e8e9", "#c0341d"];
+export const [INK, SOFT, GRID, FAILED] = ["#1d2326", "#5b656b", "#e4e8e9", "#a50f2d"];
 const PAD = 5;
 
 export const colour = (line) => COLOURS[line % COLOURS.length];

@@ -88,7 +88,7 @@ export class EpochStrip {
     Object.assign(pen, { fillStyle: FAILED, globalAlpha: 1 });
     if (cell.failed) pen.fillRect(left, 1, width, LANE_PX - 3);
     const bar = cell.never ? this.bars : Math.max((cell.rounds / roundsMax) * this.bars, 1);
-    pen.fillStyle = cell.never ? `${FAILED}88` : `${SOFT}88`;
+    pen.fillStyle = cell.never ? FAILED : `${SOFT}88`;
     pen.fillRect(left, height - bar, width, bar);
   }
 }

@@ -3,6 +3,7 @@
 
 import { LineChart, drawRuler, element, number, write } from "./chart.js";
 import { EpochPanel } from "./epoch_panel.js";
+import { PlotChoice } from "./plot_choice.js";
 import { EpochStrip, plural } from "./strip.js";
 import { TimeAxis } from "./time_axis.js";
 import { LiveData, RecordedData, ask } from "./timeline_data.js";
@@ -82,6 +83,7 @@ export class Timeline {
     this.charts.tabIndex = 0;
     this.charts.setAttribute("role", "group");
     this.charts.setAttribute("aria-label", `Plots. ${HINT}`);
+    this.choice = new PlotChoice(this.charts, () => this.redraw());
     let column = 1;
     this.lines = this.about.curves.filter(({ names }) => names.length).map((curves) => {
       column += curves.names.length;
@@ -91,6 +93,7 @@ export class Timeline {
     this.axis.attach(this.ruler, (seconds) => this.seek(this.eventsNear(seconds)[0]?.seconds ?? seconds));
     const bar = element(this.root, "div", "tl-bar");
     this.readout = element(bar, "span", "tl-readout tl-cursor");
+    bar.append(this.choice.buttons);
     const button = (text, label, action) => Object.assign(element(bar, "button", "", text), { title: label, ariaLabel: label, onclick: action });
     button("−", "Zoom out", () => this.axis.key("-", this.focus()));
     button("+", "Zoom in", () => this.axis.key("+", this.focus()));
@@ -102,6 +105,7 @@ export class Timeline {
   chart(curves, column) {
     const chart = new LineChart(this.charts, curves, column);
     this.axis.attach(chart.canvas, (seconds) => this.seek(seconds));
+    this.choice.add(curves.title, chart.figure);
     return chart;
   }
 
@@ -250,6 +254,7 @@ export class Timeline {
     const readAt = axis.cursor ?? (this.live ? Math.min(this.focus(), axis.to) : position ?? axis.from);
     const scene = { axis, position, readAt, newest: this.following && axis.cursor === null, events: events.length > MARKS_MAX ? [] : events };
     this.drawText(readAt);
+    this.choice.fit();
     // A scrollbar narrows the plots; strip and ruler must keep the same time scale.
     const scrollbar = `${this.charts.offsetWidth - this.charts.clientWidth}px`;
     for (const part of [this.stripPlace, this.ruler.parentElement]) part.style.marginRight = scrollbar;

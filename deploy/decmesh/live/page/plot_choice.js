@@ -1,0 +1,58 @@
+// Chooses the plots to show. A plot is never squeezed: those that do not fit are off until the user turns them on.
+
+import { element } from "./chart.js";
+
+const PLOT_HEIGHT_MIN_PX = 100;
+// The button of each plot by its title. The last plots are the first to make room.
+const LABELS = new Map([
+  ["Segment angles", "Angles"],
+  ["Packet loss", "Loss"],
+  ["Deadlines missed", "Deadlines"],
+  ["Joint torques", "Torques"],
+  ["Bus load", "Bus"],
+  ["MCU load", "MCU"],
+  ["Control errors", "Errors"],
+]);
+const rank = ({ title }) => [...LABELS.keys()].indexOf(title);
+
+export class PlotChoice {
+  constructor(area, onChange) {
+    Object.assign(this, { area, onChange, plots: [], automatic: true, fitted: "" });
+    this.buttons = Object.assign(document.createElement("span"), { className: "tl-choice", role: "group", ariaLabel: "Plots to show" });
+    area.style.setProperty("--plot-height", `${PLOT_HEIGHT_MIN_PX}px`);
+  }
+
+  add(title, figure) {
+    const plot = { title, figure, button: element(this.buttons, "button", "", LABELS.get(title) ?? title) };
+    plot.button.title = `Show or hide: ${title}`;
+    plot.button.onclick = () => {
+      this.automatic = false;
+      this.show(plot, figure.hidden);
+      if (!figure.hidden) this.scrollTo(plot);
+      this.onChange();
+    };
+    this.plots.push(plot);
+    this.show(plot, true);
+  }
+
+  show({ figure, button }, shown) {
+    figure.hidden = !shown;
+    button.setAttribute("aria-pressed", shown);
+  }
+
+  // Scrolls to a plot that the user has turned on, if the plots no longer fit.
+  scrollTo({ figure }) {
+    this.area.scrollTop += figure.getBoundingClientRect().top - this.area.getBoundingClientRect().top;
+  }
+
+  // Shows as many plots as fit, until the user has made a choice.
+  fit() {
+    const { area } = this;
+    const layout = `${area.offsetWidth} ${area.offsetHeight} ${this.plots.length}`;
+    if (!this.automatic || (layout === this.fitted && area.scrollHeight <= area.clientHeight)) return;
+    this.fitted = layout;
+    const shown = this.plots.toSorted((a, b) => rank(a) - rank(b));
+    for (const plot of shown) this.show(plot, true);
+    while (shown.length > 1 && area.scrollHeight > area.clientHeight) this.show(shown.pop(), false);
+  }
+}
