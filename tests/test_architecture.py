@@ -289,10 +289,13 @@ def test_imports_form_no_cycle(graph) -> None:
     ],
 )
 def test_user_text_is_escaped_in_one_place_per_output(pattern: str, allowed: set[str]) -> None:
-    """Other code uses `PlainConsole`, `csv_text`, `add_legend`, `encoded` and the report page."""
+    """Other code uses `PlainConsole`, `csv_text`, `add_legend`, `encoded` and the report page.
+
+    The examples are a user's scripts, which have only the public API and draw their own text.
+    """
     users = {
         _name(path)
-        for path in _files(*PRODUCT)
+        for path in set(_files(*PRODUCT)) - set(_files("deploy/examples"))
         if any(re.fullmatch(pattern, name) for name in _external_names(path))
     }
     assert users == allowed

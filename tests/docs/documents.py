@@ -16,7 +16,7 @@ class Block(NamedTuple):
     """A fenced block of a document."""
 
     kind: str
-    """`bash`, `text`, `toml`, `python`, or "" for a block that is not run."""
+    """`bash`, `console`, `text`, `toml`, `python`, or "" for a block that is not run."""
     text: str
     file: str | None
     """The file name under which the reader is asked to save the block."""
@@ -34,6 +34,26 @@ def blocks(path: Path) -> list[Block]:
         name = FILE_NAME.search(text[: fence.start()])
         result.append(Block(fence["kind"], fence["text"], name and name[1]))
     return result
+
+
+def session(block: Block) -> list[Block]:
+    """Split a `console` block into a `bash` block per command, each followed by its output."""
+    parts = re.findall(r"^\$ (.*\n)((?:(?!\$ ).*\n)*)", block.text, re.MULTILINE)
+    return [
+        Block(kind, text, None)
+        for part in parts
+        for kind, text in zip(("bash", "text"), part, strict=True)
+        if text
+    ]
+
+
+def matches(documented: str, printed: str) -> bool:
+    """Compare output. … matches any text within a line, or any lines if it stands alone."""
+    pattern = "\n".join(
+        "(?s:.*)" if line == "…" else re.escape(line).replace("…", ".*") + " *"
+        for line in documented.splitlines()
+    )
+    return re.fullmatch(pattern, printed.strip("\n")) is not None
 
 
 def section(path: Path, title: str) -> str:

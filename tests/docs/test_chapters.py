@@ -12,9 +12,15 @@ from decmesh.cli.application import app
 from decmesh.cli.study import SWEEP_COMMAND
 from decmesh.launch.twin import run_twin
 from decmesh.scenario.load import load
+from deploy.codegen.contents import headings
 from tests.docs.documents import CHAPTERS, DOCUMENTS, FENCE, ROOT, blocks, section, text_of
 
-OTHER_DOCUMENTS = [ROOT / "CONTRIBUTING.md", ROOT / "CHANGELOG.md", ROOT / "tests/bench/README.md"]
+OTHER_DOCUMENTS = [
+    ROOT / "CONTRIBUTING.md",
+    ROOT / "CHANGELOG.md",
+    ROOT / "tests/bench/README.md",
+    ROOT / "deploy/examples/README.md",
+]
 
 
 def name(path: Path) -> str:
@@ -23,14 +29,15 @@ def name(path: Path) -> str:
 
 def anchors(path: Path) -> set[str]:
     """Return the anchors that GitHub generates for a document's headings."""
-    titles = re.findall(r"^#+ (.*)$", text_of(path), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
+    return {heading.anchor for heading in headings(text_of(path))}
 
 
 def commands_in(text: str) -> list[str]:
     """Return the `decmesh` commands in fenced blocks and inline code."""
-    lines = [line for block in FENCE.finditer(text) for line in block["text"].splitlines()]
+    fenced = "".join(block["text"] for block in FENCE.finditer(text))
+    lines = fenced.replace("\\\n", " ").splitlines()
     lines += re.findall(r"`([^`]+)`", FENCE.sub("", text))
+    lines = [line.removeprefix("$ ") for line in lines]
     return [line for line in lines if re.match(r"(\.venv/bin/)?decmesh ", line)]
 
 
@@ -61,10 +68,10 @@ def test_documented_commands_parse(path: Path) -> None:
         if any(argument.isupper() or argument == "--help" for argument in argv):
             continue  # The command contains placeholders or prints help.
         command = root
-        while argv and hasattr(command, "commands"):
+        while argv and hasattr(command, "commands") and not argv[0].endswith("-completion"):
             is_custom = SWEEP_COMMAND in command.commands and argv[0] not in command.commands
             command = command.commands[SWEEP_COMMAND if is_custom else argv.pop(0)]
-        if argv:
+        if argv and command is not root:
             command.make_context(line, argv)
 
 
