@@ -30,7 +30,7 @@ import pytest
 from decmesh.launch import rigs
 from protocol.wire.wiring import Rig
 from tests.decmesh.emulation import needs_emulator
-from tests.docs.documents import CHAPTERS, ROOT, Block, blocks
+from tests.docs.documents import CHAPTERS, ROOT, Block, blocks, matches, session
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
@@ -132,11 +132,7 @@ def expected(steps: list[Block]) -> Iterator[tuple[int, str]]:
 
 def check(steps: list[Block], out: list[str]) -> None:
     for number, text in expected(steps):
-        pattern = "\n".join(
-            "(?s:.*)" if line == "…" else re.escape(line).replace("…", ".*") + " *"
-            for line in text.splitlines()
-        )
-        assert re.fullmatch(pattern, out[number]), f"{out[number]!r} is not {text!r}"
+        assert matches(text, out[number]), f"{out[number]!r} is not {text!r}"
 
 
 def test_readme_commands_print_the_documented_output(tmp_path: Path) -> None:
@@ -188,12 +184,15 @@ def test_mcu_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: Path)
         "git clone … decmesh\nSHORTER=\nexport SHORTER\n. decmesh/.venv/bin/activate\n",
         None,
     )
+    first, *others = blocks(CHAPTERS / "mcu.md")
     steps = [
         block._replace(text=re.sub(r"duration_s=[\d.]+", "duration_s=0.03", block.text))
-        for block in blocks(CHAPTERS / "mcu.md")
+        for block in others
         if block.kind
     ]
-    out = run_blocks([start, *steps], tmp_path)
+    opening = [start, *session(first)]
+    out = run_blocks([*opening, *steps], tmp_path)
+    check(opening, out)
     source = tmp_path / "my-firmware" / "servo.c"
     assert source.read_bytes() != source.with_suffix(".c.bak").read_bytes()
     summary = json.loads((tmp_path / "stiffer" / "summary.json").read_bytes())
