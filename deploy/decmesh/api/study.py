@@ -16,6 +16,10 @@ from decmesh.studies.study.files import row_columns, write_rows
 from decmesh.studies.study.request import StudyRequest, check_request, study_request
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.source import StudySource, load_source
+from decmesh.studies.study.task import Row, StudyTask
+from decmesh.sweep.journal import DIGEST
+from decmesh.sweep.runner import Sweep
+from protocol.robot.scenario import ScenarioError
 
 Variation = Mapping[str | tuple[str, ...], Any] | str | Iterable[str]
 
@@ -40,8 +44,8 @@ def study(
         table = decmesh.study("paper", {"link.loss": [0, 0.2, 0.4]}, seeds=3)
 
     A run that is invalid or crashes is a row with `ending` = `failed` and its error in `failure`.
-    Raises `ScenarioError` if the scenario is invalid before any variation, and `FailedError` if
-    another argument is.
+    Raises `ScenarioError` if the scenario is invalid before any variation or at every point, and
+    `FailedError` if another argument is invalid.
 
     Args:
         scenario: A built-in scenario's name, a TOML file or a `decmesh.Scenario`.
@@ -64,23 +68,33 @@ def study(
         seeds = whole_number("seeds", seeds)
         changes = {**(set or {}), **({} if seed is None else {"run.seed": seed})}
         source, settings = _base(scenario, changes, listed(require))
-        request = _request(source, settings, vary, listed(measure), (samples, sampling), seeds)
+        measured = [name.strip() for names in listed(measure) for name in str(names).split(",")]
+        request = _request(source, settings, vary, measured, (samples, sampling), seeds)
         with open_sweep(SCENARIO_RUNS, out, scheduler, workers) as sweep:
             table = _run(request, sweep, seeds, notes, write=out is not None)
-    if failures := [row["failure"] for row in table if row.get("failure")]:
-        notes.append(f"{len(failures)} of {len(table)} runs failed; first error: {failures[0]}")
-    warn([*request.warnings, *notes])
+    warn([*request.warnings, *notes, *_failure_notes(table)])
     return table
+
+
+def _failure_notes(table: Table) -> list[str]:
+    """Return a note if a run failed. Raises `ScenarioError` if no point was valid."""
+    failures = [row["failure"].removeprefix("--set ") for row in table if row.get("failure")]
+    if not failures:
+        return []
+    if not any(row.get(DIGEST) for row in table):
+        raise ScenarioError(f"no point of the study is valid; first error: {failures[0]}")
+    return [f"{len(failures)} of {len(table)} runs failed; first error: {failures[0]}"]
 
 
 def _base(
     scenario: str | PathLike[str] | EditableScenario, changes: Changes, require: list[str]
 ) -> tuple[StudySource, list[str]]:
     """Return the scenario and its `--set` options, which a study orders among the varied keys."""
-    is_object = isinstance(scenario, EditableScenario)
-    source: StudySource = (
-        importable_tables(scenario, None, None, ()) if is_object else fspath(scenario)  # type: ignore[arg-type]
-    )
+    source: StudySource
+    if isinstance(scenario, EditableScenario):
+        source = importable_tables(scenario, None, None, ())
+    else:
+        source = fspath(scenario)
     settings = [f"{key}={setting_text(key, value)}" for key, value in changes.items()]
     if require:
         stated = load_source(source, settings, lambda _source: False).requirements
@@ -127,7 +141,14 @@ def _key_group(keys: str | tuple[str, ...], values: Any) -> list[design.VariedKe
     ]
 
 
-def _run(request: StudyRequest, sweep: Any, seeds: int, notes: list[str], *, write: bool) -> Table:
+def _run(
+    request: StudyRequest,
+    sweep: Sweep[StudyTask, Row],
+    seeds: int,
+    notes: list[str],
+    *,
+    write: bool,
+) -> Table:
     with progress("study", len(request.points) * seeds, "left") as advance:
         runner = Study(
             request.scenario,

@@ -10,6 +10,8 @@ import pytest
 import decmesh
 from decmesh import packages
 from decmesh.launch.native.block import Block
+from plant_server.session.status import status
+from protocol.version import RELEASE
 from tests.decmesh import recordings
 from tests.recorded import first_difference, read_spool_of
 
@@ -147,3 +149,35 @@ def test_dir_lists_exactly_the_public_names() -> None:
     assert all(getattr(decmesh, name) is not None for name in decmesh.__all__)
     with pytest.raises(AttributeError, match="has no attribute 'fly'"):
         decmesh.fly  # noqa: B018 - the access itself raises
+
+
+def test_the_version_is_the_release() -> None:
+    assert decmesh.__version__ == RELEASE
+
+
+def test_boards_have_the_states_that_the_status_reports() -> None:
+    robot, seen = decmesh.Robot("paper", set=SHORT), set()
+    robot.unplug("knee", duration_s=0.02)
+    for ticks in [1] * 30 + [20] * 4:
+        robot.step(ticks)
+        reported = status(robot._twin.lockstep, robot._watch).boards
+        assert robot.boards == {board.joint: board.state for board in reported}
+        seen.add(robot.boards["knee"])
+    assert seen >= {"absent", "syncing", "running"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "keys", "kind"),
+    [
+        ("loss", {"loss": 0.5, "duration_s": 0.1}, "faults"),
+        ("delay", {"delay_ms": 3, "link": "knee-hip"}, "faults"),
+        ("translate", {"peak_to_peak_m": 0.01, "stimulus": {"kind": "prts"}}, "translation"),
+    ],
+)
+def test_a_command_name_gives_the_same_event(name: str, keys: dict[str, Any], kind: str) -> None:
+    robot = decmesh.Robot("paper", set=SHORT)
+    robot.do(name, **keys)
+    robot.step(200)
+    scheduled = decmesh.run("paper", set={**SHORT, "event": [{"do": kind, "at_s": 0, **keys}]})
+    assert digest(robot.result()) == digest(scheduled) != digest(decmesh.run("paper", set=SHORT))
