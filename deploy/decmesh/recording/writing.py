@@ -23,7 +23,13 @@ from decmesh.recording.mcap.channels import channels
 from decmesh.recording.mcap.container import StoredMessage
 from decmesh.recording.mcap.log_time import RELEASE_NS, log_time_ns
 from decmesh.recording.mcap.messages import Series, single
-from decmesh.recording.mcap.non_finite import non_finite_rows, non_finite_schema
+from decmesh.recording.mcap.non_finite import (
+    FieldPath,
+    general_schema,
+    non_finite_fields,
+    non_finite_rows,
+    non_finite_schema,
+)
 from decmesh.recording.mcap.reader import FORMAT, METADATA, read_batches
 from decmesh.recording.mcap.viewer_messages import ViewerPublisher
 from decmesh.recording.mcap.writer import MessageWriter
@@ -34,6 +40,11 @@ from decmesh.upgrade.origin import Origin
 from plant_server.session.record import CUT_OFF
 from protocol.version import RELEASE
 from protocol.wire.frames import VERSION
+
+VARIANTS_MAX = 1000
+"""Channels for particular non-finite fields. Further ones share one channel per topic."""
+Variant = tuple[FieldPath, ...] | None
+"""The non-finite fields of a channel's messages; None for any."""
 
 
 def write_recording(
@@ -110,8 +121,8 @@ class _DeclaredChannels:
             topic: writer.add_channel(topic, numbers[kind]) for topic, kind in self._kinds.items()
         }
         self._topics = {number: topic for topic, number in self._numbers.items()}
-        self._non_finite_schemas: dict[ChannelKind[Any], int] = {}
-        self._non_finite_numbers: dict[str, int] = {}
+        self._non_finite_schemas: dict[tuple[ChannelKind[Any], Variant], int] = {}
+        self._non_finite_numbers: dict[tuple[str, Variant], int] = {}
 
     def add(self, all_series: Iterable[Series], *, by_tick: bool = True) -> None:
         """Write series one after another, or merged by tick with their order kept within a tick."""
@@ -139,22 +150,30 @@ class _DeclaredChannels:
     def _write(
         self, numbers: Integers, times_ns: NDArray[np.uint64], data: Sequence[bytes]
     ) -> None:
-        """Write messages in order. A topic's second channel is declared just before its use."""
-        first = 0
+        """Write messages in order. A topic's further channels are declared just before use."""
+        first, declared = 0, self._non_finite_numbers
         for row in non_finite_rows(data):
             topic = self._topics[numbers[row]]
-            if topic not in self._non_finite_numbers:
+            variant: Variant = non_finite_fields(self._schemas[self._kinds[topic]], data[row])
+            if not variant:
+                continue
+            if (topic, variant) not in declared and len(declared) >= VARIANTS_MAX:
+                variant = None
+            if (topic, variant) not in declared:
                 self._writer.add_messages(numbers[first:row], times_ns[first:row], data[first:row])
-                self._declare_non_finite(topic)
+                self._declare_non_finite(topic, variant)
                 first = row
-            numbers[row] = self._non_finite_numbers[topic]
+            numbers[row] = declared[topic, variant]
         self._writer.add_messages(numbers[first:], times_ns[first:], data[first:])
 
-    def _declare_non_finite(self, topic: str) -> None:
+    def _declare_non_finite(self, topic: str, variant: Variant) -> None:
         kind, schemas = self._kinds[topic], self._non_finite_schemas
-        if kind not in schemas:
-            schemas[kind] = self._add_schema(non_finite_schema(self._schemas[kind]))
-        self._non_finite_numbers[topic] = self._writer.add_channel(topic, schemas[kind])
+        if (kind, variant) not in schemas:
+            usual = self._schemas[kind]
+            schema = general_schema(usual) if variant is None else non_finite_schema(usual, variant)
+            schemas[kind, variant] = self._add_schema(schema)
+        number = self._writer.add_channel(topic, schemas[kind, variant])
+        self._non_finite_numbers[topic, variant] = number
 
     def _add_schema(self, schema: dict[str, Any]) -> int:
         return self._writer.add_schema(schema["title"], msgspec.json.encode(schema))

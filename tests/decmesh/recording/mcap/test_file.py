@@ -170,9 +170,8 @@ def type_mismatch(value: Any, schema: dict[str, Any]) -> str | None:
     if "oneOf" in schema:
         constants = [option["const"] for option in schema["oneOf"]]
         return None if value in constants else f"one of {constants}"
-    if schema["type"] == ["number", "string"]:
-        spelled = isinstance(value, str) and re.search(schema["pattern"], value)
-        return None if spelled else type_mismatch(value, {"type": "number"})
+    if "pattern" in schema and not (isinstance(value, str) and re.search(schema["pattern"], value)):
+        return str(schema["pattern"])
     allowed: tuple[type, ...] = (KINDS.get(schema["type"], str),)
     if schema["type"] == "number":
         allowed = (float, int)
@@ -181,13 +180,21 @@ def type_mismatch(value: Any, schema: dict[str, Any]) -> str | None:
 
 def problems(value: Any, schema: dict[str, Any], location: str) -> Iterator[str]:
     """Yield the violations of a JSON schema. A field that it does not list is one too."""
-    if (expected := type_mismatch(value, schema)) is not None:
+    if "anyOf" in schema:
+        if all(any(problems(value, option, location)) for option in schema["anyOf"]):
+            yield f"{location} is {value!r}, which fits no option"
+    elif (expected := type_mismatch(value, schema)) is not None:
         yield f"{location} is {value!r}, not {expected}"
     elif isinstance(value, list):
+        first = schema.get("prefixItems", ())
         for i, item in enumerate(value):
-            yield from problems(item, schema["items"], f"{location}[{i}]")
+            item_schema = first[i] if i < len(first) else schema["items"]
+            yield from problems(item, item_schema, f"{location}[{i}]")
     elif schema.get("properties"):  # An object without properties may have any fields.
-        properties, required = schema["properties"], schema.get("required", ())
+        patterns = {
+            key.strip("^$"): one for key, one in schema.get("patternProperties", {}).items()
+        }
+        properties, required = schema["properties"] | patterns, schema.get("required", ())
         yield from (f"{location} lacks {name}" for name in required if name not in value)
         for name, item in value.items():
             if name in properties:
@@ -239,7 +246,7 @@ def test_non_finite_messages_keep_their_topic_and_order_and_replay(tmp_path: Pat
         assert schema.name == "decmesh.Observation"
         fields = json.loads(schema.data)["properties"]
         assert fields.keys() >= json.loads(message.data).keys()
-        assert fields["joint_rad"]["type"] == (["number", "string"] if off else "number")
+        assert fields["joint_rad"]["type"] == ("string" if off else "number")
     assert len({channel.id for _, channel, _ in stored}) == 2
     assert decmesh("replay", str(path)).returncode == 0
 
