@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.recording.arrays import LinkHistory, Recording
+from decmesh.recording.arrays import DeliveryStatus, LinkHistory, Recording
 from decmesh.recording.epochs import Epochs
 from decmesh.tabular.column_statistics import (
     finite_values,
@@ -89,8 +89,17 @@ def decisions_ns(recording: Recording, epochs: Epochs) -> Floats:
 
 
 def transit_times_ns(link: LinkHistory) -> Floats:
-    """Return the transit time of each frame, (T,). The two boards must share a clock."""
-    return between_ns(link.sent_ns, link.arrived_ns)
+    """Return the transit time of each frame, (T,). The two boards must share a clock.
+
+    It is NaN for a frame that had no receiver. A board that is plugged in gets such a frame by
+    retransmission, so the time would be that of its start-up.
+    """
+
+    def block_times(block: slice) -> Floats:
+        times_ns = between_ns(link.sent_ns[block], link.arrived_ns[block])
+        return np.where(link.delivery[block] == DeliveryStatus.NOBODY, np.nan, times_ns)
+
+    return blockwise(len(link.sent_ns), block_times)
 
 
 def ticks_ns(recording: Recording) -> Floats:

@@ -93,3 +93,5 @@ class Recording:
     """
     logs: dict[str, LogExcerpt] = field(default_factory=dict)
     """The start and end of each firmware's text output, by joint."""
+    reconnection_rejections: list[dict[str, int]] = field(default_factory=list)
+    """The part of `network_rejections` that is due to boards joining or leaving, if known."""

@@ -115,6 +115,7 @@ def leg_recording(recording: Recording, leg: int) -> Recording:
             if sender in boards and receiver in boards
         },
         network_rejections=recording.network_rejections[own],
+        reconnection_rejections=recording.reconnection_rejections[own],
         processes={name: use for name, use in recording.processes.items() if name not in others},
         logs={joint: log for joint, log in recording.logs.items() if joint not in others},
     )

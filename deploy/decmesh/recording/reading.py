@@ -20,6 +20,7 @@ from decmesh.recording.epochs import epochs
 from decmesh.recording.logical_digest import LogicalDigest
 from decmesh.recording.mcap import channels, topics, viewer_schema
 from decmesh.recording.realtime_times import RealtimeBuilder
+from decmesh.recording.reconnections import ReconnectionBuilder
 from decmesh.recording.replay.regenerated import regenerate
 from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import ALL_TICKS, WHOLE_RUN, TimeRange
@@ -95,11 +96,13 @@ class RecordingBuilder:
         self._links = _LinkBuilder(scenario, ticks) if links else None
         self._realtime = RealtimeBuilder(scenario, ticks) if scenario.realtime else None
         self._rejections = channels.RejectionsMessage([], [])
+        self._reconnections = ReconnectionBuilder(scenario.adjacency)
         self._whole = ticks == ALL_TICKS
 
     def add(self, chunk: RecordChunk) -> None:
         """Process the next chunk."""
         self._logs.add(chunk)
+        self._reconnections.add(chunk)
         for part in (self._motion, self._times, self._digest, self._links, self._realtime):
             if part is not None:
                 part.add(chunk)
@@ -115,6 +118,10 @@ class RecordingBuilder:
         plant_ns = self._times.plant.finish(run.ticks)
         boards_ns = self._times.boards.finish(run.ticks + 1)
         digest = None if self._whole else last.metadata.get("logical_sha256")
+        by_network = [
+            {entry.reason: entry.frames for entry in rejections.by_network if entry.joint == joint}
+            for joint in run.joints
+        ]
         return Recording(
             trajectory=run,
             facts=last.records.facts,
@@ -128,14 +135,8 @@ class RecordingBuilder:
             all_sent_ns=boards_ns[:-1, :, 2],
             epochs=epochs(run, follows_lag=Origin(last.records.facts).epochs_follow_lag),
             links=self._links.finish(run, boards_ns, rejections) if self._links else {},
-            network_rejections=[
-                {
-                    entry.reason: entry.frames
-                    for entry in rejections.by_network
-                    if entry.joint == joint
-                }
-                for joint in run.joints
-            ],
+            network_rejections=by_network,
+            reconnection_rejections=self._reconnections.finish(by_network, whole=self._whole),
             processes=resource_usage(run.joints, last.records.facts, self._times.latest),
             clocks_shared=clocks_shared(last.records.facts, self._times.latest),
             next_tick=self.next_tick,

@@ -1,6 +1,8 @@
 """The report's section on links: the delivery status and latency of their frames."""
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 
 import numpy as np
 
@@ -71,7 +73,7 @@ def traffic(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
         *_latency_figures(linked, latencies, pictures),
     ]
     if linked:
-        blocks += [_links_table(runs, linked), *_rejected_table(runs)]
+        blocks += [_links_table(runs, linked), *_rejected_table(runs), *_reconnections(runs)]
     if latencies:
         blocks.append(_latency_table(runs, latencies))
     blocks += remarks(runs, [run for run in runs if run.in_realtime], NO_BARRIER)
@@ -176,8 +178,10 @@ def _rejected_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
     rows = [
         (run, [joint, _reasons(rejected)])
         for run in runs
-        for joint, rejected in zip(run.joints, run.recording.network_rejections, strict=True)
-        if any(rejected.values())
+        for joint, total, expected in zip_longest(
+            run.joints, run.recording.network_rejections, run.recording.reconnection_rejections
+        )
+        if (rejected := Counter(total) - Counter(expected))
     ]
     if not rows:
         return []
@@ -187,6 +191,24 @@ def _rejected_table(runs: Sequence[ReportedRun]) -> list[PageTable]:
     )
     header = ["board", "rejected"]
     return [run_table(runs, "Unexpected rejected frames", reading, header, rows, last_is_text=True)]
+
+
+def _reconnections(runs: Sequence[ReportedRun]) -> Iterator[Block]:
+    """State how many frames were discarded because boards joined or left."""
+    for run in runs:
+        counts = [
+            f"{joint} {count:,}"
+            for joint, rejected in zip(
+                run.joints, run.recording.reconnection_rejections, strict=False
+            )
+            if (count := sum(rejected.values()))
+        ]
+        if counts:
+            text = (
+                "When a board joins or leaves, its neighbours retransmit their last frames, and "
+                f"receivers discard the outdated ones. Frames discarded: {', '.join(counts)}."
+            )
+            yield from remarks(runs, [run], text)
 
 
 def _latency_table(
@@ -200,7 +222,8 @@ def _latency_table(
     return run_table(
         runs,
         "One-way latency (ms)",
-        "Latency percentiles of each directed link, over the frames that have timestamps.",
+        "Latency percentiles of each directed link, over the frames that have timestamps. A frame "
+        "sent before its receiver was plugged in does not count.",
         ["link", *SPREAD_HEADER],
         rows,
     )
