@@ -18,7 +18,6 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 
 from decmesh.metrics.faults import Fault
-from decmesh.metrics.indices import ABBREVIATIONS
 from decmesh.plots.decimation import (
     bin_rows,
     min_max,
@@ -165,10 +164,7 @@ def labelled_rows(segments: int, limit: int) -> list[int]:
 def segment_labels(trajectory: Trajectory) -> dict[int, str]:
     """Return the legend labels of the segments that get one, by index."""
     names = trajectory.scenario.link_names
-    return {
-        segment: ABBREVIATIONS.get(names[segment], names[segment])
-        for segment in labelled_rows(len(names), LABELS_MAX)
-    }
+    return {segment: names[segment] for segment in labelled_rows(len(names), LABELS_MAX)}
 
 
 def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPlacement) -> None:

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lines
 from decmesh.metrics.faults import fault_list, faults
-from decmesh.metrics.requirements import violation_count_text
+from decmesh.metrics.requirements import violation_count_text, violations
 from decmesh.metrics.verdicts import VerdictKind, warning_lines
 from decmesh.report.page import Headline, Opening, Severity
 from decmesh.report.runs import ReportedRun, by_leg
@@ -30,13 +30,13 @@ FOOT_FAILURES = {
 ROUNDS, LATENCY, FAILED = "Rounds to agreement", "Consensus latency", "Failed elections"
 LEADER = "Time to leader"
 FAULTS_MAX = 6
+NAMES_LENGTH_MAX = 40
+"""Characters for a requirement or the kinds of warnings in the verdict, which is one line."""
 
 
 def opening(run: ReportedRun, *, several: bool) -> Opening:
     """Summarise one run; in a comparison, under its label."""
     severity, verdict = _verdict(run)
-    if violated := violation_count_text(run.analysis.requirements):
-        severity, verdict = "failure", f"{verdict}; {violated}"
     settings = f"{run.scenario.name}, seed {run.scenario.run.seed}, {MODES.get(run.mode, run.mode)}"
     trajectory = run.recording.trajectory
     failsafe = failsafe_summary(trajectory)
@@ -56,23 +56,62 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
 
 
 def _verdict(run: ReportedRun) -> tuple[Severity, str]:
-    ending, end = run.ending, f"{run.end_s:.10g} s"
-    kinds = [verdict.kind for verdict in run.analysis.verdicts]
+    """State the result in one line, worst part first. Only a clean, whole run has `Stood`."""
+    failures = [text for text in (_failure(run), _violation(run)) if text]
+    if not failures and not run.analysis.verdicts and _is_whole(run):
+        met = len(run.analysis.requirements)
+        requirements = f", {_counted(met, 'requirement')} met" if met else ""
+        return "good", f"Stood for {run.end_s:.10g} s, no warnings{requirements}"
+    parts = failures or [_warnings(run)]
+    line = "; ".join(filter(None, [*parts, _extent(run)]))
+    return "failure" if failures else "caution", line[0].upper() + line[1:]
+
+
+def _is_whole(run: ReportedRun) -> bool:
+    return run.ending == COMPLETE and run.recording.complete and not run.is_excerpt
+
+
+def _failure(run: ReportedRun) -> str:
     if collapse := run.analysis.collapse:
-        return "failure", f"Fell: collapsed at {collapse.tick * run.scenario.run.tick_s:.10g} s"
-    if ending in ENDINGS:
-        return "failure", f"{ENDINGS[ending]} at {end}"
-    for kind, text in (FOOT_FAILURES | FAILURES if run.two_legs else FAILURES).items():
-        if kind in kinds:
-            return "failure", f"{text}; no fall in {end}"
-    warnings = f"{len(kinds) or 'no'} warning{'' if len(kinds) == 1 else 's'}"
+        return f"Fell: collapsed at {collapse.tick * run.scenario.run.tick_s:.10g} s"
+    if run.ending in ENDINGS:
+        return f"{ENDINGS[run.ending]} at {run.end_s:.10g} s"
+    kinds = {verdict.kind for verdict in run.analysis.verdicts}
+    failures = FOOT_FAILURES | FAILURES if run.two_legs else FAILURES
+    return next((text for kind, text in failures.items() if kind in kinds), "")
+
+
+def _violation(run: ReportedRun) -> str:
+    results = run.analysis.requirements
+    match violations(results):
+        case [only] if len(only.requirement) <= NAMES_LENGTH_MAX:
+            return f"requirement {only.requirement} violated"
+        case _:
+            return violation_count_text(results)
+
+
+def _warnings(run: ReportedRun) -> str:
+    if not (verdicts := run.analysis.verdicts):
+        return ""
+    count = _counted(len(verdicts), "warning")
+    kinds = ", ".join(dict.fromkeys(verdict.kind for verdict in verdicts))
+    return f"{count} ({kinds})" if len(kinds) <= NAMES_LENGTH_MAX else count
+
+
+def _extent(run: ReportedRun) -> str:
+    """State the time that a run without a fall covers; empty after a fall."""
+    end = f"{run.end_s:.10g} s"
+    if run.analysis.collapse or run.ending in ENDINGS:
+        return ""
     if run.is_excerpt:
-        stood = f"Stood from {run.start_s:.10g} s to {end}"
-    elif ending == COMPLETE:
-        stood = f"Stood for {end}"
-    else:
-        return "caution", f"Ended early at {end} ({ending}), {warnings}"
-    return "caution" if kinds else "good", f"{stood}, {warnings}"
+        return f"excerpt only, no fall from {run.start_s:.10g} s to {end}"
+    if run.ending != COMPLETE:
+        return f"ended early at {end} ({run.ending})"
+    return f"no fall in {end}" if run.recording.complete else f"the recording ends at {end}"
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
 def _headlines(run: ReportedRun) -> list[Headline]:

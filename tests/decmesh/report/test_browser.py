@@ -119,3 +119,16 @@ def test_the_verdicts_are_on_the_first_screen(browser: Browser) -> None:
 def test_killed_run_has_a_warning_in_the_header(browser: Browser) -> None:
     warning = browser.evaluate("document.querySelector('header [role=alert]').textContent")
     assert "paper (twin) is incomplete" in warning
+
+
+def test_a_laptop_shows_one_line_verdicts_and_keeps_the_contents_in_view(browser: Browser) -> None:
+    if browser.width != DESKTOP:
+        return
+    boxes = "[...document.querySelectorAll('%s')].map(e => e.getBoundingClientRect().%s)"
+    assert max(browser.evaluate(boxes % (".result", "height"))) < 35
+    browser.evaluate("scrollTo({top: 3000, behavior: 'instant'})")
+    bottoms = browser.evaluate(boxes % ("nav a", "bottom"))
+    browser.evaluate("scrollTo({top: 0, behavior: 'instant'})")
+    assert 0 < min(bottoms) < max(bottoms) < 680
+    (text_left,) = browser.evaluate(boxes % ("h1", "left"))
+    assert max(browser.evaluate(boxes % ("nav a", "right"))) < text_left

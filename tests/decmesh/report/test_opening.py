@@ -4,13 +4,15 @@ from dataclasses import astuple, replace
 
 import pytest
 
+from decmesh.plots.drawing import segment_labels
+from decmesh.recording.time_range import EXCERPT
 from decmesh.report.compose import compose
 from decmesh.report.opening import opening
 from decmesh.report.page import PageTable
 from decmesh.report.runs import analyse_recording
 from decmesh.text.abbreviations import explained
 from protocol.robot.events import Departure
-from tests.decmesh.recordings import recording, run
+from tests.decmesh.recordings import recording, run, unfinished
 
 SHORT = "run.duration_s=1"
 FALLS = ("hotplug-limp", 'event=[{at_s=0.0, do="unplug", joint="knee"}]')
@@ -85,6 +87,34 @@ def test_captions_explain_the_abbreviations():
     first_blocks = {section.anchor: section.blocks[0] for section in page.sections}
     figure, table = first_blocks["motion"], first_blocks["performance"]
     assert page.title == "paper"
-    assert all(f" {name}: " in figure.reading for name in ("TS", "THS", "SS"))
+    assert "THS" not in figure.reading
     assert all(f" {name}: " in table.reading for name in ("TS", "KNEE", "BS"))
     assert explained([]) == ""
+
+
+@pytest.mark.parametrize(
+    ("scenario", "changes", "verdict"),
+    [
+        (("paper", SHORT), {}, "Stood for 1 s, no warnings"),
+        (("paper", SHORT, 'require=["fell == 0"]'), {}, "Stood for 1 s, no warnings, 1 req"),
+        (("paper", SHORT, 'require=["fell == 1"]'), {}, "Requirement fell == 1 violated; no fall"),
+        (("paper", SHORT, 'require=["fell == 1", "fell > 0"]'), {}, "2 of 2 requirements violated"),
+        (("lossy", SHORT, "link.0.loss=0.6"), {}, "1 warning (failed-elections); no fall in 1 s"),
+        (("paper", SHORT), {"ending": "stopped"}, "Ended early at 1 s (stopped)"),
+        (("paper", SHORT), {"ending": EXCERPT}, "Excerpt only, no fall from 0 s to 1 s"),
+        (FALLS, {}, "Fell"),
+    ],
+)
+def test_the_verdict_starts_with_the_worst_result(scenario, changes, verdict):
+    result = opening(reported(replace(run(*scenario), **changes)), several=False)
+    assert result.verdict.startswith(verdict)
+    assert ("Stood" in result.verdict) == (result.severity == "good")
+
+
+def test_an_incomplete_recording_is_not_good():
+    incomplete = analyse_recording(unfinished(recording(run("paper", SHORT))), "folder")
+    assert opening(incomplete, several=False).severity == "caution"
+
+
+def test_the_motion_legend_has_the_segment_names_of_the_scenario():
+    assert list(segment_labels(run("paper", SHORT)).values()) == ["shank", "thigh", "trunk"]

@@ -9,7 +9,6 @@ from functools import partial
 import numpy as np
 
 from decmesh.failure import FailedError
-from decmesh.metrics.indices import ABBREVIATIONS
 from decmesh.plots import figures
 from decmesh.report.charts.spacetime import Scene, first_lossy_epoch, spacetime
 from decmesh.report.charts.strips import Strips, limits, strips
@@ -44,15 +43,12 @@ def motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Section:
 def _planar_motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Figure:
     motions = [(run.label if pictures.several else "", run.recording.trajectory) for run in runs]
     strip = any(run.epochs is not None for run in runs)
-    segments = {name for _, trajectory in motions for name in trajectory.scenario.link_names}
-    names = [short for name, short in reversed(ABBREVIATIONS.items()) if name in segments]
     return Figure(
         "Motion",
         "A: segment angles from the vertical. Faults and disturbances are labelled at their start, "
         "and shaded unless they last throughout. With elections, bars below show when each board "
         "is enabled. B: path of the centre of mass, one dot per 10 ms (fewer beyond 60 s). "
-        "C: body poses, evenly spaced along the motion. In B and C, time runs from light to dark."
-        + explained(names),
+        "C: body poses, evenly spaced along the motion. In B and C, time runs from light to dark.",
         [pictures.add("motion", partial(figures.stacked_figure, motions, strip=strip))],
         wide=True,
     )
