@@ -156,6 +156,12 @@ def judged(requirement: Requirement, value: float | None) -> RequirementResult:
     return RequirementResult(str(requirement), *requirement, value, infinite, met, message)
 
 
+def violated_requirement(message: str) -> str | None:
+    """Return the requirement that a message of `judged` reports as violated; else None."""
+    requirement, found, _ = message.partition(" is violated: the value is ")
+    return requirement if found else None
+
+
 def value_text(requirement: Requirement, value: float | None) -> str:
     """Format a value, with all its digits if rounding would move it to or across the limit."""
     if value is None or isinf(value):

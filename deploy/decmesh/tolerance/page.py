@@ -1,10 +1,14 @@
 """The HTML page of a stress test."""
 
+from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
+from typing import TypeVar
 
 from matplotlib import style
 from matplotlib.figure import Figure as Drawing
 
+from decmesh.metrics.requirements import violated_requirement
 from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.report.page import (
     SVG_BYTES_MAX,
@@ -21,8 +25,10 @@ from decmesh.report.page import (
 )
 from decmesh.tolerance import charts, claim_text, result_text
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
+from decmesh.tolerance.trial import REQUIREMENT
 from protocol.version import RELEASE
 
+Failure = TypeVar("Failure", Finding, ToleranceRow)
 NO_BREAK = "\N{NO-BREAK SPACE}"
 TWO_LEGS = (
     "The robot has two legs, and a fault of a link, board, sensor or motor hits only that part."
@@ -31,6 +37,7 @@ TWO_LEGS = (
 
 def stress_page(result: StressResult) -> Page:
     """Compose the page and draw its figures."""
+    result = _with_named_requirements(result)
     with style.context(["default", STYLE]):
         sections = [
             Section(anchor, title, blocks)
@@ -56,8 +63,51 @@ def stress_page(result: StressResult) -> Page:
         sections=sections,
         warnings=result.notes,
         footer=f"Written by decmesh {RELEASE}. stress.json has all values.",
-        openings=[_opening(result)],
+        openings=[_with_violations(_opening(result), result)],
     )
+
+
+def _violated(failure: Finding | ToleranceRow) -> list[str]:
+    return [*dict.fromkeys(filter(None, map(violated_requirement, failure.messages)))]
+
+
+def _named(failure: Failure) -> Failure:
+    """Replace the kind `requirement` by the requirements that were violated."""
+    names = [f"{REQUIREMENT} {text}" for text in _violated(failure)] or [REQUIREMENT]
+    kinds = [name for kind in failure.kinds for name in (names if kind == REQUIREMENT else [kind])]
+    return failure._replace(kinds=kinds)
+
+
+def _with_named_requirements(result: StressResult) -> StressResult:
+    loss, bursts = (
+        part and part._replace(finding=part.finding and _named(part.finding))
+        for part in (result.loss, result.bursts)
+    )
+    search = result.search
+    return result._replace(
+        baseline=result.baseline and _named(result.baseline),
+        tolerance=[_named(row) for row in result.tolerance],
+        loss=loss,
+        bursts=bursts,
+        search=search and search._replace(findings=[_named(one) for one in search.findings]),
+        claims=[one._replace(finding=one.finding and _named(one.finding)) for one in result.claims],
+    )
+
+
+def _with_violations(opening: Opening, result: StressResult) -> Opening:
+    """Add a line for each requirement that added faults have violated."""
+    failures: list[Finding | ToleranceRow | None] = [
+        *result.tolerance,
+        *(part.finding for part in (result.loss, result.bursts) if part),
+        *(result.search.findings if result.search else ()),
+        *(claim.finding for claim in result.claims),
+    ]
+    counts = Counter(text for failure in failures if failure for text in _violated(failure))
+    lines = [
+        f"Requirement {text} is violated in {result_text.counted(count, 'finding')}."
+        for text, count in counts.most_common()
+    ]
+    return replace(opening, warnings=[*opening.warnings, *lines])
 
 
 def _opening(result: StressResult) -> Opening:
@@ -187,14 +237,14 @@ def _messages(findings: list[tuple[str, list[str]]]) -> PageTable:
 
 
 def _outages(result: StressResult) -> Iterator[Block]:
-    if rows := [row for row in result.tolerance if row.outages]:
+    if rows := [row for row in result.tolerance if any(outage.failed for outage in row.outages)]:
         yield Remark(
             "Each mark is one run. A grey dot passed, a red cross failed, and the ring marks the"
-            " shortest failure."
+            " shortest failure. Targets without a failure have no panel."
         )
         images = [_image(charts.outage_map(row, result), _panel_title(row)) for row in rows]
         caption = "All panels have the same scales. The duration is logarithmic."
-        yield Figure("Start and duration of every tested outage", caption, images)
+        yield Figure("Start and duration of the tested outages", caption, images)
 
 
 def _panel_title(row: ToleranceRow) -> str:
@@ -208,12 +258,13 @@ def _loss(loss: LossResult) -> Iterator[Block]:
     yield Remark(result_text.loss_result(loss))
     if not loss.curve:
         return
-    yield Figure(
-        f"Failure probability against {result_text.loss_name(loss)}",
-        "Every link loses frames at random throughout the run, and each run has its own seed."
-        " Each interval holds for its own rate.",
-        [_image(charts.loss_curve(loss))],
-    )
+    if has_failures := any(point.failures for point in loss.curve):
+        yield Figure(
+            f"Failure probability against {result_text.loss_name(loss)}",
+            "Every link loses frames at random throughout the run, and each run has its own seed."
+            " Each interval holds for its own rate.",
+            [_image(charts.loss_curve(loss))],
+        )
     if (finding := loss.finding) is not None:
         yield Remark(
             f"{finding.scenario.name} fails with {'; '.join(finding.faults)}:"
@@ -225,7 +276,7 @@ def _loss(loss: LossResult) -> Iterator[Block]:
         [name.capitalize() for name in result_text.LOSS_HEADER],
         [result_text.loss_cells(point) for point in loss.curve],
         text_columns=frozenset(),
-        folded=True,
+        folded=has_failures,
     )
 
 

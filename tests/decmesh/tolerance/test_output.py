@@ -172,7 +172,7 @@ def test_the_page_is_self_contained_and_user_text_stays_text() -> None:
     html = stress_page(result(scenario=name, tolerance=rows, loss=loss(), notes=[name])).html()
     assert escape(name) in html
     assert not re.search("<i>|<script", html)
-    assert re.findall(r'src="([^;]*)', html) == ["data:image/svg+xml"] * 3
+    assert re.findall(r'src="([^;]*)', html) == ["data:image/svg+xml"] * 2
     for text in ("42 ms", "no failure up to 1 s in 3 runs", "Tolerated loss: 20 %", "decmesh run"):
         assert text in html
 
