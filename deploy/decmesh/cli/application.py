@@ -46,11 +46,24 @@ decmesh help COMMAND shows options and an example; help --all describes all.
 Options: -h, --help, --version, --install-completion, --show-completion"""
 
 
+def _print_overview(ctx: Any, _option: Any, requested: bool) -> None:
+    if requested and not ctx.resilient_parsing:
+        print(ctx.get_help(), end="")
+        ctx.exit()
+
+
 class RootCommand(TyperGroup):
     """The `decmesh` command, whose subcommands come from `command_table`."""
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**{**settings, "commands": LazyCommands()})
+
+    def get_help_option(self, ctx: Any) -> Any:
+        """Return `--help` without the blank line that Typer appends, as the screen is full."""
+        option = super().get_help_option(ctx)
+        if option is not None:
+            option.callback = _print_overview
+        return option
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         """Print the help without importing any command."""

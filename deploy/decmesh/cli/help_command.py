@@ -4,11 +4,14 @@ from typing import Annotated, Any
 
 import typer
 
-from decmesh.cli.command_table import ENTRIES
+from decmesh.cli.command_summaries import SUMMARIES
+
+SWEEP = "SCENARIO"
+"""The subcommand of `study` that stands for any scenario."""
 
 
 def _complete_command(incomplete: str) -> list[str]:
-    return [name for name in ENTRIES if name.startswith(incomplete)]
+    return [name for name in SUMMARIES if name.startswith(incomplete)]
 
 
 def show_help(
@@ -32,6 +35,8 @@ def show_help(
     for name in names or []:
         if not hasattr(context.command, "commands"):
             raise typer.BadParameter(f"{context.command_path} has no subcommand {name!r}")
-        _, command, _ = context.command.resolve_command(context, [name])
+        members = context.command.commands
+        is_sweep = name not in members and SWEEP in members
+        _, command, _ = context.command.resolve_command(context, [SWEEP if is_sweep else name])
         context = command.context_class(command, info_name=name, parent=context)
     print(context.get_help(), end="")

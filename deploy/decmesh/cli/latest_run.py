@@ -47,9 +47,14 @@ def latest_run() -> Path:
         line = "no run was found in this folder; name a run folder, or start decmesh run paper"
         raise FailedError(ExitCode.BAD_INPUT, line)
     latest = max(starts, key=lambda folder: (starts[folder], folder))
-    state = " (still running, or killed)" if (latest / CLAIM).exists() else ""
-    log(f"using the latest run: {latest}{state}")
+    log(f"using the latest run: {latest}{_state(latest)}")
     return latest
+
+
+def _state(run: Path) -> str:
+    if (run / CLAIM).exists():
+        return " (still running, or killed)"
+    return "" if (run / MCAP).exists() else " (no run.mcap: still running, failed or only a spool)"
 
 
 def _start(folder: Path) -> int | None:

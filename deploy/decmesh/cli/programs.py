@@ -200,6 +200,9 @@ def _options_of_plant(selector: Text) -> list[str]:
     while not rigs.running():
         time.sleep(POLL_S)
     rig = find_rig(selector)
+    address = f"{rig.host}:{rig.base_port}"
+    if entry := rig_file_entry(rig):
+        log(f"joining the plant at {address} ({entry['scenario']})")
     while entry := rig_file_entry(rig):
         if "board_options" in entry:
             return list(entry["board_options"])
@@ -208,7 +211,6 @@ def _options_of_plant(selector: Text) -> list[str]:
         if not (file.parent / CLAIM).exists():  # No launcher is about to write the file.
             break
         time.sleep(POLL_S)
-    address = f"{rig.host}:{rig.base_port}"
     raise typer.BadParameter(f"the scenario of the plant at {address} is unknown; add --scenario")
 
 

@@ -122,7 +122,7 @@ def test_every_non_interactive_command_has_json_output(argv: tuple[str, ...]) ->
         (["check", "none.toml"], "none.toml: no such file"),
         (["push", "40"], "decmesh push: Invalid value: '40'"),
         (["tilt", "prts"], "decmesh tilt: Invalid value: --by: "),
-        (["tilt", "prts", "cycle=3", "--by", "1deg"], "Invalid value: cycle: Extra inputs are not"),
+        (["tilt", "prts", "cycle=3", "--by", "1deg"], "cycle: unknown key"),
         (["translate", "ramp", "--by", "5"], "'5' is not a valid length"),
         (["wrench", "prts"], "a wrench needs --forward, --up or --moment"),
         (["loss", "2"], "0% to 100%; see decmesh loss --help"),

@@ -43,8 +43,12 @@ def test_the_short_option_and_the_help_command_print_the_same_help() -> None:
         assert output_of("help", *path) == text
 
 
+def test_any_scenario_selects_the_help_of_a_sweep() -> None:
+    assert "--vary" in output_of("help", "study", "paper")
+
+
 def test_the_main_help_and_a_prompt_fit_80_by_24() -> None:
-    lines = output_of("--help").splitlines()
+    lines = CliRunner().invoke(app, ["--help"]).output.splitlines()
     assert len(lines) < 24
     assert max(map(len, lines)) < 80
 

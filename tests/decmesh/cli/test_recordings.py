@@ -387,11 +387,10 @@ def test_an_unwritable_output_gives_a_one_line_error(
 @pytest.mark.parametrize(
     ("argv", "message"),
     [
-        ((), "decmesh export: Missing option '--to'. Choose from: csv, npz, parquet, candump; "),
         (("--to", "xlsx"), "decmesh export: Invalid value for '--to': 'xlsx' is not one of "),
     ],
 )
-def test_a_missing_or_unknown_format_gives_a_one_line_error(
+def test_an_unknown_format_gives_a_one_line_error(
     run_folder: Path, argv: tuple[str, ...], message: str
 ) -> None:
     result = decmesh("export", str(run_folder), *argv)

@@ -1,0 +1,33 @@
+"""A robot of `decmesh plant` and `decmesh board`, in which no board is given the scenario."""
+
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from plant_server.spool.spool import read_spool
+from protocol.process.exit_codes import ExitCode
+from tests.system.rig import CRAWL, TIMEOUT_S, Rig, eventually, full_speed, output_of, status_of
+
+
+def test_boards_find_the_plant_and_a_killed_one_can_be_restarted(
+    make_rig: Callable[..., Rig], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    rig = make_rig()
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))  # Hides the robots of other tests.
+    spool = tmp_path / "run.spool"
+    ankle = rig.start("decmesh", "board", "ankle")
+    eventually(lambda: "waiting for a plant" in output_of(ankle))
+    settings = f"--set=rig.base_port={rig.scenario.rig.base_port}", "--set=unattended.how=braked"
+    options = "--duration=1", "--loss=5%", f"--spool={spool}", *settings, *CRAWL
+    plant = rig.start("decmesh", "plant", "paper", *options)
+    knee, hip = (rig.start("decmesh", "board", joint) for joint in ("knee", "hip"))
+    eventually(lambda: status_of(rig.address)["tick"] > 0)
+    hip.kill()
+    eventually(lambda: "hip died" in output_of(plant))
+    hip = rig.start("decmesh", "board", "hip")
+    eventually(lambda: "hip is back" in output_of(plant))
+    full_speed(rig.address, plant)
+    assert plant.wait(TIMEOUT_S) == ExitCode.PEER_LOST
+    assert [board.wait(TIMEOUT_S) for board in (ankle, knee, hip)] == [ExitCode.OK] * 3
+    assert read_spool(spool).ticks[-1].tick == 999
