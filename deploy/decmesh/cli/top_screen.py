@@ -4,13 +4,13 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from rich.console import Console
 from rich.segment import Segment, SegmentLines
 from rich.table import Table
 from rich.text import Text
 
 from decmesh.launch.status import render_status
 from decmesh.metrics.indices import NEVER
+from decmesh.progress import PlainConsole
 from decmesh.tabular.percentiles import histogram_percentiles
 from decmesh.text.overview import percentile_text
 
@@ -24,7 +24,7 @@ Lines = list[list[Segment]]
 class TopScreen:
     """A screen with a fixed first line. The rest scrolls if the terminal is too low for it."""
 
-    def __init__(self, console: Console) -> None:
+    def __init__(self, console: PlainConsole) -> None:
         self._console = console
         self.first_line = 0
         """The scroll position. `render` limits it to the content."""

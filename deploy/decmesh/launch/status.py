@@ -1,5 +1,6 @@
 """Terminal output for the status of a running robot: boards, links, deadlines and faults."""
 
+from collections import Counter
 from collections.abc import Iterator
 from math import degrees
 from typing import TYPE_CHECKING
@@ -49,7 +50,7 @@ REASON_TEXTS: dict[str, str] = {
 def render_status(status: "RobotStatus", *, compact: bool = False) -> Iterator[Table | str]:
     """Yield the plant's status reply as tables and lines of text, the headline first.
 
-    The compact form counts the healthy links instead of listing them, and has the counters last.
+    The compact form merges links with equal faults, and has the counters last.
     """
     yield "; ".join(_headline(status))
     yield from status.instructions
@@ -93,14 +94,33 @@ def _sensor_state(sensor: "SensorFaultStatus") -> str:
 
 def _links(status: "RobotStatus", *, compact: bool) -> Table:
     table = Table("link", "faults", "", box=None)
-    listed = [link for link in status.links if not compact or link.faults or link.one_way]
-    for link in listed:
-        faults = describe_link_faults(link.faults, status.tick_s) if link.faults else "none"
-        one_way = "not received" if link.one_way else ""
-        table.add_row(f"{link.sender} to {link.receiver}", faults, one_way)
-    if healthy := len(status.links) - len(listed):
-        table.add_row(f"{healthy} other" if listed else f"all {healthy}", "none", "")
+    rows = {
+        (link.sender, link.receiver): (
+            _link_faults(link.faults, status.tick_s),
+            "not received" if link.one_way else "",
+        )
+        for link in status.links
+    }
+    if not compact or not rows:
+        for (sender, receiver), cells in rows.items():
+            table.add_row(f"{sender} to {receiver}", *cells)
+        return table
+    ((usual, count),) = Counter(rows.values()).most_common(1)
+    for (sender, receiver), cells in rows.items():
+        if cells == usual:
+            continue
+        if rows.get((receiver, sender)) != cells:
+            table.add_row(f"{sender} to {receiver}", *cells)
+        elif status.joints.index(sender) < status.joints.index(receiver):
+            table.add_row(f"{sender}-{receiver}", *cells)
+    table.add_row("all" if count == len(rows) else "all others", *usual)
     return table
+
+
+def _link_faults(faults: dict[str, float], tick_s: float) -> str:
+    """List all faults, including those that a cut hides."""
+    texts = (describe_link_faults({name: value}, tick_s) for name, value in faults.items())
+    return ", ".join(texts) or "none"
 
 
 def _counter_lines(boards: "list[BoardStatus]") -> Iterator[str]:

@@ -51,8 +51,11 @@ export class PlotChoice {
     const layout = `${area.offsetWidth} ${area.offsetHeight} ${this.plots.length}`;
     if (!this.automatic || (layout === this.fitted && area.scrollHeight <= area.clientHeight)) return;
     this.fitted = layout;
-    const shown = this.plots.toSorted((a, b) => rank(a) - rank(b));
-    for (const plot of shown) this.show(plot, true);
-    while (shown.length > 1 && area.scrollHeight > area.clientHeight) this.show(shown.pop(), false);
+    const [first, ...others] = this.plots.toSorted((a, b) => rank(a) - rank(b));
+    for (const plot of this.plots) this.show(plot, plot === first);
+    for (const plot of others) {
+      this.show(plot, true);
+      if (area.scrollHeight > area.clientHeight) this.show(plot, false);
+    }
   }
 }

@@ -1,0 +1,94 @@
+"""`top` fits a small terminal, and shows the election figures and no raw counter names."""
+
+import io
+
+import pytest
+from msgspec.structs import replace
+from rich.console import Console
+
+from decmesh.cli.top_screen import TopScreen
+from decmesh.live.live_timeline import NO_SPOOL, ElectionTotals
+from plant_server.session.status import status
+from plant_server.session.watch import PlantWatch
+from protocol.robot.biped import CHAIN_JOINTS, SIDES
+from protocol.robot.states import COUNTERS
+from protocol.wire.status import MotorFaultStatus, SensorFaultStatus
+from tests.plant_server.plant import JOINTS, plant, run_tick
+
+COLUMNS, ROWS = 80, 24
+CONSENSUS = {
+    "epochs": 12,
+    "rounds_to_agreement": {"2": 6, "5": 1, "never": 5},
+    "latency_ms": {"p50": 2.0, "p99": 5.0, "max": 5.0},
+}
+
+
+@pytest.fixture
+def robot():
+    lockstep = plant()
+    run_tick(lockstep)
+    return status(lockstep, PlantWatch(list(JOINTS)))
+
+
+def shown(robot, elections=NO_SPOOL, first_line=0):
+    """Return the rows of the screen with single spaces, after checking that they fit."""
+    console = Console(file=io.StringIO(), width=COLUMNS, height=ROWS)
+    screen = TopScreen(console)
+    screen.first_line = first_line
+    console.print(screen.render(robot, elections, 1000.0), crop=False)
+    lines = console.file.getvalue().splitlines()
+    assert len(lines) <= ROWS
+    assert max(map(len, lines)) <= COLUMNS
+    assert not any("…" in line for line in lines)
+    return [" ".join(line.split()) for line in lines]
+
+
+def test_failed_elections_rounds_and_latency(robot):
+    assert shown(robot, [ElectionTotals("", 5, CONSENSUS)])[1:3] == [
+        "elections failed agreed rounds latency (ms)",
+        "all 5 of 12 7 median 2, max 5 p50 2, p99 5, max 5",
+    ]
+
+
+def test_every_counter_is_described_and_can_be_scrolled_to(robot):
+    counters = {name: 101 + index for index, name in enumerate(COUNTERS)}
+    robot = replace(robot, boards=[replace(board, counters=counters) for board in robot.boards])
+    assert "scroll" in shown(robot)[-1]
+    text = " ".join(shown(robot, first_line=1000))
+    assert "_" not in text
+    last = text.partition("hip: ")[2].split()
+    assert all(str(count) in last for count in counters.values())
+
+
+def test_hardware_faults_have_their_size(robot):
+    lines = shown(
+        replace(
+            robot,
+            sensor_faults=[SensorFaultStatus("knee", "torque", "offset", 5.0)],
+            motor_faults=[MotorFaultStatus("hip", "weak", 0.2)],
+        )
+    )
+    assert "knee: torque is offset by +5 N m" in lines
+    assert any(line.startswith("hip: motor is weak at 20 % of its limit") for line in lines)
+
+
+def test_two_legs_with_faults_on_all_links_need_no_scrolling(robot):
+    holders = [f"{side}_{axis}" for side in SIDES for axis in ("ankle_roll", "hip_roll", "hip_yaw")]
+    joints = [*CHAIN_JOINTS[:6], *holders]
+    cables = [(0, 1), (1, 2), (0, 3), (3, 4), (4, 5)]
+    links = [
+        replace(
+            robot.links[0],
+            sender=joints[sender],
+            receiver=joints[receiver],
+            faults={"cut": True} if cable == (0, 1) else {"loss": 0.2},
+            one_way=False,
+        )
+        for cable in cables
+        for sender, receiver in (cable, cable[::-1])
+    ]
+    boards = [replace(robot.boards[0], joint=joint, state="reconstructing") for joint in joints]
+    robot = replace(robot, boards=boards, links=links)
+    lines = shown(robot, [ElectionTotals(side, 5, CONSENSUS) for side in SIDES])
+    assert [line[:16] for line in lines[2:4]] == ["left leg 5 of 12", "right leg 5 of 1"]
+    assert lines[-3:] == ["left_ankle-left_knee cut", "all others loss 0.2", "press q to quit"]

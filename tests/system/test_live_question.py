@@ -1,0 +1,71 @@
+"""Without a robot, `decmesh live` offers to start one, but only in a terminal."""
+
+import json
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from decmesh.cli.endless_run import DAY_S, HOUR_S, run_limit
+from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
+from tests.screen import TIMEOUT_S, decmesh_screen
+from tests.system.rig import eventually, has_ticks
+
+QUESTION = r"No robot is running\. .*\[Y/n\]"
+
+
+@pytest.fixture(autouse=True)
+def _no_robots_and_no_browser(tmp_path_factory, monkeypatch):
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path_factory.mktemp("xdg")))
+    monkeypatch.setenv("BROWSER", "true")
+
+
+@pytest.mark.parametrize(
+    ("keys", "code"),
+    [
+        (b"n\n", ExitCode.BAD_INPUT),
+        (b"\x04", ExitCode.BAD_INPUT),
+        (b"\x03", ExitCode.STOPPED),
+    ],
+    ids=["no", "ctrl-d", "ctrl-c"],
+)
+def test_declining_starts_nothing(tmp_path, keys, code):
+    with decmesh_screen("live", columns=80, cwd=tmp_path) as screen:
+        screen.wait_for(QUESTION)
+        screen.press(keys)
+        assert screen.finish() == code
+    assert not list(tmp_path.iterdir())
+
+
+def test_a_script_is_not_asked(tmp_path):
+    command = [sys.executable, "-m", "decmesh", "live"]
+    result = subprocess.run(
+        command, input="y\n", text=True, capture_output=True, cwd=tmp_path, check=False
+    )
+    assert result.returncode == ExitCode.BAD_INPUT
+    assert result.stderr.startswith("no robot")
+
+
+def test_the_robot_runs_until_ctrl_c_and_leaves_no_process(tmp_path):
+    with decmesh_screen("live", columns=80, cwd=tmp_path) as screen:
+        screen.wait_for(QUESTION)
+        screen.press(b"\n")
+        screen.wait_for(r"GB per simulated hour.*http://127\.0\.0\.1.*hip \(pid \d+\)")
+        pids = re.findall(r"\(pid (\d+)\)", screen.text)
+        (folder,) = (tmp_path / "runs").glob("paper-*")
+        decmesh("resume", "--rig", folder)
+        screen.wait_until(lambda: has_ticks(folder / "run.spool", 201))
+        screen.press_ctrl_c()
+        assert screen.finish() == ExitCode.STOPPED
+    assert json.loads((folder / "summary.json").read_text())["ticks"] > 0
+    eventually(lambda: not any(Path("/proc", pid).exists() for pid in pids), TIMEOUT_S)
+
+
+@pytest.mark.parametrize("free", [10**9, 10**11, 10**13])
+def test_the_run_fills_at_most_half_of_the_free_space(free):
+    limit = run_limit(free)
+    assert 0 < limit.duration_s <= DAY_S
+    assert limit.hourly_bytes * limit.duration_s / HOUR_S <= free / 2
