@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.slow, NEEDS_BROWSER]
 CUT = 'event=[{at_s=0.95, do="cut", link="ankle-knee", duration_s=0.3}]'
 STRIP, PLOT = ".tl-strip canvas", ".tl-charts canvas"
 MARGINS_PX = 52, 8
-FAILED_RGB = (0xC0, 0x34, 0x1D)
+FAILED_RGB = (0xA5, 0x0F, 0x2D)
 
 
 @pytest.fixture(scope="module")
