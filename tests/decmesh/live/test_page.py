@@ -135,7 +135,7 @@ def check_top(folder):
     with subprocess.Popen(command, stdin=slave, stdout=slave, stderr=slave, env=environment) as top:
         os.close(slave)
         output = b""
-        while not all(word in output for word in (b"paused;", b"ankle", b"knee to hip")):
+        while not all(word in output for word in (b"paused,", b"ankle", b"knee to hip")):
             output += os.read(master, 1 << 16)
         os.write(master, b"q")
         assert top.wait(60.0) == 0
