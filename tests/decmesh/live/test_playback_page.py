@@ -49,8 +49,9 @@ def test_an_open_epoch_shows_its_results_and_leaves_the_plots_their_size(page, w
     page.click(STRIP)
     page.wait_for(".tl-outcome", "enabled")
     assert [box["height"] for box in page.boxes(PLOTS)] == heights
-    assert len(heights) == 5
-    assert min(heights) >= 55
+    assert page.count(".tl-choice button") == 5
+    assert page.count(".tl-choice [aria-pressed=true]") == len(heights) >= 3
+    assert min(heights) >= 100
     check_inside(page.boxes(PLOTS), *page.boxes(".tl-charts"))
     results = page.boxes(".tl-results text")
     assert len(results) == 3
