@@ -142,7 +142,7 @@ def test_processes_started_by_hand_check_their_scenario_first(
     joint = ["knee"] if module == "module_agent" else []
     process = rig.start(module, *joint, "--scenario", "paper", "--set", "run.tick_ms=0")
     assert process.wait(TIMEOUT_S) == ExitCode.BAD_INPUT
-    assert "run.tick_ms: input should be greater than or equal to 0.1" in output_of(process)
+    assert "run.tick_ms: 0 is too small; use at least 0.1" in output_of(process)
 
 
 def test_manually_started_plant_rejects_too_long_integration_steps(tmp_path: Path) -> None:

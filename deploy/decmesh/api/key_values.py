@@ -9,7 +9,7 @@ from pydantic import AliasChoices, BaseModel
 
 from decmesh.scenario.event_tables import InitialLinkFaultTable, directed_pairs
 from decmesh.scenario.key_completion import tables_in
-from decmesh.scenario.key_suggestions import did_you_mean, similar_keys
+from decmesh.scenario.key_suggestions import unknown_key
 from decmesh.scenario.settings import ALL_LINKS, LINK, KeyPathError, joints_of, put, value_at
 from decmesh.scenario.tables import ScenarioTable
 from decmesh.scenario.ticks import ResolutionError
@@ -42,11 +42,9 @@ def key_value(tables: Tree, key: str, resolve: Resolve) -> Any:
         put(marked, key, _MARK)
         values = [v for path in _marks(marked) for v in _values(tables, marked, path, resolve)]
     except KeyPathError as error:
-        raise KeyError(f"unknown key {key!r}{error}") from None
+        raise KeyError(unknown_key(key, str(error), joints_of(tables))) from None
     except _UnknownKeyError:
-        similar = similar_keys(key, joints_of(tables))
-        advice = f"; {did_you_mean(similar)}" if similar else ""
-        raise KeyError(f"unknown key {key!r}{advice}") from None
+        raise KeyError(unknown_key(key, "", joints_of(tables))) from None
     except (ResolutionError, ScenarioError) as error:
         raise KeyError(f"cannot read {key!r}: {str(error).splitlines()[0]}") from None
     if not values:

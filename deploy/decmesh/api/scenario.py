@@ -14,9 +14,10 @@ from decmesh.api.key_values import key_value
 from decmesh.atomic_file import atomic_text
 from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.class_objects import replace_classes, require_importable
+from decmesh.scenario.key_suggestions import unknown_key
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import WrittenScenario, read_scenario
-from decmesh.scenario.settings import KeyPathError, put
+from decmesh.scenario.settings import KeyPathError, joints_of, put
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.writing import inline, scenario_text
 from protocol.process.scenario_loader import is_resolved
@@ -81,7 +82,7 @@ class EditableScenario:
         try:
             put(self.tables, key, _to_toml_types(value))
         except KeyPathError as error:
-            raise ScenarioError(f"unknown key {key!r}{error}") from error
+            raise ScenarioError(unknown_key(key, str(error), joints_of(self.tables))) from error
         self._assigned = (*(other for other in self._assigned if other != key), key)
 
     def __repr__(self) -> str:

@@ -16,7 +16,7 @@ from collections.abc import Callable, Container, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import AliasChoices, BaseModel, ConfigDict, Field, model_validator
 
 from decmesh.scenario.fault_amount import WEAK_SHARE
 from decmesh.scenario.pushes import directed_push
@@ -129,6 +129,41 @@ class LinkFaultEventTable(EventTable, LinkFaultTable):
     """Whether the fault lasts despite `heal` and other faults."""
 
 
+class NamedLinkFaultTable(EventTable):
+    """A `faults` event under the name of the command that injects it."""
+
+    link: LinkName = "all"
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `heal` and other faults."""
+
+    def as_faults(self) -> LinkFaultEventTable:
+        """Return the equivalent `faults` event."""
+        return LinkFaultEventTable.model_validate(self.model_dump() | {"do": "faults"})
+
+
+class LossTable(NamedLinkFaultTable):
+    """Drop frames at random. This is a `faults` event that sets `loss`."""
+
+    do: Literal["loss"]
+    loss: Probability = Field(validation_alias=AliasChoices("loss", "probability"))
+    """Probability that a frame is lost. The key may also be written `probability`."""
+
+
+class DelayTable(NamedLinkFaultTable):
+    """Delay every frame. This is a `faults` event that sets `delay_ms`."""
+
+    do: Literal["delay"]
+    delay_ms: Milliseconds = Field(validation_alias=AliasChoices("delay_ms", "time_ms"))
+    """Fixed delay of every frame. The key may also be written `time_ms`."""
+    jitter_ms: Milliseconds | None = None
+    """Maximum additional delay per frame (uniform)."""
+
+
 class PushTable(EventTable):
     """Apply a horizontal force at a segment's centre of mass."""
 
@@ -164,8 +199,10 @@ class TiltTable(EventTable):
     """Tilt the support about the ankle, in addition to any motion in progress."""
 
     do: Literal["tilt"]
-    peak_to_peak_deg: Annotated[float, Field(ge=-40, le=40)] | None = None
-    """Peak-to-peak amplitude. If positive, positive stimulus values tilt the toes down."""
+    peak_to_peak_deg: Annotated[float, Field(ge=-40, le=40)] | None = Field(
+        None, validation_alias=AliasChoices("peak_to_peak_deg", "by_deg")
+    )
+    """Peak-to-peak amplitude, or `by_deg`. If positive, positive values tilt the toes down."""
     velocity_deg_s: Annotated[float, Field(gt=0, le=1000)] | None = None
     """Peak velocity."""
     stimulus: AnyStimulus
@@ -174,9 +211,11 @@ class TiltTable(EventTable):
 class TranslationTable(EventTable):
     """Move the support forward and backward, in addition to any motion in progress."""
 
-    do: Literal["translation"]
-    peak_to_peak_m: Annotated[float, Field(ge=-10, le=10)] | None = None
-    """Peak-to-peak amplitude. If positive, positive stimulus values move the support forward."""
+    do: Literal["translation", "translate"]
+    peak_to_peak_m: Annotated[float, Field(ge=-10, le=10)] | None = Field(
+        None, validation_alias=AliasChoices("peak_to_peak_m", "by_m")
+    )
+    """Peak-to-peak amplitude, or `by_m`. If positive, positive stimulus values move forward."""
     velocity_m_s: Annotated[float, Field(gt=0, le=100)] | None = None
     """Peak velocity."""
     stimulus: AnyStimulus
@@ -276,6 +315,8 @@ AnyEvent = Annotated[
     CutTable
     | HealTable
     | LinkFaultEventTable
+    | LossTable
+    | DelayTable
     | PushTable
     | TiltTable
     | TranslationTable
@@ -397,6 +438,8 @@ def commands(
             f"at_s: {event.at_s:g} s is not before the end of the run; use an earlier time or"
             " increase run.duration_s"
         )
+    if isinstance(event, LossTable | DelayTable):
+        event = event.as_faults()
     if isinstance(event, CutTable | LinkFaultEventTable):
         return _link_actions(event, tick, context, number)
     if context.two_legs and (sided := _on_both_sides(event, context)):

@@ -29,6 +29,7 @@ from decmesh.scenario.board_tables import (
 )
 from decmesh.scenario.bus_table import resolve_bus
 from decmesh.scenario.conflicts import event_context, find_conflicts, with_two_legs
+from decmesh.scenario.error_sources import attributed
 from decmesh.scenario.event_tables import EventContext
 from decmesh.scenario.failsafe_table import check_failsafe
 from decmesh.scenario.link_events import resolve_events
@@ -127,12 +128,20 @@ def resolved(
     source: WrittenScenario,
     overrides: Sequence[str] = (),
     may_import: controllers.MayImport = lambda _source: True,
+    *,
+    assigned: Sequence[str] = (),
 ) -> Scenario:
-    """Validate and resolve a parsed scenario, as `load` does. Modifies `source.tree`."""
+    """Validate and resolve a parsed scenario, as `load` does. Modifies `source.tree`.
+
+    Errors in the `assigned` keys, which the caller has already set, are not attributed to the file.
+    """
     try:
         return _validate_and_resolve(source, overrides, may_import)
     except ScenarioError as error:
-        raise ScenarioError(explain_error(error, source.path)) from error
+        message = explain_error(error, source.path)
+        raise ScenarioError(
+            attributed(message, source.path, source.tree, overrides, assigned)
+        ) from error
 
 
 def event_context_of(scenario: Scenario) -> EventContext:

@@ -16,6 +16,7 @@ import difflib
 import re
 import tomllib
 from collections.abc import Container, Iterator, Sequence
+from contextlib import suppress
 from copy import deepcopy
 from typing import Any
 
@@ -25,6 +26,8 @@ from protocol.robot.biped import PITCH_JOINTS
 WILDCARD = "*"
 NAMED_BY = {"board": "joint", "event": "do"}
 """The lists whose entries can be selected by name, and the key that holds the name."""
+SAME_EVENTS = {"translate": "translation"}
+"""Event types that select each other's events."""
 LINK, ALL_LINKS = "link", "all"
 FREE_TEXT_KEY = "description"
 NUMBER = r"[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?"
@@ -113,6 +116,35 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
         raise KeyPathError from error
 
 
+def joints_of(tree: dict[str, Any]) -> list[str]:
+    """Return the joint of each board as written, even if the tables are invalid."""
+    boards = tree.get("board")
+    entries = boards if isinstance(boards, list) else []
+    return [str(entry.get("joint")) if isinstance(entry, dict) else "" for entry in entries]
+
+
+def paths_of(tree: dict[str, Any], key: str) -> list[str]:
+    """Return the paths by which errors can name the values that a setting has put in `tree`."""
+    first, *inner = stored = _stored_path(tree, key)
+    paths, entries = [key, ".".join(stored)], tree.get(first)
+    if not (inner and isinstance(entries, list)):
+        return paths
+    if first == LINK and not _is_number(inner[0]):
+        name = ALL_LINKS if inner[:-1] in ([], [WILDCARD]) else inner[0]
+        return paths + [
+            f"{LINK}.{index}.{inner[-1]}"
+            for index, entry in enumerate(entries)
+            if isinstance(entry, dict) and {*entry} == {LINK, inner[-1]} and entry[LINK] == name
+        ]
+    with suppress(LookupError, ValueError, AttributeError, ZeroDivisionError):
+        for index in _entries(entries, inner[0], first):
+            names = [str(index % len(entries))]
+            if first == "board":
+                names += (side + joints_of(tree)[index] for side in ("", "left_", "right_"))
+            paths += (".".join([first, name, *inner[1:]]) for name in names)
+    return paths
+
+
 def _check_body_key(tree: dict[str, Any], path: list[str]) -> None:
     """Raise `KeyPathError` for a key below `body` that would have no effect."""
     match path:
@@ -191,6 +223,11 @@ def _entries(entries: list[Any], key: str, list_name: str) -> Sequence[int]:
     if list_name not in NAMED_BY or _is_number(key):
         return [int(key)]
     names = [entry.get(NAMED_BY[list_name]) for entry in entries]
+    if list_name == "event":
+        key = SAME_EVENTS.get(key, key)
+        names = [SAME_EVENTS.get(str(name), name) for name in names]
+    if not names:
+        raise KeyPathError(f"; the scenario has no {list_name}s")
     if key not in names:
         raise KeyPathError(f"; {hint(key, [str(name) for name in dict.fromkeys(names)])}")
     return [index for index, name in enumerate(names) if name == key]

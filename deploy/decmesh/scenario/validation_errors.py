@@ -1,17 +1,24 @@
-"""Formatting of pydantic's validation errors as one line each, with the path of the key."""
+"""Wording of pydantic's validation errors: one line each, with key, value, problem and fix."""
 
 import re
 from collections.abc import Iterator, Sequence
-from typing import Any, get_args
+from datetime import date, time
+from math import isfinite
+from typing import Any, Literal, get_args, get_origin
 
 from pydantic import BaseModel, ValidationError
+from pydantic_core import ErrorDetails
 
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
 from decmesh.scenario.event_tables import LINK_PATTERN
-from decmesh.scenario.settings import hint
-from decmesh.scenario.tables import NAME_PATTERN
+from decmesh.scenario.key_completion import tables_in
+from decmesh.scenario.key_suggestions import did_you_mean, similar_keys, similar_names
+from decmesh.scenario.serial_table import PORT_PATTERN
+from decmesh.scenario.settings import NUMBER, hint
+from decmesh.scenario.tables import NAME_PATTERN, ScenarioTable
 
 PATTERN_ERRORS = {
+    PORT_PATTERN: "is not a valid serial port; expected a path such as /dev/ttyACM0",
     LINK_PATTERN: "is not a valid link; expected e.g. ankle-knee, or all",
     NAME_PATTERN: "is not a valid name; use up to 16 of a-z, 0-9 and _, with a letter first",
     HOST_PATTERN: "is not a valid address; use a name, 10.0.0.1 or [fd00::1], without a port",
@@ -20,34 +27,152 @@ PATTERN_ERRORS = {
 """The error text for a string that does not match a pattern, by pattern."""
 UNION_MEMBER = re.compile(r"bool|int|float|str|constrained-\w+|[\w-]+\[.*\]")
 """The labels that pydantic adds to a path for the members of a union of plain types."""
+EXPECTED = {
+    "float_type": ("a number", "2.5"),
+    "int_type": ("a whole number", "2"),
+    "bool_type": ("true or false", "true"),
+    "string_type": ("text", '"text" in quotes'),
+    "list_type": ("a list", "[a, b] in brackets"),
+    "tuple_type": ("a list", "[a, b] in brackets"),
+    "dict_type": ("a table", "{ key = value }"),
+    "model_type": ("a table", "{ key = value }"),
+    "model_attributes_type": ("a table", "{ key = value }"),
+}
+"""The kind of value that a type error asks for, and an example."""
+BOUNDS = {
+    "gt": ("small", "more than"),
+    "ge": ("small", "at least"),
+    "lt": ("large", "less than"),
+    "le": ("large", "at most"),
+    "min_length": ("short", "a length of at least"),
+    "max_length": ("long", "a length of at most"),
+}
+SHOWN_MAX = 60
+Tables = list[type[BaseModel]]
+"""A table, or the members of a union of tables that a tag selects."""
 
 
-def error_lines(error: ValidationError, root: type[BaseModel]) -> Iterator[str]:
-    """Yield the errors of a `root` table, each as `path: reason`."""
+def error_lines(error: ValidationError, root: Any) -> Iterator[str]:
+    """Yield the errors of `root`, a table or a union of tables, each as `path: reason`."""
+    tables = tables_in(root)
+    by_path: dict[str, list[ErrorDetails]] = {}
     for issue in error.errors():
-        path = ".".join(map(str, _follow(root, issue["loc"])[0]))
-        message = issue["msg"].removeprefix("Value error, ")
-        if issue["type"] == "extra_forbidden":
-            *parents, key = issue["loc"]
-            message = f"unknown key; {hint(str(key), _keys_at(root, parents))}"
-        elif issue["type"] == "string_pattern_mismatch":
-            message = (
-                f"{issue['input']!r} {PATTERN_ERRORS.get(issue['ctx']['pattern'], 'is invalid')}"
-            )
-        elif issue["type"] == "float_type" and str(issue["input"]).endswith("%"):
-            message = f"{issue['input']!r:.20} is not a number; write a fraction, e.g. 0.2 for 20%"
-        elif issue["type"] in ("float_type", "int_type"):
-            message += f", not {issue['input']!r:.40}"
-        elif issue["type"] == "list_type" and _is_single_table(root, issue["loc"], issue["input"]):
-            message = f"expected a list of tables; write [[{_heading(path)}]] with double brackets"
-        elif issue["type"] == "model_type" and isinstance(issue["input"], list):
-            message = f"expected one table; write [{_heading(path)}] with single brackets"
-        elif issue["type"] == "literal_error" and not str(issue["input"]).isascii():
-            message += f", not {issue['input']!r:.40}"  # It may only look like a valid choice.
-        yield f"{path}: {message[0].lower()}{message[1:]}"
+        keys = _follow(tables, issue["loc"])[0]
+        if issue["type"].startswith("union_tag"):
+            keys.append(_tag_key(issue))
+        by_path.setdefault(".".join(map(str, keys)), []).append(issue)
+    for path, issues in by_path.items():  # A union of plain types has an issue for each member.
+        specific = [issue for issue in issues if issue["type"] not in EXPECTED]
+        if specific:
+            reason = _reason(specific[0], tables)
+        elif any(other.startswith(f"{path}.") for other in by_path):
+            continue
+        else:
+            reason = _wrong_type(issues, tables, path)
+        yield f"{path}: {reason}" if path else reason
 
 
-def _is_single_table(root: type[BaseModel], location: Sequence[str | int], value: Any) -> bool:
+def _reason(issue: ErrorDetails, root: Tables) -> str:
+    """Return the value, the problem and the fix of any error but a wrong type."""
+    kind, value, context = issue["type"], issue["input"], issue.get("ctx", {})
+    if kind in ("value_error", "assertion_error"):
+        return str(context["error"])
+    if kind in ("extra_forbidden", "missing"):
+        return _key_reason(issue, root)
+    if kind.startswith("union_tag") or kind == "literal_error":
+        return _wrong_choice(issue, root)
+    if kind == "string_pattern_mismatch":
+        advice = PATTERN_ERRORS.get(
+            context["pattern"], "is not a valid name; use a-z, 0-9 and _, with a letter first"
+        )
+        return f"{_shown(value)} {advice}"
+    if isinstance(value, float) and not isfinite(value):
+        return f"{value} is not a finite number; write e.g. 2.5"
+    for bound in BOUNDS.keys() & context.keys():
+        problem, fix = BOUNDS[bound]
+        limit = str(context[bound]).removesuffix(".0")
+        return f"{_shown(value)} is too {problem}; use {fix} {limit}"
+    return f"{_shown(value)} is not valid here; use plain text, numbers, lists and tables"
+
+
+def _key_reason(issue: ErrorDetails, root: Tables) -> str:
+    """Explain an unknown or a missing key."""
+    *parents, key = issue["loc"]
+    tables = _follow(root, parents)[1]
+    fields = {name: field for table in tables for name, field in table.model_fields.items()}
+    if issue["type"] == "missing":
+        field = fields.get(str(key))
+        if field is not None and get_origin(field.annotation) is Literal:
+            return f"missing; add it with one of {', '.join(map(str, get_args(field.annotation)))}"
+        inner = _keys_at(root, issue["loc"])
+        return "missing; add this " + (
+            f"table, whose keys are {', '.join(inner)}" if inner else "key"
+        )
+    for name, field in fields.items():
+        if key in getattr(field.validation_alias, "choices", ()):
+            return f"is another name for {name}, which is also set; remove one of them"
+    similar = similar_names(str(key), list(fields))
+    if not similar and root == [ScenarioTable] and not parents:
+        similar = similar_keys(str(key))
+    return f"unknown key; {did_you_mean(similar) if similar else hint(str(key), list(fields))}"
+
+
+def _wrong_choice(issue: ErrorDetails, root: Tables) -> str:
+    """Explain a value, or the tag of an event or stimulus, that is not among the choices."""
+    value, context = issue["input"], issue.get("ctx", {})
+    if issue["type"] == "literal_error":
+        choices = [choice.strip("'") for choice in re.split(", | or ", context["expected"])]
+    else:
+        key, tables = _tag_key(issue), _follow(root, issue["loc"])[1]
+        choices = [tag for table in tables for tag in get_args(table.model_fields[key].annotation)]
+        if not isinstance(value, dict) or key not in value:
+            return f"missing; add it with one of {', '.join(choices)}"
+        value = value[key]
+    if isinstance(value, str) and value in choices:
+        return f"{_shown(value)} is text; write {value} without quotes"
+    advice = hint(value, choices) if isinstance(value, str) else f"choose from {', '.join(choices)}"
+    return f"{_shown(value)} is not a valid choice; {advice}"
+
+
+def _tag_key(issue: ErrorDetails) -> str:
+    return str(issue["ctx"]["discriminator"]).strip("'")
+
+
+def _wrong_type(issues: list[ErrorDetails], root: Tables, path: str) -> str:
+    """Explain a value that has none of the types that its key accepts."""
+    kind, value, location = issues[0]["type"], issues[0]["input"], issues[0]["loc"]
+    if kind == "list_type" and _is_single_table(root, location, value):
+        return f"expected a list of tables; write [[{_heading(path)}]] with double brackets"
+    if kind == "model_type" and isinstance(value, list):
+        return f"expected one table; write [{_heading(path)}] with single brackets"
+    expected = " or ".join(dict.fromkeys(EXPECTED[issue["type"]][0] for issue in issues))
+    fix = f"write e.g. {EXPECTED[kind][1]}"
+    if kind == "model_type" and (keys := _keys_at(root, location)):
+        fix = f"set one of its keys: {', '.join(keys)}"
+    elif kind == "float_type" and isinstance(value, int) and not isinstance(value, bool):
+        return f"{_shown(value)} is too large; use a smaller number"
+    elif kind == "float_type" and str(value).endswith("%"):
+        fix = "write a fraction, e.g. 0.2 for 20%"
+    elif kind in ("float_type", "int_type") and isinstance(value, str):
+        if re.fullmatch(NUMBER, value):
+            fix = f"write {value:.{SHOWN_MAX}} without quotes"
+        elif re.match(NUMBER, value):
+            fix = "write only the number, with a decimal point and in the unit of the key"
+    return f"{_shown(value)} is not {expected}; {fix}"
+
+
+def _shown(value: object) -> str:
+    """Return a value as the user would recognise it, shortened if it is long."""
+    if isinstance(value, bool):
+        return str(value).lower()
+    try:
+        text = value.isoformat() if isinstance(value, date | time) else repr(value)
+    except ValueError:  # An integer with thousands of digits.
+        return "the value"
+    return text if len(text) <= SHOWN_MAX else f"{text[:SHOWN_MAX]}…"
+
+
+def _is_single_table(root: Tables, location: Sequence[str | int], value: Any) -> bool:
     """Return whether a value in the place of a list is one table, where tables belong."""
     return isinstance(value, dict) and bool(_follow(root, location)[1])
 
@@ -57,14 +182,14 @@ def _heading(path: str) -> str:
     return re.sub(r"\.\d+", "", path)
 
 
-def _keys_at(root: type[BaseModel], location: Sequence[str | int]) -> list[str]:
+def _keys_at(root: Tables, location: Sequence[str | int]) -> list[str]:
     """Return the keys of the table at a pydantic location, such as `event.0.cut`."""
     _, tables = _follow(root, location)
     return list(dict.fromkeys(key for table in tables for key in table.model_fields))
 
 
 def _follow(
-    root: type[BaseModel], location: Sequence[str | int]
+    root: Tables, location: Sequence[str | int]
 ) -> tuple[list[str | int], list[type[BaseModel]]]:
     """Return the path in the file for a pydantic location, and the tables that it leads to.
 
@@ -72,7 +197,7 @@ def _follow(
     contains no such key.
     """
     path: list[str | int] = []
-    tables: list[type[BaseModel]] = [root]
+    tables = root
     for key in location:
         if isinstance(key, str):
             members = [table for table in tables if _has_tag(table, key)]
@@ -82,16 +207,9 @@ def _follow(
             fields = [table.model_fields[key] for table in tables if key in table.model_fields]
             if not tables and UNION_MEMBER.fullmatch(key):
                 continue
-            tables = [inner for field in fields for inner in _tables_in(field.annotation)]
+            tables = [inner for field in fields for inner in tables_in(field.annotation)]
         path.append(key)
     return path, tables
-
-
-def _tables_in(annotation: Any) -> list[type[BaseModel]]:
-    """Return the tables in a type annotation, including those inside lists and unions."""
-    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        return [annotation]
-    return [table for inner in get_args(annotation) for table in _tables_in(inner)]
 
 
 def _has_tag(table: type[BaseModel], name: str) -> bool:

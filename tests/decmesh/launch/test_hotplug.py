@@ -296,8 +296,8 @@ def test_s21_same_motion_is_not_a_fall_with_a_lower_threshold() -> None:
 @pytest.mark.parametrize(
     ("bound", "message"),
     [
-        ("0", "run.fallen_below: input should be greater than 0"),
-        ("1", "run.fallen_below: input should be less than 1"),
+        ("0", "run.fallen_below: 0 is too small; use more than 0"),
+        ("1", "run.fallen_below: 1 is too large; use less than 1"),
         ("0.99", "below 0.99 of its upright height"),
     ],
 )

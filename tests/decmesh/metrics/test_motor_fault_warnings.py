@@ -87,7 +87,7 @@ def test_the_centre_of_pressure_of_a_jammed_ankle_is_not_taken_from_its_motor():
     [
         ("fault='off', duration_s=0.0", "duration_s: 0 s is too short"),
         ("fault='ok', duration_s=1.0", "duration_s: ok clears"),
-        ("fault='weak', share=nan", "share: input should be a finite number"),
+        ("fault='weak', share=nan", "share: nan is not a finite number"),
     ],
 )
 def test_a_meaningless_motor_event_is_rejected(keys, problem):

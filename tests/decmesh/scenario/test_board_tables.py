@@ -11,6 +11,7 @@ from protocol.robot.events import SensorFault
 from protocol.robot.hardware import IDEAL, STEADY, FootSpec
 from protocol.robot.scenario import BoardSettings, ScenarioError, ScenarioEvent
 from protocol.robot.sensors import EXACT
+from tests.decmesh.scenario.error_text import without_source
 
 KNEE, HIP = 1, 2
 
@@ -22,7 +23,7 @@ def board(index: int, *settings: str) -> BoardSettings:
 def load_errors(*settings: str) -> list[str]:
     with pytest.raises(ScenarioError) as caught:
         load("paper", list(settings))
-    return [line.partition("paper.toml: ")[2] for line in str(caught.value).splitlines()]
+    return [without_source(line) for line in str(caught.value).splitlines()]
 
 
 def test_hardware_is_ideal_by_default() -> None:
@@ -104,28 +105,34 @@ def test_only_the_lowest_board_can_have_a_foot() -> None:
 @pytest.mark.parametrize(
     ("setting", "message"),
     [
-        ("clock.skew_ppm=1e6", "clock.skew_ppm: input should be less than or equal to 10000"),
+        ("clock.skew_ppm=1e6", "clock.skew_ppm: 1000000.0 is too large; use at most 10000"),
         ("clock.jitter_ms=1.0", "clock.jitter_ms: 1 ms"),
         ("clock.start_up_ms=0.5", "clock.start_up_ms: "),
         (
             "clock.overrun_at_s=[0.1, 0.0005]",
             "clock.overrun_at_s.1: ",
         ),
-        ("clock.overrun_at_s=[-1]", "clock.overrun_at_s.0: input should be greater than or equal"),
-        ("clock.skew=1", "clock.skew: unknown key; did you mean 'skew_ppm'?"),
-        ("sensors.encoder_bits=33", "sensors.encoder_bits: input should be less than or equal"),
-        ("sensors.encoder_bits=1.5", "sensors.encoder_bits: input should be a valid integer"),
-        ("sensors.joint_rate=wheel", "sensors.joint_rate: input should be 'gyroscope' or 'enc"),
+        ("clock.overrun_at_s=[-1]", "clock.overrun_at_s.0: -1 is too small; use at least"),
+        ("clock.skew=1", "clock.skew: unknown key; did you mean 'board.0.clock.skew_ppm'?"),
+        ("sensors.encoder_bits=33", "sensors.encoder_bits: 33 is too large; use at most"),
+        ("sensors.encoder_bits=1.5", "sensors.encoder_bits: 1.5 is not a whole number"),
+        ("sensors.joint_rate=wheel", "sensors.joint_rate: 'wheel' is not a valid choice"),
         (
             "sensors.joint_rate_filter_ms=5",
             "sensors.joint_rate_filter_ms: ",
         ),
-        ("sensors.encoder_offset_deg=nan", "sensors.encoder_offset_deg: input should be"),
-        ("actuator.lag_ms=-1", "actuator.lag_ms: input should be greater than or equal to 0"),
-        ("actuator.torque_rate_nm_s=0", "actuator.torque_rate_nm_s: input should be greater than"),
-        ("passive.stiffness_nm_rad=-1", "passive.stiffness_nm_rad: input should be greater than"),
+        (
+            "sensors.encoder_offset_deg=nan",
+            "sensors.encoder_offset_deg: nan is not a finite number",
+        ),
+        ("actuator.lag_ms=-1", "actuator.lag_ms: -1 is too small; use at least 0"),
+        ("actuator.torque_rate_nm_s=0", "actuator.torque_rate_nm_s: 0 is too small; use more than"),
+        (
+            "passive.stiffness_nm_rad=-1",
+            "passive.stiffness_nm_rad: -1 is too small; use at least 0",
+        ),
         ("passive.stifness_nm_rad=1", "passive.stifness_nm_rad: unknown key; did you mean"),
-        ("foot.ahead_m=0.2", "foot.behind_m: field required"),
+        ("foot.ahead_m=0.2", "foot.behind_m: missing; add this key"),
         ("stops={low_deg=9, high_deg=9}", "stops.low_deg: 9"),
         ("stops.high_deg=-170", "stops.high_deg: ankle"),
         ("stops.low_deg=170", "stops.low_deg: ankle"),
@@ -186,8 +193,8 @@ def test_a_sensor_event_resolves_to_a_fault_command(
         ({"joint": "elbow"}, "event.0.joint: unknown joint 'elbow'"),
         ({"sensor": "imu"}, "event.0.sensor: knee has no imu"),
         ({"sensor": "foot"}, "event.0.sensor: knee has no foot"),
-        ({"sensor": "nose"}, "event.0.sensor: input should be 'encoder', 'gyroscope'"),
-        ({"fault": "drunk"}, "event.0.fault: input should be 'ok', 'off', 'stuck'"),
+        ({"sensor": "nose"}, "event.0.sensor: 'nose' is not a valid choice; choose from encoder"),
+        ({"fault": "drunk"}, "event.0.fault: 'drunk' is not a valid choice; choose from ok, off"),
         ({"delay_ms": 5}, "event.0.delay_ms: "),
         ({"fault": "slow", "delay_ms": 5}, "event.0.delay_ms: "),
         ({"fault": "slow", "period_ms": 0.5}, "event.0.period_ms: "),
@@ -198,7 +205,7 @@ def test_a_sensor_event_resolves_to_a_fault_command(
         ),
         (
             {"fault": "intermittent", "probability": 2},
-            "event.0.probability: input should be less",
+            "event.0.probability: 2 is too large; use at most 1",
         ),
         ({"at_s": 10.0}, "event.0.at_s: 10 s is not before the end of the run"),
         ({"duration_s": 0.0005}, "event.0.duration_s: "),

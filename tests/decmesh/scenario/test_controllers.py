@@ -15,6 +15,7 @@ from protocol.robot.events import BoardFault
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import FaultCode
 from tests.decmesh.cli.test_recordings import invoke
+from tests.decmesh.scenario.error_text import without_source
 from tests.module_agent.custom_parts import ELECTION, SERVO
 
 SERVO_SOURCE = SERVO.format(body="return -100.0 * seen.error_rad")
@@ -41,9 +42,7 @@ def run_with(folder: Path, *settings: str, lines: str = "") -> Trajectory:
 def load_errors(folder: Path, *settings: str) -> list[str]:
     with pytest.raises(ScenarioError) as caught:
         load(str(folder / "mine.toml"), list(settings))
-    return [
-        line.removeprefix(f"{folder / 'mine.toml'}: ") for line in str(caught.value).splitlines()
-    ]
+    return [without_source(line) for line in str(caught.value).splitlines()]
 
 
 def classes(folder: Path, *settings: str, lines: str = "") -> tuple[list[str | None], str | None]:

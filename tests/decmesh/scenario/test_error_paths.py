@@ -4,6 +4,7 @@ import pytest
 
 from decmesh.scenario.load import load
 from protocol.robot.scenario import ScenarioError
+from tests.decmesh.scenario.error_text import without_source
 
 SENSOR = "do='sensor', joint='hip', fault='off'"
 
@@ -28,7 +29,7 @@ def test_an_event_error_has_the_path_of_its_key(keys, start):
     with pytest.raises(ScenarioError) as caught:
         load("paper", [f"event=[{{at_s=1, {keys}}}]"])
     for line in str(caught.value).splitlines():
-        assert line.partition(".toml: ")[2].startswith(start)
+        assert without_source(line).startswith(start)
 
 
 def test_a_key_with_several_types_has_one_path():

@@ -13,6 +13,7 @@ from decmesh.scenario.load import load
 from decmesh.scenario.reading import SCENARIOS
 from protocol.robot.scenario import ScenarioError, canonical, decode
 from tests.decmesh.emulation import loadable
+from tests.decmesh.scenario.error_text import without_source
 
 PAPER = (SCENARIOS / "paper.toml").read_text(encoding="utf-8")
 
@@ -47,55 +48,63 @@ def load_errors(source: str, *overrides: str) -> list[str]:
 @pytest.mark.parametrize(
     ("setting", "message"),
     [
-        ("run.duration_s=-1", "run.duration_s: input should be greater than 0"),
-        ("run.duration_s=1e300", "run.duration_s: input should be less than or equal to 100000"),
-        ("run.duration_s=nan", "run.duration_s: input should be "),
-        ("run.duration_s='2'", "run.duration_s: input should be a valid number"),
+        ("run.duration_s=-1", "run.duration_s: -1 is too small; use more than 0"),
+        ("run.duration_s=1e300", "run.duration_s: 1e+300 is too large; use at most 100000"),
+        ("run.duration_s=nan", "run.duration_s: nan is not a finite number"),
+        ("run.duration_s='2'", "run.duration_s: '2' is not a number"),
         ("run.duration_s=2.0005", "run.duration_s: 2.0005 s is not a whole number of ticks of 1"),
-        ("run.duration_ms=2000", "run.duration_ms: unknown key; did you mean 'duration_s'?"),
-        ("run.substeps=1.5", "run.substeps: input should be a valid integer"),
-        ("run.seed=-1", "run.seed: input should be greater than or equal to 0"),
-        ("elections.rounds=2", "elections: unknown key; did you mean 'election'?"),
-        ("election.enabled=yes", "election.enabled: input should be a valid boolean"),
+        ("run.duration_ms=2000", "run.duration_ms: unknown key; did you mean 'run.duration_s'?"),
+        ("run.substeps=1.5", "run.substeps: 1.5 is not a whole number"),
+        ("run.seed=-1", "run.seed: -1 is too small; use at least 0"),
+        ("elections.rounds=2", "elections.rounds: unknown key; did you mean 'election.rounds'?"),
+        ("election.enabled=yes", "election.enabled: 'yes' is not true or false"),
         ("election.period_s=0.1005", "election.period_s: 0.1005 s is not a whole number of ticks"),
         ("election.period_s=0.002", "election.rounds: 2 rounds"),
         ("election.rounds=100", "election.rounds: 100 rounds"),
-        ("election.rounds=0", "election.rounds: input should be greater than or equal to 1"),
+        ("election.rounds=0", "election.rounds: 0 is too small; use at least 1"),
         ("election.rounds=1", "election.rounds: 1 is less than the 2 hops"),
-        ("election.range=0", "election.range: input should be greater than or equal to 1"),
-        ("election.weakest=0", "election.weakest: input should be greater than or equal to 0.001"),
-        ("election.disabled_holds=hope", "election.disabled_holds: input should be 'controlled"),
+        ("election.range=0", "election.range: 0 is too small; use at least 1"),
+        ("election.weakest=0", "election.weakest: 0 is too small; use at least 0.001"),
+        ("election.disabled_holds=hope", "election.disabled_holds: 'hope' is not a valid choice"),
         ("rig.name=Robot 1", "rig.name: 'Robot 1'"),
-        ("rig.base_port=80", "rig.base_port: input should be greater than or equal to 1024"),
+        ("rig.base_port=80", "rig.base_port: 80 is too small; use at least 1024"),
         ("board.1.joint=ankle", "board.1.joint: 'ankle'"),
         ("board.1.joint=plant", "board.1.joint: 'plant' is reserved; choose another name"),
         ("board.1.joint=Left Knee", "board.1.joint: 'Left Knee'"),
-        ("board.1.controls=sway", "board.1.controls: input should be 'body-sway', 'joint-angle'"),
+        ("board.1.controls=sway", "board.1.controls: 'sway' is not a valid choice"),
         ("board.0.lumped_delay_ms=1.5", "board.0.lumped_delay_ms: 1.5 ms is not a whole number"),
         (
             "board.0.lumped_delay_ms=1",
             "board.0.lumped_delay_ms: 1 ms is too short; use at least 2 ms",
         ),
         ("board.2.imu=false", "board.2.imu: the top board must carry an IMU"),
-        ("board.0.servo.kp=3", "board.0.servo.kp: unknown key; choose from kp_nm_rad, kd_nm_s_rad"),
-        ("board.0.servo.kp_nm_rads=3", "board.0.servo.kp_nm_rads: unknown key; did you mean 'kp"),
-        ("board.0.servo.kp_nm_rad=-3", "board.0.servo.kp_nm_rad: input should be greater than or "),
-        ("board.0.link.mass_kg=-10", "board.0.link.mass_kg: input should be greater than 0"),
-        ("board.0.link.mass_g=10000", "board.0.link.mass_g: unknown key; did you mean 'mass_kg'?"),
-        ("board.0.link.com_m=0.6", "board.0.link: com_m 0.6"),
+        (
+            "board.0.servo.kp=3",
+            "board.0.servo.kp: unknown key; did you mean 'board.0.servo.kp_nm_rad'?",
+        ),
+        (
+            "board.0.servo.kp_nm_rads=3",
+            "board.0.servo.kp_nm_rads: unknown key; did you mean 'board.0.servo.kp",
+        ),
+        ("board.0.servo.kp_nm_rad=-3", "board.0.servo.kp_nm_rad: -3 is too small; use at least"),
+        ("board.0.link.mass_kg=-10", "board.0.link.mass_kg: -10 is too small; use more than 0"),
+        (
+            "board.0.link.mass_g=10000",
+            "board.0.link.mass_g: unknown key; did you mean 'board.0.link.mass_kg'?",
+        ),
+        ("board.0.link.com_m=0.6", "board.0.link.com_m: com_m 0.6"),
         ("board.0.initial_deg=120", "board.0.initial_deg: "),
-        ("board=3", "board: input should be a valid list"),
+        ("board=3", "board: 3 is not a list"),
         ("board={joint='a'}", "board: expected a list of tables; write [[board]]"),
         ("link={loss=0.2}", "link: expected a list of tables; write [[link]]"),
         ("board.0.link=[{}]", "board.0.link: expected one table; write [board.link]"),
-        ("board=[]", "board: list should have at least 1 item"),
-        ("run=3", "run: input should be a valid dictionary or instance of Run"),
+        ("board=[]", "board: [] is too short"),
+        ("run=3", "run: 3 is not a table"),
     ],
 )
-def test_an_error_names_its_file_and_key(setting: str, message: str) -> None:
+def test_an_error_names_its_source_and_key(setting: str, message: str) -> None:
     errors = load_errors("paper", setting)
-    prefix = f"{SCENARIOS / 'paper.toml'}: {message}"
-    assert any(line.startswith(prefix) for line in errors), errors
+    assert any(without_source(line).startswith(message) for line in errors), errors
 
 
 @pytest.mark.parametrize(
@@ -123,7 +132,9 @@ def test_a_missing_required_key_is_reported(key: str, tmp_path: Path) -> None:
     text = PAPER.replace("[board.link]", "[board.links]") if key == "link" else PAPER
     lines = [line for line in text.splitlines() if not line.startswith(f"{key} =")]
     path = write_scenario(tmp_path, "\n".join(lines))
-    assert {f"{path}: board.{i}.{key}: field required" for i in range(3)} <= set(load_errors(path))
+    assert {f"{path}: board.{i}.{key}: missing" for i in range(3)} <= {
+        line.partition(";")[0] for line in load_errors(path)
+    }
 
 
 def test_all_errors_are_reported_together(tmp_path: Path) -> None:
@@ -137,8 +148,8 @@ def test_all_errors_are_reported_together(tmp_path: Path) -> None:
         "--set nonsense: expected key=value, such as run.duration_s=2",
         "--set board.9.imu=true: unknown key 'board.9.imu'",
     ]
-    assert all(line.startswith(f"{path}: ") for line in errors[2:])
-    assert sorted(line.split(": ")[1] for line in errors[2:]) == [
+    assert sum(line.startswith(f"{path}: ") for line in errors) == 6
+    assert sorted(without_source(line).split(": ")[0] for line in errors[2:]) == [
         "board.0.imus",
         "board.0.lumped_delay_ms",
         "board.2.link.mass_kg",
@@ -317,7 +328,7 @@ def test_one_value_is_changed_by_its_path(
     assert node == value
 
 
-@pytest.mark.parametrize("setting", ["board.3.imu=true", "run.seed.low=1", "description.long=x"])
+@pytest.mark.parametrize("setting", ["board.3.imu=true", "run.seed.xyz=1", "description.long=x"])
 def test_an_unknown_key_path_gives_a_one_line_error(setting: str) -> None:
     path = setting.partition("=")[0]
     assert load_errors("paper", setting) == [f"--set {setting}: unknown key {path!r}"]

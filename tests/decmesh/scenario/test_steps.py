@@ -7,6 +7,7 @@ from decmesh.scenario.load import load
 from plant_server.session.step_check import check_steps
 from protocol.robot.scenario import SUBSTEPS_MAX, ScenarioError
 from tests.decmesh.emulation import loadable
+from tests.decmesh.scenario.error_text import without_source
 
 DAMPER = "board.1.passive.damping_nm_s_rad=2000"
 
@@ -16,7 +17,7 @@ def load_error(*settings: str) -> str:
         load("paper", list(settings))
     line = str(error.value)
     assert "\n" not in line
-    return line.partition("paper.toml: ")[2]
+    return without_source(line)
 
 
 @pytest.mark.parametrize(
@@ -88,9 +89,9 @@ def test_built_in_scenarios_use_the_minimum_substeps(name: str) -> None:
 @pytest.mark.parametrize(
     ("substeps", "message"),
     [
-        ("automatic", "run.substeps: input should be a valid integer, not 'automatic'"),
-        ("0", "run.substeps: input should be greater than or equal to 1"),
-        ("1001", "run.substeps: input should be less than or equal to 1000"),
+        ("automatic", "run.substeps: 'automatic' is not a whole number; write e.g. 2"),
+        ("0", "run.substeps: 0 is too small; use at least 1"),
+        ("1001", "run.substeps: 1001 is too large; use at most 1000"),
     ],
 )
 def test_substeps_are_a_number_or_auto(substeps: str, message: str) -> None:

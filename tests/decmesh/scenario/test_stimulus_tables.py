@@ -9,6 +9,7 @@ from decmesh.scenario.load import load
 from protocol.robot.events import Command, Tilt, Translation, Wrench
 from protocol.robot.scenario import ScenarioError, canonical, decode
 from protocol.robot.stimuli import Points, Prts, RaisedCosine, Ramp, Sines
+from tests.decmesh.scenario.error_text import without_source
 
 PRTS = "stimulus={kind='prts'}"
 SINES = "stimulus={kind='sines', frequencies_hz=[0.5, 1.0], length_s=5}"
@@ -27,8 +28,7 @@ def resolved(*keys: str) -> Command:
 def load_error(source: str | Path, *keys: str) -> str:
     with pytest.raises(ScenarioError) as caught:
         load(str(source), [event(*keys)])
-    _, _, line = str(caught.value).partition(".toml: ")
-    return line
+    return without_source(str(caught.value))
 
 
 def test_a_support_motion_resolves_to_an_amplitude_and_a_stimulus() -> None:
@@ -101,7 +101,7 @@ def test_a_wrench_acts_at_the_centre_of_mass_by_default() -> None:
             "event.0.peak_to_peak_deg: specify either",
         ),
         (("do='tilt'", "peak_to_peak_deg=0", PRTS), "peak_to_peak_deg: a non-zero"),
-        (("do='tilt'", "peak_to_peak_deg=41", PRTS), "less than or equal to 40"),
+        (("do='tilt'", "peak_to_peak_deg=41", PRTS), "is too large; use at most 40"),
         (
             ("do='translation'", "peak_to_peak_m=1", "stimulus={kind='ramp'}"),
             "event.0.stimulus.out_s: specify either",
@@ -112,7 +112,7 @@ def test_a_wrench_acts_at_the_centre_of_mass_by_default() -> None:
         ),
         (
             ("do='tilt'", "peak_to_peak_deg=1", "stimulus={kind='prts', states=81}"),
-            "event.0.stimulus.states: input should be 80 or 242",
+            "event.0.stimulus.states: 81 is not a valid choice; choose from 80, 242",
         ),
         (
             ("do='tilt'", "peak_to_peak_deg=1", "stimulus={kind='prts', cycle=2}"),

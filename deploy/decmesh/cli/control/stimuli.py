@@ -120,6 +120,7 @@ def parse_stimulus(
         AnyStimulus,
         resolve_stimulus,
     )
+    from decmesh.scenario.validation_errors import error_lines
 
     amplitude = Amplitude(peak_to_peak, velocity, force)
     table: dict[str, Any] = {"kind": kind}
@@ -132,9 +133,7 @@ def parse_stimulus(
         validated = TypeAdapter[Any](AnyStimulus).validate_python(table)
         return resolve_stimulus(validated, amplitude, unit=unit, folders=[Path.cwd()])
     except ValidationError as error:
-        issue = error.errors()[0]
-        path = ".".join(map(str, issue["loc"][1:])) or "kind"
-        raise typer.BadParameter(f"{path}: {issue['msg']}") from error
+        raise typer.BadParameter(next(error_lines(error, AnyStimulus))) from error
     except ResolutionError as error:
         message = str(error).replace("peak_to_peak:", "--by:").replace("velocity:", "--velocity:")
         raise typer.BadParameter(message.removeprefix("stimulus.")) from error

@@ -47,10 +47,10 @@ def test_a_stimulus_file_is_found_in_the_working_folder(
     [
         ("square", [], "kind: Input tag 'square'"),
         ("prts", ["cycles"], "'cycles': expected key=value, such as cycles=3"),
-        ("prts", ["cycles=many"], "cycles: Input should be a valid integer"),
+        ("prts", ["cycles=many"], "cycles: 'many' is not a whole number"),
         ("ramp", [], "out_s: "),
         ("file", ["file=none.csv"], "file: none.csv"),
-        ("sines", ["length_s=9"], "frequencies_hz: Field required"),
+        ("sines", ["length_s=9"], "frequencies_hz: missing; add this key"),
     ],
 )
 def test_an_error_names_its_key(kind: str, keys: list[str], line: str) -> None:
