@@ -86,6 +86,11 @@ def _reason(issue: ErrorDetails, root: Tables) -> str:
             context["pattern"], "is not a valid name; use a-z, 0-9 and _, with a letter first"
         )
         return f"{_shown(value)} {advice}"
+    return _out_of_range(value, context)
+
+
+def _out_of_range(value: object, context: dict[str, Any]) -> str:
+    """Explain a value that violates a bound."""
     if isinstance(value, float) and not isfinite(value):
         return f"{value} is not a finite number; write e.g. 2.5"
     for bound in BOUNDS.keys() & context.keys():

@@ -301,7 +301,7 @@ def test_s3_a_robot_needs_ports_for_all_of_its_boards(tmp_path: Path) -> None:
         tmp_path, robot(600, "[election]\nenabled = false\n", lumped_delay_ms="600")
     )
     errors = load_errors(path, "rig.base_port=65000")
-    assert f"{path}: rig.base_port: j535 would get port 65536" in errors[0]
+    assert "--set rig.base_port: j535 would get port 65536" in errors[0]
     assert "base_port" not in load_errors(path, "rig.base_port=64935")[0]
 
 

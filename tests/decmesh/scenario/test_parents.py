@@ -5,11 +5,8 @@ from pathlib import Path
 import pytest
 
 from decmesh.scenario.load import load
-from decmesh.scenario.reading import SCENARIOS
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.structure import GROUND
-
-FILE = SCENARIOS / "two-arms.toml"
 
 
 def load_errors(*overrides: str, source: str = "two-arms") -> list[str]:
@@ -39,7 +36,7 @@ def test_the_default_parent_is_the_previous_board() -> None:
 )
 def test_invalid_structure_is_one_line_with_key_and_fix(setting: str, facts: list[str]) -> None:
     (line,) = load_errors(setting)
-    assert line.startswith(f"{FILE}: {setting.partition('=')[0]}: ")
+    assert line.startswith(f"--set {setting.partition('=')[0]}: ")
     assert all(fact in line for fact in facts)
 
 
@@ -64,4 +61,4 @@ def test_links_exist_only_between_parent_and_child() -> None:
     assert event.command.pairs == ((2, 5), (5, 2))  # type: ignore[union-attr]
     invalid = 'event=[{do="cut", at_s=1.0, link="left_elbow-right_shoulder"}]'
     (line,) = load_errors(invalid)
-    assert line.startswith(f"{FILE}: event.0.link: left_elbow and right_shoulder ")
+    assert line.startswith("--set event.0.link: left_elbow and right_shoulder ")
