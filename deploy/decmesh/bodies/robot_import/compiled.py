@@ -16,6 +16,7 @@ from decmesh.bodies.robot_import.contacts import enable_paired_shapes
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.bodies.robot_import.inertia import take_inertia
+from decmesh.bodies.robot_import.removed_options import update_removed_options
 from decmesh.bodies.robot_import.source import parse_document, read_referenced
 from decmesh.bodies.robot_import.xacro_elements import report_leftovers
 from decmesh.tabular.columns import Floats
@@ -29,6 +30,10 @@ _ASSETS = ("materials", "textures", "hfields")
 _ON_JOINTS = (mujoco.mjtTrn.mjTRN_JOINT, mujoco.mjtTrn.mjTRN_JOINTINPARENT)
 _POSITION = re.compile(r",? line \d+|(?:XML )?Error: ")
 """MuJoCo's line numbers refer to the simplified text."""
+_UNKNOWN = {
+    r"unrecognized attribute: ('.*?') Element '(.*?)'": r"attribute \1 in <\2>",
+    r"unrecognized element Element '(.*?)'": r"element <\1> here",
+}
 
 
 class CompiledRobot(NamedTuple):
@@ -55,7 +60,7 @@ def compile_robot(
     has_loops = root.tag == "robot" and urdf.simplify(root, notes, warnings)
     unpowered = urdf.unpowered(root)
     attached: dict[str, bytes] = {}
-    _prepare(root, folder, attached, warnings)
+    _prepare(root, folder, attached, notes, warnings)
     with quiet_mujoco():
         spec = mujoco.MjSpec.from_string(tostring(root, encoding="unicode"), include=attached)
         for kind, limit in SIZES_MAX.items():
@@ -100,7 +105,14 @@ def quiet_mujoco() -> Iterator[None]:
         with catch_warnings(action="ignore"):
             yield
     except (ValueError, mujoco.FatalError) as error:
-        raise RobotError(_POSITION.sub("", " ".join(str(error).split()))) from error
+        problem = _POSITION.sub("", " ".join(str(error).split()))
+        for pattern, unknown in _UNKNOWN.items():
+            if match := re.search(pattern, problem):
+                problem = (
+                    f"MuJoCo {mujoco.__version__} has no {match.expand(unknown)};"
+                    " correct it or delete it"
+                )
+        raise RobotError(problem) from error
     finally:
         mujoco.set_mju_user_warning(handler)
 
@@ -109,10 +121,13 @@ def _prepare(
     root: Element,
     folder: Path,
     attached: dict[str, bytes],
+    notes: DiagnosticGroups,
     warnings: DiagnosticGroups,
+    *,
     depth: int = 0,
 ) -> None:
-    """Remove deformable bodies, and add the text of attached models to `attached`."""
+    """Update old options, remove deformable bodies, and add attached models to `attached`."""
+    update_removed_options(root, notes)
     for parent in root.findall(".//flexcomp/.."):
         for flex in parent.findall("flexcomp"):
             warnings.add("deformable bodies omitted with their mass", [flex.get("name", "")])
@@ -125,7 +140,7 @@ def _prepare(
         inner = parse_document(text, path.parent)
         for mesh in inner.findall("asset/mesh[@file]"):
             mesh.set("file", str(path.parent.resolve() / _mesh_folder(inner) / mesh.attrib["file"]))
-        _prepare(inner, path.parent, attached, warnings, depth + 1)
+        _prepare(inner, path.parent, attached, notes, warnings, depth=depth + 1)
         part.set("file", f"attached_{len(attached)}.xml")
         attached[part.attrib["file"]] = tostring(inner, encoding="utf-8")
 

@@ -13,7 +13,9 @@ import mujoco
 import numpy as np
 
 from decmesh.bodies.robot_import.compiled import CompiledRobot, quiet_mujoco
+from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.removed_options import update_removed_options
 from decmesh.bodies.robot_import.source import parse_document
 from decmesh.bodies.shapes import Shape
 
@@ -77,6 +79,7 @@ def _add_mesh(spec: Any, name: str, file: Path) -> Any:
 
 def _mjcf_spec(root: Element, folder: Path, missing: list[str]) -> Any:
     """Return the file's bodies and shapes, without whatever needs another file or a collision."""
+    update_removed_options(root, DiagnosticGroups())
     root[:] = [part for part in root if part.tag in ("compiler", "default", "asset", "worldbody")]
     spec = mujoco.MjSpec.from_string(tostring(root, encoding="unicode"))
     lost = set()
