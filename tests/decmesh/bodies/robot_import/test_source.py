@@ -6,7 +6,7 @@ import pytest
 
 from decmesh.bodies.robot_import.macros import expand_xacro
 from decmesh.bodies.robot_import.model import RobotError, read
-from decmesh.bodies.robot_import.scenario import _names
+from decmesh.bodies.robot_import.names import scenario_names
 from decmesh.bodies.robot_import.source import file_text
 from tests.decmesh.bodies.robot_import.bipeds import link, mjcf, urdf
 
@@ -36,7 +36,7 @@ def test_a_binary_file_is_rejected(tmp_path):
 
 
 def test_accented_names_keep_their_letters():
-    assert _names(["Knöchel", "Fuß", "tête"]) == ("knochel", "fuss", "tete")
+    assert scenario_names(["Knöchel", "Fuß", "tête"]) == ("knochel", "fuss", "tete")
 
 
 def test_includes_are_followed_from_the_main_and_the_including_file(tmp_path):
