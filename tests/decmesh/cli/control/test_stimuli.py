@@ -45,7 +45,7 @@ def test_a_stimulus_file_is_found_in_the_working_folder(
 @pytest.mark.parametrize(
     ("kind", "keys", "line"),
     [
-        ("square", [], "kind: Input tag 'square'"),
+        ("square", [], "kind: 'square' is not a valid choice"),
         ("prts", ["cycles"], "'cycles': expected key=value, such as cycles=3"),
         ("prts", ["cycles=many"], "cycles: 'many' is not a whole number"),
         ("ramp", [], "out_s: "),
