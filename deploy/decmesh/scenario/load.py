@@ -19,6 +19,7 @@ from decmesh.scenario.addresses import (
     board_addresses,
     resolve_keys_folder,
 )
+from decmesh.scenario.automatic_rounds import with_automatic_rounds
 from decmesh.scenario.board_tables import (
     clock_spec,
     motor_spec,
@@ -181,6 +182,7 @@ def _validate_and_resolve(
     except ResolutionError as error:
         errors += (f"{path}: {line}" for line in str(error).splitlines()[:ERRORS_MAX])
         raise ScenarioError("\n".join(errors)) from error
+    tree = with_automatic_rounds(tree)
     custom = controllers.find(tree, folders, may_import)
     table, lines = None, list[str]()
     try:

@@ -161,6 +161,7 @@ class ElectionTable(StrictTable):
     """Rounds per epoch, R; at least the network diameter in hops.
 
     A quorum election needs twice the diameter and defaults to four times the diameter.
+    "auto" selects that default, or for other protocols the number of boards and sockets minus one.
     """
     disabled_holds: Literal["controlled-variable", "link-orientation"] = "controlled-variable"
     """The quantity that a disabled board holds constant."""

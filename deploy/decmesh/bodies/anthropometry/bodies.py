@@ -151,7 +151,7 @@ duration_s = 10.0
 arithmetic = "portable"
 
 [election]
-rounds = {max(1, len(segments) - 1)}
+rounds = "auto"
 
 [failsafe]
 mode = "fail-operational"

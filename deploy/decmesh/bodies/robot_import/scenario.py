@@ -4,8 +4,6 @@ K_p is not written. Each board uses m g h of the mass above its joint, as report
 neighbours, and K_d is a multiple of that.
 """
 
-import re
-import unicodedata
 from collections.abc import Iterable, Iterator
 from math import degrees
 from pathlib import Path
@@ -16,6 +14,7 @@ import numpy as np
 
 from decmesh.bodies.robot_import.chain import ChainSegment, SagittalChain
 from decmesh.bodies.robot_import.model import RobotError
+from decmesh.bodies.robot_import.names import scenario_names
 from decmesh.bodies.robot_import.posture import Posture, carried_moments_kg_m, standing_posture
 from decmesh.bodies.robot_import.recovery import lean_deg, recovery_warnings
 from decmesh.bodies.robot_import.sole import Sole, sole_of, with_flat_feet
@@ -30,7 +29,6 @@ from protocol.process.streams import one_line
 from protocol.robot.biped import PITCH_JOINTS, SEGMENTS
 from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario, ScenarioError
-from protocol.wire.access import ROLES
 
 GRAVITY_WEIGHT = 1.0
 """With less, a joint that carries a static load sags further each time it is disabled."""
@@ -45,9 +43,6 @@ NOTED_DEG = 0.5
 DIGITS, COLUMNS = 6, 100
 ROUNDING_NOISE = 1e-9
 """An offset below this, in metres or degrees, is the rounding error of a rotation."""
-NAME_MAX = 16
-SIDES = frozenset({"left", "right", "l", "r"})
-"""Words that are dropped from names, because a segment represents both legs."""
 
 
 class StandingRobot(NamedTuple):
@@ -74,8 +69,10 @@ def standing_robot(
     Raises `RobotError` if the chain is too long or no tick suits the delay.
     """
     chain = with_flat_feet(chain)
-    joints = _names(min(joint.name for joint in segment.joints) for segment in chain.segments)
-    segment_names = _names(
+    joints = scenario_names(
+        min(joint.name for joint in segment.joints) for segment in chain.segments
+    )
+    segment_names = scenario_names(
         max(segment.bodies, key=lambda part: part.mass_kg).name for segment in chain.segments
     )
     if two_legs:
@@ -246,7 +243,7 @@ def _tables(robot: StandingRobot) -> dict[str, Any]:
     tick = {} if tick_ms == TICKS_MS[0] else {"tick_ms": tick_ms}
     return {
         "run": {"duration_s": 10.0, **tick, "substeps": "auto", "arithmetic": "portable"},
-        "election": {"rounds": max(1, len(boards) - 1)},
+        "election": {"rounds": "auto"},
         "failsafe": {"mode": "fail-operational"},
         "board": boards,
     }
@@ -330,26 +327,6 @@ def _stops_deg(segment: ChainSegment) -> dict[str, float]:
 def _angle_deg(angle_deg: float) -> float:
     """Round to a hundredth of a degree. Adding 0.0 turns a negative zero into zero."""
     return round(angle_deg, 2) + 0.0
-
-
-def _names(names: Iterable[str]) -> tuple[str, ...]:
-    """Return valid, distinct scenario names without the side of a leg."""
-    unique: list[str] = []
-    for name in names:
-        letters = unicodedata.normalize("NFKD", name.casefold())
-        unaccented = "".join(letter for letter in letters if not unicodedata.combining(letter))
-        parts = re.findall(r"[a-z0-9]+", unaccented)
-        middle = [part for part in parts if part not in SIDES] or parts
-        plain = "_".join(middle).lstrip("0123456789_") or "part"
-        numbered = (f"{plain[: NAME_MAX - 3]}_{number}" for number in range(2, 1000))
-        taken = {*unique, *ROLES}
-        short = plain[:NAME_MAX]
-        unique.append(
-            short
-            if short not in taken
-            else next(candidate for candidate in numbered if candidate not in taken)
-        )
-    return tuple(unique)
 
 
 def _offset(value: float) -> float:
