@@ -79,7 +79,7 @@ def test_a_saved_scenario_declares_its_format_and_keeps_its_meaning(base, change
 def test_an_unknown_format_is_rejected_in_one_line(value, message):
     write("base.toml", f"format = {value}\nfuture_key = 1\n")
     for arguments in [(write("top.toml", EXTENDS + BODY),), ("paper", [f"format={value}"])]:
-        with pytest.raises(ScenarioError, match=rf"\A.*: format: .*{message}\Z"):
+        with pytest.raises(ScenarioError, match=rf"\A(.*:|--set) format: .*{message}\Z"):
             load(*arguments)
 
 

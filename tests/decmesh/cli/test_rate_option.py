@@ -40,7 +40,7 @@ def test_the_lowest_suggested_rate_is_the_lowest_that_loads(setting):
 
 
 def test_another_error_is_not_attributed_to_the_rate():
-    with pytest.raises(ScenarioError, match=r"^\S+ bus: not supported in realtime"):
+    with pytest.raises(ScenarioError, match=r"^can-fd with .*: bus: not supported in realtime"):
         load_at_rate("can-fd", [], 1000.0)
 
 

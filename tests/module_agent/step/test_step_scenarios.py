@@ -55,7 +55,7 @@ def test_the_digest_covers_included_files_but_not_the_location(project, tmp_path
     ],
 )
 def test_an_unsupported_setting_is_named(project, override, key):
-    with pytest.raises(ScenarioError, match=f": {key}: "):
+    with pytest.raises(ScenarioError, match=rf"(?m)(:|^--set) {key}(\.mode)?: "):
         robot(project, override)
 
 
