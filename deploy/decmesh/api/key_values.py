@@ -7,6 +7,7 @@ from typing import Any, get_args
 
 from pydantic import AliasChoices, BaseModel
 
+from decmesh.scenario.automatic_rounds import with_automatic_rounds
 from decmesh.scenario.event_tables import InitialLinkFaultTable, directed_pairs
 from decmesh.scenario.key_completion import tables_in
 from decmesh.scenario.key_suggestions import unknown_key
@@ -35,6 +36,8 @@ def key_value(tables: Tree, key: str, resolve: Resolve) -> Any:
     The tables need to be valid only if the value depends on others. Raises KeyError if the key is
     unknown, or if it selects several values that differ.
     """
+    if key == "election.rounds":
+        tables = with_automatic_rounds(tables)
     with suppress(KeyError):
         return value_at(tables, key)
     marked = deepcopy(tables)

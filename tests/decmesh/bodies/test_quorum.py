@@ -27,7 +27,8 @@ def test_automatic_rounds_are_one_per_hop_or_the_default_of_a_quorum(joints, tmp
     assert load(path).digest == load(path, [f"election.rounds={hops}"]).digest
     assert load(path, [QUORUM]).election.rounds == 4 * hops
     assert load(path, [QUORUM, "election.rounds=9"]).election.rounds == 9
-    assert decmesh.Scenario(path)["election.rounds"] == "auto"
+    assert decmesh.Scenario(path)["election.rounds"] == hops
+    assert decmesh.Scenario(path, {"election.protocol": "quorum"})["election.rounds"] == 4 * hops
 
 
 @pytest.mark.parametrize("name", ["paper", "two-arms", "add-module"])
