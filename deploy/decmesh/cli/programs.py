@@ -30,6 +30,7 @@ from decmesh.launch.processes import SCENARIO
 from protocol.process import durations, priority
 from protocol.process.addresses import parse_port
 from protocol.process.interpreter import module_command
+from protocol.robot.scenario import Scenario
 
 POLL_S = 0.1
 Text = str | None
@@ -113,24 +114,33 @@ def plant(
 ) -> None:
     """Start the plant, which simulates the body once every joint has a board.
 
-    It records only with --spool. For a plant that also prints a summary and
-    writes run.mcap, use decmesh run SCENARIO --by-hand.
+    It records only with --spool, and checks no warnings or requirements. For
+    these, a summary and run.mcap, use decmesh run SCENARIO --by-hand.
 
     Example: decmesh plant paper --pace 1
     """
     if name is not None and scenario is not None:
         raise typer.BadParameter(f"both {name} and --scenario {scenario} were given; omit one")
     source = next(text for text in (name, scenario, "paper") if text is not None)
-    if shortcuts := parse_shortcuts(duration, loss, delay):
-        from decmesh.scenario.load import load
-
-        load_with_shortcuts(load, source, shortcuts, settings or [])
+    shortcuts = parse_shortcuts(duration, loss, delay)
+    if load_with_shortcuts(_load, source, shortcuts, settings or []).requirements:
+        raise typer.BadParameter(
+            f"{source} has requirements, which decmesh plant does not check; use decmesh run"
+            f" {source} --by-hand, or clear them with --set 'require=[]'"
+        )
     options = _options(scenario=source, spool=spool, pace=pace, patience=patience, hold=hold)
     options += _options(plug_within=plug_within, zenoh_config=zenoh_config, progress=progress)
     options += _options(by_hand=by_hand, lifeline=lifeline, realtime_priority=realtime_priority)
     options += (f"--set={text}" for text in with_shortcuts(source, shortcuts, settings or []))
     remember_run(spool)
     _become("plant_server", options)
+
+
+def _load(source: str, settings: list[str]) -> Scenario:
+    """Load a scenario without running its custom code, which only the boards need."""
+    from decmesh.scenario.load import load
+
+    return load(source, settings, lambda _source: False)
 
 
 def board(

@@ -255,7 +255,8 @@ def run(
     source, shortcuts = named_scenario(scenario), parse_shortcuts(duration, loss, delay)
     overrides = _overrides(settings or [], seed, realtime=realtime)
     load = partial(_load, rate_hz=rate, twin=twin)
-    loaded = load_with_shortcuts(load, source, shortcuts, overrides)
+    is_test = bool(strict or require or junit)
+    loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
     resolved = required(loaded, require, recorded=True)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(

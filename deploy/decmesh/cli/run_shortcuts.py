@@ -1,5 +1,6 @@
 """The options that abbreviate a `--set`: `--duration`, `--loss` and `--delay`."""
 
+import math
 import re
 from collections.abc import Callable, Iterator, Sequence
 from decimal import Decimal
@@ -26,6 +27,7 @@ UNITS_MS = {"us": "0.001", "µs": "0.001", "μs": "0.001", "ms": "1", "s": "1e3"
 UNITS_MS |= {"m": "6e4", "min": "6e4", "h": "3.6e6"}
 LINK_PARAMETERS = {"--loss": "loss", "--delay": "delay_ticks"}
 LISTED_MAX = 3
+TEST_FIX = "omit the option, or change the scenario's file"
 
 
 class Shortcut(NamedTuple):
@@ -75,8 +77,12 @@ def load_with_shortcuts(
     source: str,
     shortcuts: Sequence[Shortcut],
     settings: Sequence[str],
+    *,
+    is_test: bool = False,
 ) -> Scenario:
-    """Load a scenario, and print which of its events override a shortcut.
+    """Load a scenario, and print where a shortcut and the scenario's events weaken each other.
+
+    A test (`is_test`, or a scenario with requirements) could then pass by mistake, and is rejected.
 
     Raises `typer.BadParameter`, or a `ScenarioError` that names the options instead of their keys.
     """
@@ -89,23 +95,46 @@ def load_with_shortcuts(
             message = re.sub(rf"(?<![\w.]){re.escape(key)}(?![\w=])", flag, message)
         error.args = (message,)
         raise
-    for note in _override_notes(shortcuts, scenario):
+    cut_off = list(_duration_notes(shortcuts, source, scenario))
+    if is_test or scenario.requirements:
+        for line in (*cut_off, *_override_notes(shortcuts, scenario, only_lower=True)):
+            raise typer.BadParameter(f"{line}, so a pass would prove too little; {TEST_FIX}")
+    for note in (*cut_off, *_override_notes(shortcuts, scenario)):
         log(note)
     return scenario
 
 
-def _override_notes(shortcuts: Sequence[Shortcut], scenario: Scenario) -> Iterator[str]:
-    """Yield a note for each link option that an event of the scenario overrides or clears."""
+def _duration_notes(
+    shortcuts: Sequence[Shortcut], source: str, scenario: Scenario
+) -> Iterator[str]:
+    """Yield a note if `--duration` takes time from the scenario's events to show their effect."""
+    for flag, text, _, seconds in shortcuts:
+        if flag == "--duration" and scenario.events:
+            from decmesh.scenario.reading import read_scenario
+            from decmesh.scenario.tables import RunTable
+
+            default_s = RunTable.model_fields["duration_s"].default
+            own_s = read_scenario(source).tree.get("run", {}).get("duration_s", default_s)
+            if isinstance(own_s, int | float) and seconds < own_s:
+                yield f"{flag} {text} ends the run before its events have had their {own_s:g} s"
+
+
+def _override_notes(
+    shortcuts: Sequence[Shortcut], scenario: Scenario, *, only_lower: bool = False
+) -> Iterator[str]:
+    """Yield a note for each link option that an event overrides, or only if it sets less."""
     schedule = scenario.rig.link_schedule
     events = schedule.events if schedule else [(e.tick, e.command) for e in scenario.events]
-    for flag, text, _, _ in shortcuts:
+    for flag, text, _, value in shortcuts:
         if flag not in LINK_PARAMETERS:
             continue
+        stored = value if flag == "--loss" else round(value / 1e3 / scenario.run.tick_s)
         ticks = {
             tick
             for tick, action in events
             if isinstance(action, LinkCommand) and not isinstance(action, FaultEnd)
             if not isinstance(action, LinkChange) or LINK_PARAMETERS[flag] in action.changes
+            if not only_lower or _value_after(action, LINK_PARAMETERS[flag]) < stored
         }
         if ticks:
             times = [f"{tick * scenario.run.tick_s:g} s" for tick in sorted(ticks)]
@@ -114,6 +143,13 @@ def _override_notes(shortcuts: Sequence[Shortcut], scenario: Scenario) -> Iterat
                 f"{flag} {text} applies from the start, but the scenario's events at {listed}"
                 " override it on their links"
             )
+
+
+def _value_after(action: LinkCommand, parameter: str) -> float:
+    """Return the value that a link command gives a parameter; infinity if it leaves it alone."""
+    if not isinstance(action, LinkChange):
+        return 0.0
+    return action.changes.get(parameter, math.inf)
 
 
 def _milliseconds(text: str, option: str, example: str, default_unit: str = "") -> Decimal:

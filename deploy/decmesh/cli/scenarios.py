@@ -1,6 +1,7 @@
 """Commands that list and validate scenarios: `decmesh scenarios`, `decmesh check`."""
 
 import textwrap
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -12,6 +13,7 @@ from decmesh.launch.emulation import check_emulation, check_first_ticks, firmwar
 from decmesh.launch.folders import RUNS
 from decmesh.launch.rigs import remote_boards
 from decmesh.scenario.stimulus_notes import stimulus_notes
+from decmesh.scenario.summaries import SUMMARIES
 from protocol.process.addresses import address_problem, name_problem
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import exit_code_of, is_resolved
@@ -68,6 +70,8 @@ def named_scenario(scenario: str | None) -> str:
             log(f"  decmesh run {name:9} {summary}")
         log("decmesh scenarios lists all of them.")
         raise typer.Exit(ExitCode.BAD_INPUT)
+    if scenario in SUMMARIES and Path(f"{scenario}.toml").is_file():
+        log(f"running the built-in {scenario}; to run your file, name it as {scenario}.toml")
     return scenario
 
 
@@ -99,8 +103,6 @@ def scenarios(
 
     Example: decmesh scenarios lossy
     """
-    from decmesh.scenario.summaries import SUMMARIES
-
     if name is not None:
         _print_scenario(name, as_json=as_json)
         return

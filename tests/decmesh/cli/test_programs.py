@@ -84,3 +84,12 @@ def test_bad_input_starts_nothing(line: str, message: str, started: list[str]) -
     with pytest.raises(typer.BadParameter, match=message):
         app(line.split(), standalone_mode=False)
     assert not started
+
+
+def test_the_plant_rejects_requirements_that_it_would_not_check(started: list[str]) -> None:
+    Path("gate.toml").write_text('extends = "paper"\nrequire = ["several_enabled == 0"]\n')
+    with pytest.raises(typer.BadParameter, match="--by-hand"):
+        app(["plant", "gate.toml"], standalone_mode=False)
+    assert not started
+    app(["plant", "gate.toml", "--set", "require=[]"], standalone_mode=False)
+    assert started[0] == "plant_server"

@@ -9,6 +9,7 @@ from typer.testing import CliRunner
 
 from decmesh.cli.application import app
 from decmesh.cli.run_shortcuts import load_with_shortcuts, parse_shortcuts
+from decmesh.cli.scenarios import named_scenario
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
 from protocol.process.exit_codes import ExitCode
@@ -104,3 +105,42 @@ def test_a_printed_scenario_has_the_same_digest_elsewhere(
 def test_an_unknown_scenario_cannot_be_printed() -> None:
     with pytest.raises(ScenarioError, match="did you mean 'paper'"):
         app(["scenarios", "papr"], standalone_mode=False)
+
+
+@pytest.mark.parametrize(
+    ("event", "options", "is_weakened"),
+    [
+        ('do = "unplug"\njoint = "knee"\nduration_s = 1.5', ("1.001", None, None), True),
+        ('do = "unplug"\njoint = "knee"\nduration_s = 1.5', ("12", "90%", None), False),
+        ('do = "loss"\nloss = 0.0', (None, "90%", None), True),
+        ('do = "loss"\nloss = 0.1\nduration_s = 5', (None, "90%", None), True),
+        ('do = "loss"\nloss = 0.5\nduration_s = 5', (None, "10%", None), False),
+        ('do = "heal"', (None, None, "2ms"), True),
+        ('do = "cut"\nlink = "knee-hip"\nduration_s = 1', (None, "10%", "2ms"), False),
+    ],
+)
+@pytest.mark.parametrize("require", ["", 'require = ["fell == 0"]'])
+def test_an_option_that_weakens_a_test_is_rejected(event, options, is_weakened, require, tmp_path):
+    file = tmp_path / "test.toml"
+    file.write_text(f'extends = "paper"\n{require}\n[[event]]\nat_s = 1\n{event}\n')
+    arguments = load, str(file), parse_shortcuts(*options), []
+    if is_weakened:
+        with pytest.raises(typer.BadParameter, match="a pass would prove too little"):
+            load_with_shortcuts(*arguments, is_test=not require)
+    else:
+        assert load_with_shortcuts(*arguments, is_test=not require).events
+
+
+def test_a_shortened_run_with_events_gets_a_note(capsys: pytest.CaptureFixture[str]) -> None:
+    loaded("paper", duration="1")
+    assert capsys.readouterr().err == ""
+    loaded("translation", duration="1.1")
+    assert "--duration 1.1 ends the run" in capsys.readouterr().err
+
+
+def test_a_copy_that_a_built_in_name_hides_gets_a_note(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("paper.toml").write_text('extends = "lossy"')
+    for name, has_note in {"paper": True, "paper.toml": False, "lossy": False}.items():
+        assert named_scenario(name) == name
+        assert ("name it as paper.toml" in capsys.readouterr().err) == has_note
