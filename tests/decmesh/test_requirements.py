@@ -158,6 +158,19 @@ def test_a_violation_costs_more_than_any_solution_and_grows_with_its_distance():
     assert cost_at(1) == 9 < NEVER <= cost_at(2) < cost_at(3) < cost_at(30) < cost_at(None)
 
 
+def test_a_scenarios_requirements_need_its_events():
+    cut = {"at_s": 0.1, "do": "cut", "link": "knee-hip", "duration_s": 0.05}
+    changes = {"run.duration_s": 0.3, "require": ["fell == 0"], "event": [cut]}
+    robot = api.Robot(api.Scenario("paper", changes))
+    for ticks in (50, 70):
+        robot.step(ticks)
+        robot.result().require("fell == 0")
+        with pytest.raises(AssertionError, match="was not executed"):
+            robot.result().require()
+    robot.step(80)
+    robot.result().require()
+
+
 def test_result_require_explains_each_violation():
     result = api.run("paper", set={"run.duration_s": 0.3, "require": ["epochs > 7"]})
     result.require("fell == 0")

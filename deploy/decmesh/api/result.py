@@ -17,6 +17,7 @@ from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.election_latency import ElectionLatency
 from decmesh.metrics.indices import Indices
+from decmesh.metrics.lost_events import event_name, pending_events
 from decmesh.metrics.requirements import (
     RequirementResult,
     checked_requirement,
@@ -38,7 +39,9 @@ from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 from decmesh.recording.trajectory import Trajectory
+from plant_server.session.record import COMPLETE
 from plant_server.spool.spool import Spool, joined
+from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import tag_of
 from protocol.robot.named_events import fields_with_names
 from protocol.robot.scenario import Scenario, canonical
@@ -162,7 +165,8 @@ class Result:
             *requirements: Each is a measure, an operator and a number. Default: the scenario's.
 
         Raises:
-            AssertionError: A requirement is violated; the message has a line for each.
+            AssertionError: A requirement is violated; the message has a line for each. The
+                scenario's own also fail if the run has stopped before one of its events.
             ValueError: A requirement is invalid, or there is none to check.
 
         """
@@ -175,6 +179,18 @@ class Result:
         if violated := violations(results):
             lines = [f"requirement {result.message}" for result in violated]
             raise AssertionError("\n".join([*lines, f"in {self!r}"]))
+        if not requirements:
+            self._assert_events_executed()
+
+    def _assert_events_executed(self) -> None:
+        __tracebackhide__ = True
+        run = self.ticks
+        if run.ending != COMPLETE and (pending := pending_events(run.scenario, run.events)):
+            first = event_name(EventFormatter.from_scenario(run.scenario), pending[0])
+            raise AssertionError(
+                f"the scenario's requirements are untested: {first} was not executed in {self!r};"
+                " step further, or pass requirements for the run so far"
+            )
 
     @property
     def ticks(self) -> Trajectory:
