@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from difflib import SequenceMatcher
 
 from decmesh.scenario.key_completion import USUAL_JOINTS, setting_keys
+from protocol.arithmetic.functions import ordered_sum
 
 SUGGESTIONS_MAX = 3
 SIMILARITY_MIN = 0.72
@@ -52,7 +53,7 @@ def similar_keys(key: str, joints: Sequence[str] = USUAL_JOINTS) -> list[str]:
     for valid in setting_keys():
         *valid_tables, valid_name = valid.split(".")
         if score := _name_score(name, valid_name):
-            score += 0.3 * sum(
+            score += 0.3 * ordered_sum(
                 max((_similarity(table, other) for other in valid_tables), default=0.0)
                 for table in tables
             )
