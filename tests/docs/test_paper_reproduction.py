@@ -124,8 +124,9 @@ def test_paper_b_results_are_as_documented() -> None:
         runs.append(RunAnalysis(recording).summary)
     matched = score(*runs)
     sentence = (
-        f"{matched.figures} of the twelve, {matched.shape} of the four,"
-        f" {matched.energies} of the two"
+        f"{matched.figures} of the twelve overshoots and rise times,"
+        f" {matched.shape} of the four path measures,"
+        f" and {('neither energy', 'one energy', 'both energies')[matched.energies]}"
     )
     assert sentence in " ".join(text_of(CHAPTER).split())
     for run in runs:

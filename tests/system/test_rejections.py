@@ -127,9 +127,9 @@ def test_a_bad_scenario_starts_nothing(tmp_path: Path) -> None:
     settings = ["--set", "run.duration_s=-1", "--set", "board.1.joint=ankle"]
     result = decmesh("run", "paper", *settings, "--out", str(tmp_path / "run"))
     assert result.returncode == ExitCode.BAD_INPUT
-    assert [line.split(": ")[1] for line in result.stderr.splitlines()] == [
-        "run.duration_s",
-        "board.1.joint",
+    assert [line.split(": ")[0] for line in result.stderr.splitlines()] == [
+        "--set run.duration_s",
+        "--set board.1.joint",
     ]
     assert not (tmp_path / "run").exists()
 

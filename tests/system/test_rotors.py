@@ -32,7 +32,7 @@ def test_an_invalid_armature_is_rejected_by_key(value):
 
 def test_a_rotor_that_swamps_its_segments_is_rejected_by_key():
     tiny = [f"board.*.link.{key}=1e-4" for key in ("mass_kg", "length_m", "com_m")]
-    with pytest.raises(ScenarioError, match=r"board\.1\.actuator\.armature_kg_m2: 1e\+06"):
+    with pytest.raises(ScenarioError, match=r"actuator\.armature_kg_m2: 1e\+06 .* at knee"):
         load("paper", [*tiny, f"{KEY}=1e6", "run.substeps=auto"])
 
 

@@ -25,11 +25,11 @@ SLOW_TWIN = "--twin --set run.substeps=300"
 WARM_UP_TICKS_MAX = 200
 """A run that is stopped during warm-up has no result."""
 README_COMMANDS = {
-    "run paper --set run.duration_s=1": (
+    "run paper --duration 1": (
         "",
         ["Result complete after 1,000 ticks", "Consensus 10 of 10 elections", "run.mcap"],
     ),
-    "run hotplug --set link.loss=0.2": (
+    "run hotplug --loss 20%": (
         "--set event.0.at_s=0.5 --set event.1.at_s=1 --set run.duration_s=1.5",
         ["Result complete after 1,500 ticks", "Warning", "Plug hip at 1.000 s", "run.mcap"],
     ),

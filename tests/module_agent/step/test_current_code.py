@@ -241,7 +241,7 @@ def test_an_integer_arrives_unchanged_or_is_rejected(project):
             packed = pack_config(board_config(load(str(project / "robot.toml"), settings), "knee"))
             assert PARAM.unpack_from(packed, CONFIG.size)[1] == value
         else:
-            with pytest.raises(ScenarioError, match=f"board.knee.params: id = {value} "):
+            with pytest.raises(ScenarioError, match=f"board.knee.params.id: id = {value} "):
                 load(str(project / "robot.toml"), settings)
     with pytest.raises(ValueError, match=str(2**53 + 1)):
         checked_params({"ids": [1, 2**53 + 1]})
