@@ -12,6 +12,7 @@ import msgspec
 
 from module_agent.firmware.config import BoardConfig, Source
 from protocol.process.text_file import TextFileError, decode_text
+from protocol.robot.decode_errors import json_problem
 from protocol.robot.scenario import ScenarioError
 from protocol.wire.frames import VERSION
 from protocol.wire.wiring import Rig
@@ -44,9 +45,11 @@ def load(path: Path) -> Configuration:
     Raises `ScenarioError`, with the file's name.
     """
     try:
-        loaded = msgspec.json.decode(decode_text(path.read_bytes()), type=Configuration)
+        text = decode_text(path.read_bytes())
+        loaded = msgspec.json.decode(text, type=Configuration)
     except (OSError, TextFileError, msgspec.DecodeError) as error:
-        raise ScenarioError(f"{path}: invalid board configuration: {error}") from error
+        problem = json_problem(error, text) if isinstance(error, msgspec.DecodeError) else error
+        raise ScenarioError(f"{path}: invalid board configuration: {problem}") from error
     if loaded.version != VERSION:
         line = f"is for protocol version {loaded.version}, but this board uses version {VERSION}"
         raise ScenarioError(f"{path}: {line}; run decmesh deploy again")

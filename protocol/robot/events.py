@@ -15,7 +15,6 @@ An event has the same form, `[tag, field, ...]`, in a resolved scenario, in a co
 a spool. Commands for a board reach it as a `BoardCommand` in its observation.
 """
 
-import re
 from collections.abc import Iterator
 from itertools import chain
 from typing import Annotated, Any, Literal, NamedTuple, get_args, get_origin, get_type_hints
@@ -26,6 +25,7 @@ from msgspec import Meta, Struct
 from protocol.robot import sensors
 from protocol.robot.body_changes import BodyCommand, Refit, SegmentIndex, SegmentOrder
 from protocol.robot.bus import BusOrder
+from protocol.robot.decode_errors import decode_problem
 from protocol.robot.hardware import BOARDS_MAX
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.states import FaultCode
@@ -442,7 +442,7 @@ def event_of(values: Any, *, strict: bool = True) -> Event:
     try:
         event: Event = msgspec.convert(values, _kind_of(values), strict=strict)
     except msgspec.ValidationError as error:
-        raise EventError(_error_message(str(error), values, EVENTS)) from error
+        raise EventError(_error_message(error, values, EVENTS)) from error
     return event
 
 
@@ -457,7 +457,7 @@ def command_of(values: Any) -> Command:
     try:
         command: Command = msgspec.convert(values, Command)
     except msgspec.ValidationError as error:
-        raise EventError(_error_message(str(error), values, COMMANDS)) from error
+        raise EventError(_error_message(error, values, COMMANDS)) from error
     return command
 
 
@@ -483,7 +483,7 @@ def check_changes(changes: dict[str, float]) -> None:
         try:
             msgspec.convert(value, _PARAMETERS[name])
         except msgspec.ValidationError as error:
-            raise EventError(f"{name}: {_reason(str(error))}") from error
+            raise EventError(f"{name}: {decode_problem(error, value).reason}") from error
 
 
 def with_changes(parameters: LinkParameters, changes: dict[str, float]) -> LinkParameters:
@@ -545,30 +545,19 @@ def boards_of(event: Event) -> Iterator[int]:
         yield from chain.from_iterable(event.sides)
 
 
-_ERROR_PATTERN = re.compile(r"^(?P<reason>.*?)(?: - at `\$\[(?P<place>\d+)\].*`)?$", re.DOTALL)
-
-
-def _error_message(text: str, values: Any, kinds: dict[str, type[Event]]) -> str:
-    """Rewrite a msgspec error with the event's tag and the field's name."""
-    match = _ERROR_PATTERN.match(text)
-    assert match is not None, "everything matches"
+def _error_message(error: Exception, values: Any, kinds: dict[str, type[Event]]) -> str:
+    """Explain a msgspec error with the event's tag and the field's name."""
     tag = values[0] if isinstance(values, list | tuple) and values else None
     if not isinstance(tag, str):
         return f"invalid event {str(values)[:40]}; expected [kind, ...]"
     if tag not in kinds:
         expected = ", ".join(kind for kind in kinds if kind != _DERIVED)
         return f"unknown kind {tag[:24]!r}; expected one of {expected}"
-    if match["place"] is None:
-        return f"{tag}: {_reason(text)}"
-    field = kinds[tag].__struct_fields__[int(match["place"]) - 1]
-    reason = _reason(match["reason"])
+    path, reason = decode_problem(error, values)
+    if not path:
+        return f"{tag}: {reason[:150]}"
+    field = kinds[tag].__struct_fields__[int(path[0]) - 1]
     hint = get_type_hints(kinds[tag])[field]
     if get_origin(hint) is Literal:
-        reason = f"{reason[:60]}; expected one of {', '.join(get_args(hint))}"
-    return f"{tag}: {field}: {reason}"
-
-
-def _reason(text: str) -> str:
-    """Shorten a msgspec error for use inside another message."""
-    text = text.replace("`", "")
-    return text[:1].lower() + text[1:150]
+        reason = f"{reason}; expected one of {', '.join(get_args(hint))}"
+    return f"{tag}: {field}: {reason[:150]}"

@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Meta, Struct
 
 from protocol.robot.canonical_json import canonical_json
-from protocol.robot.decode_errors import with_key_path
+from protocol.robot.decode_errors import json_problem
 from protocol.robot.hardware import (
     BOARDS_MAX,
     IDEAL,
@@ -67,7 +67,7 @@ def decode_module(line: str | bytes) -> Module:
     try:
         return _decoder.decode(line)
     except (msgspec.DecodeError, UnicodeError) as error:
-        raise ModuleError(f"invalid module: {with_key_path(str(error))[:150]}") from error
+        raise ModuleError(f"invalid module: {json_problem(error, line)[:150]}") from error
 
 
 Socket = Annotated[int, Meta(ge=0, lt=BOARDS_MAX, description="board index of the socket")]

@@ -33,7 +33,7 @@ from protocol.robot.biped_conflicts import feature_conflicts, unsupported_comman
 from protocol.robot.bus import BusSettings, broadcast_conflicts, bus_conflicts
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.compact_limits import AGE_NONE, EPOCH_MAX, ROUND_MAX
-from protocol.robot.decode_errors import with_key_path
+from protocol.robot.decode_errors import json_problem
 from protocol.robot.events import (
     PERFECT,
     Command,
@@ -312,7 +312,7 @@ def decode(payload: bytes) -> Scenario:
     try:
         return _decoder.decode(payload)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise ScenarioError(with_key_path(str(error))) from error
+        raise ScenarioError(json_problem(error, payload)) from error
     except RecursionError as error:
         raise ScenarioError("tables are nested too deeply") from error
 

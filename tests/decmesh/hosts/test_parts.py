@@ -100,7 +100,7 @@ def test_an_external_board_is_rejected() -> None:
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        (b"", "Input data was truncated"),
+        (b"", "invalid JSON in line 1, column 1"),
         (b"[2, null, null]", "invalid board configuration"),
         (b"\xff", "invalid board configuration"),
     ],

@@ -1,6 +1,7 @@
 """The resolved scenario's digest, decoding and run ID."""
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -26,6 +27,7 @@ EVERYTHING = scenario_file.load("hardware", SETTINGS)
 CHOICES = {"body-sway", "joint-angle", "link-orientation", "controlled-variable", "each-side"}
 CHOICES |= {"limp", "skip", "secret"}
 """Enumerated strings, which cannot be altered without becoming invalid."""
+DECODER_WORDS = re.compile(r"expected (int|float|str|bool|array|object)\b|, got |enum| field |`")
 
 
 def tables() -> dict[str, Any]:
@@ -127,21 +129,21 @@ def test_scenario_round_trips() -> None:
 @pytest.mark.parametrize(
     ("path", "value", "message"),
     [
-        (("run", "ticks"), 0, "run.ticks: expected int >= 1"),
-        (("run", "seed"), 2**63, "run.seed: expected int <= 9223372036854775807"),
-        (("run", "more"), 1, "run: object contains unknown field more"),
-        (("board", 1, "link", "mass_kg"), "10", "board.1.link.mass_kg: expected float, got str"),
-        (("board", 2, "imu"), 1, "board.2.imu: expected bool, got int"),
-        (("board", 0, "controls"), "toes", "board.0.controls: invalid enum value 'toes'"),
-        (("board", 0, "servo"), {}, "board.0.servo: object missing required field kp_nm_rad"),
+        (("run", "ticks"), 0, "run.ticks: 0 is too small; use at least 1"),
+        (("run", "seed"), 2**63, f"run.seed: {2**63} is too large; use at most {2**63 - 1}"),
+        (("run", "more"), 1, "run: unknown key 'more'; remove it"),
+        (("board", 1, "link", "mass_kg"), "10", "board.1.link.mass_kg: '10' is not a number"),
+        (("board", 2, "imu"), 1, "board.2.imu: 1 is not true or false"),
+        (("board", 0, "controls"), "toes", "board.0.controls: 'toes' is not a valid choice"),
+        (("board", 0, "servo"), {}, "board.0.servo: missing key kp_nm_rad; add it"),
         (("board", 2, "joint"), "knee", "board.2.joint: duplicate joint name 'knee'"),
         (("board", 1, "ticks_per_period"), 2, "board.1.ticks_per_period:"),
-        (("board",), [], "board: expected array of length >= 1"),
+        (("board",), [], "board: [] has the wrong length; use a length of at least 1"),
         (("link_names",), ["one"], "link_names: 1 names for 3 boards"),
         (("link",), [[0, 2, {"loss": 0.1}]], "link.0: ankle and hip have no link"),
-        (("link",), [[0, 1, {"loss": 1.1}]], "link.0: loss: expected float <= 1.0"),
+        (("link",), [[0, 1, {"loss": 1.1}]], "link.0: loss: 1.1 is too large; use at most 1"),
         (("event", 0, 1, 1), 7, "event.0: unknown board 7; the body has ankle, knee, hip"),
-        (("event", 0, 0), -1, "event.0.0: expected int >= 0"),
+        (("event", 0, 0), -1, "event.0.0: -1 is too small; use at least 0"),
         (
             ("election", "rule"),
             {"class": "mine:Mine", "sha256": "0" * 64},
@@ -186,3 +188,33 @@ def test_unreadable_file_gives_an_error_that_names_it(tmp_path: Path, text: str 
         file.write_bytes(text.encode("latin-1"))
     with pytest.raises(ScenarioError, match=r"broken\.json: "):
         load(str(file), [])
+
+
+@pytest.mark.slow
+def test_no_wrong_value_is_reported_in_the_words_of_the_decoder() -> None:
+    wrong = [None, True, -1, 1.5, 1e308, 10**30, "", "x" * 300, [], [[]], {}, {"key": 1}]
+    messages = []
+    for path in leaves(tables()):
+        for value in wrong:
+            try:
+                decode(set_at(path, value))
+            except ScenarioError as error:
+                messages.append(str(error))
+    assert len(messages) > 1000
+    assert list(filter(DECODER_WORDS.search, messages)) == []
+
+
+@pytest.mark.parametrize(
+    ("payload", "message"),
+    [
+        (b"", "invalid JSON in line 1, column 1"),
+        (b'{\n  "run": ,', "invalid JSON in line 2, column 10"),
+        (b'{"name": "\xff"}', "invalid JSON: the text is not UTF-8"),
+        (b'{"run": NaN}', "invalid JSON at byte 8"),
+        (b"[]", "[] is not a table"),
+    ],
+)
+def test_invalid_json_is_rejected_with_its_place(payload: bytes, message: str) -> None:
+    with pytest.raises(ScenarioError) as caught:
+        decode(payload)
+    assert str(caught.value) == message
