@@ -44,4 +44,7 @@ def log(
         print(format_line(entry.joint, entry.time_s, entry.text))
         printed = True
     if not printed:
-        terminal.log(f"{source.name} has no such firmware output")
+        terminal.log(
+            f"{source.name} has no firmware output for these joints and times;"
+            " only custom firmware that prints has any"
+        )
