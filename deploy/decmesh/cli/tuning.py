@@ -19,7 +19,7 @@ from decmesh.atomic_file import atomic_new
 from decmesh.cli.terminal import log, out, print_table
 from decmesh.failure import writing
 from decmesh.launch.allocator import retain_freed_memory
-from decmesh.launch.machine import cores
+from decmesh.launch.machine import usable_cores
 from decmesh.progress import err, progress
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -77,7 +77,10 @@ def parse_generated(text: str, file: Path) -> WrittenScenario:
 
 def verify(text: str, file: Path) -> Verdicts:
     """Check that a generated scenario stands for its whole duration."""
-    scenario, verification = resolved(parse_generated(text, file)), Verification(processes=cores())
+    scenario, verification = (
+        resolved(parse_generated(text, file)),
+        Verification(processes=usable_cores()),
+    )
     retain_freed_memory()
     parts = verify_parts(scenario, verification)  # The scenario usually has one of these sets.
     return Verdicts(verification.standing(scenario), parts, two_legs=scenario.body is not None)
@@ -113,7 +116,9 @@ def tune_with_progress(
         redirect_stdout(sys.stderr),
         chdir(Path.cwd()),
     ):
-        return tune_gains(source, kinds, modules=modules, processes=cores(), on_progress=show)
+        return tune_gains(
+            source, kinds, modules=modules, processes=usable_cores(), on_progress=show
+        )
 
 
 def tuning_facts(result: TuningResult) -> dict[str, Any]:

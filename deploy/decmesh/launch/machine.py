@@ -6,6 +6,9 @@ core, where its caches are often cold. Pinning keeps each process on one core.
 
 import os
 from contextlib import suppress
+from math import ceil
+
+from protocol.process.cpu_times import cpu_quota
 
 MEGABYTE = 1_000_000
 
@@ -13,6 +16,15 @@ MEGABYTE = 1_000_000
 def cores() -> int:
     """Return the number of cores available to this process."""
     return len(_allowed_cores()) or os.cpu_count() or 1
+
+
+def usable_cores() -> int:
+    """Return the cores of this process, limited by its CPU quota rounded up.
+
+    A quota hides no core, so a container on a large host sees many more than it may use.
+    """
+    quota = cpu_quota()
+    return cores() if quota is None else min(cores(), ceil(quota.cores))
 
 
 def free_memory_mb() -> int | None:

@@ -97,7 +97,7 @@ class LocalPool(Generic[Work, Result]):
         self._idle: list[Any] = []
         self._busy: dict[Any, tuple[Work, int]] = {}
         """For each busy connection: its task, and the number of workers that died running it."""
-        self._workers_max = machine.cores()
+        self._workers_max = machine.usable_cores()
 
     def __enter__(self) -> Self:
         if self._may_fork is not None and can_fork():

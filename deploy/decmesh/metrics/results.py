@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from decmesh.launch.forks import prefetch_in_fork
-from decmesh.launch.machine import cores
+from decmesh.launch.machine import usable_cores
 from decmesh.launch.processes import SPOOL
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
@@ -51,7 +51,7 @@ def open_spool(folder: Path) -> RecordSource | None:
 
 def background_replay(source: RecordSource) -> AbstractContextManager[Iterator[list[Series]]]:
     """Start the replay that `write` needs on another core, if that is worthwhile."""
-    processes = cores() if source.scenario.run.ticks >= FORKED_TICKS_MIN else 1
+    processes = usable_cores() if source.scenario.run.ticks >= FORKED_TICKS_MIN else 1
     return prefetch_in_fork(partial(regenerated_messages, source), processes)
 
 

@@ -22,7 +22,7 @@ from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
 
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.forks import map_in_forks
-from decmesh.launch.machine import cores
+from decmesh.launch.machine import usable_cores
 from decmesh.metrics.faults import faults
 from decmesh.metrics.indices import finite_orientations, samples
 from decmesh.plots import drawing
@@ -123,7 +123,7 @@ def write_experiment_figures(
         [("", distributed)],
     ]
     comparison_files, original_files, distributed_files = map_in_forks(
-        lambda i: _render(contents[i]), len(contents), cores()
+        lambda i: _render(contents[i]), len(contents), usable_cores()
     )
     paths = []
     for name, files in (

@@ -12,7 +12,7 @@ from matplotlib import style
 from matplotlib.figure import Figure as Drawing
 
 from decmesh.launch.forks import map_in_forks
-from decmesh.launch.machine import cores
+from decmesh.launch.machine import usable_cores
 from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.report.page import Figure, Image
 from decmesh.report.runs import ReportedRun
@@ -53,7 +53,7 @@ class Pictures:
     def draw(self) -> None:
         """Draw all registered pictures in the common figure style."""
         with style.context(["default", STYLE]):
-            rendered = map_in_forks(self._render, len(self.images), cores())
+            rendered = map_in_forks(self._render, len(self.images), usable_cores())
         for image, (svg, png) in zip(self.images, rendered, strict=True):
             image.svg, image.png = svg, png
 

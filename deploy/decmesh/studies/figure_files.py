@@ -6,7 +6,7 @@ from matplotlib.figure import Figure
 
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.forks import map_in_forks
-from decmesh.launch.machine import cores
+from decmesh.launch.machine import usable_cores
 from decmesh.plots.figures import encode_figure, fix_layout
 
 EXTENSIONS = ("svg", "png")
@@ -16,7 +16,9 @@ def save_figure(figure: Figure, stem: Path) -> list[Path]:
     """Write `stem.svg` and `stem.png` atomically and return their paths. Raises OSError."""
     paths = [stem.with_name(f"{stem.name}.{extension}") for extension in EXTENSIONS]
     fix_layout(figure)
-    contents = map_in_forks(lambda i: encode_figure(figure, EXTENSIONS[i]), len(paths), cores())
+    contents = map_in_forks(
+        lambda i: encode_figure(figure, EXTENSIONS[i]), len(paths), usable_cores()
+    )
     for path, content in zip(paths, contents, strict=True):
         with atomic_file(path) as file:
             file.write(content)

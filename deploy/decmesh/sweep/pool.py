@@ -1,25 +1,14 @@
 """The worker pool of a sweep: its size on this machine, or a cluster."""
 
 from collections.abc import Callable
-from math import ceil
 
 from decmesh.failure import FailedError
-from decmesh.launch import machine
 from decmesh.launch.cluster import ClusterPool
+from decmesh.launch.machine import usable_cores
 from decmesh.launch.workers import LocalPool, Result, Work, WorkerPool
-from protocol.process.cpu_times import cpu_quota
 from protocol.process.exit_codes import ExitCode
 
 WORKERS_MAX = 1024
-
-
-def usable_cores() -> int:
-    """Return the cores of this process, limited by its CPU quota rounded up.
-
-    A quota hides no core, so a container on a large host sees many more than it may use.
-    """
-    quota = cpu_quota()
-    return machine.cores() if quota is None else min(machine.cores(), ceil(quota.cores))
 
 
 class SizedPool(LocalPool[Work, Result]):

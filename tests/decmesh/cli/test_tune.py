@@ -32,7 +32,7 @@ class Servo:
 def _short_search(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(tuning, "tune_gains", partial(search.tune_gains, budget=40_000))
-    monkeypatch.setattr(tuning, "cores", lambda: 2)
+    monkeypatch.setattr(tuning, "usable_cores", lambda: 2)
     monkeypatch.setattr(parts_verdicts, "find_spec", lambda _name: None)  # No free foot.
     monkeypatch.setattr(search, "VERIFY_MIN_S", 2.0)
     monkeypatch.setattr(search, "VERIFY_MAX_S", 2.0)
@@ -48,7 +48,7 @@ def test_an_unstable_file_is_tuned_into_a_new_one_deterministically(monkeypatch)
     Path("robot.toml").write_text(original)
     Path("other").mkdir()
     result = decmesh("tune", "robot.toml", "--set", UNSTABLE, "--json")
-    monkeypatch.setattr(tuning, "cores", lambda: 1)
+    monkeypatch.setattr(tuning, "usable_cores", lambda: 1)
     repeated = decmesh("tune", "robot.toml", "--set", UNSTABLE, "--out", "other/again.toml")
     assert (result.exit_code, repeated.exit_code) == (ExitCode.OK, ExitCode.OK)
     facts = json.loads(result.stdout)
@@ -73,7 +73,7 @@ def test_the_best_result_is_written_even_if_it_falls():
 @pytest.mark.slow
 @pytest.mark.parametrize("cores", [1, 2])
 def test_a_failing_controller_is_named_and_its_output_stays_out_of_the_json(cores, monkeypatch):
-    monkeypatch.setattr(tuning, "cores", lambda: cores)
+    monkeypatch.setattr(tuning, "usable_cores", lambda: cores)
     Path("robot").mkdir()
     Path("robot/tuned_servo.py").write_text(SERVO)
     Path("robot/a.toml").write_text('extends = "paper"\ncontroller = "tuned_servo:Servo"\n')
@@ -107,7 +107,7 @@ def test_an_interrupted_search_leaves_no_file(cores, monkeypatch, tmp_path):
     def interrupted(_scenario, _to_beat):
         raise StoppedError
 
-    monkeypatch.setattr(tuning, "cores", lambda: cores)
+    monkeypatch.setattr(tuning, "usable_cores", lambda: cores)
     monkeypatch.setattr(search, "evaluate", interrupted)
     with pytest.raises(StoppedError):
         decmesh("tune", "paper")

@@ -36,7 +36,7 @@ def distributed() -> Trajectory:
 @pytest.mark.slow
 def test_figures_are_identical_on_any_number_of_cores(distributed, tmp_path, monkeypatch):
     def written(cores):
-        monkeypatch.setattr(figures, "cores", lambda: cores)
+        monkeypatch.setattr(figures, "usable_cores", lambda: cores)
         paths = write_experiment_figures(run("election.enabled=false"), distributed, tmp_path)
         return {path.name: path.read_bytes() for path in paths}
 

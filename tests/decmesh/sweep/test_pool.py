@@ -7,7 +7,7 @@ import pytest
 
 from decmesh.failure import FailedError
 from decmesh.launch import machine
-from decmesh.sweep.pool import usable_cores, worker_pool
+from decmesh.sweep.pool import worker_pool
 from protocol.process import cpu_times
 
 V1 = "4:memory:/other\n3:cpu,cpuacct:/pod/box"
@@ -56,7 +56,7 @@ def test_the_tightest_quota_limits_the_cores(
     groups: Path, cgroup: str, files: dict[str, str], cores: int
 ) -> None:
     write(groups, {"self/cgroup": cgroup, **files})
-    assert usable_cores() == cores
+    assert machine.usable_cores() == cores
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ from functools import partial
 from operator import attrgetter
 
 from decmesh.launch.forks import prefetch_in_fork
-from decmesh.launch.machine import cores
+from decmesh.launch.machine import usable_cores
 from decmesh.recording.chunk import RecordChunk
 from decmesh.recording.mcap import topics
 from decmesh.recording.mcap.messages import Series
@@ -53,9 +53,9 @@ class MessageComparison:
 
 def background_comparison(source: RecordSource) -> AbstractContextManager[Iterator[bool] | None]:
     """Start the `DerivedComparison` on another core, if there is one. It yields its success."""
-    if source.mcap is None or cores() == 1:
+    if source.mcap is None or usable_cores() == 1:
         return nullcontext()
-    return prefetch_in_fork(partial(_derived_match, source), cores())
+    return prefetch_in_fork(partial(_derived_match, source), usable_cores())
 
 
 def _derived_match(source: RecordSource) -> Iterator[bool]:
