@@ -1,6 +1,5 @@
 """The options that abbreviate a `--set`: `--duration`, `--loss` and `--delay`."""
 
-import math
 import re
 from collections.abc import Callable, Iterator, Sequence
 from decimal import Decimal
@@ -9,9 +8,8 @@ from typing import Annotated, NamedTuple
 import typer
 
 from decmesh.cli.terminal import fraction, log
+from decmesh.scenario.link_overrides import link_override_notes, override_times
 from protocol.process.scenario_loader import is_resolved
-from protocol.robot.events import LinkChange, LinkCommand
-from protocol.robot.link_stack import FaultEnd
 from protocol.robot.scenario import Scenario, ScenarioError
 
 DurationOption = Annotated[
@@ -26,7 +24,6 @@ DelayOption = Annotated[
 UNITS_MS = {"us": "0.001", "µs": "0.001", "μs": "0.001", "ms": "1", "s": "1e3", "sec": "1e3"}
 UNITS_MS |= {"m": "6e4", "min": "6e4", "h": "3.6e6"}
 LINK_PARAMETERS = {"--loss": "loss", "--delay": "delay_ticks"}
-LISTED_MAX = 3
 TEST_FIX = "omit the option, or change the scenario's file"
 
 
@@ -97,9 +94,10 @@ def load_with_shortcuts(
         raise
     cut_off = list(_duration_notes(shortcuts, source, scenario))
     if is_test or scenario.requirements:
-        for line in (*cut_off, *_override_notes(shortcuts, scenario, only_lower=True)):
+        for line in (*cut_off, *_override_notes(shortcuts, scenario, only_milder=True)):
             raise typer.BadParameter(f"{line}, so a pass would prove too little; {TEST_FIX}")
-    for note in (*cut_off, *_override_notes(shortcuts, scenario)):
+    overridden = (*_override_notes(shortcuts, scenario), *link_override_notes(scenario, settings))
+    for note in (*cut_off, *overridden):
         log(note)
     return scenario
 
@@ -120,36 +118,17 @@ def _duration_notes(
 
 
 def _override_notes(
-    shortcuts: Sequence[Shortcut], scenario: Scenario, *, only_lower: bool = False
+    shortcuts: Sequence[Shortcut], scenario: Scenario, *, only_milder: bool = False
 ) -> Iterator[str]:
     """Yield a note for each link option that an event overrides, or only if it sets less."""
-    schedule = scenario.rig.link_schedule
-    events = schedule.events if schedule else [(e.tick, e.command) for e in scenario.events]
-    for flag, text, _, value in shortcuts:
-        if flag not in LINK_PARAMETERS:
-            continue
-        stored = value if flag == "--loss" else round(value / 1e3 / scenario.run.tick_s)
-        ticks = {
-            tick
-            for tick, action in events
-            if isinstance(action, LinkCommand) and not isinstance(action, FaultEnd)
-            if not isinstance(action, LinkChange) or LINK_PARAMETERS[flag] in action.changes
-            if not only_lower or _value_after(action, LINK_PARAMETERS[flag]) < stored
-        }
-        if ticks:
-            times = [f"{tick * scenario.run.tick_s:g} s" for tick in sorted(ticks)]
-            listed = ", ".join(times[:LISTED_MAX]) + ", ..." * (len(times) > LISTED_MAX)
+    for flag, text, _, _ in shortcuts:
+        if flag in LINK_PARAMETERS and (
+            times := override_times(scenario, LINK_PARAMETERS[flag], only_milder=only_milder)
+        ):
             yield (
-                f"{flag} {text} applies from the start, but the scenario's events at {listed}"
+                f"{flag} {text} applies from the start, but the scenario's events at {times}"
                 " override it on their links"
             )
-
-
-def _value_after(action: LinkCommand, parameter: str) -> float:
-    """Return the value that a link command gives a parameter; infinity if it leaves it alone."""
-    if not isinstance(action, LinkChange):
-        return 0.0
-    return action.changes.get(parameter, math.inf)
 
 
 def _milliseconds(text: str, option: str, example: str, default_unit: str = "") -> Decimal:

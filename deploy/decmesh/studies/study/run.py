@@ -22,6 +22,7 @@ from decmesh.metrics.measures import (
     LATENCY_MEASURES,
 )
 from decmesh.metrics.requirements import check_requirements
+from decmesh.scenario.link_overrides import link_override_notes
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.tables import SEED_LIMIT
 from decmesh.studies.run_status import COLLAPSE_CHECKED, FAILED, stored_status
@@ -68,8 +69,8 @@ class Study:
         """Prepare a study; `settings` apply to all runs.
 
         Seeds count up from the scenario's `run.seed`. With `further`, the measures that need a
-        second run are computed too. `on_note` receives each distinct warning about a stimulus file,
-        up to `NOTES_MAX`.
+        second run are computed too. `on_note` receives each distinct note about a stimulus file or
+        an overridden link fault, up to `NOTES_MAX`.
         """
         self.rows: list[Row] = []
         """All rows so far, in the order requested."""
@@ -156,20 +157,21 @@ class Study:
             latest_others, latest = self._latest
             if others == latest_others:
                 return replace(latest, run=replace(latest.run, seed=int(point[SEED])))
-        scenario = load_source(self._source, self.settings_of(point), self._may_import)
+        settings = self.settings_of(point)
+        scenario = load_source(self._source, settings, self._may_import)
         check_requirements(scenario)
         reject_serial_chips(scenario, "a study")
         check_emulation(scenario)
-        self._report_notes(scenario)
+        self._report_notes(*link_override_notes(scenario, settings), *stimulus_notes(scenario))
         self._latest = others, scenario
         return scenario
 
-    def _report_notes(self, scenario: Scenario) -> None:
-        for note in stimulus_notes(scenario):
+    def _report_notes(self, *notes: str) -> None:
+        for note in notes:
             if note not in self._notes and len(self._notes) <= NOTES_MAX:
                 self._notes.add(note)
                 last = len(self._notes) > NOTES_MAX
-                self._on_note("further warnings about stimulus files are omitted" if last else note)
+                self._on_note("further notes are omitted" if last else note)
 
     def _may_import(self, source: Source) -> bool:
         """Allow each controller to be checked once, instead of once per run."""
