@@ -7,6 +7,7 @@ from decmesh.launch.native.block import Block
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import TickRecord
 from plant_server.spool.spool import Spool
+from protocol.robot.scenario import ScenarioEvent
 
 
 class InProcessRun(NamedTuple):
@@ -17,6 +18,8 @@ class InProcessRun(NamedTuple):
     """The blocks of the native loop and the ticks that Python ran, in order."""
     trajectory: Trajectory | None
     """None if it must be built from records."""
+    unstarted: Sequence[ScenarioEvent] = ()
+    """The events of `Robot.do` that have not started, in order. A recording lacks them."""
 
     def spool(self) -> Spool:
         """Return the run with a record for each tick."""

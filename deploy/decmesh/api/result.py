@@ -1,7 +1,7 @@
 """`decmesh.Result`: the data of a run as arrays, indices and figures."""
 
 import base64
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 from html import escape
 from io import BytesIO
@@ -77,6 +77,20 @@ class LegResult(NamedTuple):
     failed_elections: int
     foot: FootMotion
     """The largest `tilt_deg` and `shift_cm` of the foot, and its `load_share`."""
+
+
+def _requirement_texts(arguments: Sequence[object]) -> list[str]:
+    """Flatten the arguments of `Result.require`. Raises `TypeError`."""
+    texts = []
+    for argument in arguments:
+        for text in argument if isinstance(argument, list | tuple) else [argument]:
+            if not isinstance(text, str):
+                raise TypeError(
+                    f"{text!r:.60} is not a valid requirement; pass text such as 'fell == 0', or a"
+                    " list of texts"
+                )
+            texts.append(text)
+    return texts
 
 
 class Result:
@@ -158,38 +172,47 @@ class Result:
         """
         return Measures(self._analysis)
 
-    def require(self, *requirements: str) -> None:
+    def require(self, *requirements: str | Sequence[str]) -> None:
         """Assert that the run meets requirements, e.g. `result.require("leader_p99_ms <= 5")`.
 
         Args:
-            *requirements: Each is a measure, an operator and a number. Default: the scenario's.
+            *requirements: Each is a measure, an operator and a number, or a list of such texts.
+                Default: the scenario's.
 
         Raises:
             AssertionError: A requirement is violated; the message has a line for each. The
-                scenario's own also fail if the run has stopped before one of its events.
+                scenario's own also fail if the run has stopped before one of its events, or
+                before the start of one from `Robot.do`.
+            TypeError: A requirement is not text.
             ValueError: A requirement is invalid, or there is none to check.
 
         """
         __tracebackhide__ = True  # pytest then shows the caller's line.
-        for text in requirements:
+        texts = _requirement_texts(requirements)
+        for text in texts:
             checked_requirement(text, self.scenario, recorded=True)
-        results = requirement_results(self._analysis, requirements) or self.requirements
+        results = requirement_results(self._analysis, texts) or self.requirements
         if not results:
             raise ValueError("the scenario has no requirements; pass one, e.g. 'fell == 0'")
         if violated := violations(results):
             lines = [f"requirement {result.message}" for result in violated]
             raise AssertionError("\n".join([*lines, f"in {self!r}"]))
-        if not requirements:
+        if not texts:
             self._assert_events_executed()
 
     def _assert_events_executed(self) -> None:
         __tracebackhide__ = True
         run = self.ticks
-        if run.ending != COMPLETE and (pending := pending_events(run.scenario, run.events)):
-            first = event_name(EventFormatter.from_scenario(run.scenario), pending[0])
+        pending = [] if run.ending == COMPLETE else pending_events(run.scenario, run.events)
+        if isinstance(self._origin, InProcessRun):
+            pending += self._origin.unstarted
+        if pending:
+            earliest = min(pending, key=lambda event: event.tick)
+            first = event_name(EventFormatter.from_scenario(run.scenario), earliest)
+            fix = "schedule it earlier" if run.ending == COMPLETE else "step further"
             raise AssertionError(
                 f"the scenario's requirements are untested: {first} was not executed in {self!r};"
-                " step further, or pass requirements for the run so far"
+                f" {fix}, or pass requirements for the run so far"
             )
 
     @property

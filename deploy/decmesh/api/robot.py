@@ -36,7 +36,7 @@ from plant_server.session.watch import PlantWatch
 from plant_server.spool.facts import facts
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Command, EventError
-from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.scenario import Scenario, ScenarioError, ScenarioEvent
 from protocol.robot.states import State
 from protocol.wire.frames import Report, decode_report
 
@@ -110,6 +110,8 @@ class Robot:
         self._loop = NativeLoop(self._twin)
         self._watch = PlantWatch(self.scenario.joints)
         self._parts: list[Block | TickRecord] = []
+        self._scheduled: list[ScenarioEvent] = []
+        """The first commands of the events from `do`."""
         self._columns = block_columns(self.scenario, self._plant)
         self._elapsed_s = 0.0
         self._facts = facts("twin", self.scenario)
@@ -296,7 +298,7 @@ class Robot:
 
         Args:
             what: The event type, as in the `do` key.
-            **event: The other keys. `at_s` counts from now and defaults to 0.
+            **event: The other keys. `at_s` counts from now, not from the start, and defaults to 0.
 
         Raises:
             EventError: The event is invalid, or cannot take effect after the events that precede
@@ -305,12 +307,23 @@ class Robot:
         """
         try:
             event_table = _EVENT_ADAPTER.validate_python({"do": what, "at_s": 0.0, **event})
+            self._check_start(event_table.at_s)
             number = self._plant.link_stack.new_number()
             self._schedule(commands(event_table, self._event_context, number))
         except ValidationError as error:
             raise EventError("; ".join(error_lines(error, AnyEvent))) from None
         except ResolutionError as error:
             raise EventError(str(error)) from error
+
+    def _check_start(self, at_s: float) -> None:
+        """Raise `EventError` if a run that has time left would end within `at_s` from now."""
+        run = self.scenario.run
+        if 0 < (remaining_ticks := run.ticks - self.tick) <= round(at_s / run.tick_s):
+            raise EventError(
+                f"at_s: {at_s:.10g} s is not before the end of the run, because it counts from now"
+                f" ({self.time_s:.10g} s of {run.ticks * run.tick_s:.10g} s); use less than"
+                f" {remaining_ticks * run.tick_s:.10g} s or increase run.duration_s"
+            )
 
     def _schedule(self, steps: list[tuple[int, Command]]) -> None:
         """Schedule all commands of an event or none. A fault may outlast the run."""
@@ -319,6 +332,17 @@ class Robot:
             for after_ticks, command in steps:
                 if after_ticks == start_ticks or after_ticks < remaining_ticks:
                     schedule(self._plant, self._watch, command, self.tick + after_ticks)
+        self._scheduled += (
+            ScenarioEvent(self.tick + after_ticks, command)
+            for after_ticks, command in steps
+            if after_ticks == start_ticks
+        )
+
+    def _unstarted_events(self) -> list[ScenarioEvent]:
+        """Return the events from `do` that are still queued. Equal commands are distinct events."""
+        queued = set(map(id, self._plant.command_queue.due_by(self.scenario.run.ticks)))
+        unstarted = (event for event in self._scheduled if id(event.command) in queued)
+        return sorted(unstarted, key=lambda event: event.tick)
 
     def result(self) -> Result:
         """Return the result so far. Its data is available only after the first `step`."""
@@ -341,7 +365,7 @@ class Robot:
         trajectory = None
         if self._columns is not None:
             trajectory = block_trajectory(self.scenario, self._columns, outcome, copy=not self.over)
-        return Result(InProcessRun(spool, tuple(self._parts), trajectory))
+        return Result(InProcessRun(spool, tuple(self._parts), trajectory, self._unstarted_events()))
 
     @property
     def _event_context(self) -> EventContext:
