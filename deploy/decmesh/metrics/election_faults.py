@@ -20,6 +20,7 @@ from math import inf, sqrt
 from typing import NamedTuple
 
 import numpy as np
+from msgspec.structs import replace
 
 from decmesh.metrics.bus import BusSummary
 from decmesh.metrics.event_timeline import LinkFilter, faulty_links, sensor_lane, sensor_spans
@@ -31,8 +32,8 @@ from decmesh.stability.election_network import epoch_timing, loss_rate
 from decmesh.stability.rounds import has_built_in_rounds, round_advice, set_options
 from decmesh.tabular.column_statistics import matching_spans
 from decmesh.tabular.columns import Flags, Integers, blocks
-from protocol.robot.events import PERFECT, Admission, BoardFault, LinkParameters
-from protocol.robot.scenario import Scenario
+from protocol.robot.events import PERFECT, Admission, BoardFault, LinkCommand, LinkParameters
+from protocol.robot.scenario import Scenario, ScenarioEvent
 from protocol.robot.states import State
 
 DELAYS = ("delay_ticks", "jitter_ticks", "reorder")
@@ -78,7 +79,7 @@ def explain_failed_elections(
     failed.attribute(_link_faults(run, LOSSES), only=by_network)
     if election.air is not None and not delays:  # The analysis of this channel is slow.
         needs_advice = bool(failed.unexplained.any())
-    fix = _settings_fix(scenario) if needs_advice else ""
+    fix = _settings_fix(_with_recorded_links(run)) if needs_advice else ""
     if fix or not has_built_in_rounds(scenario):
         failed.attribute(delays, among=undelayed)
     if not fix and not _has_custom_rule(scenario):
@@ -227,6 +228,22 @@ def _missed_deadlines(run: Trajectory, times: RealtimeTimes, first_tick: Integer
 
 def _has_custom_rule(scenario: Scenario) -> bool:
     return scenario.election.rule is not None or scenario.has_step_boards
+
+
+def _with_recorded_links(run: Trajectory) -> Scenario:
+    """Return the scenario with the link commands of `Robot.do` and control clients as events."""
+    scenario = run.scenario
+    planned = [event.command for event in scenario.events if isinstance(event.command, LinkCommand)]
+    recorded = [
+        ScenarioEvent(max(tick, 0), event)
+        for tick, event in run.events
+        if isinstance(event, LinkCommand)
+    ]
+    if [event.command for event in recorded] == planned[: len(recorded)]:
+        return scenario
+    others = (event for event in scenario.events if not isinstance(event.command, LinkCommand))
+    events = sorted([*others, *recorded], key=lambda event: event.tick)
+    return replace(scenario, events=tuple(events))
 
 
 def _settings_fix(scenario: Scenario) -> str:

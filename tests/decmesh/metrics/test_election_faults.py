@@ -135,3 +135,14 @@ def test_exactly_the_faults_that_fail_elections_on_their_own_are_named(seed):
     assert "unknown" not in message
     named = [fault for fault in faults if f"({fault['at_s']:.10g} s to" in message]
     assert named == [fault for fault in faults if warning(**settings, event=[fault])]
+
+
+@pytest.mark.parametrize("keys", [{"delay_ms": 5}, {"jitter_ms": 4, "link": "knee-hip"}])
+def test_a_command_is_explained_like_an_event(keys):
+    robot = decmesh.Robot("paper", set={"run.duration_s": 1.0})
+    robot.step(250)
+    robot.do("faults", duration_s=0.5, **keys)
+    robot.step(750)
+    (message,) = (v.message for v in robot.result().verdicts if v.kind == "failed-elections")
+    assert "these links need" in message
+    assert message == warning(event=[event(0.25, "faults", 0.5, **keys)])
