@@ -34,7 +34,8 @@ def did_you_mean(names: Sequence[str]) -> str:
 
 def unknown_key(key: str, advice: str, joints: Sequence[str]) -> str:
     """Return the error for a key whose path does not exist. A similar key replaces `advice`."""
-    if "did you mean" not in advice and (similar := similar_keys(key, joints)):
+    lacks_entry = re.match(r"(event|socket)\.[^.]+\.", key) and "the scenario has no" in advice
+    if "did you mean" not in advice and not lacks_entry and (similar := similar_keys(key, joints)):
         advice = f"; {did_you_mean(similar)}"
     return f"unknown key {key!r}{advice}"
 

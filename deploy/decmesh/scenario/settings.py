@@ -28,6 +28,10 @@ NAMED_BY = {"board": "joint", "event": "do"}
 """The lists whose entries can be selected by name, and the key that holds the name."""
 SAME_EVENTS = {"translate": "translation"}
 """Event types that select each other's events."""
+FAULTS, FAULT_NAMES = "faults", {"loss": "loss", "delay": "delay_ms"}
+"""The event type of link faults, and its other names with the parameter that each implies."""
+LISTS = ("board", "socket", "link", "event")
+"""The top-level lists of tables."""
 LINK, ALL_LINKS = "link", "all"
 FREE_TEXT_KEY = "description"
 NUMBER = r"[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?"
@@ -99,8 +103,11 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
     first, *inner = _stored_path(tree, key)
     if first == "body":
         _check_body_key(tree, inner)
+    adds_link = first == LINK and inner and not _is_number(inner[0])
+    if first in LISTS and inner and first not in tree and not adds_link:
+        raise KeyPathError(_no_entry(first, inner[0], []))
     try:
-        if first == LINK and inner and not _is_number(inner[0]):
+        if adds_link:
             *link_names, parameter = inner
             (name,) = link_names or [WILDCARD]
             entry = {LINK: ALL_LINKS if name == WILDCARD else name, parameter: value}
@@ -221,16 +228,43 @@ def _entries(entries: list[Any], key: str, list_name: str) -> Sequence[int]:
     if key == WILDCARD:
         return range(len(entries))
     if list_name not in NAMED_BY or _is_number(key):
+        if list_name == "event" and not -len(entries) <= int(key) < len(entries):
+            indices = "0" if len(entries) == 1 else f"0 to {len(entries) - 1}"
+            raise KeyPathError(_no_entry(list_name, key, [indices] if entries else []))
         return [int(key)]
-    names = [entry.get(NAMED_BY[list_name]) for entry in entries]
+    names = [str(entry.get(NAMED_BY[list_name])) for entry in entries]
     if list_name == "event":
         key = SAME_EVENTS.get(key, key)
-        names = [SAME_EVENTS.get(str(name), name) for name in names]
-    if not names:
-        raise KeyPathError(f"; the scenario has no {list_name}s")
-    if key not in names:
-        raise KeyPathError(f"; {hint(key, [str(name) for name in dict.fromkeys(names)])}")
-    return [index for index, name in enumerate(names) if name == key]
+        names = [SAME_EVENTS.get(name, name) for name in names]
+    selected = [index for index, name in enumerate(names) if name == key]
+    if not selected and list_name == "event":
+        selected = [index for index, entry in enumerate(entries) if _is_link_fault(entry, key)]
+    if not selected:
+        raise KeyPathError(_no_entry(list_name, key, list(dict.fromkeys(names))))
+    return selected
+
+
+def _is_link_fault(event: dict[str, Any], name: str) -> bool:
+    """Return whether an event is the link fault `name`, but written under its other name."""
+    if name in FAULT_NAMES:
+        return event.get("do") == FAULTS and FAULT_NAMES[name] in event
+    return name == FAULTS and event.get("do") in FAULT_NAMES
+
+
+def _no_entry(list_name: str, key: str, choices: list[str]) -> str:
+    """Return the advice for a key that selects no entry of a top-level list."""
+    add = f"add one as a [[{list_name}]] table"
+    if list_name == "event":
+        add = "add one as an [[event]] table"
+    if not choices:
+        if list_name == "event":
+            kind = key if key.isalpha() else "push"
+            add += f', or set event=[{{at_s=1, do="{kind}", ...}}]'
+        return f"; the scenario has no {'link fault' if list_name == LINK else list_name}s; {add}"
+    advice = f"choose from {choices[0]}" if _is_number(key) else hint(key, choices)
+    if list_name == "event" and advice.startswith("choose"):
+        return f"; the scenario has no such event; {advice}, or {add}"
+    return f"; {advice}"
 
 
 def _is_number(key: str) -> bool:

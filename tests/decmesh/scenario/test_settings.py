@@ -75,7 +75,11 @@ def test_link_settings_accumulate_without_a_link_table() -> None:
     ("setting", "suggestion"),
     [
         ("board.hipp.imu=true", "; did you mean 'hip'?"),
-        ("event.tilt.at_s=1", "; choose from push, cut"),
+        (
+            "event.tilt.at_s=1",
+            "; the scenario has no such event; choose from push, cut, or add one as an [[event]]"
+            " table",
+        ),
         ("board.2.imu=true", ""),
         ("link.ankle-hip.loss.x=1", ""),
         ("run.seed.low=1", ""),
@@ -108,3 +112,28 @@ def test_numbers_and_booleans_in_common_spellings(text, expected):
 
 def test_a_description_stays_text():
     assert changed("description=False")["description"] == "False"
+
+
+@pytest.mark.parametrize(
+    ("scenario", "setting", "advice"),
+    [
+        ("paper", "event.push.force_n=400", r'has no events; add .* event=\[{at_s=1, do="push"'),
+        ("paper", "event.loss.probability=1", "has no events; add"),
+        ("paper", "event.*.at_s=1", "has no events; add"),
+        ("paper", "socket.0.name=neck", "has no sockets; add"),
+        ("push", "event.3.at_s=1", "no such event; choose from 0 to 2, or add"),
+        ("tour", "event.delay.delay_ms=1", "no such event; choose from faults, cut, unplug, or"),
+    ],
+)
+def test_a_missing_entry_is_reported_as_such(scenario: str, setting: str, advice: str) -> None:
+    with pytest.raises(ScenarioError, match=advice):
+        load(scenario, [setting])
+
+
+def test_a_link_fault_is_selected_by_its_other_name() -> None:
+    by_alias = load("tour", ["event.loss.loss=0.1"]).digest
+    assert by_alias == load("tour", ["event.0.loss=0.1"]).digest != load("tour").digest
+    delay = 'event=[{{at_s=1, do="{}", delay_ms={}}}]'
+    for written, selector in (("delay", "faults"), ("faults", "delay")):
+        edited = load("paper", [delay.format(written, 1), f"event.{selector}.delay_ms=2"])
+        assert edited.digest == load("paper", [delay.format(written, 2)]).digest
