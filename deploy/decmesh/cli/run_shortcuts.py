@@ -77,12 +77,15 @@ def load_with_shortcuts(
     *,
     is_test: bool = False,
 ) -> Scenario:
-    """Load a scenario, and print where a shortcut and the scenario's events weaken each other.
+    """Load a scenario, and print a note for each fault that it drops or weakens.
 
-    A test (`is_test`, or a scenario with requirements) could then pass by mistake, and is rejected.
+    If a shortcut and the scenario's events weaken each other, a test (`is_test`, or a scenario with
+    requirements) could pass by mistake, and is rejected.
 
     Raises `typer.BadParameter`, or a `ScenarioError` that names the options instead of their keys.
     """
+    from decmesh.scenario.replaced_lists import replaced_list_notes
+
     try:
         scenario = load(source, with_shortcuts(source, shortcuts, settings))
     except ScenarioError as error:
@@ -92,14 +95,28 @@ def load_with_shortcuts(
             message = re.sub(rf"(?<![\w.]){re.escape(key)}(?![\w=])", flag, message)
         error.args = (message,)
         raise
+    without_effect = list(_without_links(shortcuts, source, scenario, settings))
     cut_off = list(_duration_notes(shortcuts, source, scenario))
     if is_test or scenario.requirements:
         for line in (*cut_off, *_override_notes(shortcuts, scenario, only_milder=True)):
             raise typer.BadParameter(f"{line}, so a pass would prove too little; {TEST_FIX}")
     overridden = (*_override_notes(shortcuts, scenario), *link_override_notes(scenario, settings))
-    for note in (*cut_off, *overridden):
+    for note in (*replaced_list_notes(source, settings), *without_effect, *cut_off, *overridden):
         log(note)
     return scenario
+
+
+def _without_links(
+    shortcuts: Sequence[Shortcut], source: str, scenario: Scenario, settings: Sequence[str]
+) -> Iterator[str]:
+    """Reject a link option for a robot without links, and yield a note for a link setting."""
+    if any(scenario.adjacency):
+        return
+    problem = f"has no effect, because {source} has one board and no links"
+    for flag, text, _, value in shortcuts:
+        if flag in LINK_PARAMETERS and value > 0.0:
+            raise typer.BadParameter(f"{flag} {text} {problem}; omit the option")
+    yield from (f"--set {text} {problem}" for text in settings if re.match(r"\s*link\.", text))
 
 
 def _duration_notes(

@@ -176,22 +176,25 @@ def check(
         loaded,
         lambda overrides: load(scenario, [*(settings or []), *overrides], lambda _source: False),
     )
-    _print_report(scenario, loaded, analysis, imported, as_json=as_json)
+    _print_report(scenario, settings or [], loaded, analysis, imported, as_json=as_json)
 
 
 def _print_report(
-    name: str, scenario: Scenario, analysis: "LegStability", imported: list[str], *, as_json: bool
+    name: str,
+    settings: list[str],
+    scenario: Scenario,
+    analysis: "LegStability",
+    imported: list[str],
+    *,
+    as_json: bool,
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.launch.native.choice import choose_loop
     from decmesh.metrics.lost_events import event_warnings
+    from decmesh.scenario.replaced_lists import replaced_list_notes
     from decmesh.stability import bus, stability_text
 
-    problem = address_problem(rig_of(scenario).address(0).listens_on)
-    warnings = [] if problem is None else [f"rig.host is not usable on this machine: {problem}"]
-    for joint, host in remote_boards(scenario):
-        problem = name_problem(host) or "not an address of this machine; use decmesh run --by-hand"
-        warnings.append(f"{joint} has host {host}: {problem}")
+    warnings = [*_host_warnings(scenario), *replaced_list_notes(name, settings)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
     warnings += firmware_notes(scenario)
@@ -239,6 +242,15 @@ def _print_report(
     ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     _print_stability(scenario, robot, loop)
+
+
+def _host_warnings(scenario: Scenario) -> list[str]:
+    problem = address_problem(rig_of(scenario).address(0).listens_on)
+    warnings = [] if problem is None else [f"rig.host is not usable on this machine: {problem}"]
+    for joint, host in remote_boards(scenario):
+        problem = name_problem(host) or "not an address of this machine; use decmesh run --by-hand"
+        warnings.append(f"{joint} has host {host}: {problem}")
+    return warnings
 
 
 def _print_stability(scenario: Scenario, robot: Scenario, loop: "Stability") -> None:

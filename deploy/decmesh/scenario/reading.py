@@ -4,7 +4,7 @@ This module checks only that the files can be read. `load` validates their conte
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -61,6 +61,13 @@ def read_scenario(source: str) -> WrittenScenario:
         raise ScenarioError(explain_error(error, path)) from error
 
 
+def read_layers(source: str) -> list[tuple[Path, dict[str, Any]]]:
+    """Return each file of a scenario with its own tables, base first. Raises `ScenarioError`."""
+    layers: list[tuple[Path, dict[str, Any]]] = []
+    _read(find(source), [], lambda path, tree: layers.insert(0, (path, tree)))
+    return layers
+
+
 def tree_of(source: str, overrides: Sequence[str] = ()) -> dict[str, Any]:
     """Return the tables of a scenario with overrides applied. Raises `ScenarioError`."""
     tree = read_scenario(source).tree
@@ -74,7 +81,11 @@ def tree_of(source: str, overrides: Sequence[str] = ()) -> dict[str, Any]:
     return tree
 
 
-def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
+def _read(
+    path: Path,
+    folders: list[Path],
+    on_file: Callable[[Path, dict[str, Any]], None] = lambda _path, _tree: None,
+) -> dict[str, Any]:
     """Read a file and merge it into the files that it extends. Add their folders to `folders`."""
     folders.append(path.parent)
     try:
@@ -93,6 +104,7 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
     base_name, election = tree.get("extends"), tree.get("election")
     if isinstance(election, str):
         tree["election"] = {protocol_key(election): election}
+    on_file(path, tree)
     if not isinstance(base_name, str):
         return tree
     if len(folders) > EXTENDS_MAX:
@@ -105,7 +117,7 @@ def _read(path: Path, folders: list[Path]) -> dict[str, Any]:
             base_path = Path(base_name)  # A file of the same name in the working folder.
     except ScenarioError as error:
         raise ScenarioError(f"{path}: extends: {error}") from error
-    return extended(_read(base_path, folders), tree)
+    return extended(_read(base_path, folders, on_file), tree)
 
 
 def read_toml(path: Path) -> dict[str, Any]:

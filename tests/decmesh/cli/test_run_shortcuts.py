@@ -144,3 +144,13 @@ def test_a_copy_that_a_built_in_name_hides_gets_a_note(tmp_path, monkeypatch, ca
     for name, has_note in {"paper": True, "paper.toml": False, "lossy": False}.items():
         assert named_scenario(name) == name
         assert ("name it as paper.toml" in capsys.readouterr().err) == has_note
+
+
+def test_link_faults_need_links(capsys: pytest.CaptureFixture[str]) -> None:
+    for options in ({"loss": "100%"}, {"delay": "20ms"}):
+        with pytest.raises(typer.BadParameter, match="has one board and no links"):
+            loaded("dec-pendulum", **options)
+    loaded("dec-pendulum", loss="0", delay="0")
+    assert capsys.readouterr().err == ""
+    loaded("dec-pendulum", "link.loss=1")
+    assert "link.loss=1 has no effect" in capsys.readouterr().err
