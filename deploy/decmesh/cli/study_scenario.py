@@ -37,7 +37,7 @@ BEST_CANDIDATES_SHOWN = 10
 """Number of best candidates that an optimisation prints. `runs.csv` has all of them."""
 BEST = "best.toml"
 VaryOption = Annotated[
-    list[str],
+    list[str] | None,
     typer.Option(
         metavar="KEY=VALUES",
         help="Values to sweep: A,B,… or LOW:HIGH:STEP. Keys within one --vary change together.",
@@ -58,7 +58,11 @@ MeasureOption = Annotated[
     ),
 ]
 SeedsOption = Annotated[
-    int, typer.Option(min=1, help="Runs per point, with seeds counting up from run.seed.")
+    int | None,
+    typer.Option(
+        min=1,
+        help="Runs per point, with seeds counting up from run.seed; needs no --vary. Default: 1.",
+    ),
 ]
 OptimiseOption = Annotated[
     str | None,
@@ -68,8 +72,8 @@ OptimiseOption = Annotated[
 
 def study(
     scenario: ScenarioArgument,
-    vary: VaryOption,
-    seeds: SeedsOption = 1,
+    vary: VaryOption = None,
+    seeds: SeedsOption = None,
     samples: SamplesOption = None,
     sampling: SamplingOption = "latin",
     measure: MeasureOption = DEFAULT_MEASURES,
@@ -91,6 +95,9 @@ def study(
 
     Example: decmesh study paper --vary link.loss=0:0.4:0.2 --seeds 3
     """
+    if not vary and seeds is None:
+        raise typer.BadParameter("nothing to vary; add --vary KEY=VALUES, --seeds N or both")
+    vary, seeds = vary or [], seeds or 1
     names = [*([optimise] if optimise else []), *measure.split(",")]
     sample_count = samples or (CANDIDATES if optimise else None)
     settings = with_require_setting(scenario, settings, require)
@@ -189,6 +196,7 @@ def _parse_request(
     search: bool,
 ) -> "StudyRequest":
     """Parse the options of a study. Raises `typer.BadParameter` or `ScenarioError`."""
+    from decmesh.scenario.replaced_lists import replaced_list_notes
     from decmesh.studies.study.design import DesignError, parse_vary
     from decmesh.studies.study.request import OptionError, check_request, study_request
 
@@ -203,6 +211,8 @@ def _parse_request(
     except DesignError as error:
         option = error.option if isinstance(error, OptionError) else "--vary"
         raise typer.BadParameter(str(error), param_hint=option) from error
+    for note in replaced_list_notes(scenario, settings):
+        log(note)
     return request
 
 
@@ -258,6 +268,7 @@ def _print_results(
     from decmesh.studies.study.files import write_rows, write_scenario
     from decmesh.studies.study.groups import grouped
     from decmesh.studies.study.requirements import tallies, tally_lines
+    from decmesh.studies.study.run import SEED
     from decmesh.studies.study.table import study_table, table_notes
 
     rows, title, notes = study.rows, f"{len(study.rows):,} runs", list[str]()
@@ -282,11 +293,9 @@ def _print_results(
         if best is not None:
             files.append(study.folder / BEST)
             write_scenario(str(request.scenario), study.settings_of(best[0]), files[-1])
-        figure_stem = study.folder / "runs"
-        figure_files = study_figure(
-            study.rows, request.axes, request.measured, figure_stem, sampled=request.in_samples
-        )
-        return [*files, *figure_files]
+        axes, sampled = request.axes or [SEED], request.in_samples or not request.axes
+        stem = study.folder / "runs"
+        return [*files, *study_figure(study.rows, axes, request.measured, stem, sampled=sampled)]
 
     renderables: list[Table | str] = [study_table(title, request.keys, request.measured, groups)]
     renderables += [*table_notes(groups), *notes, *warnings_of(statuses_of(study))]

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from matplotlib import style
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
-from matplotlib.ticker import FuncFormatter, NullFormatter
+from matplotlib.ticker import FuncFormatter, MaxNLocator, NullFormatter
 from matplotlib.transforms import ScaledTranslation
 
 from decmesh.plots.drawing import INK, board_colour, labelled_rows, series_style
@@ -28,6 +28,7 @@ from decmesh.studies.fall_rate import FALLEN, LEFT_OUT
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
 from decmesh.studies.figure_files import save_figure
 from decmesh.studies.study.groups import StudyGroup, group_of, grouped, is_lower_bound, is_valid
+from decmesh.studies.study.run import SEED
 from decmesh.studies.study.table import LOWER_BOUND, marks
 from plant_server.session.record import FELL
 
@@ -78,6 +79,8 @@ class KeyScale(NamedTuple):
             axes.set_xticks(
                 range(len(self.values)), [drawable(str(value)) for value in self.values]
             )
+        elif self.key == SEED:
+            axes.xaxis.set_major_locator(MaxNLocator("auto", integer=True, min_n_ticks=1))
         elif min(self.values) > 0 and max(self.values) >= LOG_RATIO_MIN * min(self.values):
             axes.set_xscale("log")
             axes.xaxis.set_major_formatter(FuncFormatter(lambda value, _place: f"{value:g}"))

@@ -113,7 +113,7 @@ class Study:
 
         Raises `StoppedError` if interrupted; `rows` then contains the finished runs.
         """
-        if self._seeds > 1:
+        if self._seeds > 1 or list(points) == [{}]:  # Without a varied key, the seed names a run.
             first = load_source(self._source, self._settings, self._may_import).run.seed
             seeds = range(first, first + self._seeds)
             points = [{**point, SEED: str(seed)} for point in points for seed in seeds]
