@@ -331,8 +331,10 @@ def _with_junit(
 
     summary, code = outcome.finished.summary, outcome.code
     name = summary["scenario"]
-    problems = [f"exit code {code:d}, ending {summary['ending']}", *_warnings(outcome, ())]
-    cases = [checked_case(name, "complete", "; ".join(problems) if code else "")]
+    warnings = _warnings(outcome, ())
+    problems = [f"exit code {code:d}, ending {summary['ending']}", *warnings]
+    output = [f"Warning: {warning}" for warning in warnings]
+    cases = [checked_case(name, "complete", "; ".join(problems) if code else "", output)]
     cases += junit_cases(name, (RequirementResult(**entry) for entry in summary["requirements"]))
     if allowed is not None:
         cases.append(checked_case(name, "no warnings", "; ".join(_warnings(outcome, allowed))))

@@ -23,11 +23,13 @@ class JunitCase(NamedTuple):
     message: str = ""
     """The reason for a failure or skip, or the output of a case that passed."""
     details: str = ""
+    output: Sequence[str] = ()
+    """Lines for `system-out`, whatever the outcome."""
 
 
-def checked_case(group: str, name: str, problem: str) -> JunitCase:
+def checked_case(group: str, name: str, problem: str, output: Sequence[str] = ()) -> JunitCase:
     """Return a case that fails if there is a problem."""
-    return JunitCase(group, name, "failure" if problem else "passed", problem)
+    return JunitCase(group, name, "failure" if problem else "passed", problem, output=output)
 
 
 def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
@@ -47,8 +49,9 @@ def write_cases(cases: Sequence[JunitCase], path: Path, *, name: str) -> None:
         if case.outcome != "passed":
             reason = ET.SubElement(element, case.outcome, message=_xml_text(case.message))
             reason.text = _xml_text(case.details) or None
-        elif case.message:
-            ET.SubElement(element, "system-out").text = _xml_text(case.message)
+        lines = [case.message, *case.output] if case.outcome == "passed" else case.output
+        if output := "\n".join(filter(None, lines)):
+            ET.SubElement(element, "system-out").text = _xml_text(output)
     is_device = path.exists() and not path.is_file()
     with path.open("wb") if is_device else atomic_file(path.resolve()) as file:
         ET.ElementTree(suite).write(file, encoding="utf-8", xml_declaration=True)

@@ -1,0 +1,53 @@
+"""A JUnit file shows every fall and every warning, also without `--strict`."""
+
+import json
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from decmesh.studies.study.junit_cases import row_cases
+from tests.commands import decmesh
+
+
+def cases_in(path):
+    return list(ET.parse(path).iter("testcase"))  # noqa: S314 - written by the test
+
+
+@pytest.mark.parametrize("allowed", [None, ["fall", "divergence"]])
+@pytest.mark.parametrize(
+    ("row", "failed"),
+    [
+        ({"ending": "complete", "verdicts": ""}, []),
+        ({"ending": "fell", "verdicts": "fall"}, ["complete"]),
+        ({"ending": "diverged", "verdicts": "divergence"}, ["complete"]),
+        ({"ending": "failed", "failure": "invalid"}, ["no error"]),
+    ],
+)
+def test_only_a_complete_run_of_a_study_passes(row, failed, allowed):
+    cases = row_cases([row], [], allowed)
+    assert [case.name for case in cases if case.outcome == "failure"] == failed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seeds", [1, 2])
+def test_a_collapse_fails_for_each_seed_of_a_study_without_vary(tmp_path, seeds):
+    weak = "--set=run.duration_s=0.7", "--set=board.hip.servo.torque_limit_nm=1"
+    options = f"--seeds={seeds}", "--measure=energy_j", "--workers=1", "--junit=study.xml"
+    assert decmesh("study", "paper", *weak, *options, cwd=tmp_path).returncode == 0
+    failed = [case for case in cases_in(tmp_path / "study.xml") if case.findall("failure")]
+    assert [case.get("classname") for case in failed] == ["run.seed=1", "run.seed=2"][:seeds]
+    assert all("Warning: fall" in case.findtext("system-out") for case in failed)
+
+
+@pytest.mark.slow
+def test_junit_and_recover_list_the_warnings_of_a_run_that_passes(tmp_path):
+    options = "--twin", "--duration=0.3", "--delay=2ms", "--junit=run.xml", "--out=run"
+    assert decmesh("run", "paper", *options, cwd=tmp_path).returncode == 0
+    verdicts = json.loads((tmp_path / "run" / "summary.json").read_text())["verdicts"]
+    (case,) = cases_in(tmp_path / "run.xml")
+    recovered = decmesh("recover", "run", "--out=recovered", cwd=tmp_path)
+    assert verdicts
+    assert recovered.returncode == 0
+    for verdict in verdicts:
+        assert f"{verdict['kind']}: {verdict['message']}" in case.findtext("system-out")
+        assert verdict["message"] in recovered.stderr
