@@ -5,6 +5,7 @@ import json
 import os
 import shlex
 import sys
+from collections import Counter
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
@@ -15,11 +16,11 @@ import zenoh
 
 from plant_server.process.collapse_check import collapse_line, temporary_spool
 from plant_server.process.network import PlantNetwork
-from plant_server.process.runtime import PlantOptions, assemble
+from plant_server.process.runtime import PlantOptions, PlantRuntime, assemble
 from plant_server.process.zenoh_config import with_custom_config
 from plant_server.session.record import COMPLETE, FELL, Outcome, last_line
 from plant_server.session.step_check import check_steps
-from plant_server.session.termination import BoardLosses, exit_code
+from plant_server.session.termination import LINES_MAX, exit_code
 from plant_server.spool.facts import facts
 from plant_server.spool.folder import create_spool_folder
 from plant_server.spool.spool import SpoolWriter
@@ -104,13 +105,16 @@ def serve(scenario: Scenario, options: PlantOptions, board_options: Sequence[str
         return ExitCode.NO_OUTPUT
     registration = _registration(scenario, options, board_options)
     if options.spool is not None or options.progress:
-        return _serve(scenario, options, registration)
+        return _serve(scenario, options, registration, options.spool)
     with temporary_spool(scenario) as spool:
-        return _serve(scenario, options._replace(spool=spool), registration)
+        return _serve(scenario, options._replace(spool=spool), registration, None)
 
 
 def _serve(
-    scenario: Scenario, options: PlantOptions, registration: AbstractContextManager[None]
+    scenario: Scenario,
+    options: PlantOptions,
+    registration: AbstractContextManager[None],
+    kept_spool: Path | None,
 ) -> int:
     rig = rig_of(scenario)
     allow_descriptors(DESCRIPTORS_MIN + rig.boards + SPARE_SESSIONS_PLANT)
@@ -151,7 +155,9 @@ def _serve(
         finally:
             ignore_signals()
             delete_credentials(rig)
-    return _report(outcome, runtime.lost, scenario, options)
+    if not options.progress:
+        _log(_unchecked_warnings_line(kept_spool))
+    return _report(outcome, runtime, scenario, options)
 
 
 def _registration(
@@ -177,20 +183,40 @@ def _log(line: str) -> None:
     print(f"plant: {line}", file=sys.stderr, flush=True)
 
 
+def _unchecked_warnings_line(spool: Path | None) -> str:
+    command = "decmesh run SCENARIO --by-hand"
+    if spool is not None and spool.is_file():
+        command = shlex.join(["decmesh", "recover", str(spool)])
+    return f"warnings are not checked here; to check them, use {command}"
+
+
+def _log_abandoned(abandoned: Counter[str]) -> None:
+    for description, count in abandoned.most_common(LINES_MAX):
+        _log(f"{_abandoned_text(count)}: {description}")
+    if others := sum(count for _, count in abandoned.most_common()[LINES_MAX:]):
+        _log(f"{_abandoned_text(others)} for other joints or reasons")
+
+
+def _abandoned_text(count: int) -> str:
+    return "1 event was abandoned" if count == 1 else f"{count} events were abandoned"
+
+
 def _report(
-    outcome: Outcome, lost: BoardLosses, scenario: Scenario, options: PlantOptions
+    outcome: Outcome, runtime: PlantRuntime, scenario: Scenario, options: PlantOptions
 ) -> ExitCode:
     """Print the outcome of the run, except the parts a launcher prints; return the exit code."""
-    tick_s = scenario.run.tick_s
+    tick_s, lost, abandoned = scenario.run.tick_s, runtime.lost, runtime.boards.plugs.abandoned
     needs_check = outcome.ending == COMPLETE and not options.progress
     collapse = collapse_line(options.spool, _log) if needs_check else ""
+    _log_abandoned(abandoned)
     if collapse:
         _log(f"fell: {collapse}")
     elif outcome.ending != COMPLETE:
         _log(last_line(outcome, tick_s))
     elif not options.progress:
         rate = outcome.tick / outcome.wall_s
-        print(f"plant: complete after {outcome.tick} ticks, {rate:.0f} ticks/s")
+        caveat = f", but {_abandoned_text(abandoned.total())}" if abandoned else ""
+        print(f"plant: complete after {outcome.tick} ticks, {rate:.0f} ticks/s{caveat}")
     if not options.progress:
         for line in lost.lines(tick_s):
             _log(line)

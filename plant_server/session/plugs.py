@@ -2,10 +2,12 @@
 
 Rule 1: every wait has a timeout. It is longer for the user, who must read the instruction, than for
         a launcher.
-Rule 2: a failed attempt is reported with its reason until the next attempt.
+Rule 2: a failed attempt is reported with its reason until the next attempt, and again when the run
+        ends.
 Rule 3: this state depends on the wall clock, so it is not recorded. Admissions and departures are.
 """
 
+from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Literal, NamedTuple
 
@@ -46,6 +48,8 @@ class Plugs:
         self.launched = start_command is None
         self.within_s = within_s or (LAUNCHER_WITHIN_S if self.launched else MANUAL_WITHIN_S)
         self.failures: dict[int, FailedPlug] = {}
+        self.abandoned = Counter[str]()
+        """The number of failed attempts in the whole run, by their description."""
         self.unplug_queued: set[int] = set()
         """Boards whose unplug a control client has queued, but which has not begun."""
         self.exited: set[int] = set()
@@ -112,8 +116,9 @@ class Plugs:
         self.end(board)
         self.failures[board] = failure
         preposition = "without" if failure.action == "plug" else "with"
-        joint, done = self.joints[board], DONE[failure.action]
-        return f"{joint} could not be {done}: {why}; continuing {preposition} it"
+        description = f"{self.joints[board]} could not be {DONE[failure.action]}: {why}"
+        self.abandoned[description] += 1
+        return f"{description}; continuing {preposition} it"
 
     def failure(self, board: int, action: PlugAction) -> str | None:
         """Return the reason why the last such attempt failed, or None."""

@@ -31,3 +31,18 @@ def test_boards_find_the_plant_and_a_killed_one_can_be_restarted(
     assert plant.wait(TIMEOUT_S) == ExitCode.PEER_LOST
     assert [board.wait(TIMEOUT_S) for board in (ankle, knee, hip)] == [ExitCode.OK] * 3
     assert read_spool(spool).ticks[-1].tick == 999
+
+
+def test_the_final_output_names_an_abandoned_event_and_unchecked_warnings(
+    make_rig: Callable[..., Rig],
+) -> None:
+    rig = make_rig("run.duration_s=0.1", 'event=[{at_s=0.05, do="unplug", joint="hip"}]')
+    plant = rig.plant("--plug-within", "100ms")
+    for joint in rig.scenario.joints:
+        rig.board(joint)
+    assert plant.wait(TIMEOUT_S) == ExitCode.OK
+    warnings, abandoned, result = output_of(plant).splitlines()[-3:]
+    assert "warnings are not checked" in warnings
+    assert "decmesh run SCENARIO --by-hand" in warnings, "the temporary spool is deleted"
+    assert "abandoned: hip could not be unplugged" in abandoned
+    assert result.endswith("but 1 event was abandoned")

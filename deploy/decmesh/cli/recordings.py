@@ -2,7 +2,7 @@
 
 from enum import StrEnum
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -15,6 +15,9 @@ from decmesh.progress import tick_progress
 from decmesh.recording.time_range import TimeRange
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
+
+if TYPE_CHECKING:
+    from decmesh.metrics.summary import Summary
 
 RecordingArgument = Annotated[
     Path, typer.Argument(metavar="RECORDING", help="Run folder, its run.mcap, or a spool.")
@@ -122,6 +125,7 @@ def recover(
     """Create run.mcap and summary.json from a spool or a damaged recording.
 
     The intact part is used, the input is kept, and no custom code is executed.
+    The run's warnings are printed, but do not change the exit code.
 
     Example: decmesh recover runs/storm-20260101-120000
     """
@@ -146,6 +150,7 @@ def recover(
         summary = recovered_summary_path(target)
         with writing(summary):
             write_summary(summary, finished.summary)
+        _print_warnings(finished.summary)
     if as_json:
         facts = {"file": target, "ticks": recorded.next_tick, "complete": recorded.complete}
         print_json({**facts, "logical_sha256": recorded.logical_sha256, "summary": summary})
@@ -155,6 +160,17 @@ def recover(
     log(f"wrote {summary}" if summary else "no summary was written: the run ended during warm-up")
     for controller in RecordedParts(source.head).substituted:
         print(f"{controller} was not executed; its recorded output was used")
+
+
+def _print_warnings(summary: "Summary") -> None:
+    """Print the warnings and violated requirements of a run on standard error."""
+    from decmesh.metrics.verdicts import RunVerdict, warning_lines
+
+    for line in warning_lines(RunVerdict(**entry) for entry in summary["verdicts"]):
+        log(f"warning: {one_line(line)}")
+    for entry in summary["requirements"]:
+        if not entry["met"]:
+            log(f"requirement {one_line(entry['message'])}")
 
 
 def export(

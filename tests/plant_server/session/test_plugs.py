@@ -57,6 +57,7 @@ def test_a_failure_is_reported_until_the_next_attempt() -> None:
     assert by_hand.waited_for == []
     by_hand.begin(HIP, "unplug", 1.0)
     assert by_hand.failure(HIP, "unplug") is None
+    assert by_hand.abandoned == {"hip could not be unplugged: it stays": 1}, "kept for the end"
 
 
 def test_instructions_are_given_only_without_a_launcher() -> None:
