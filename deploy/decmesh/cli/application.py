@@ -44,6 +44,8 @@ Measure consensus:
 FOOTER = """
 decmesh help COMMAND shows options and an example; help --all describes all.
 Options: -h, --help, --version, --install-completion, --show-completion"""
+RUNNING_COMMANDS = ("run", "paper", "plant")
+"""The commands whose run becomes the latest run."""
 
 
 def _print_overview(ctx: Any, _option: Any, requested: bool) -> None:
@@ -57,6 +59,10 @@ class RootCommand(TyperGroup):
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**{**settings, "commands": LazyCommands()})
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Accept `decmesh version` for `decmesh --version`."""
+        return super().parse_args(ctx, ["--version"] if args == ["version"] else args)
 
     def get_help_option(self, ctx: Any) -> Any:
         """Return `--help` without the blank line that Typer appends, as the screen is full."""
@@ -126,6 +132,10 @@ def main() -> NoReturn:
         code = ExitCode.STOPPED
         print("stopped", file=sys.stderr)
     ignore_signals()  # The command has finished.
+    if code != ExitCode.OK and (command := "".join(sys.argv[1:2])) in RUNNING_COMMANDS:
+        from decmesh.cli.latest_run import remember_failure
+
+        remember_failure(command, code)
     sys.exit(code)
 
 

@@ -2,7 +2,8 @@
 
 A run counts from its start, so an unfinished or failed one is never passed over. Each start leaves
 a note in the cache folder, because `--out` can be anywhere. Folders below the working folder are
-searched as well, because the Python API and earlier versions leave no note.
+searched as well, because the Python API and earlier versions leave no note. A command that is
+rejected before its run starts leaves a second note, so that the run before it is named as such.
 """
 
 import hashlib
@@ -17,15 +18,34 @@ from decmesh.launch.processes import SCENARIO, SPOOL
 from decmesh.recording.files import MCAP
 from protocol.process.exit_codes import ExitCode
 
+_started: list[Path | None] = []
+"""The runs that this process has started."""
+
 
 def remember_run(recording: Path | None) -> None:
     """Note the folder or spool of a run that starts now; None if the run is not recorded."""
+    _started.append(recording)
     with suppress(OSError, RuntimeError):  # Without a cache, only the search remains.
         note = _note()
         note.parent.mkdir(parents=True, exist_ok=True)
         if recording is not None and recording.name == SPOOL:
             recording = recording.parent
         note.write_bytes(b"" if recording is None else os.fsencode(recording.absolute()))
+        _rejection_note().unlink(missing_ok=True)
+
+
+def remember_failure(command: str, code: int) -> None:
+    """Note that a command which runs a robot has failed, unless it got as far as its run."""
+    if _started:
+        return
+    with suppress(OSError, RuntimeError):
+        note = _rejection_note()
+        note.parent.mkdir(parents=True, exist_ok=True)
+        ending = "stopped" if code == ExitCode.STOPPED else "rejected"
+        text = (
+            f"the last decmesh {command}, which was {ending} before its start (exit code {code:d})"
+        )
+        note.write_bytes(text.encode())
 
 
 def latest_run() -> Path:
@@ -33,21 +53,27 @@ def latest_run() -> Path:
     folders = [*RUNS.glob("*"), *RUNS.glob("*/original"), *RUNS.glob("*/distributed")]
     folders += (file.parent for name in (MCAP, SPOOL) for file in Path().glob(f"*/{name}"))
     starts = {folder: start for folder in folders if (start := _start(folder)) is not None}
+    skipped = []
     with suppress(OSError, RuntimeError):
         noted, noted_ns = _noted_run()
         if noted is not None and noted.exists():
             starts[noted] = max(starts.get(noted, 0), noted_ns)
         elif noted_ns >= max(starts.values(), default=0):
-            log(
-                "skipping a plant that was started without --spool and has no recording"
+            skipped.append(
+                "a plant that was started without --spool and has no recording"
                 if noted is None
-                else f"skipping {noted}, which was moved or deleted"
+                else f"{noted}, which was moved or deleted"
             )
+    with suppress(OSError, RuntimeError):
+        if _rejection_note().stat().st_mtime_ns >= max(starts.values(), default=0):
+            skipped.insert(0, _rejection_note().read_bytes().decode(errors="replace"))
+    for description in skipped:
+        log(f"skipping {description}")
     if not starts:
         line = "no run was found in this folder; name a run folder, or start decmesh run paper"
         raise FailedError(ExitCode.BAD_INPUT, line)
     latest = max(starts, key=lambda folder: (starts[folder], folder))
-    log(f"using the latest run: {latest}{_state(latest)}")
+    log(f"using the {'run before it' if skipped else 'latest run'}: {latest}{_state(latest)}")
     return latest
 
 
@@ -73,6 +99,10 @@ def _noted_run() -> tuple[Path | None, int]:
         return None, noted_ns
     path = Path(text)
     return path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path, noted_ns
+
+
+def _rejection_note() -> Path:
+    return _note().with_suffix(".rejected")
 
 
 def _note() -> Path:

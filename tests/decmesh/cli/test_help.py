@@ -43,6 +43,10 @@ def test_the_short_option_and_the_help_command_print_the_same_help() -> None:
         assert output_of("help", *path) == text
 
 
+def test_version_is_also_a_command() -> None:
+    assert output_of("version") == output_of("--version")
+
+
 def test_any_scenario_selects_the_help_of_a_sweep() -> None:
     assert "--vary" in output_of("help", "study", "paper")
 

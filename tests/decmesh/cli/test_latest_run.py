@@ -75,6 +75,26 @@ def test_a_newer_run_without_a_recording_is_named(
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    "line",
+    ["run paper --set typo=1", "run paper --out runs/finished", "paper --typo", "plant typo"],
+)
+def test_a_rejected_command_is_named_until_the_next_run(
+    line: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    old_run("runs/finished", 2)
+    remember_run(elsewhere := old_run(str(tmp_path / "elsewhere"), 1))
+    assert decmesh(*line.split()).returncode == 2
+    assert latest_run() == elsewhere
+    message = capsys.readouterr().err
+    assert f"decmesh {line.split(maxsplit=1)[0]}, which was rejected" in message
+    assert "using the run before it" in message
+    remember_run(elsewhere)
+    assert latest_run() == elsewhere
+    assert "skipping" not in capsys.readouterr().err
+
+
+@pytest.mark.slow
 def test_each_command_names_the_run_and_keeps_its_json_clean() -> None:
     old_run("runs/older", 1)
     assert decmesh("run", "paper", "--twin", "--duration", "20ms", "--out", "a/b").returncode == 0
