@@ -37,7 +37,8 @@ class RunLimit(NamedTuple):
         limit = f"{hours} h" if self.duration_s == DAY_S else f"{hours} h {minutes} min"
         reason = "" if self.duration_s == DAY_S else ", to leave half of the free disk space"
         return (
-            "Stop the robot with Ctrl-C, decmesh stop or End run; a fall also ends the run.\n"
+            "Stop the robot with Ctrl-C, decmesh stop or End run. A fall ends the run too.\n"
+            "A collapse does not; the page shows it, and this terminal only at the end.\n"
             f"Its files in {RUNS}/ take up to {decimal(self.hourly_bytes)} per simulated hour.\n"
             f"It ends after {limit} at the latest{reason}."
         )
