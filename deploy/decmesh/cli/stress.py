@@ -226,13 +226,15 @@ def _edited_scenario(
     """Return the tables with settings and requirements, so that every finding contains them."""
     from decmesh.scenario.load import resolved
     from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.replaced_lists import replaced_list_notes
     from decmesh.scenario.stimulus_notes import stimulus_notes
     from decmesh.tolerance.output import require_tables
 
     require_tables(name)
     settings = with_require_setting(name, settings, require)
     source = read_scenario(name)
-    for note in stimulus_notes(resolved(source, settings, lambda _source: False)):
+    scenario = resolved(source, settings, lambda _source: False)
+    for note in (*replaced_list_notes(name, settings), *stimulus_notes(scenario)):
         log(note)
     return source
 
