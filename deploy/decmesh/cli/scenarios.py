@@ -1,6 +1,7 @@
 """Commands that list and validate scenarios: `decmesh scenarios`, `decmesh check`."""
 
 import textwrap
+from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -203,11 +204,7 @@ def _print_report(
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)
     warnings += stability_text.friction_notes(robot)
-    if emulated := [board.joint for board in scenario.boards if board.mcu and not board.step]:
-        warnings.append(
-            f"the firmware and clock rate of {', '.join(emulated)} are not analysed: the verdicts"
-            " assume the built-in control law without overruns; run the scenario to test them"
-        )
+    warnings += _emulation_warnings(scenario)
     if is_resolved(name) and any("--set " in line for line in warnings):
         warnings.append("a resolved scenario accepts no --set; apply the settings to its TOML file")
     if as_json:
@@ -251,6 +248,14 @@ def _host_warnings(scenario: Scenario) -> list[str]:
         problem = name_problem(host) or "not an address of this machine; use decmesh run --by-hand"
         warnings.append(f"{joint} has host {host}: {problem}")
     return warnings
+
+
+def _emulation_warnings(scenario: Scenario) -> Iterator[str]:
+    if emulated := [board.joint for board in scenario.boards if board.mcu and not board.step]:
+        yield (
+            f"the firmware and clock rate of {', '.join(emulated)} are not analysed: the verdicts"
+            " assume the built-in control law without overruns; run the scenario to test them"
+        )
 
 
 def _print_stability(scenario: Scenario, robot: Scenario, loop: "Stability") -> None:

@@ -77,8 +77,10 @@ def test_link_settings_accumulate_without_a_link_table() -> None:
         ("board.hipp.imu=true", "; did you mean 'hip'?"),
         (
             "event.tilt.at_s=1",
-            "; the scenario has no such event; choose from push, cut, or add one as an [[event]]"
-            " table",
+            (
+                "; the scenario has no such event; choose from push, cut, or add one as an"
+                " [[event]] table"
+            ),
         ),
         ("board.2.imu=true", ""),
         ("link.ankle-hip.loss.x=1", ""),
