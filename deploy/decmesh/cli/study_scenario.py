@@ -95,9 +95,7 @@ def study(
 
     Example: decmesh study paper --vary link.loss=0:0.4:0.2 --seeds 3
     """
-    if not vary and seeds is None:
-        raise typer.BadParameter("nothing to vary; add --vary KEY=VALUES, --seeds N or both")
-    vary, seeds = vary or [], seeds or 1
+    vary, seeds = _variation(vary, seeds)
     names = [*([optimise] if optimise else []), *measure.split(",")]
     sample_count = samples or (CANDIDATES if optimise else None)
     settings = with_require_setting(scenario, settings, require)
@@ -132,6 +130,13 @@ def study(
             cases = _junit_cases(request, sweep, best, (allow or []) if strict else None)
             write_junit(cases, junit, name=f"decmesh study {scenario}")
     close_study(sweep, strict=strict, allow=allow, violated=_is_violated(request, sweep, best))
+
+
+def _variation(vary: list[str] | None, seeds: int | None) -> tuple[list[str], int]:
+    """Apply the defaults of `--vary` and `--seeds`. Raises `typer.BadParameter` without either."""
+    if not vary and seeds is None:
+        raise typer.BadParameter("nothing to vary; add --vary KEY=VALUES, --seeds N or both")
+    return vary or [], seeds or 1
 
 
 def _import_figure() -> None:

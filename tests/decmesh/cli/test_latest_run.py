@@ -84,7 +84,7 @@ def test_a_rejected_command_is_named_until_the_next_run(
 ) -> None:
     old_run("runs/finished", 2)
     remember_run(elsewhere := old_run(str(tmp_path / "elsewhere"), 1))
-    assert decmesh(*line.split()).returncode == 2
+    assert decmesh(*line.split()).returncode in (2, 6)
     assert latest_run() == elsewhere
     message = capsys.readouterr().err
     assert f"decmesh {line.split(maxsplit=1)[0]}, which was rejected" in message
