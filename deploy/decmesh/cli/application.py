@@ -155,6 +155,8 @@ def _print_usage_error(error: Any) -> None:
     """Print a usage error as one line, with a pointer to the command's help."""
     context = getattr(error, "ctx", None)
     command = "decmesh" if context is None else context.command_path
-    line = " ".join(error.format_message().replace("Value error, ", "").split())
+    from decmesh.cli.option_errors import usage_message
+
+    line = " ".join(usage_message(error).split())
     if line:
         _log(f"{command}: {line.rstrip('.')}; see {command} --help")
