@@ -178,11 +178,10 @@ def _validate_and_resolve(
     resolve_firmware_paths(tree, Path())
     _check_size(path, tree, folders)
     try:
-        tree, body = choose_legs(tree)
+        tree, body = choose_legs(with_automatic_rounds(tree))
     except ResolutionError as error:
         errors += (f"{path}: {line}" for line in str(error).splitlines()[:ERRORS_MAX])
         raise ScenarioError("\n".join(errors)) from error
-    tree = with_automatic_rounds(tree)
     custom = controllers.find(tree, folders, may_import)
     table, lines = None, list[str]()
     try:

@@ -37,6 +37,11 @@ def test_automatic_rounds_cover_branches_and_sockets(name):
     assert scenario.election.rounds == len(scenario.joints) - 1 >= load(name).election.rounds
 
 
+@needs_mujoco
+def test_automatic_rounds_are_those_of_one_leg():
+    assert load("paper", ["body.legs=2", "election.rounds=auto"]).election.rounds == 2
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("joints", CHAINS)
 def test_a_created_body_stands_with_a_quorum(joints, tmp_path):
