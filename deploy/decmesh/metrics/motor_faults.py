@@ -1,7 +1,7 @@
 """The injected motor faults of a run, each for the ticks in which it applied."""
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 import numpy as np
@@ -10,10 +10,11 @@ from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
 from decmesh.tabular.columns import Flags, Floats, Integers
 from protocol.robot.body_changes import Refit
-from protocol.robot.events import MotorFault, MotorFaultKind
+from protocol.robot.events import Event, MotorFault, MotorFaultKind
 from protocol.robot.hardware import DEFAULT_TORQUE_LIMIT_NM
-from protocol.robot.modules import PLACEHOLDER
+from protocol.robot.modules import PLACEHOLDER, Attach, decode_module
 from protocol.robot.motor_stack import MotorStack
+from protocol.robot.scenario import Scenario
 
 
 class MotorInterval(NamedTuple):
@@ -66,19 +67,41 @@ def limit_shares(run: Trajectory, board: int, rows: Integers) -> Floats:
     return shares
 
 
+def default_limit_nm(scenario: Scenario, board: int, events: Iterable[Event]) -> float | None:
+    """Return a joint's torque limit if it is the default, which is not that of a real motor.
+
+    Each of two legs has half the default. A socket has the limits of the modules in `events`.
+    """
+    servos = [scenario.boards[board].servo]
+    if board in scenario.sockets:
+        attached = (event for event in events if isinstance(event, Attach) and event.board == board)
+        servos = [decode_module(event.module).servo for event in attached]
+    defaults_nm = DEFAULT_TORQUE_LIMIT_NM, DEFAULT_TORQUE_LIMIT_NM / (2 if scenario.body else 1)
+    limits_nm = (servo.torque_limit_nm for servo in servos)
+    return next((limit_nm for limit_nm in limits_nm if limit_nm in defaults_nm), None)
+
+
+def limit_key(scenario: Scenario, board: int) -> str:
+    """Name the place where a joint's torque limit is set."""
+    if board in scenario.sockets:
+        return "servo.torque_limit_nm in its module"
+    return f"board.{scenario.joints[board]}.servo.torque_limit_nm"
+
+
 def unreached_limit_lines(run: Trajectory) -> Iterator[tuple[str, str]]:
     """Yield a joint and a line if its weak motor had no effect for lack of a real torque limit."""
     for board in faulty_motors(run):
-        joint, limit_nm = run.joints[board], run.scenario.boards[board].servo.torque_limit_nm
+        joint = run.joints[board]
+        limit_nm = default_limit_nm(run.scenario, board, (event for _, event in run.events))
         weak = [each for each in motor_intervals(run, board) if each.command.fault == "weak"]
-        if not weak or limit_nm != DEFAULT_TORQUE_LIMIT_NM or board in run.scenario.sockets:
+        if not weak or limit_nm is None:
             continue
         if any(each.first_tick < run.start_tick for each in weak):
             continue  # Its effect may lie before the time range.
         if not any(_exceeds(run, each, each.command.share * limit_nm) for each in weak):
             line = (
                 f"the weak motor of {joint} had no effect: no command exceeded its share of the"
-                f" default limit of {limit_nm:,g} N m; set board.{joint}.servo.torque_limit_nm"
+                f" default limit of {limit_nm:,g} N m; set {limit_key(run.scenario, board)}"
             )
             yield joint, line
 

@@ -21,6 +21,7 @@ from math import ceil, floor, log
 from random import Random
 from typing import cast
 
+from decmesh.metrics.motor_faults import default_limit_nm, limit_key
 from decmesh.tolerance.claims import Claim, invalid_claim
 from decmesh.tolerance.faults import (
     ALL_LINKS,
@@ -46,7 +47,6 @@ from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.start_times import StartTimes, early_starts
 from decmesh.tolerance.subject import Subject
 from protocol.robot.events import DELAY_TICKS_MAX
-from protocol.robot.hardware import DEFAULT_TORQUE_LIMIT_NM
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import FAULTS, SENSORS, SHIFTS, FaultKind
 
@@ -202,12 +202,12 @@ def claim_space(claim: Claim, subject: Subject) -> ClaimSpace:
 
 
 def _require_torque_limits(claim: Claim, scenario: Scenario) -> None:
-    for board in scenario.built_in:
-        if scenario.boards[board].servo.torque_limit_nm == DEFAULT_TORQUE_LIMIT_NM:
-            joint = scenario.joints[board]
+    for board, joint in enumerate(scenario.joints):
+        commands = (event.command for event in scenario.events)
+        if (limit_nm := default_limit_nm(scenario, board, commands)) is not None:
             problem = (
-                f"{joint} has the default torque limit of {DEFAULT_TORQUE_LIMIT_NM:,g} N m, which"
-                f" is not that of a real motor; set board.{joint}.servo.torque_limit_nm"
+                f"{joint} has the default torque limit of {limit_nm:,g} N m, which"
+                f" is not that of a real motor; set {limit_key(scenario, board)}"
             )
             raise invalid_claim(claim.text, problem)
 

@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 
+import decmesh
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.foot_margin import cop_m
 from decmesh.metrics.verdicts import POSTURE_KINDS
@@ -93,3 +94,16 @@ def test_the_centre_of_pressure_of_a_jammed_ankle_is_not_taken_from_its_motor():
 def test_a_meaningless_motor_event_is_rejected(keys, problem):
     with pytest.raises(ScenarioError, match=problem):
         analysis(f"at_s=0.0, do='motor', joint='hip', {keys}", 0.1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("scenario", "joint", "settings"),
+    [("paper", "left_knee", {"body.legs": 2}), ("add-module", "neck", {})],
+)
+def test_the_default_limit_of_a_leg_or_a_module_is_not_a_real_one(scenario, joint, settings):
+    plug = {"at_s": 0.01, "do": "plug", "joint": joint, "module": "head"}
+    weak = {"at_s": 0.05, "do": "motor", "joint": joint, "fault": "weak", "share": 0.9}
+    settings = settings | {"run.duration_s": 0.3, "event": [weak] if settings else [plug, weak]}
+    verdicts = decmesh.run(scenario, set=settings).verdicts
+    assert ("lost-event", joint) in {(verdict.kind, verdict.joint) for verdict in verdicts}
