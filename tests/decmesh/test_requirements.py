@@ -135,6 +135,9 @@ def test_a_stored_run_gives_the_values_of_a_new_one_or_is_repeated(fault):
         (['event=[{at_s=0.06, do="cut", link="knee-hip", duration_s=0.139}]'], None),
         (["link.loss=1", 'event=[{at_s=0.0, do="unplug", joint="hip", duration_s=0.01}]'], None),
         (["election.enabled=false"], None),
+        (['event=[{at_s=0.06, do="cut", link="knee-hip", duration_s=5}]'], None),
+        (['event=[{at_s=0.06, do="unplug", joint="hip", duration_s=5}]'], None),
+        (["link.loss=0.01"], 0.0),
     ],
 )
 def test_a_recovery_time_is_met_without_a_heal_and_violated_without_a_recovery(settings, value):

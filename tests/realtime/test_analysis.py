@@ -11,7 +11,7 @@ from decmesh.metrics.election_latency import election_latency
 from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max
-from protocol.robot.events import Departure, Plug, Unplug
+from protocol.robot.events import Departure, Plug, Unplug, command_of
 from tests.decmesh.recordings import read_back
 from tests.realtime.robot import MS, Host, RealtimeRobot
 
@@ -69,6 +69,15 @@ def test_a_module_that_never_drives_is_a_lost_event(starts):
         robot.plug = robot.unplug = lambda _board: None
     joints = set(filter(None, lost_joints(read_back(robot.spool()))))
     assert joints == (set() if starts else {scenario.joints[3]})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("tick", "lost"), [(51, ["neck"]), (140, [])])
+def test_a_timed_fault_is_lost_if_it_begins_while_its_module_starts(tick, lost):
+    run = recorded(realtime("run.duration_s=0.3", *EARLY, name="add-module")).trajectory
+    fault = command_of(["motor", 3, "off", 0.0, 2])
+    events = sorted([*run.events, (tick, fault)], key=lambda entry: entry[0])
+    assert lost_joints(replace(run, events=events)) == lost
 
 
 @pytest.mark.slow

@@ -42,7 +42,7 @@ class HealTiming(NamedTuple):
 def heal_timings(run: Trajectory, epochs: Epochs | None) -> list[HealTiming]:
     """Return the heals of a run in chronological order."""
     timings = []
-    for tick, event in _heals(run):
+    for tick, event in heal_commands(run):
         if tick >= run.start_tick:
             decided = correct_election_tick(run, epochs, range(tick, run.end_tick))
             time_s = None if decided is None else round((decided - tick) * run.tick_s, 9)
@@ -103,7 +103,7 @@ def delay_text(time_s: float | None, event_name: str = "correct election") -> st
     return f"no {event_name}" if time_s is None else f"{event_name} after {1e3 * time_s:g} ms"
 
 
-def _heals(run: Trajectory) -> Iterator[tuple[int, LinkCommand]]:
+def heal_commands(run: Trajectory) -> Iterator[tuple[int, LinkCommand]]:
     """Yield each heal command, and each change that makes some link better and none worse."""
     adjacency = run.scenario.adjacency
     links = {(other, board): PERFECT for board, others in enumerate(adjacency) for other in others}

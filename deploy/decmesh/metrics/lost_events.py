@@ -56,6 +56,8 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
     lost = list(_without_effect(scenario, timeline, executed))
     if complete:
         lost += _interrupted_pushes(scenario, timeline, executed)
+        abandoned = _abandoned_unplugs(scenario, timeline, executed)
+        lost += [new for new in abandoned if all(new.event != old.event for old in lost)]
     for event in pending if complete else ():
         if event.tick < ticks:
             lost.append(LostEvent(event, QUEUED))
@@ -167,6 +169,19 @@ def _interrupted_pushes(
                 f"acted for only {acted_s:.10g} s before the run ended; increase run.duration_s"
             )
             yield LostEvent(scheduled, reason)
+
+
+def _abandoned_unplugs(
+    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
+) -> Iterator[LostEvent]:
+    """Yield the unplugs of a board that was started by hand, and that was never stopped."""
+    departed = {
+        event.board for _, event in timeline if isinstance(event, Departure | MidwayDeparture)
+    }
+    for position, scheduled in executed.items():
+        event = timeline[position][1]
+        if isinstance(event, Unplug) and event.board not in departed | set(scenario.sockets):
+            yield LostEvent(scheduled, "had no effect: the board kept running")
 
 
 def _obstacle(

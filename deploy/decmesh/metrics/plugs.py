@@ -16,7 +16,16 @@ from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS
 from protocol.robot.body_changes import Refit
-from protocol.robot.events import Admission, Departure, Event, MidwayDeparture, Plug, Unplug
+from protocol.robot.events import (
+    Admission,
+    Departure,
+    Event,
+    MidwayDeparture,
+    MotorFault,
+    Plug,
+    SensorFault,
+    Unplug,
+)
 from protocol.robot.modules import Attach, ModuleRejection, decode_module
 from protocol.robot.states import DRIVING
 
@@ -88,6 +97,26 @@ def late_plug_lines(plugs: list[PlugTiming], tick_s: float) -> Iterator[tuple[st
                 " or leave it in for longer (run.duration_s)"
             )
             yield plug.joint, message
+
+
+def early_fault_lines(run: Trajectory, plugs: list[PlugTiming]) -> Iterator[tuple[str, str]]:
+    """Yield the joint and a warning for each timed fault that began while its module started."""
+    for plug in plugs:
+        if plug.module is None or plug.first_torque_s is None:
+            continue
+        for tick, event in run.events:
+            if (
+                isinstance(event, MotorFault | SensorFault)
+                and event.ticks
+                and run.joints[event.board] == plug.joint
+                and 0.0 <= (tick - plug.tick) * run.tick_s < plug.first_torque_s
+            ):
+                message = (
+                    f"the fault of {_name(plug)} at {tick * run.tick_s:.3f} s began before its"
+                    " board drove the joint; a board needs time to start in realtime, so leave"
+                    f" more than {plug.first_torque_s:.3f} s after the plug"
+                )
+                yield plug.joint, message
 
 
 def _name(plug: PlugTiming) -> str:

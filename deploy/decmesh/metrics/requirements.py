@@ -13,6 +13,8 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.consensus_summary import counted_percentiles
+from decmesh.metrics.event_timeline import SpanKind, commanded_spans
+from decmesh.metrics.faults import outages
 from decmesh.metrics.indices import split_side
 from decmesh.metrics.measures import (
     BUS_MEASURES,
@@ -132,8 +134,8 @@ def required_value(run: RunMetrics, name: str) -> float | None:
             return None if run.trajectory.start_tick else measure(run, name)
         except ScenarioError:  # This machine cannot simulate the recorded scenario.
             return None
-    if name == RECOVERY and _has_nothing_to_recover_from(run):
-        return 0.0
+    if name == RECOVERY and _has_no_repair(run):
+        return None if awaits_repair(run) else 0.0
     legs, planar = legs_of(run, name)
     if legs:
         return worse_value(planar, [required_value(leg, planar) for leg in legs])
@@ -190,7 +192,17 @@ def junit_cases(group: str, results: Iterable[RequirementResult]) -> list[JunitC
     ]
 
 
-def _has_nothing_to_recover_from(run: RunMetrics) -> bool:
+def awaits_repair(run: RunMetrics) -> bool:
+    """Return whether `recovery_ms` is undefined because a cut or an outage outlasts the run."""
+    if not _has_no_repair(run):
+        return False
+    trajectory = run.trajectory
+    holders = {trajectory.joints[board] for board in trajectory.scenario.holders}
+    absent = any(outage.absent_joint not in holders for outage in outages(trajectory))
+    return absent or any(span.kind is SpanKind.CUT for span in commanded_spans(trajectory))
+
+
+def _has_no_repair(run: RunMetrics) -> bool:
     """Return whether a run with elections has neither a heal nor a plug."""
     has_elections = run.trajectory.scenario.election.enabled
     return has_elections and not run.heals and not electing_plugs(run)

@@ -18,11 +18,12 @@ from decmesh.metrics.faults import collapse_cause, fall_cause, part_faults
 from decmesh.metrics.growing_sway import growing_sway
 from decmesh.metrics.holders import dead_ankle_link, strayed_holders, undriven_holders
 from decmesh.metrics.joint_limits import saturated_joints, stopped_joints
+from decmesh.metrics.late_faults import late_fault_line, undecided_joint_lines
 from decmesh.metrics.loose_joints import folding_joints, swinging_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
 from decmesh.metrics.motor_faults import unreached_limit_lines
-from decmesh.metrics.plugs import late_plug_lines
+from decmesh.metrics.plugs import early_fault_lines, late_plug_lines
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.silent_boards import silent_boards
 from decmesh.metrics.stance import failing_feet, topple
@@ -118,7 +119,12 @@ class VerdictKind(StrEnum):
     """Several step boards sent one identifier with different data, which collides on a real bus."""
     LOST_EVENT = "lost-event"
     """An event of the scenario was not executed before the run completed, or had no effect.
-    In realtime, this includes a plugged board or module that never drove its joint."""
+    In realtime, this includes a plugged board or module that never drove its joint, and a timed
+    fault that began while its module started."""
+    LATE_FAULT = "late-fault"
+    """The run completed too soon to show the outcome of a fault or disturbance. It began in the
+    last 30 % of the run, and within 1 s of the end, or within 3 s if it lasts. Or it left a
+    load-bearing joint without drive for the last 3 s or less."""
 
 
 POSTURE_KINDS = (
@@ -128,7 +134,12 @@ POSTURE_KINDS = (
     VerdictKind.STARVED_JOINT,
 )
 """A robot with one of these warnings does not stand, even if it did not fall."""
-OUTAGE_KINDS = (VerdictKind.FAILED_ELECTIONS, VerdictKind.UNDRIVEN_HOLDER, VerdictKind.ANKLE_LINK)
+OUTAGE_KINDS = (
+    VerdictKind.FAILED_ELECTIONS,
+    VerdictKind.UNDRIVEN_HOLDER,
+    VerdictKind.ANKLE_LINK,
+    VerdictKind.LATE_FAULT,
+)
 """These warnings follow from an injected fault alone, even if the robot tolerates it."""
 
 
@@ -193,10 +204,24 @@ def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
     for line in lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE):
         yield RunVerdict(VerdictKind.LOST_EVENT.value, line)
     if run.scenario.realtime is not None and run.ending == COMPLETE:
-        for joint, line in late_plug_lines(metrics.plugs, run.tick_s):
+        late_plugs = late_plug_lines(metrics.plugs, run.tick_s)
+        for joint, line in chain(late_plugs, early_fault_lines(run, metrics.plugs)):
             yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
     for joint, line in unreached_limit_lines(run):
         yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
+
+
+def _late_faults(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if run.ending != COMPLETE or metrics.collapse:
+        return
+    if line := late_fault_line(run):
+        yield RunVerdict(VerdictKind.LATE_FAULT.value, line)
+    elif undecided := list(undecided_joint_lines(run)):
+        reported = _reported_joints(metrics)
+        for joint, line in undecided:
+            if joint not in reported:
+                yield RunVerdict(VerdictKind.LATE_FAULT.value, line, joint)
 
 
 def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
@@ -454,12 +479,17 @@ def _undriven_holders(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     if run.ending in (FELL, DIVERGED) or not (joints := list(undriven_holders(run))):
         return
-    checks = _deaths, _faults, _safe_boards, posture_verdicts
-    reported = {verdict.joint for check in checks for verdict in check(metrics)}
+    reported = _reported_joints(metrics)
     for joint in (joint for joint in joints if joint not in reported):
         causes = part_faults(run, [joint], (run.end_tick - 1) * run.tick_s, None)
         message = f"{joint} was not driven when the run ended{causes}"
         yield RunVerdict(VerdictKind.UNDRIVEN_HOLDER.value, message, joint)
+
+
+def _reported_joints(metrics: RunMetrics) -> set[str | None]:
+    """Return the joints whose lack of drive another warning explains."""
+    checks = _deaths, _faults, _safe_boards, posture_verdicts
+    return {verdict.joint for check in checks for verdict in check(metrics)}
 
 
 def _ankle_link(metrics: RunMetrics) -> Iterator[RunVerdict]:
@@ -540,4 +570,5 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _elections,
     _leases,
     _lost_events,
+    _late_faults,
 )

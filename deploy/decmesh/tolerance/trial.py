@@ -7,7 +7,7 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.requirements import violations
+from decmesh.metrics.requirements import RECOVERY, RequirementResult, awaits_repair, violations
 from decmesh.metrics.verdicts import OUTAGE_KINDS, VerdictKind
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.sweep.journal import Entry
@@ -112,13 +112,22 @@ class Outcome(NamedTuple):
         return self._replace(problems=tuple(problems))
 
 
+def _measurable_requirements(analysis: RunAnalysis) -> list[RequirementResult]:
+    """Leave the recovery from an outage that outlasts this run to the extended run."""
+    return [
+        result
+        for result in analysis.requirements
+        if result.measure != RECOVERY or not awaits_repair(analysis)
+    ]
+
+
 def run_trial(trial: Trial) -> Outcome:
     """Run a scenario in-process and evaluate it."""
     plan = trial.plan
     try:
         analysis = _simulate(trial)
         problems = [Problem(each.kind, each.message, each.joint) for each in analysis.verdicts]
-        requirements = analysis.requirements
+        requirements = _measurable_requirements(analysis)
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
         return _crash(trial, f"{type(error).__name__}: {error}")
     problems += [

@@ -28,7 +28,12 @@ from protocol.robot.scenario import Scenario
 AT_STOP_RAD = 1e-6
 LOST_RAD = radians(5.0)
 """A joint has left its reference when its error has grown by this much."""
-NOTED_KINDS = (VerdictKind.FAILED_ELECTIONS, VerdictKind.LOST_EVENT, VerdictKind.EARLY_FRAMES)
+NOTED_KINDS = (
+    VerdictKind.FAILED_ELECTIONS,
+    VerdictKind.LOST_EVENT,
+    VerdictKind.LATE_FAULT,
+    VerdictKind.EARLY_FRAMES,
+)
 """Warnings that no gain can remove."""
 Lines = tuple[str, ...]
 Result = TypeVar("Result")
@@ -152,7 +157,8 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     run = simulate(scenario, duration_s)
     warnings = RunAnalysis(run).verdicts
     if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.
-        warnings = [warning for warning in warnings if warning.kind != VerdictKind.LOST_EVENT]
+        cut_off = VerdictKind.LOST_EVENT, VerdictKind.LATE_FAULT
+        warnings = [warning for warning in warnings if warning.kind not in cut_off]
     problems = simulated_problems = tuple(_problems(run, warnings)) or _sideways_problems(scenario)
     notes = [warning.message for warning in warnings if warning.kind in NOTED_KINDS]
     notes += _limits_reached(run)

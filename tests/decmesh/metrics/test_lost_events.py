@@ -8,7 +8,7 @@ from msgspec import structs
 
 from decmesh.cli.scenarios import check
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.lost_events import event_warnings
+from decmesh.metrics.lost_events import event_warnings, lost_event_lines
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
@@ -113,3 +113,9 @@ def test_a_shortened_verification_loses_no_events():
 @pytest.mark.parametrize("name", available())
 def test_built_in_scenarios_lose_no_events(name):
     assert list(event_warnings(load(name))) == []
+
+
+def test_an_unplug_is_lost_if_its_board_keeps_running():
+    scenario = load("paper", list(settings(knee("unplug", 0.05))))
+    (line,) = lost_event_lines(scenario, [(50, Unplug(1))], complete=True)
+    assert line.endswith("had no effect: the board kept running")

@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.verdicts import OUTAGE_KINDS
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
@@ -36,7 +37,7 @@ def run_fails(subject, plan, folder):
     """Judge the file of a plan as `run --strict --allow failed-elections` does."""
     (file := folder / "plan.toml").write_text(subject.file_text(plan, folder), encoding="utf-8")
     run = RunAnalysis(simulated(load(str(file))))
-    warned = any(verdict.kind != "failed-elections" for verdict in run.verdicts)
+    warned = any(verdict.kind not in OUTAGE_KINDS for verdict in run.verdicts)
     return warned or not all(result.met for result in run.requirements)
 
 

@@ -1,0 +1,47 @@
+"""Faults and disturbances whose outcome a completed run was too short to show.
+
+1. It began in the last `LATE_S` of the run, or in the last `UNDECIDED_S` if it lasts to the end.
+   Only the last `LATE_SHARE` of a run counts, so that a short run can have faults at all.
+2. It left a load-bearing joint without drive within the last `UNDECIDED_S`, and the joint still
+   moves. A body near its equilibrium takes seconds to fall.
+"""
+
+from collections.abc import Iterator
+
+from decmesh.metrics.collapse import load_bearing
+from decmesh.metrics.event_timeline import commanded_spans
+from decmesh.metrics.faults import CAUSES_MAX, Fault, fault_list, outages
+from decmesh.metrics.heals import heal_commands
+from decmesh.metrics.loose_joints import CREEP_RAD_S, UNDECIDED_S
+from decmesh.metrics.lost_posture import undriven_rows
+from decmesh.recording.trajectory import Trajectory
+
+LATE_S, LATE_SHARE = 1.0, 0.3
+FIX = "increase run.duration_s"
+
+
+def late_fault_line(run: Trajectory) -> str | None:
+    """Name the faults and disturbances to which rule 1 applies."""
+    healed = {tick for tick, _ in heal_commands(run)}  # A milder fault remains; none begins.
+    started = (Fault.of(span) for span in commanded_spans(run) if span.first_tick not in healed)
+    late = [fault for fault in (*started, *outages(run)) if _is_late(run, fault)]
+    if not late:
+        return None
+    names = fault_list(run, late, CAUSES_MAX)
+    return f"the run ended too soon to show the effect of {names}; {FIX}"
+
+
+def _is_late(run: Trajectory, fault: Fault) -> bool:
+    needed_s = UNDECIDED_S if fault.end_tick >= run.end_tick else LATE_S
+    needed_ticks = min(round(needed_s / run.tick_s), int(LATE_SHARE * run.end_tick))
+    return fault.first_tick >= run.end_tick - needed_ticks
+
+
+def undecided_joint_lines(run: Trajectory) -> Iterator[tuple[str, str]]:
+    """Yield each joint to which rule 2 applies, with its line."""
+    for board in load_bearing(run.scenario) if run.scenario.run.fallen_below >= 0.0 else ():
+        undriven_s = len(undriven_rows(run, board)) * run.tick_s
+        if 0.0 < undriven_s < UNDECIDED_S and abs(run.rates_rad_s[-1, board]) > CREEP_RAD_S:
+            joint = run.joints[board]
+            line = f"{joint} was not driven for the last {undriven_s:.10g} s, too short to show"
+            yield joint, f"{line} whether the body stands without it; {FIX}"

@@ -1,0 +1,70 @@
+"""A run that ends before a fault can show its effect does not pass."""
+
+from random import Random
+
+import pytest
+
+import decmesh
+
+JOINTS = ("ankle", "knee", "hip")
+PUSH = {"do": "push", "segment": "trunk", "force_n": 1, "duration_s": 0.01}
+LOSS = {"do": "faults", "link": "all", "loss": 0.01}
+UNPLUG = {"do": "unplug", "joint": "ankle"}
+
+
+def kinds(duration_s, *events, **settings):
+    changes = {"run.duration_s": duration_s, "event": list(events), **settings}
+    return {verdict.kind for verdict in decmesh.run("paper", set=changes).verdicts}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("duration_s", "at_s", "event", "is_late"),
+    [
+        (10, 8.9, PUSH, False),
+        (10, 9.0, PUSH, True),
+        (1, 0.6, PUSH, False),
+        (1, 0.7, PUSH, True),
+        (10, 6.9, LOSS, False),
+        (10, 7.0, LOSS, True),
+        (10, 7.0, LOSS | {"duration_s": 1}, False),
+        (10, 9.0, UNPLUG, True),
+        (8, 5.5, UNPLUG | {"duration_s": 0.01}, False),
+        (1, 0.9, {"do": "reference", "joint": "hip", "reference_deg": 1}, True),
+    ],
+)
+def test_a_fault_is_late_by_its_start_and_its_end(duration_s, at_s, event, is_late):
+    assert ("late-fault" in kinds(duration_s, event | {"at_s": at_s})) == is_late
+
+
+def test_the_end_of_a_fault_is_not_late_although_a_milder_one_remains():
+    worse = LOSS | {"at_s": 0.1, "loss": 0.02, "duration_s": 0.35}
+    assert "late-fault" not in kinds(0.5, worse, **{"link.loss": 0.01})
+
+
+def random_fault(rng):
+    joint = rng.choice(JOINTS)
+    lasts = rng.choice([{}, {"duration_s": round(rng.uniform(0.02, 1.5), 3)}])
+    return rng.choice(
+        [
+            {"do": "unplug", "joint": joint, **lasts},
+            {"do": "sensor", "joint": joint, "sensor": "encoder", "fault": "off", **lasts},
+            {"do": "sensor", "joint": "hip", "sensor": "imu", "fault": "off", **lasts},
+            {"do": "motor", "joint": joint, "fault": "off", **lasts},
+            PUSH | {"force_n": rng.uniform(-300, 300), "duration_s": 0.05},
+        ]
+    )
+
+
+@pytest.mark.slow
+def test_a_run_without_warnings_would_have_none_if_it_were_longer():
+    rng, only_late, clean = Random(0), 0, 0
+    for _ in range(40):
+        duration_s = rng.choice([2, 6])
+        event = random_fault(rng) | {"at_s": round(duration_s - rng.uniform(0.01, 2), 3)}
+        short, longer = kinds(duration_s, event), kinds(duration_s + 5, event)
+        assert short or not longer, event
+        clean += not short
+        only_late += short == {"late-fault"} and bool(longer)
+    assert clean
+    assert only_late
