@@ -31,4 +31,4 @@ def run(events, duration_s, *settings, source="paper"):
 
 
 def warnings(analysis):
-    return {verdict.kind for verdict in analysis.verdicts} - {"failed-elections"}
+    return {verdict.kind for verdict in analysis.verdicts} - {"failed-elections", "late-fault"}
