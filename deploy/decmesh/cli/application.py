@@ -153,10 +153,10 @@ def _log(line: str) -> None:
 
 def _print_usage_error(error: Any) -> None:
     """Print a usage error as one line, with a pointer to the command's help."""
-    context = getattr(error, "ctx", None)
-    command = "decmesh" if context is None else context.command_path
     from decmesh.cli.option_errors import usage_message
 
+    context = getattr(error, "ctx", None)
+    command = "decmesh" if context is None else context.command_path
     line = " ".join(usage_message(error).split())
     if line:
         _log(f"{command}: {line.rstrip('.')}; see {command} --help")
