@@ -1,7 +1,7 @@
 """Faults and disturbances whose outcome a completed run was too short to show.
 
 1. It began in the last `LATE_S` of the run, or in the last `UNDECIDED_S` if it lasts to the end.
-   Only the last `LATE_SHARE` of a run counts, so that a short run can have faults at all.
+   Both shrink with a run shorter than `FULL_RUN_S`, so that it can have faults at all.
 2. It left a load-bearing joint without drive within the last `UNDECIDED_S`, and the joint still
    moves. A body near its equilibrium takes seconds to fall.
 """
@@ -16,7 +16,7 @@ from decmesh.metrics.loose_joints import CREEP_RAD_S, UNDECIDED_S
 from decmesh.metrics.lost_posture import undriven_rows
 from decmesh.recording.trajectory import Trajectory
 
-LATE_S, LATE_SHARE = 1.0, 0.3
+LATE_S, FULL_RUN_S = 1.0, 10.0
 FIX = "increase run.duration_s"
 
 
@@ -33,7 +33,7 @@ def late_fault_line(run: Trajectory) -> str | None:
 
 def _is_late(run: Trajectory, fault: Fault) -> bool:
     needed_s = UNDECIDED_S if fault.end_tick >= run.end_tick else LATE_S
-    needed_ticks = min(round(needed_s / run.tick_s), int(LATE_SHARE * run.end_tick))
+    needed_ticks = round(needed_s * min(1.0 / run.tick_s, run.end_tick / FULL_RUN_S))
     return fault.first_tick >= run.end_tick - needed_ticks
 
 

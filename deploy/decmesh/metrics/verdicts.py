@@ -123,8 +123,8 @@ class VerdictKind(StrEnum):
     fault that began while its module started."""
     LATE_FAULT = "late-fault"
     """The run completed too soon to show the outcome of a fault or disturbance. It began in the
-    last 30 % of the run, and within 1 s of the end, or within 3 s if it lasts. Or it left a
-    load-bearing joint without drive for the last 3 s or less."""
+    last 1 s, or in the last 3 s if it lasts to the end; in a run under 10 s, in the last 10 % or
+    30 %. Or it left a load-bearing joint without drive for the last 3 s or less."""
 
 
 POSTURE_KINDS = (

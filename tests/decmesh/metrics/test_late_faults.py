@@ -23,8 +23,8 @@ def kinds(duration_s, *events, **settings):
     [
         (10, 8.9, PUSH, False),
         (10, 9.0, PUSH, True),
-        (1, 0.6, PUSH, False),
-        (1, 0.7, PUSH, True),
+        (1, 0.89, PUSH, False),
+        (1, 0.9, PUSH, True),
         (10, 6.9, LOSS, False),
         (10, 7.0, LOSS, True),
         (10, 7.0, LOSS | {"duration_s": 1}, False),

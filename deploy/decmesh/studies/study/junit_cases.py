@@ -18,20 +18,18 @@ def row_cases(
     for row in rows:
         group = " ".join(f"{key}={row[key]}" for key in dict.fromkeys([*keys, SEED]) if key in row)
         status = status_in(row)
-        yield checked_case(group, "no error", status.failure or "")
-        yield _ending_case(group, status)
+        yield from _outcome_cases(group, status)
         yield from junit_cases(group, results_in(row))
         if allowed is not None and status.failure is None:
             kinds = status.without(allowed).verdicts
             yield checked_case(group, "no warnings", "unknown" if kinds is None else kinds)
 
 
-def _ending_case(group: str, status: RunStatus) -> JunitCase:
-    """Return the case that fails after a fall, a collapse or a divergence, as for `run`."""
+def _outcome_cases(group: str, status: RunStatus) -> Iterator[JunitCase]:
+    """Yield the case for errors and, after a fall, a collapse or a divergence, a failed one."""
     output = [f"Warning: {kind}" for kind in status.kinds]
     if status.verdicts is None and status.failure is None:
         output = ["The warnings are unknown, because the run is from an earlier release."]
-    problem = "" if status.ending == COMPLETE else f"ending {status.ending}"
-    if status.failure is not None:  # An error fails only its own case.
-        return JunitCase(group, "complete", "skipped", "the run had an error", output=output)
-    return checked_case(group, "complete", problem, output)
+    yield checked_case(group, "no error", status.failure or "", output)
+    if status.failure is None and status.ending != COMPLETE:
+        yield checked_case(group, "complete", f"ending {status.ending}", output)
