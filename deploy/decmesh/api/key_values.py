@@ -7,7 +7,7 @@ from typing import Any, get_args
 
 from pydantic import AliasChoices, BaseModel
 
-from decmesh.scenario.automatic_rounds import with_automatic_rounds
+from decmesh.scenario.automatic_rounds import has_automatic_rounds
 from decmesh.scenario.event_tables import InitialLinkFaultTable, directed_pairs
 from decmesh.scenario.key_completion import tables_in
 from decmesh.scenario.key_suggestions import unknown_key
@@ -36,10 +36,9 @@ def key_value(tables: Tree, key: str, resolve: Resolve) -> Any:
     The tables need to be valid only if the value depends on others. Raises KeyError if the key is
     unknown, or if it selects several values that differ.
     """
-    if key == "election.rounds":
-        tables = with_automatic_rounds(tables)
-    with suppress(KeyError):
-        return value_at(tables, key)
+    if key != "election.rounds" or not has_automatic_rounds(tables):
+        with suppress(KeyError):
+            return value_at(tables, key)
     marked = deepcopy(tables)
     try:
         put(marked, key, _MARK)
@@ -79,7 +78,9 @@ def _values(tables: Tree, marked: Tree, path: KeyPath, resolve: Resolve) -> list
             if not (boards := [i for i, name in enumerate(joints_of(split)) if name in names]):
                 raise _UnknownKeyError
             return [_value(split, ("board", index, *inner)) for index in boards]
-        case ("election", "rounds") if _value(tables, ("election", "protocol")) == "quorum":
+        case ("election", "rounds") if (
+            has_automatic_rounds(tables) or _value(tables, ("election", "protocol")) == "quorum"
+        ):
             return [resolve(deepcopy(tables)).election.rounds]
         case ("run", "engine") if _value(tables, ("body", "legs")) != 1:
             return ["mujoco"]

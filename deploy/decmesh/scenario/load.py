@@ -19,7 +19,11 @@ from decmesh.scenario.addresses import (
     board_addresses,
     resolve_keys_folder,
 )
-from decmesh.scenario.automatic_rounds import with_automatic_rounds
+from decmesh.scenario.automatic_rounds import (
+    has_automatic_rounds,
+    with_automatic_rounds,
+    with_rounds_for_medium,
+)
 from decmesh.scenario.board_tables import (
     clock_spec,
     motor_spec,
@@ -177,6 +181,7 @@ def _validate_and_resolve(
     resolve_keys_folder(tree, Path())
     resolve_firmware_paths(tree, Path())
     _check_size(path, tree, folders)
+    is_automatic = has_automatic_rounds(tree)
     try:
         tree, body = choose_legs(with_automatic_rounds(tree))
     except ResolutionError as error:
@@ -199,7 +204,7 @@ def _validate_and_resolve(
         scenario = _resolve(path.stem, table, custom.sources, folders, body)
     except ConflictError as error:
         raise ScenarioError(f"{path}: {error}") from error
-    return _checked(path, table, scenario)
+    return _checked(path, table, with_rounds_for_medium(scenario) if is_automatic else scenario)
 
 
 def _checked(path: Path, table: ScenarioTable, scenario: Scenario) -> Scenario:

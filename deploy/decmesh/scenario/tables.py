@@ -5,6 +5,7 @@ other. Both checks always run, so that all errors are reported together. Keys ca
 their name (`initial_deg`, `lumped_delay_ms`).
 """
 
+import re
 from typing import Annotated, Literal, Self
 
 from pydantic import (
@@ -37,6 +38,7 @@ from decmesh.scenario.realtime_tables import Rate, RealtimeTable
 from decmesh.scenario.requirements import merged_requirements, normalised
 from decmesh.scenario.segment_tables import BodyLinkTable
 from decmesh.scenario.serial_table import SerialTable
+from decmesh.scenario.settings import NUMBER
 from decmesh.scenario.strict_table import StrictTable
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot.hardware import BOARDS_MAX, DEFAULT_TORQUE_LIMIT_NM, ServoGains
@@ -55,8 +57,15 @@ AUTO = 0
 """The value of `substeps` that stands for "auto"."""
 
 
+def _without_other_words(value: object) -> object:
+    """Reject a word other than "auto". Text with a number gets the advice for any integer key."""
+    if isinstance(value, str) and not re.match(NUMBER, value):
+        raise ValueError(f'{value!r:.60} is not a whole number or "auto"; write e.g. 2 or "auto"')
+    return value
+
+
 def _auto_or_number(value: object, validate_number: ValidatorFunctionWrapHandler) -> object:
-    return AUTO if value == "auto" else validate_number(value)
+    return AUTO if value == "auto" else validate_number(_without_other_words(value))
 
 
 Substeps = Annotated[
@@ -72,6 +81,13 @@ Substeps = Annotated[
         }
     ),
 ]
+Rounds = Annotated[
+    int,
+    Field(ge=1),
+    BeforeValidator(_without_other_words),
+    WithJsonSchema({"anyOf": [{"type": "integer", "minimum": 1}, {"const": "auto"}]}),
+]
+"""`with_automatic_rounds` replaces "auto" before the validation."""
 
 
 Command = Annotated[
@@ -157,11 +173,13 @@ class ElectionTable(StrictTable):
     """If false, all boards are always enabled, as in the original DEC controller."""
     period_s: Duration = 0.1
     """Length of an epoch, T_e; a whole number of ticks."""
-    rounds: Annotated[int, Field(ge=1)] = 2
+    rounds: Rounds = 2
     """Rounds per epoch, R; at least the network diameter in hops.
 
     A quorum election needs twice the diameter and defaults to four times the diameter.
     "auto" selects that default, or for other protocols the number of boards and sockets minus one.
+    A wireless election gets six rounds per board, or one each for up to three boards in range of
+    each other. Both are multiplied by `bus.every_ticks`, as far as they fit into an epoch.
     """
     disabled_holds: Literal["controlled-variable", "link-orientation"] = "controlled-variable"
     """The quantity that a disabled board holds constant."""
