@@ -145,6 +145,16 @@ def test_an_error_names_the_key_or_the_fix(settings, words):
     assert words in str(error.value)
 
 
+@pytest.mark.parametrize(("name", "settings"), [("biped", []), ("paper", ["body.legs=2"])])
+def test_the_built_in_engine_is_rejected_for_two_legs_only(name, settings):
+    built_in = [*settings, "run.engine=built-in"]
+    with pytest.raises(ScenarioError, match=r'^--set run.engine: "built-in" .*body.legs=1$'):
+        load(name, built_in)
+    assert load(name, [*built_in, "run.engine=mujoco"]).digest == load(name, settings).digest
+    for one_leg in (settings, built_in):
+        assert load(name, [*one_leg, "body.legs=1"]).run.engine == "built-in"
+
+
 @pytest.mark.parametrize(
     ("setting", "words"),
     [

@@ -54,6 +54,11 @@ def split_legs(tree: Table) -> TwoLegs:
     """Return the two-legged form of a scenario's tables. Raises `ResolutionError`."""
     table = validated(BodyTable, tree["body"], "body")
     run, planar = validated(RunTable, tree.get("run", {}), "run"), _planar_boards(tree)
+    if "engine" in run.model_fields_set and run.engine != "mujoco":
+        raise ResolutionError(
+            f'run.engine: "{run.engine}" cannot simulate two legs; set run.engine=mujoco or'
+            " body.legs=1"
+        )
     chain = [
         _with_own_keys(_leg_board(tree, planar, side, role), table)
         for side in SIDES
