@@ -74,7 +74,7 @@ def part_measure_names(scenario: Scenario) -> list[str]:
     sided = variables[len(scenario.holders) :]
     planar = [split_side(name)[1] for name in sided]
     in_both = [name for name in planar if planar.count(name) == len(SIDES)]
-    of_legs = (f"{side}_{name}" for side in SIDES for name in WORSE_LEG)
+    of_legs = (f"{side}_{name}" for side in SIDES for name in PER_LEG)
     return [*variable_measure_names([*in_both, *sided]), *of_legs]
 
 
@@ -110,7 +110,7 @@ def legs_of(run: RunMetrics, name: str) -> tuple[list[RunMetrics], str]:
     if not run.legs or (name in MEASURES and name not in WORSE_LEG):
         return [], name
     side, planar = split_side(name)
-    if planar in MEASURES and planar not in WORSE_LEG:
+    if planar in MEASURES and planar not in PER_LEG:
         raise KeyError(name)
     return list(run.legs.values()) if side is None else [run.legs[side]], planar
 
@@ -493,3 +493,5 @@ WORSE_LEG: dict[str, Callable[[Iterable[float]], float]] = {
     **dict.fromkeys(("epochs", "agreed", "latency_elections", "decision_elections"), min),
 }
 """The measures that each of two legs has, and the function that selects the worse value."""
+PER_LEG = (*WORSE_LEG, "recovery_ms")
+"""The measures that take a side. Without one, `recovery_ms` covers the repairs of both legs."""

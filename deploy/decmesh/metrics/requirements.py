@@ -135,7 +135,7 @@ def required_value(run: RunMetrics, name: str) -> float | None:
         except ScenarioError:  # This machine cannot simulate the recorded scenario.
             return None
     if name == RECOVERY and _has_no_repair(run):
-        return None if awaits_repair(run) else 0.0
+        return None if _has_cut_or_outage(run) else 0.0
     legs, planar = legs_of(run, name)
     if legs:
         return worse_value(planar, [required_value(leg, planar) for leg in legs])
@@ -192,10 +192,20 @@ def junit_cases(group: str, results: Iterable[RequirementResult]) -> list[JunitC
     ]
 
 
-def awaits_repair(run: RunMetrics) -> bool:
-    """Return whether `recovery_ms` is undefined because a cut or an outage outlasts the run."""
-    if not _has_no_repair(run):
+def is_recovery(name: str) -> bool:
+    """Return whether a measure is the recovery time of the robot or of one leg."""
+    return split_side(name)[1] == RECOVERY
+
+
+def awaits_repair(run: RunMetrics, name: str) -> bool:
+    """Return whether a measure is undefined because a cut or an outage outlasts the run."""
+    if not is_recovery(name):
         return False
+    (part,) = legs_of(run, name)[0] or [run]
+    return _has_no_repair(part) and _has_cut_or_outage(part)
+
+
+def _has_cut_or_outage(run: RunMetrics) -> bool:
     trajectory = run.trajectory
     holders = {trajectory.joints[board] for board in trajectory.scenario.holders}
     absent = any(outage.absent_joint not in holders for outage in outages(trajectory))

@@ -10,7 +10,7 @@ from math import ceil
 from pathlib import Path
 from typing import Any
 
-from decmesh.metrics.requirements import RECOVERY
+from decmesh.metrics.requirements import is_recovery
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.requirements import parse_requirement
@@ -138,7 +138,7 @@ class Subject:
         needed = self._busy_until(fault) - fault.end_tick + 2 * election.period_ticks
         ends = _ending_commands(fault)
         late = any(end < self.ticks <= end + needed + election.rounds for end in ends)
-        return late and RECOVERY in measures
+        return late and any(map(is_recovery, measures))
 
     def _meets_absence(self, fault: Fault, plan: Plan) -> bool:
         """Return whether a fault would hit an absent board, or unplug one twice."""

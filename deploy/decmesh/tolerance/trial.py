@@ -7,7 +7,7 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.requirements import RECOVERY, RequirementResult, awaits_repair, violations
+from decmesh.metrics.requirements import RequirementResult, awaits_repair, violations
 from decmesh.metrics.verdicts import OUTAGE_KINDS, VerdictKind
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.sweep.journal import Entry
@@ -115,9 +115,7 @@ class Outcome(NamedTuple):
 def _measurable_requirements(analysis: RunAnalysis) -> list[RequirementResult]:
     """Leave the recovery from an outage that outlasts this run to the extended run."""
     return [
-        result
-        for result in analysis.requirements
-        if result.measure != RECOVERY or not awaits_repair(analysis)
+        result for result in analysis.requirements if not awaits_repair(analysis, result.measure)
     ]
 
 

@@ -16,7 +16,7 @@ import decmesh
 from decmesh.cli.command_table import LazyCommands
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.measures import measure_names
-from decmesh.metrics.requirements import check_requirements, requirement_results
+from decmesh.metrics.requirements import awaits_repair, check_requirements, requirement_results
 from decmesh.metrics.verdicts import OUTAGE_KINDS
 from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory, simulated
@@ -109,8 +109,35 @@ def test_failed_elections_in_one_leg_violate_a_requirement_in_a_run_and_in_a_stu
     assert set(measure_names(cut)) - set(row) == {"astray_deg"}
 
 
+@pytest.mark.parametrize(
+    ("events", "values_ms"),
+    [
+        ([], [0.0, 0.0]),
+        ([CUT], [0.0, None]),
+        ([CUT | {"duration_s": 0.25}], [0.0, 52.0]),
+        ([CUT | {"duration_s": 0.45}], [0.0, None]),
+        ([CUT, CUT | {"link": "left_knee-left_hip", "duration_s": 0.25}], [52.0, None]),
+        ([{"at_s": 0.1, "do": "unplug", "joint": "left_knee"}], [None, 0.0]),
+        ([{"at_s": 0.1, "do": "unplug", "joint": "left_knee", "duration_s": 0.1}], [102.0, 0.0]),
+    ],
+)
+def test_each_leg_has_its_recovery_time_in_a_run_and_in_a_study(events, values_ms) -> None:
+    texts = [f"{side}_recovery_ms <= 150" for side in ("left", "right")]
+    robot = with_requirements(scenario(*events, more=(*UPRIGHT,)), texts)
+    row = run_task(StudyTask(0, robot, further=False))
+    for results in (RunAnalysis(simulated(robot)).requirements, row_results(texts, row)):
+        assert [result.value for result in results] == values_ms
+        assert [result.met for result in results] == [value is not None for value in values_ms]
+
+
+def test_only_the_leg_with_a_lasting_fault_awaits_a_repair() -> None:
+    run = analysed(CUT)
+    names = "left_recovery_ms", "right_recovery_ms", "recovery_ms", "right_agreed"
+    assert [awaits_repair(run, name) for name in names] == [False, True, True, False]
+
+
 def test_a_measure_of_two_legs_is_rejected_for_one() -> None:
-    for name in ("foot_tilt_deg", "left_agreed"):
+    for name in ("foot_tilt_deg", "left_agreed", "left_recovery_ms"):
         with pytest.raises(ScenarioError, match="needs two legs"):
             check_requirements(with_requirements(load("paper"), [f"{name} < 1"]))
 

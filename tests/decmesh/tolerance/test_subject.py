@@ -8,6 +8,7 @@ from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.tolerance.fault_tables import describe
 from decmesh.tolerance.faults import Fault, Plan, Target, outage_targets, push_target
 from decmesh.tolerance.subject import Subject
+from tests.decmesh.emulation import needs_mujoco
 
 
 def subject_of(name, *settings):
@@ -92,6 +93,15 @@ def test_no_outage_ends_too_late_to_measure_a_required_recovery():
     subject = subject_of("paper", "run.duration_s=1", 'require=["recovery_ms <= 150"]')
     plans = (Plan((Fault(Target("cut", "knee-hip"), 500, ticks),)) for ticks in (100, 499, 500))
     assert [*map(subject.permits, plans)] == [True, False, True]
+
+
+@needs_mujoco
+def test_no_outage_ends_too_late_to_measure_the_recovery_of_a_leg():
+    required = 'require=["left_recovery_ms <= 150"]'
+    subject = subject_of("biped", "run.duration_s=1", "event=[]", required)
+    cut = Target("cut", "left_knee-left_hip")
+    plans = (Plan((Fault(cut, 500, ticks),)) for ticks in (100, 499))
+    assert [*map(subject.permits, plans)] == [True, False]
 
 
 @pytest.mark.parametrize("kind", ["cut", "sensor", "loss"])

@@ -11,8 +11,8 @@ from decmesh.metrics.indices import split_side
 from decmesh.metrics.measures import COVERED_BY
 from decmesh.metrics.requirements import (
     RANKED,
-    RECOVERY,
     RequirementResult,
+    is_recovery,
     judged,
     required_value,
     value_text,
@@ -57,7 +57,8 @@ def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | Non
         for name, value in values.items()
         if value is not None and value != row[name]
     }
-    return changed | ({RECOVERY: required_value(run, RECOVERY)} if row[RECOVERY] is None else {})
+    undefined = (name for name in row if is_recovery(name) and row[name] is None)
+    return changed | {name: required_value(run, name) for name in undefined}
 
 
 def row_results(texts: Iterable[str], row: dict[str, Any]) -> list[RequirementResult]:
@@ -139,7 +140,7 @@ def _is_ranked(name: str) -> bool:
 
 def _stored_value(row: dict[str, Any], name: str) -> float | None:
     value: float | None = row[name]
-    if name == RECOVERY and value is None:
+    if is_recovery(name) and value is None:
         value = row[RANKED_VALUES][name]
     if not _is_ranked(name):
         return value
