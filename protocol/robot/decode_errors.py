@@ -6,6 +6,8 @@ from collections.abc import Callable
 from math import isfinite
 from typing import Any, NamedTuple
 
+from protocol.robot.bound_errors import bound_problem
+
 SHOWN_MAX = 40
 _ERROR = re.compile(r"(?P<reason>.*?)(?: - at `(?:key` in `)?\$(?P<path>[^`]*)`)?", re.DOTALL)
 _STEP = re.compile(r"\.(\w+)|\[(\d+|\.\.\.)\]")
@@ -21,12 +23,7 @@ _KINDS = {
     "object": "a table",
     "null": "null",
 }
-_BOUNDS = {
-    ">": ("small", "more than"),
-    ">=": ("small", "at least"),
-    "<": ("large", "less than"),
-    "<=": ("large", "at most"),
-}
+_BOUND_NAMES = {">": "gt", ">=": "ge", "<": "lt", "<=": "le"}
 _UNKNOWN = object()
 
 
@@ -102,8 +99,7 @@ def _wrong_type(value: object, expected: str) -> str:
 def _out_of_range(value: object, operator: str, limit: str) -> str:
     if isinstance(value, float) and not isfinite(value):
         return f"{value} is not a finite number"
-    problem, fix = _BOUNDS[operator]
-    return f"{_shown(value)} is too {problem}; use {fix} {limit.removesuffix('.0')}"
+    return f"{_shown(value)} {bound_problem(_BOUND_NAMES[operator], limit.removesuffix('.0'))}"
 
 
 def _wrong_length(value: object, limit: str) -> str:

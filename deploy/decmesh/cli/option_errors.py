@@ -4,16 +4,18 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from protocol.robot.bound_errors import bound_problem
+
 SHOWN_MAX = 60
 PROBLEMS = {
     "int_parsing": "is not a whole number",
     "int_parsing_size": "is too large",
     "float_parsing": "is not a number",
     "finite_number": "is not a finite number",
-    "greater_than": "is too small; use more than {gt}",
-    "greater_than_equal": "is too small; use at least {ge}",
-    "less_than": "is too large; use less than {lt}",
-    "less_than_equal": "is too large; use at most {le}",
+    "greater_than": bound_problem("gt", "{gt}"),
+    "greater_than_equal": bound_problem("ge", "{ge}"),
+    "less_than": bound_problem("lt", "{lt}"),
+    "less_than_equal": bound_problem("le", "{le}"),
 }
 """The problem and its fix, by pydantic's type of error."""
 

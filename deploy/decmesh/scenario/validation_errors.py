@@ -16,6 +16,7 @@ from decmesh.scenario.key_suggestions import did_you_mean, similar_keys, similar
 from decmesh.scenario.serial_table import PORT_PATTERN
 from decmesh.scenario.settings import NUMBER, hint
 from decmesh.scenario.tables import NAME_PATTERN, ScenarioTable
+from protocol.robot.bound_errors import BOUNDS, bound_problem
 
 PATTERN_ERRORS = {
     PORT_PATTERN: "is not a valid serial port; expected a path such as /dev/ttyACM0",
@@ -39,14 +40,6 @@ EXPECTED = {
     "model_attributes_type": ("a table", "{ key = value }"),
 }
 """The kind of value that a type error asks for, and an example."""
-BOUNDS = {
-    "gt": ("small", "more than"),
-    "ge": ("small", "at least"),
-    "lt": ("large", "less than"),
-    "le": ("large", "at most"),
-    "min_length": ("short", "a length of at least"),
-    "max_length": ("long", "a length of at most"),
-}
 SHOWN_MAX = 60
 Tables = list[type[BaseModel]]
 """A table, or the members of a union of tables that a tag selects."""
@@ -94,9 +87,8 @@ def _out_of_range(value: object, context: dict[str, Any]) -> str:
     if isinstance(value, float) and not isfinite(value):
         return f"{value} is not a finite number; write e.g. 2.5"
     for bound in BOUNDS.keys() & context.keys():
-        problem, fix = BOUNDS[bound]
         limit = str(context[bound]).removesuffix(".0")
-        return f"{_shown(value)} is too {problem}; use {fix} {limit}"
+        return f"{_shown(value)} {bound_problem(bound, limit)}"
     return f"{_shown(value)} is not valid here; use plain text, numbers, lists and tables"
 
 
