@@ -53,11 +53,10 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
     """Yield a line for each lost event. Pending events are listed only for a `complete` run."""
     formatter, ticks = EventFormatter.from_scenario(scenario), scenario.run.ticks
     executed, pending = _matched(scenario, timeline)
-    lost = list(_without_effect(scenario, timeline, executed))
+    abandoned = _abandoned_unplugs(scenario, timeline) if complete else set()
+    lost = list(_without_effect(scenario, timeline, executed, abandoned))
     if complete:
         lost += _interrupted_pushes(scenario, timeline, executed)
-        abandoned = _abandoned_unplugs(scenario, timeline, executed)
-        lost += [new for new in abandoned if all(new.event != old.event for old in lost)]
     for event in pending if complete else ():
         if event.tick < ticks:
             lost.append(LostEvent(event, QUEUED))
@@ -136,12 +135,17 @@ def _matched(
 
 
 def _without_effect(
-    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
+    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent], abandoned: set[int]
 ) -> Iterator[LostEvent]:
-    """Yield the events that the plant ignored or rejected when they were due."""
+    """Yield the events that the plant ignored, rejected or abandoned when they were due."""
     present, starting = set(scenario.built_in), set[int]()
     for position, (tick, event) in enumerate(timeline):
-        if scheduled := executed.get(position):
+        scheduled = executed.get(position)
+        if isinstance(event, Unplug) and position in abandoned and event.board in present:
+            if scheduled:
+                yield LostEvent(scheduled, "had no effect: the board kept running")
+            continue
+        if scheduled:
             effects = [effect for at, effect in timeline[position + 1 : position + 2] if at == tick]
             if reason := _obstacle(event, effects, present, present | starting | scenario.sockets):
                 yield LostEvent(scheduled, f"had no effect: {reason}")
@@ -171,17 +175,21 @@ def _interrupted_pushes(
             yield LostEvent(scheduled, reason)
 
 
-def _abandoned_unplugs(
-    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
-) -> Iterator[LostEvent]:
-    """Yield the unplugs of a board that was started by hand, and that was never stopped."""
-    departed = {
-        event.board for _, event in timeline if isinstance(event, Departure | MidwayDeparture)
-    }
-    for position, scheduled in executed.items():
-        event = timeline[position][1]
-        if isinstance(event, Unplug) and event.board not in departed | set(scenario.sockets):
-            yield LostEvent(scheduled, "had no effect: the board kept running")
+def _abandoned_unplugs(scenario: Scenario, timeline: Timeline) -> set[int]:
+    """Return the positions of the unplugs that did not end their board's process.
+
+    The plant cannot end a process that was started by hand, and stops waiting for the user.
+    """
+    abandoned, awaited = set[int](), dict[int, int]()
+    for position, (_, event) in enumerate(timeline):
+        if isinstance(event, Unplug) and event.board not in scenario.sockets:
+            abandoned.add(position)
+            awaited[event.board] = position
+        elif isinstance(event, Departure | MidwayDeparture) and event.board in awaited:
+            unplug = awaited.pop(event.board)
+            if event.why == "unplugged":
+                abandoned.discard(unplug)
+    return abandoned
 
 
 def _obstacle(

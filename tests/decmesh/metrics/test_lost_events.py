@@ -13,7 +13,7 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
 from protocol.robot.body_changes import Load
-from protocol.robot.events import Departure, Plug, Unplug
+from protocol.robot.events import Admission, Departure, Plug, Unplug
 from protocol.robot.scenario import ScenarioEvent
 from tests.decmesh import recordings
 from tests.decmesh.standing import verify_standing
@@ -115,7 +115,25 @@ def test_built_in_scenarios_lose_no_events(name):
     assert list(event_warnings(load(name))) == []
 
 
-def test_an_unplug_is_lost_if_its_board_keeps_running():
-    scenario = load("paper", list(settings(knee("unplug", 0.05))))
-    (line,) = lost_event_lines(scenario, [(50, Unplug(1))], complete=True)
-    assert line.endswith("had no effect: the board kept running")
+UNPLUGGED = Departure(1, "unplugged")
+
+
+@pytest.mark.parametrize(
+    ("timeline", "lost_s"),
+    [
+        ({50: [Unplug(1)]}, [0.05]),
+        ({50: [Unplug(1)], 53: [UNPLUGGED]}, []),
+        ({50: [Unplug(1)], 70: [Departure(1, "died")]}, [0.05]),
+        ({10: [Departure(1, "died")], 20: [Admission(1, 2)], 50: [Unplug(1)]}, [0.05]),
+        ({20: [Unplug(1)], 50: [Unplug(1), UNPLUGGED]}, [0.02]),
+        ({10: [Unplug(1), UNPLUGGED], 20: [Admission(1, 2)], 50: [Unplug(1)]}, [0.05]),
+    ],
+)
+def test_an_unplug_is_lost_if_its_board_keeps_running(timeline, lost_s):
+    events = [(tick, event) for tick, at_tick in timeline.items() for event in at_tick]
+    unplugs = [knee("unplug", tick / 1000) for tick, event in events if isinstance(event, Unplug)]
+    lines = lost_event_lines(load("paper", list(settings(*unplugs))), events, complete=True)
+    assert list(lines) == [
+        f"the event at {at_s} s (knee: unplug requested) had no effect: the board kept running"
+        for at_s in lost_s
+    ]
