@@ -8,11 +8,10 @@
 
 from collections.abc import Iterator
 
-from decmesh.metrics.collapse import load_bearing
-from decmesh.metrics.event_timeline import commanded_spans
+from decmesh.metrics.event_timeline import SpanKind, commanded_spans
 from decmesh.metrics.faults import CAUSES_MAX, Fault, fault_list, outages
 from decmesh.metrics.heals import heal_commands
-from decmesh.metrics.loose_joints import CREEP_RAD_S, UNDECIDED_S
+from decmesh.metrics.loose_joints import CREEP_RAD_S, UNDECIDED_S, supporting_joints
 from decmesh.metrics.lost_posture import undriven_rows
 from decmesh.recording.trajectory import Trajectory
 
@@ -22,8 +21,10 @@ FIX = "increase run.duration_s"
 
 def late_fault_line(run: Trajectory) -> str | None:
     """Name the faults and disturbances to which rule 1 applies."""
-    healed = {tick for tick, _ in heal_commands(run)}  # A milder fault remains; none begins.
-    started = (Fault.of(span) for span in commanded_spans(run) if span.first_tick not in healed)
+    # A heal may leave a milder link fault. No other command shares its tick.
+    remaining = {(tick, SpanKind.FAULTS) for tick, _ in heal_commands(run)}
+    spans = commanded_spans(run)
+    started = (Fault.of(span) for span in spans if (span.first_tick, span.kind) not in remaining)
     late = [fault for fault in (*started, *outages(run)) if _is_late(run, fault)]
     if not late:
         return None
@@ -39,7 +40,7 @@ def _is_late(run: Trajectory, fault: Fault) -> bool:
 
 def undecided_joint_lines(run: Trajectory) -> Iterator[tuple[str, str]]:
     """Yield each joint to which rule 2 applies, with its line."""
-    for board in load_bearing(run.scenario) if run.scenario.run.fallen_below >= 0.0 else ():
+    for board in supporting_joints(run.scenario):
         undriven_s = len(undriven_rows(run, board)) * run.tick_s
         if 0.0 < undriven_s < UNDECIDED_S and abs(run.rates_rad_s[-1, board]) > CREEP_RAD_S:
             joint = run.joints[board]

@@ -34,6 +34,7 @@ from decmesh.metrics.motor_faults import has_fault, motor_intervals
 from decmesh.recording.trajectory import Trajectory, spans
 from decmesh.tabular.columns import Flags
 from protocol.robot.events import MotorFault, Plug, SensorFault, Unplug
+from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK
 
 FOLDING_RAD_S, CREEP_RAD_S = radians(10.0), radians(0.01)
@@ -56,11 +57,17 @@ class FoldingJoint(NamedTuple):
     """Whether its motor worked, but at its torque limit."""
 
 
+def supporting_joints(scenario: Scenario) -> list[int]:
+    """Return the joints that the body needs to stand; none if the scenario allows it to fall."""
+    if scenario.run.fallen_below < 0.0:
+        return []
+    return [*load_bearing(scenario), *scenario.holders]
+
+
 def folding_joints(joints: SampledJoints) -> Iterator[FoldingJoint]:
     """Yield the joints to which rule 1 applies."""
     run = joints.run
-    bearing = [*load_bearing(run.scenario), *run.scenario.holders]
-    for board in bearing if run.scenario.run.fallen_below >= 0.0 else ():
+    for board in supporting_joints(run.scenario):
         undriven = undriven_rows(run, board)
         if not (rows := undriven or _overpowered_rows(joints, board)):
             continue

@@ -42,6 +42,14 @@ def test_the_end_of_a_fault_is_not_late_although_a_milder_one_remains():
     assert "late-fault" not in kinds(0.5, worse, **{"link.loss": 0.01})
 
 
+@pytest.mark.parametrize(
+    "event", [PUSH, LOSS, UNPLUG, {"do": "motor", "joint": "hip", "fault": "off"}]
+)
+def test_a_heal_does_not_hide_a_late_fault_at_the_same_time(event):
+    cut = {"do": "cut", "link": "ankle-knee", "at_s": 0.1, "duration_s": 0.38}
+    assert "late-fault" in kinds(0.5, cut, event | {"at_s": 0.48})
+
+
 def random_fault(rng):
     joint = rng.choice(JOINTS)
     lasts = rng.choice([{}, {"duration_s": round(rng.uniform(0.02, 1.5), 3)}])
