@@ -15,6 +15,9 @@ _printed: set[tuple[str, object]] = set()
 
 def check_emulation(scenario: Scenario, *, print_notes: bool = True) -> None:
     """Build, validate and boot each such board's firmware. Raises `ScenarioError`."""
+    from decmesh.scenario.optional_packages import check_several_features  # noqa: PLC0415 - slow
+
+    check_several_features(scenario)
     if problems := list(_problems(scenario)):
         raise ScenarioError("\n".join(problems))
     # The notes come first, because a skipped file can be the cause of a linker error.

@@ -40,6 +40,7 @@ from decmesh.scenario.failsafe_table import check_failsafe
 from decmesh.scenario.link_events import resolve_events
 from decmesh.scenario.mcu_table import mcu_spec
 from decmesh.scenario.module_file import read_module
+from decmesh.scenario.optional_packages import check_engine_package
 from decmesh.scenario.parents import structure_from
 from decmesh.scenario.programs import resolve_here
 from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario
@@ -67,7 +68,6 @@ from decmesh.scenario.units import in_ms, spec_of
 from decmesh.scenario.validation_errors import error_lines
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
-from plant_server.session.engines import check_engine
 from plant_server.session.socket_rules import check_socket_events
 from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
@@ -222,7 +222,7 @@ def _checked(path: Path, table: ScenarioTable, scenario: Scenario) -> Scenario:
         scenario = check(scenario)  # Every mode then records the same types and key order.
         _check_radio_range(scenario)
         check_failsafe(scenario)
-        check_engine(scenario.run)
+        check_engine_package(scenario)
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
     scenario = _with_substeps(path, table, scenario)
