@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from decmesh.scenario.option_setting import OptionSetting
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.loop_rates import RATE_TOLERANCE, rate_text
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -38,9 +39,11 @@ def load_at_rate(source: str, overrides: Sequence[str], rate_hz: float) -> Scena
 
     def load_period(ticks: int) -> Scenario:
         rate = f"rate_hz={1e3 / (ticks * tick_ms)!r}"
-        return load(
-            source, [f"board.*.{rate}", *overrides, f"realtime.{rate}", "run.mode=realtime"]
+        boards, *others = (
+            OptionSetting.of(f"--rate {rate_hz:g}", setting)
+            for setting in (f"board.*.{rate}", f"realtime.{rate}", "run.mode=realtime")
         )
+        return load(source, [boards, *overrides, *others])
 
     shortest = max(math.ceil(1e3 / (RATE_HZ_MAX * tick_ms) - 1e-9), 1)
     exact = 1e3 / rate_hz / tick_ms if rate_hz > 0.0 else 0.0

@@ -21,6 +21,7 @@ from decmesh.cli.run_shortcuts import (
     LossOption,
     load_with_shortcuts,
     parse_shortcuts,
+    seed_settings,
 )
 from decmesh.cli.scenarios import OptionalScenarioArgument, named_scenario
 from decmesh.cli.strict import AllowOption, StrictOption, strict_code
@@ -45,6 +46,7 @@ from decmesh.launch.namespaces import Hosts
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.progress import abandon_display, tick_progress
 from decmesh.recording.files import MCAP
+from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
@@ -300,8 +302,8 @@ def _priority_options(scenario: Scenario) -> list[str]:
 
 
 def _overrides(settings: Sequence[str], seed: int | None, *, realtime: bool) -> list[str]:
-    seeded = [] if seed is None else [f"run.seed={seed}"]
-    return [*settings, *seeded, *(["run.mode=realtime"] if realtime else [])]
+    mode = [OptionSetting.of("--realtime", "run.mode=realtime")] if realtime else []
+    return [*settings, *seed_settings(seed), *mode]
 
 
 def _exit_code(runs: "Sequence[_RunOutcome]", *, strict: bool, allow: Sequence[str] | None) -> int:

@@ -1,4 +1,4 @@
-"""The options that abbreviate a `--set`: `--duration`, `--loss` and `--delay`."""
+"""The options that abbreviate a `--set`: `--duration`, `--loss`, `--delay` and `--seed`."""
 
 import re
 from collections.abc import Callable, Iterator, Sequence
@@ -9,8 +9,9 @@ import typer
 
 from decmesh.cli.terminal import fraction, log
 from decmesh.scenario.link_overrides import link_override_notes, override_times
+from decmesh.scenario.option_setting import OptionSetting
 from protocol.process.scenario_loader import is_resolved
-from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.scenario import Scenario
 
 DurationOption = Annotated[
     str | None, typer.Option(metavar="TIME", help="Simulated time, e.g. 1, 1.5s or 200ms.")
@@ -66,7 +67,16 @@ def with_shortcuts(
             if re.match(rf"\s*{table}((\.(\*|all|-?\d+))?\.{name})?\s*=", setting):
                 line = f"{shortcut.flag} conflicts with --set {setting}; omit one"
                 raise typer.BadParameter(line)
-    return [*(f"{shortcut.key}={shortcut.value!r}" for shortcut in shortcuts), *settings]
+    equivalents = (
+        OptionSetting.of(f"{flag} {text}", f"{key}={value!r}")
+        for flag, text, key, value in shortcuts
+    )
+    return [*equivalents, *settings]
+
+
+def seed_settings(seed: int | None) -> list[str]:
+    """Return the setting that `--seed` abbreviates, if it was given."""
+    return [] if seed is None else [OptionSetting.of(f"--seed {seed}", f"run.seed={seed}")]
 
 
 def load_with_shortcuts(
@@ -86,15 +96,7 @@ def load_with_shortcuts(
     """
     from decmesh.scenario.replaced_lists import replaced_list_notes
 
-    try:
-        scenario = load(source, with_shortcuts(source, shortcuts, settings))
-    except ScenarioError as error:
-        message = str(error)
-        for flag, text, key, _ in shortcuts:
-            message = message.replace(f"--set {key}:", f"{flag} {text}:")
-            message = re.sub(rf"(?<![\w.]){re.escape(key)}(?![\w=])", flag, message)
-        error.args = (message,)
-        raise
+    scenario = load(source, with_shortcuts(source, shortcuts, settings))
     without_effect = list(_without_links(shortcuts, source, scenario, settings))
     cut_off = list(_duration_notes(shortcuts, source, scenario))
     if is_test or scenario.requirements:

@@ -1,10 +1,12 @@
 """Attribution of a scenario's errors to the settings that caused them, instead of to its file."""
 
+import re
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
 from decmesh.scenario.key_suggestions import did_you_mean, similar_keys, unknown_key
+from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.pasted_text import plain_syntax
 from decmesh.scenario.reading import SCENARIOS
 from decmesh.scenario.settings import joints_of, paths_of
@@ -12,6 +14,7 @@ from decmesh.scenario.settings import joints_of, paths_of
 LISTED_MAX = 3
 """A conflict in a built-in scenario names its settings if there are at most this many."""
 UNKNOWN = "unknown key"
+TO_LOCKSTEP = re.compile(r"set run\.mode=lockstep( and (?=rig\.))?")
 
 
 def attributed(
@@ -21,14 +24,18 @@ def attributed(
 
     `overrides` are the values of `--set`, and `keys` were assigned in Python. Both have been
     applied to `tree`. A built-in scenario is valid, so its other errors are conflicts with them.
+    An `OptionSetting` is named by its option, because the user did not type its key.
     """
-    labels = dict.fromkeys(keys, "setting")
-    labels |= {plain_syntax(text.partition("=")[0]).strip(): "--set" for text in overrides}
+    by_key = {plain_syntax(text.partition("=")[0]).strip(): text for text in overrides}
+    options = {key: text for key, text in by_key.items() if isinstance(text, OptionSetting)}
+    labels = {key: f"setting {key}" for key in keys} | {key: f"--set {key}" for key in by_key}
+    labels |= {key: option.typed for key, option in options.items()}
     if not labels:
         return message
     source = str(path)
     if path.parent == SCENARIOS:
-        settings = ", ".join(labels) if len(labels) <= LISTED_MAX else f"{len(labels)} settings"
+        names = dict.fromkeys(options[key].flag if key in options else key for key in labels)
+        settings = ", ".join(names) if len(names) <= LISTED_MAX else f"{len(names)} settings"
         source = f"{path.stem} with {settings} changed"
     paths = {key: paths_of(tree, key) for key in reversed(labels)}  # The last setting applies.
     lines = []
@@ -36,10 +43,23 @@ def attributed(
         if (error := line.removeprefix(f"{path}: ")) == line:
             lines.append(_with_similar_key(line, labels, joints_of(tree)))
         elif found := _of_setting(error, paths, joints_of(tree)):
-            lines.append(f"{labels[found[0]]} {found[0]}{found[1]}")
+            lines.append(f"{labels[found[0]]}{found[1]}")
         else:
             lines.append(f"{source}: {error}")
-    return "\n".join(dict.fromkeys(lines))
+    return _with_options("\n".join(dict.fromkeys(lines)), overrides)
+
+
+def _with_options(message: str, overrides: Sequence[str]) -> str:
+    """Reword the advice on keys that options set, which a `--set` could not change."""
+    options = [text for text in overrides if isinstance(text, OptionSetting)]
+    if flags := [option.flag for option in options if option == "run.mode=realtime"]:
+        omit = f"omit {' and '.join(flags)}"
+        message = TO_LOCKSTEP.sub(lambda fix: f"{omit} and set " if fix[1] else omit, message)
+    for option in options:
+        message = message.replace(f"--set {option}:", f"{option.typed}:")
+        key = rf"(?<![\w.])(?<!--set ){re.escape(option.key)}(?![\w=])"
+        message = re.sub(key, option.flag, message)
+    return message
 
 
 def _with_similar_key(line: str, keys: Iterable[str], joints: list[str]) -> str:

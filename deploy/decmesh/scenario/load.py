@@ -40,6 +40,7 @@ from decmesh.scenario.failsafe_table import check_failsafe
 from decmesh.scenario.link_events import resolve_events
 from decmesh.scenario.mcu_table import mcu_spec
 from decmesh.scenario.module_file import read_module
+from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.optional_packages import check_engine_package
 from decmesh.scenario.parents import structure_from
 from decmesh.scenario.programs import resolve_here
@@ -118,9 +119,9 @@ def load(
     """
     if scenario_loader.is_resolved(source):
         if overrides:
+            flag = overrides[0].flag if isinstance(overrides[0], OptionSetting) else "--set"
             raise ScenarioError(
-                f"{source}: a resolved scenario cannot be changed; --set and --seed need a TOML"
-                " file"
+                f"{source}: a resolved scenario cannot be changed; {flag} needs a TOML file"
             )
         return scenario_loader.load(source, [])
     try:

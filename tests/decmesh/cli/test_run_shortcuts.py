@@ -14,6 +14,7 @@ from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import Scenario, ScenarioError
+from tests.decmesh.emulation import needs_mujoco
 
 
 def loaded(source: str, *settings: str, **options: str) -> Scenario:
@@ -68,6 +69,30 @@ def test_an_error_names_the_option(
     error = caught.value
     text = error.format_message() if isinstance(error, typer.BadParameter) else str(error)
     assert re.search(message, text)
+
+
+@pytest.mark.parametrize(
+    ("argv", "message"),
+    [
+        pytest.param("run biped --rate 500", "^--rate 500: realtime mode", marks=needs_mujoco),
+        pytest.param("run biped --realtime", "^--realtime: realtime mode", marks=needs_mujoco),
+        ("run can-fd --rate 500", r"^can-fd with --rate changed: bus: .*; omit --rate or remove"),
+        ("run cortex-m --realtime --rate 100", "; omit --realtime and --rate$"),
+        ("run can-fd --rate 500 --loss 1% --delay 2ms", "^can-fd with --rate, --loss, --delay "),
+        ("run scenario.json --realtime", "; --realtime needs a TOML file"),
+        ("run paper --seed -1", "^--seed -1: .* too small"),
+        ("stress paper --seed 99999999999999999999", "^--seed 9+: .* too large"),
+    ],
+)
+def test_an_error_names_no_setting_that_was_not_typed(argv: str, message: str) -> None:
+    with pytest.raises(ScenarioError, match=message) as caught:
+        app(argv.split(), standalone_mode=False)
+    assert not re.search(r"--set|run\.mode|run\.seed|rate_hz|link\.", str(caught.value))
+
+
+def test_a_typed_setting_keeps_its_name_and_its_advice() -> None:
+    with pytest.raises(ScenarioError, match=r"with run\.mode changed: .*set run\.mode=lockstep"):
+        app(["run", "can-fd", "--set", "run.mode=realtime"], standalone_mode=False)
 
 
 def test_only_events_that_override_an_option_get_a_note(
