@@ -13,6 +13,7 @@ from decmesh.scenario.reading import available, read_scenario
 from decmesh.scenario.replaced_lists import replaced_list_notes
 from decmesh.tolerance.faults import Plan
 from decmesh.tolerance.subject import Subject
+from tests.commands import decmesh
 
 LOSS = 'event=[{at_s=1,do="loss",loss=0.001}]'
 
@@ -73,3 +74,14 @@ def test_run_prints_the_note(capsys):
 def test_check_lists_the_note():
     result = CliRunner().invoke(app, ["check", "hotplug-limp", "--set", LOSS, "--json"])
     assert any("replace 2 events" in line for line in json.loads(result.stdout)["warnings"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command", ["study hotplug-limp --seeds 1", "stress hotplug-limp --rows cut --runs 20"]
+)
+def test_study_and_stress_print_the_note_once(command):
+    settings = "--set", LOSS, "--set", "run.duration_s=1.1"
+    result = decmesh(*command.split(), *settings, "--workers", "1", "--out", "out")
+    assert "out" in result.stdout, result.stderr
+    assert result.stderr.count("replace 2 events of hotplug-limp") == 1

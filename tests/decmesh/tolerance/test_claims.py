@@ -16,7 +16,10 @@ from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.untested import untested_faults
 from module_agent.firmware.links.link_model import LOST, LinkModel
 from protocol.robot.events import LinkParameters
+from tests.decmesh.emulation import needs_mujoco
 from tests.decmesh.tolerance.models import run_on
+
+REAL_LIMITS = "board.*.servo.torque_limit_nm=200"
 
 
 def subject_of(*settings, name="paper"):
@@ -65,6 +68,36 @@ def test_a_limit_has_the_unit_of_its_kind(text, kind, limit):
 def test_an_invalid_claim_is_named_with_its_fix(text, named):
     with pytest.raises(FailedError, match=named):
         claim_space(parse_claim(text), subject_of())
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "named"),
+    [
+        pytest.param(
+            "paper",
+            ["body.legs=2"],
+            "left_ankle has the default .* board.left_ankle.servo.torque_limit_nm",
+            marks=needs_mujoco,
+        ),
+        (
+            "add-module",
+            [REAL_LIMITS],
+            "neck has the default .* servo.torque_limit_nm in its module",
+        ),
+    ],
+)
+def test_a_weak_motor_needs_a_real_limit_in_a_leg_and_in_a_module(name, settings, named):
+    with pytest.raises(FailedError, match=named):
+        claim_space(parse_claim("motor-weak=50%"), subject_of(*settings, name=name))
+
+
+@pytest.mark.parametrize(
+    ("name", "setting"),
+    [pytest.param("paper", "body.legs=2", marks=needs_mujoco), ("add-module", "event=[]")],
+)
+def test_a_weak_motor_is_accepted_for_real_limits_and_an_empty_socket(name, setting):
+    subject = subject_of(setting, REAL_LIMITS, name=name)
+    assert claim_space(parse_claim("motor-weak=50%"), subject).required()
 
 
 @pytest.mark.slow
