@@ -134,8 +134,8 @@ def required_value(run: RunMetrics, name: str) -> float | None:
             return None if run.trajectory.start_tick else measure(run, name)
         except ScenarioError:  # This machine cannot simulate the recorded scenario.
             return None
-    if name == RECOVERY and _has_no_repair(run):
-        return None if _has_cut_or_outage(run) else 0.0
+    if name == RECOVERY:
+        return _recovery_ms(run)
     legs, planar = legs_of(run, name)
     if legs:
         return worse_value(planar, [required_value(leg, planar) for leg in legs])
@@ -203,6 +203,15 @@ def awaits_repair(run: RunMetrics, name: str) -> bool:
         return False
     (part,) = legs_of(run, name)[0] or [run]
     return _has_no_repair(part) and _has_cut_or_outage(part)
+
+
+def _recovery_ms(run: RunMetrics) -> float | None:
+    """Return the longest recovery. A repair in one leg does not cover a fault in the other."""
+    if _has_no_repair(run):
+        return None if _has_cut_or_outage(run) else 0.0
+    if any(awaits_repair(leg, RECOVERY) for leg in run.legs.values()):
+        return None
+    return measure(run, RECOVERY)
 
 
 def _has_cut_or_outage(run: RunMetrics) -> bool:

@@ -122,7 +122,8 @@ def test_failed_elections_in_one_leg_violate_a_requirement_in_a_run_and_in_a_stu
     ],
 )
 def test_each_leg_has_its_recovery_time_in_a_run_and_in_a_study(events, values_ms) -> None:
-    texts = [f"{side}_recovery_ms <= 150" for side in ("left", "right")]
+    texts = [f"{side}recovery_ms <= 150" for side in ("left_", "right_", "")]
+    values_ms = [*values_ms, None if None in values_ms else max(values_ms)]
     robot = with_requirements(scenario(*events, more=(*UPRIGHT,)), texts)
     row = run_task(StudyTask(0, robot, further=False))
     for results in (RunAnalysis(simulated(robot)).requirements, row_results(texts, row)):

@@ -57,8 +57,10 @@ def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | Non
         for name, value in values.items()
         if value is not None and value != row[name]
     }
-    undefined = (name for name in row if is_recovery(name) and row[name] is None)
-    return changed | {name: required_value(run, name) for name in undefined}
+    recoveries = {name: required_value(run, name) for name in row if is_recovery(name)}
+    return changed | {
+        name: value for name, value in recoveries.items() if None in (value, row[name])
+    }
 
 
 def row_results(texts: Iterable[str], row: dict[str, Any]) -> list[RequirementResult]:
@@ -140,7 +142,7 @@ def _is_ranked(name: str) -> bool:
 
 def _stored_value(row: dict[str, Any], name: str) -> float | None:
     value: float | None = row[name]
-    if is_recovery(name) and value is None:
+    if is_recovery(name) and (value is None or name in row.get(RANKED_VALUES, ())):
         value = row[RANKED_VALUES][name]
     if not _is_ranked(name):
         return value
