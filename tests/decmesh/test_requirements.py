@@ -10,12 +10,18 @@ import pytest
 import decmesh as api
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.measures import MEASURES
 from decmesh.metrics.requirements import RANKED, check_requirements, judged, required_value
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.scenario.requirements import parse_requirement, with_requirements
+from decmesh.scenario.requirements import (
+    FRACTIONS,
+    parse_requirement,
+    requirement_notes,
+    with_requirements,
+)
 from decmesh.studies.study.optimise import NEVER, cost
 from decmesh.studies.study.requirements import RANKED_VALUES, REQUIREMENTS, row_results
 from decmesh.studies.study.run import SCENARIO_RUNS
@@ -260,3 +266,48 @@ def test_an_optimisation_selects_no_violating_candidate(tmp_path, limit, code):
     if not code:
         assert load(str(tmp_path / "best.toml")).requirements == ("decision_max_ms > 3",)
     assert (tmp_path / "best.toml").exists() == (not code)
+
+
+@pytest.mark.parametrize(
+    ("text", "is_noted"),
+    [
+        ("several_enabled <= 5", True),
+        ("left_none_enabled <= 1", True),
+        ("missed_share != 2", True),
+        ("agreed >= 0", True),
+        ("several_enabled < 1", False),
+        ("missed_share != 0.5", False),
+        ("agreed >= 95", False),
+        ("leader_p99_ms <= 5", False),
+    ],
+)
+def test_a_limit_that_every_fraction_meets_gets_a_note(text, is_noted):
+    assert len(list(requirement_notes([text]))) == is_noted
+
+
+def test_every_fraction_is_listed():
+    described = {
+        name for name, measure in MEASURES.items() if measure.meaning.startswith(("Frac", "Share"))
+    }
+    assert described == FRACTIONS
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check paper",
+        "run paper --twin",
+        "study paper --seeds 2 --workers 1",
+        "stress paper --rows cut --runs 20 --workers 1",
+    ],
+)
+def test_each_command_notes_a_percentage_once(command, tmp_path):
+    settings = "--set", "run.duration_s=1.1", "--set", 'require=["several_enabled <= 5"]'
+    result = decmesh(*command.split(), *settings, cwd=tmp_path)
+    assert (result.stdout + result.stderr).count("every value meets") == 1
+
+
+def test_result_require_warns_of_a_percentage():
+    with pytest.warns(UserWarning, match="fraction from 0 to 1"):
+        api.run("paper", set={"run.duration_s": 0.3}).require("several_enabled <= 5")

@@ -1,6 +1,7 @@
 """`decmesh.Result`: the data of a run as arrays, indices and figures."""
 
 import base64
+import warnings
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from html import escape
@@ -39,6 +40,7 @@ from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.requirements import requirement_notes
 from plant_server.session.record import COMPLETE
 from plant_server.spool.spool import Spool, joined
 from protocol.robot.event_text import EventFormatter
@@ -191,6 +193,8 @@ class Result:
         texts = _requirement_texts(requirements)
         for text in texts:
             checked_requirement(text, self.scenario, recorded=True)
+        for note in requirement_notes(texts or self.scenario.requirements):
+            warnings.warn(note, stacklevel=2)
         results = requirement_results(self._analysis, texts) or self.requirements
         if not results:
             raise ValueError("the scenario has no requirements; pass one, e.g. 'fell == 0'")

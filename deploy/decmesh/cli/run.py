@@ -571,9 +571,11 @@ def _run(
 
 def _print_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
     from decmesh.metrics.lost_events import unfinished_fault_notes
+    from decmesh.scenario.requirements import requirement_notes
 
     size = expected_size(scenario, twin=twin)
-    notes = (*stimulus_notes(scenario), *unfinished_fault_notes(scenario))
+    notes = [*stimulus_notes(scenario), *unfinished_fault_notes(scenario)]
+    notes += requirement_notes(scenario.requirements)
     for line in (*size_notes(size), *space_warnings(size, folder), *notes):
         log(line)
 

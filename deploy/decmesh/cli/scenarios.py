@@ -193,12 +193,13 @@ def _print_report(
     from decmesh.launch.native.choice import choose_loop
     from decmesh.metrics.lost_events import event_warnings
     from decmesh.scenario.replaced_lists import replaced_list_notes
+    from decmesh.scenario.requirements import requirement_notes
     from decmesh.stability import bus, stability_text
 
     warnings = [*_host_warnings(scenario), *replaced_list_notes(name, settings)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
-    warnings += firmware_notes(scenario)
+    warnings += [*firmware_notes(scenario), *requirement_notes(scenario.requirements)]
     robot, forecast = fixed_robot(bus.without_bus(analysis.robot)), bus.bus_forecast(scenario)
     loop, scope = analysis.result, stability_text.scope_note(scenario, analysis.legs)
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()

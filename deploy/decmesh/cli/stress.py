@@ -228,6 +228,7 @@ def _edited_scenario(
     from decmesh.scenario.load import resolved
     from decmesh.scenario.reading import read_scenario
     from decmesh.scenario.replaced_lists import replaced_list_notes
+    from decmesh.scenario.requirements import requirement_notes
     from decmesh.scenario.stimulus_notes import stimulus_notes
     from decmesh.tolerance.output import require_tables
 
@@ -235,7 +236,8 @@ def _edited_scenario(
     settings = with_require_setting(name, settings, require)
     source = read_scenario(name)
     scenario = resolved(source, settings, lambda _source: False)
-    for note in (*replaced_list_notes(name, settings), *stimulus_notes(scenario)):
+    notes = (*replaced_list_notes(name, settings), *stimulus_notes(scenario))
+    for note in (*notes, *requirement_notes(scenario.requirements)):
         log(note)
     return source
 

@@ -5,7 +5,7 @@
 
 import operator
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from math import isfinite
 from typing import NamedTuple
 
@@ -24,6 +24,12 @@ OPERATORS: dict[str, Callable[[float, float], bool]] = {
     ">": operator.gt,
 }
 EXAMPLE = "leader_p99_ms <= 5"
+FRACTIONS = frozenset(
+    {"agreed", "several_enabled", "none_enabled", "overruns", "missed_share"}
+    | {"holding", "extrapolating", "reckoning", "predicting", "isolated", "reconstructing"}
+    | {"bus_load", "bus_late", "bus_dropped"}
+)
+"""The measures that range from 0 to 1."""
 _TYPOGRAPHIC = str.maketrans({"≤": "<=", "≥": ">=", "≠": "!="})
 _PARTS = re.compile(r"\s*([A-Za-z][\w/.-]*)\s*([<>=!]+)\s*([^<>=!]*)", re.ASCII)
 
@@ -63,6 +69,19 @@ def parse_requirement(text: str) -> Requirement:
         fix = "a fraction, e.g. 0.01 for 1%" if limit.endswith("%") else "one number without a unit"
         raise ValueError(f"{text!r}: the limit {limit!r} is not a finite number; write {fix}")
     return Requirement(measure, sign, float(limit))
+
+
+def requirement_notes(texts: Iterable[str]) -> Iterator[str]:
+    """Yield a line for each valid requirement that every fraction meets, such as a percentage."""
+    for text in texts:
+        requirement = parse_requirement(text)
+        extremes = 0.0, 1.0, min(max(requirement.limit, 0.0), 1.0)
+        is_fraction = requirement.measure.removeprefix("left_").removeprefix("right_") in FRACTIONS
+        if is_fraction and all(map(requirement.is_met_by, extremes)):
+            yield (
+                f"every value meets the requirement {requirement}, because {requirement.measure} is"
+                " a fraction from 0 to 1; write e.g. 0.05 for 5%"
+            )
 
 
 def normalised(text: str) -> str:

@@ -23,6 +23,7 @@ from decmesh.metrics.measures import (
 )
 from decmesh.metrics.requirements import check_requirements
 from decmesh.scenario.link_overrides import link_override_notes
+from decmesh.scenario.requirements import requirement_notes
 from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.tables import SEED_LIMIT
 from decmesh.studies.run_status import COLLAPSE_CHECKED, FAILED, stored_status
@@ -163,6 +164,7 @@ class Study:
         reject_serial_chips(scenario, "a study")
         check_emulation(scenario)
         self._report_notes(*link_override_notes(scenario, settings), *stimulus_notes(scenario))
+        self._report_notes(*requirement_notes(scenario.requirements))
         self._latest = others, scenario
         return scenario
 
