@@ -3,8 +3,10 @@
 import json
 import os
 import sys
+import threading
 import time
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import zenoh
@@ -24,7 +26,7 @@ from protocol.process.priority import check_priority, realtime_priority
 from protocol.process.stop_signals import ignore_signals, restarted_when_stuck
 from protocol.process.streams import one_line
 from protocol.wire.access import board_access
-from protocol.wire.datagrams import with_datagrams
+from protocol.wire.datagrams import HANDSHAKE_MS, LEASE_MS, QUEUED_HANDSHAKE_MS, with_datagrams
 from protocol.wire.wiring import ProcessAddress, Rig, board_session, set_runtime_threads
 
 if TYPE_CHECKING:
@@ -33,6 +35,7 @@ if TYPE_CHECKING:
 DRAIN_S_MAX = 40.0
 """Longer than QUIC's idle timeout of 30 s."""
 DRAIN_POLL_S = 0.05
+CLOSE_S_MAX = 2e-3 * LEASE_MS
 
 
 def serve(
@@ -93,9 +96,10 @@ def _run_sessions(
     while True:
         if loop is not None and rig.datagram:
             _wait_for_own_port(rig.address(1 + config.index))
+        handshake_ms = HANDSHAKE_MS if loop is None else QUEUED_HANDSHAKE_MS
         with restarted_when_stuck():
-            session, problem = _join(config, rig)
-        with session:
+            session, problem = _join(config, rig, handshake_ms)
+        with _closed_on_exit(session) if rig.datagram else session:
             try:
                 loop = _attach_loop(loop, session, config, rig, boot=boot, problem=problem, gdb=gdb)
                 loop.membership.network.connections = connections
@@ -108,6 +112,27 @@ def _run_sessions(
             except BaseException:
                 ignore_signals()  # A signal must not interrupt the closing of the session.
                 raise
+
+
+@contextmanager
+def _closed_on_exit(session: zenoh.Session) -> Iterator[None]:
+    """Close a datagram session. If the process is ending, wait only until its data has left.
+
+    Zenoh's close waits for every connection attempt, including those to peers that have exited.
+    """
+
+    def close() -> None:
+        with suppress(zenoh.ZError):
+            session.close()  # type: ignore[no-untyped-call]
+
+    try:
+        yield
+    except BaseException:
+        closing = threading.Thread(target=close, name="closing", daemon=True)
+        closing.start()
+        closing.join(CLOSE_S_MAX)
+        raise
+    close()
 
 
 def _wait_for_own_port(address: ProcessAddress) -> None:
@@ -147,21 +172,24 @@ def _attach_loop(
     return BoardRealtimeLoop(network, realtime_inbox, config, rig, problem=problem)
 
 
-def _join(config: BoardConfig, rig: Rig) -> tuple[zenoh.Session, str | None]:
+def _join(config: BoardConfig, rig: Rig, handshake_ms: int) -> tuple[zenoh.Session, str | None]:
     """Open a session. If the board cannot listen for its neighbours, also return the error."""
     try:
-        return _open(board_session(rig, config.index, config.neighbours), config, rig), None
+        session = board_session(rig, config.index, config.neighbours)
+        return _open(session, config, rig, handshake_ms), None
     except zenoh.ZError as error:
         # Another process may already drive this joint, so ask the plant.
         address = rig.address(1 + config.index)
         problem = listen_problem(address.listens_on, address.port, str(error))
         session = board_session(rig, config.index, config.neighbours, listens=False)
-        return _open(session, config, rig), problem
+        return _open(session, config, rig, handshake_ms), problem
 
 
-def _open(session: dict[str, Any], config: BoardConfig, rig: Rig) -> zenoh.Session:
+def _open(
+    session: dict[str, Any], config: BoardConfig, rig: Rig, handshake_ms: int
+) -> zenoh.Session:
     access = board_access(rig.name, config.joint, config.neighbour_joints)
     session = with_credentials(session, rig, access)
     if rig.datagram:
-        session = with_datagrams(session, keeps_stream=False)
+        session = with_datagrams(session, keeps_stream=False, handshake_ms=handshake_ms)
     return zenoh.open(zenoh.Config.from_json5(json.dumps(session)))

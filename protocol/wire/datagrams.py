@@ -6,6 +6,11 @@ enrolment, faults, traces and the end of the run. Sessions therefore come up und
 recovers within tens of milliseconds, because the periodic datagrams keep acknowledgements flowing.
 
 Zenoh calls such a link `quic` with mutual TLS, and `udp` with `rel=1` without it.
+
+Zenoh's QUIC listener completes one handshake at a time (eclipse-zenoh/zenoh#2719). If a client
+abandons a handshake and its closing packet is lost, the listener is blocked until QUIC's idle
+timeout. Attempts that queue up and time out meanwhile can block it again, without end. A board
+that finds a peer blocked therefore switches to attempts that wait in the queue.
 """
 
 from copy import deepcopy
@@ -19,14 +24,22 @@ KEEP_ALIVES = 20
 """Keep-alives per lease. They can be lost, and on an idle link they drive QUIC's loss detection."""
 HANDSHAKE_MS = 4000
 """QUIC retransmits its first packet after 1 s and again after 3 s."""
+QUEUED_HANDSHAKE_MS = 120_000
+"""An attempt then ends only by QUIC's idle timeout of 30 s, when the listener discards it too.
+
+It is not the default, because the retransmissions to an absent peer back off to 15 s.
+"""
 QUEUED_FRAMES = 16
 """Zenoh's maximum. With its default of 2, a busy host drops frames before they are sent."""
 
 
-def with_datagrams(session: dict[str, Any], *, keeps_stream: bool) -> dict[str, Any]:
+def with_datagrams(
+    session: dict[str, Any], *, keeps_stream: bool, handshake_ms: int = HANDSHAKE_MS
+) -> dict[str, Any]:
     """Convert a Zenoh configuration, including its credentials, to the datagram transport.
 
     With `keeps_stream`, the process also listens on TCP or TLS, as the plant does for clients.
+    `handshake_ms` limits the connection attempts that this process makes.
     """
     config = deepcopy(session)
     listen, connect = config["listen"], config["connect"]
@@ -35,7 +48,7 @@ def with_datagrams(session: dict[str, Any], *, keeps_stream: bool) -> dict[str, 
     connect["endpoints"] = [*map(_datagram_endpoint, connect["endpoints"])]
     unicast, link = config["transport"]["unicast"], config["transport"]["link"]
     unicast["lowlatency"] = False  # That mode has one link per peer and no datagrams.
-    unicast["open_timeout"] = unicast["accept_timeout"] = HANDSHAKE_MS
+    unicast["open_timeout"], unicast["accept_timeout"] = handshake_ms, HANDSHAKE_MS
     link["protocols"] = [*link["protocols"], "quic" if "tls" in link else "udp"]
     link["tx"] |= {"lease": LEASE_MS, "keep_alive": KEEP_ALIVES}
     link["tx"]["queue"] = {

@@ -51,7 +51,9 @@ def rig() -> str:
 
 
 @contextmanager
-def running(folder: Path, rig: str, *options: str) -> Iterator[subprocess.Popen[str]]:
+def running(
+    folder: Path, rig: str, *options: str, timeout_s: float = TIMEOUT_S
+) -> Iterator[subprocess.Popen[str]]:
     command = [
         sys.executable,
         "-m",
@@ -69,7 +71,7 @@ def running(folder: Path, rig: str, *options: str) -> Iterator[subprocess.Popen[
         text=True,
     )
     try:
-        eventually(lambda: tick(folder) > 0)
+        eventually(lambda: tick(folder) > 0, timeout_s)
         yield launcher
     finally:
         launcher.kill()
