@@ -262,6 +262,7 @@ def _unexplained_text(scenario: Scenario, count: int | None) -> str:
         or any(board.clock.overrun_ticks or board.mcu for board in scenario.boards),
         "the bus": scenario.bus is not None,
         "the wireless channel": scenario.election.air is not None,
+        "election.rounds": scenario.election.air is not None,
     }
     text = "the cause is unknown" if count is None else f"the cause of {count:,} is unknown"
     named = " and ".join(name for name, applies in suspects.items() if applies)

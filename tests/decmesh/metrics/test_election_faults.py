@@ -146,3 +146,8 @@ def test_a_command_is_explained_like_an_event(keys):
     (message,) = (v.message for v in robot.result().verdicts if v.kind == "failed-elections")
     assert "these links need" in message
     assert message == warning(event=[event(0.25, "faults", 0.5, **keys)])
+
+
+def test_a_wireless_election_without_agreement_points_to_its_rounds():
+    message = warning("wireless", **{"election.rounds": 2})
+    assert message.endswith("check the wireless channel and election.rounds")
