@@ -232,8 +232,10 @@ class Membership:
         """Keep waiting during a network outage. Raises `FinishedError` if the plant is gone."""
         plant = self.rig.address(0)
         before, self._reach = self._reach, reach(plant.host, plant.port)
-        # An open port gets one more period: the outage may have ended a moment ago.
-        if self._reach is Reach.CLOSED or self._reach is before is Reach.OPEN:
+        # An open port gets one more period: the outage may have ended a moment ago. With
+        # datagrams it gets any number, because the plant's listener may be blocked.
+        stays_open = self._reach is before is Reach.OPEN and not self.rig.datagram
+        if self._reach is Reach.CLOSED or stays_open:
             raise FinishedError(ExitCode.PEER_LOST, "the plant did not come back")
         if self._reach is Reach.UNREACHABLE:
             self.log(f"the plant's host {plant.host} is unreachable; waiting for the network")

@@ -3,6 +3,7 @@
 import json
 import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -10,6 +11,7 @@ import pytest
 from msgspec import structs
 
 from module_agent.firmware.enrolment import REPLY_TIMEOUT_S
+from module_agent.process.membership import PLANT_BACK_WITHIN_S
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.scenario import canonical
 from protocol.robot.settings import BoardAddress
@@ -79,6 +81,18 @@ def test_boards_join_a_plant_that_starts_after_their_reply_timeout(make_rig):
     time.sleep(REPLY_TIMEOUT_S + 1e-3 * HANDSHAKE_MS)
     for process in (robot.plant(), *boards):
         assert process.wait(TIMEOUT_S) == 0, output_of(process)
+
+
+def test_a_board_waits_for_a_plant_as_long_as_its_port_is_open(make_rig):
+    robot = make_rig(*SETTINGS, "run.duration_s=0.2")
+    plant, ankle = robot.plant(), robot.board("ankle")
+    eventually(lambda: "enrolled" in output_of(ankle))
+    plant.send_signal(signal.SIGSTOP)
+    eventually(lambda: "the plant is gone" in output_of(ankle))
+    with pytest.raises(subprocess.TimeoutExpired):
+        ankle.wait(2.5 * PLANT_BACK_WITHIN_S)
+    plant.kill()
+    assert ankle.wait(TIMEOUT_S) == ExitCode.PEER_LOST
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
