@@ -60,7 +60,7 @@ AUTO = 0
 def _without_other_words(value: object) -> object:
     """Reject a word other than "auto". Text with a number gets the advice for any integer key."""
     if isinstance(value, str) and not re.match(NUMBER, value):
-        raise ValueError(f'{value!r:.60} is not a whole number or "auto"; write e.g. 2 or "auto"')
+        raise ValueError(f'{value!r:.60} is not a whole number; write e.g. 2 or "auto"')
     return value
 
 

@@ -89,7 +89,7 @@ def test_built_in_scenarios_use_the_minimum_substeps(name: str) -> None:
 @pytest.mark.parametrize(
     ("substeps", "message"),
     [
-        ("automatic", "run.substeps: 'automatic' is not a whole number; write e.g. 2"),
+        ("automatic", "run.substeps: 'automatic' is not a whole number; write e.g. 2 or \"auto\""),
         ("0", "run.substeps: 0 is too small; use at least 1"),
         ("1001", "run.substeps: 1001 is too large; use at most 1000"),
     ],
