@@ -22,6 +22,7 @@ from decmesh.metrics.late_faults import late_fault_line, undecided_joint_lines
 from decmesh.metrics.loose_joints import folding_joints, swinging_joints
 from decmesh.metrics.lost_events import event_name, lost_event_lines, pending_events
 from decmesh.metrics.lost_posture import SampledJoints, lost_postures
+from decmesh.metrics.missed_faults import missed_fault_lines
 from decmesh.metrics.motor_faults import unreached_limit_lines
 from decmesh.metrics.plugs import early_fault_lines, late_plug_lines
 from decmesh.metrics.run_metrics import RunMetrics
@@ -207,6 +208,8 @@ def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
         late_plugs = late_plug_lines(metrics.plugs, run.tick_s)
         for joint, line in chain(late_plugs, early_fault_lines(run, metrics.plugs)):
             yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
+        for sensor_joint, line in missed_fault_lines(run, metrics.realtime_times):
+            yield RunVerdict(VerdictKind.LOST_EVENT.value, line, sensor_joint)
     for joint, line in unreached_limit_lines(run):
         yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
 

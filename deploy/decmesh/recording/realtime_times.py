@@ -54,6 +54,12 @@ class RealtimeBoardTimes:
     """Time from wake-up until the torque was sent, including preemption, (K,)."""
     observation_age_ms: Floats
     """Age of the observation that was used, (K,)."""
+    seen_tick: Integers
+    """Tick of the observation that was used, (K,)."""
+    newest_tick: dict[int, Integers]
+    """For each neighbour, the tick of the newest frame consumed, before link faults, (K,)."""
+    has_successor: Flags
+    """Whether the next entry is the board's next iteration, so no trace is missing, (K - 1,)."""
     neighbour_age_ms: dict[int, Floats]
     """For each neighbour, while it was on the roster: the age of the newest frame in use.
     Frames dropped by modelled loss do not count."""
@@ -247,6 +253,12 @@ class _TimingAnalysis:
                     iterations.woke_ms - iterations["seen_tick"] * tick_ms, 0.0
                 )
             ),
+            seen_tick=column(lambda iterations: iterations["seen_tick"]),
+            newest_tick={
+                other: column(partial(_Iterations.newest_tick, link=link))
+                for link, other in enumerate(scenario.adjacency[board])
+            },
+            has_successor=column(_has_successor, overlap=1),
             neighbour_age_ms={
                 other: column(self._neighbour_ages_ms(board, link))
                 for link, other in enumerate(scenario.adjacency[board])
@@ -343,6 +355,11 @@ class _TimingAnalysis:
                 ticks += 0 if since is None else now - since
                 since = now if isinstance(event, StaleTorque) else None
         return ticks if since is None else ticks + run.end_tick - since
+
+
+def _has_successor(iterations: _Iterations) -> Flags:
+    follows: Flags = np.diff(iterations["slot"]) == iterations["skipped"][1:] + 1
+    return follows & (np.diff(iterations["incarnation"]) == 0)
 
 
 def _periods_ms(iterations: _Iterations) -> Floats:
