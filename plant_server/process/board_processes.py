@@ -174,18 +174,26 @@ class BoardProcesses:
         return True
 
     def check_plugs(self) -> None:
-        """Abandon plugs and unplugs that have timed out or that the launcher reports as failed."""
+        """Abandon plugs and unplugs that have timed out, and handle the launcher's reports."""
         while not self.from_launcher.empty():
             verb, joint, number, reason = self.from_launcher.get().split(maxsplit=3)
             board = self.joints.index(joint)
-            current = int(number) == self._starts[board]
-            if verb == "ended" and current and self.plugs.starting(board):
+            if verb != "ended" or int(number) != self._starts[board]:
+                continue
+            if self.plugs.starting(board):
                 self.console.log(self.plugs.fail(board, reason))
+            elif self.network.datagram and self._has_launched_board(board):
+                # UDP has no connection reset, and the lease could outlast the run.
+                self.enrolment.evict(board)
+                self._remove_exited(board)
         for board in self.plugs.overdue(time.monotonic()):
             if self.plugs.starting(board):
                 self.console.request(f"kill {self.joints[board]}")
             enrolled = self.enrolment.seats[board].boot is not None
             self.console.log(self.plugs.fail(board, self.plugs.reason(board, enrolled=enrolled)))
+
+    def _has_launched_board(self, board: int) -> bool:
+        return self.driver.plant.roster.present(board) and board not in self.plugs.started_by_hand
 
     def _log_admission(self, board: int) -> None:
         plant = self.driver.plant
@@ -359,8 +367,11 @@ class BoardProcesses:
         if joint not in self.joints:
             return
         board = self.joints.index(joint)
-        if not self.enrolment.release(board, boot):
-            return
+        if self.enrolment.release(board, boot):
+            self._remove_exited(board)
+
+    def _remove_exited(self, board: int) -> None:
+        joint = self.joints[board]
         self.holders.released(joint)
         self._awaiting_admission.discard(board)
         if self.plugs.starting(board):

@@ -3,7 +3,8 @@
 Rule 1: the main thread sleeps between ticks, and handles the queued events when the next is due.
 Rule 2: a run on a slow host continues to its end, and the lag is reported.
 Rule 3: boards start, stop, join and leave while the body moves. A board has left when its
-        liveliness token disappears or its lease expires.
+        liveliness token disappears or its lease expires. With datagrams, the launcher's report of
+        its exit counts too.
 Rule 4: plugs and unplugs of a joint keep their order. They wait while the launcher starts its
         board, and while its previous module is still attached.
 Rule 5: ticks and traces are recorded in batches, every `BATCH_S`. This work, progress reports and
@@ -105,7 +106,7 @@ class PlantRealtimeLoop:
                 self._replugged.add(board)
             case Plug(board) if not plant.roster.present(board):
                 boards.start(board)
-        if boards.plugs.waited_for:
+        if boards.plugs.waited_for or not boards.from_launcher.empty():
             self._remove_killed()
             boards.check_plugs()
         if self._replugged:

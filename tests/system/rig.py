@@ -43,13 +43,13 @@ class Rig:
         self.file.write_bytes(canonical(scenario))
         self.processes: list[Process] = []
 
-    def start(self, *command: str, name: str = "") -> Process:
+    def start(self, *command: str, name: str = "", stdin: int = subprocess.DEVNULL) -> Process:
         """Start `python -m COMMAND`. Read its output with `output_of`."""
         log = (self.folder / f"{name or command[0]}.{len(self.processes)}.log").open("w")
         with log:
             process = subprocess.Popen(
                 [sys.executable, "-m", *command],
-                stdin=subprocess.DEVNULL,
+                stdin=stdin,
                 stdout=log,
                 stderr=subprocess.STDOUT,
                 text=True,

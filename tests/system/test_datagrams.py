@@ -18,7 +18,7 @@ from protocol.robot.settings import BoardAddress
 from protocol.wire.datagrams import HANDSHAKE_MS
 from tests.commands import decmesh
 from tests.system.handshake_relay import relayed
-from tests.system.rig import TIMEOUT_S, eventually, output_of
+from tests.system.rig import TIMEOUT_S, eventually, has_started, output_of
 from tests.system.test_namespaces import rig, running, tick  # noqa: F401 - rig is a fixture
 from tests.system.test_realtime import HEAVY
 
@@ -72,6 +72,19 @@ def test_processes_started_by_hand_complete_a_run(make_rig):
     boards = [robot.board(joint) for joint in reversed(robot.scenario.joints)]
     processes = [*boards, robot.plant()]
     assert [process.wait(TIMEOUT_S) for process in processes] == [0, 0, 0, 0]
+
+
+def test_the_launchers_report_of_an_exit_is_a_death_without_waiting_for_the_lease(make_rig):
+    """The board is left running, so that its lease does not expire."""
+    robot = make_rig(*SETTINGS, *HEAVY, "run.duration_s=600")
+    flags = "--scenario", str(robot.file), "--progress", "--lifeline"
+    plant = robot.start("plant_server", *flags, stdin=subprocess.PIPE)
+    for joint in robot.scenario.joints:
+        robot.board(joint)
+    eventually(lambda: has_started(plant))
+    with plant.stdin as launcher:
+        print("ended knee 0 its process ended with code -9", file=launcher, flush=True)
+        eventually(lambda: "knee died at tick" in output_of(plant))
 
 
 def test_boards_join_a_plant_that_starts_after_their_reply_timeout(make_rig):

@@ -1,6 +1,7 @@
 """Realtime boards that had stopped answering when the run ended, but were not yet evicted.
 
-Over datagrams, the plant needs a second to notice a dead board, and a run can end before that.
+Over datagrams, the plant needs a second to notice a frozen board, or a dead one that was started
+by hand. A run can end before that.
 """
 
 from collections.abc import Iterator
