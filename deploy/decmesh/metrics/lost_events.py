@@ -6,9 +6,10 @@ for the rest of the run, as specified.
 """
 
 from collections import defaultdict, deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import NamedTuple
 
+from decmesh.metrics.unplugs import Timeline, abandoned_unplugs, unplug_ticks
 from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import (
@@ -24,8 +25,6 @@ from protocol.robot.events import (
 )
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.scenario import Scenario, ScenarioEvent
-
-Timeline = Sequence[tuple[int, Event]]
 
 QUEUED = (
     "was not executed: the plant executes one command per tick, and the run ended before its turn;"
@@ -53,10 +52,11 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
     """Yield a line for each lost event. Pending events are listed only for a `complete` run."""
     formatter, ticks = EventFormatter.from_scenario(scenario), scenario.run.ticks
     executed, pending = _matched(scenario, timeline)
-    abandoned = _abandoned_unplugs(scenario, timeline) if complete else set()
+    abandoned = abandoned_unplugs(scenario, timeline) if complete else set()
     lost = list(_without_effect(scenario, timeline, executed, abandoned))
     if complete:
         lost += _interrupted_pushes(scenario, timeline, executed)
+        lost += _shortened_outages(scenario, timeline, executed)
     for event in pending if complete else ():
         if event.tick < ticks:
             lost.append(LostEvent(event, QUEUED))
@@ -141,7 +141,7 @@ def _without_effect(
     present, starting = set(scenario.built_in), set[int]()
     for position, (tick, event) in enumerate(timeline):
         scheduled = executed.get(position)
-        if isinstance(event, Unplug) and position in abandoned and event.board in present:
+        if position in abandoned:
             if scheduled:
                 yield LostEvent(scheduled, "had no effect: the board kept running")
             continue
@@ -175,21 +175,13 @@ def _interrupted_pushes(
             yield LostEvent(scheduled, reason)
 
 
-def _abandoned_unplugs(scenario: Scenario, timeline: Timeline) -> set[int]:
-    """Return the positions of the unplugs that did not end their board's process.
-
-    The plant cannot end a process that was started by hand, and stops waiting for the user.
-    """
-    abandoned, awaited = set[int](), dict[int, int]()
-    for position, (_, event) in enumerate(timeline):
-        if isinstance(event, Unplug) and event.board not in scenario.sockets:
-            abandoned.add(position)
-            awaited[event.board] = position
-        elif isinstance(event, Departure | MidwayDeparture) and event.board in awaited:
-            unplug = awaited.pop(event.board)
-            if event.why == "unplugged":
-                abandoned.discard(unplug)
-    return abandoned
+def _shortened_outages(
+    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
+) -> Iterator[LostEvent]:
+    """Yield the unplugs whose board was stopped late or restarted early."""
+    for position, unplug in unplug_ticks(scenario, timeline).items():
+        if position in executed and (reason := unplug.shortfall(scenario.run.tick_s)):
+            yield LostEvent(executed[position], reason)
 
 
 def _obstacle(

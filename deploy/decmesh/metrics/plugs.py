@@ -12,6 +12,7 @@ import numpy as np
 
 from decmesh.metrics.election_latency import decision_tick
 from decmesh.metrics.heals import correct_election_tick, decision_ticks, delay_text
+from decmesh.metrics.unplugs import abandoned_unplugs
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import BLOCK_ROWS
@@ -158,8 +159,10 @@ def _plug_events(run: Trajectory) -> Iterator[tuple[int, Event]]:
 
     In realtime, a plug can follow an unplug before the previous board has departed.
     """
-    occupied: set[int] = set()
-    for tick, event in run.events:
+    occupied, abandoned = set[int](), abandoned_unplugs(run.scenario, run.events)
+    for position, (tick, event) in enumerate(run.events):
+        if position in abandoned:
+            continue
         if isinstance(event, Admission):
             occupied.add(event.board)
         elif isinstance(event, Unplug | Departure | MidwayDeparture):

@@ -126,7 +126,7 @@ UNPLUGGED = Departure(1, "unplugged")
         ({50: [Unplug(1)], 70: [Departure(1, "died")]}, [0.05]),
         ({10: [Departure(1, "died")], 20: [Admission(1, 2)], 50: [Unplug(1)]}, [0.05]),
         ({20: [Unplug(1)], 50: [Unplug(1), UNPLUGGED]}, [0.02]),
-        ({10: [Unplug(1), UNPLUGGED], 20: [Admission(1, 2)], 50: [Unplug(1)]}, [0.05]),
+        ({10: [Unplug(1), UNPLUGGED], 20: [Plug(1), Admission(1, 2)], 50: [Unplug(1)]}, [0.05]),
     ],
 )
 def test_an_unplug_is_lost_if_its_board_keeps_running(timeline, lost_s):
@@ -137,3 +137,31 @@ def test_an_unplug_is_lost_if_its_board_keeps_running(timeline, lost_s):
         f"the event at {at_s} s (knee: unplug requested) had no effect: the board kept running"
         for at_s in lost_s
     ]
+
+
+@pytest.mark.parametrize(
+    ("departed", "plugged", "admitted", "reason"),
+    [
+        (1000, 3000, 3000, None),
+        (1050, 3000, 3600, None),
+        (1500, None, None, None),
+        (1501, None, None, "took effect only at 1.501 s"),
+        (2000, 3000, 5000, "took effect only at 2 s"),
+        (1300, 3000, 3000, "took effect only at 1.3 s"),
+        (1400, 1200, 2000, None),
+        (1000, None, 1500, "lasted only until 1.5 s"),
+    ],
+)
+def test_an_outage_must_begin_in_time_and_last_as_requested(departed, plugged, admitted, reason):
+    later = (departed, UNPLUGGED), (plugged, Plug(1)), (admitted, Admission(1, 2))
+    timeline = [(1000, Unplug(1)), *sorted((e for e in later if e[0]), key=lambda e: e[0])]
+    scenario = load("paper", [f"event=[{knee('unplug', 1.0)}]"])
+    lines = list(lost_event_lines(scenario, timeline, complete=True))
+    assert [reason in line for line in lines] == ([True] if reason else [])
+    assert not list(lost_event_lines(load("paper"), timeline, complete=True)), "a live command"
+
+
+def test_a_plug_after_an_abandoned_unplug_is_not_timed():
+    run = simulated(load("paper", ["run.duration_s=0.2"]))
+    run = replace(run, events=[*run.events, (50, Unplug(1)), (100, Plug(1))])
+    assert RunAnalysis(run).plugs == []
