@@ -1,8 +1,9 @@
 """Judge a run against requirements on its measures.
 
 Leaving failures out must not help to meet a requirement. An undefined value violates it, and in a
-percentile over elections, each election without a result ranks as infinite. A run without a heal
-or plug has nothing to recover from, so its recovery time is 0.
+percentile over elections, each election without a result ranks as infinite. The recovery time is
+undefined if the network does not work at the end. Otherwise a run without a heal or plug has
+nothing to recover from, so it is 0.
 """
 
 from collections import Counter
@@ -14,8 +15,8 @@ import numpy as np
 
 from decmesh.metrics.consensus_summary import counted_percentiles
 from decmesh.metrics.event_timeline import SpanKind, commanded_spans
-from decmesh.metrics.faults import outages
 from decmesh.metrics.indices import split_side
+from decmesh.metrics.lasting_faults import electing_outages, has_lasting_fault
 from decmesh.metrics.measures import (
     BUS_MEASURES,
     FURTHER_MEASURES,
@@ -198,27 +199,24 @@ def is_recovery(name: str) -> bool:
 
 
 def awaits_repair(run: RunMetrics, name: str) -> bool:
-    """Return whether a measure is undefined because a cut or an outage outlasts the run."""
+    """Return whether a measure is undefined because a fault of the network outlasts the run."""
     if not is_recovery(name):
         return False
     (part,) = legs_of(run, name)[0] or [run]
-    return _has_no_repair(part) and _has_cut_or_outage(part)
+    return has_lasting_fault(part) or any(map(_lacks_repair, part.legs.values() or [part]))
 
 
 def _recovery_ms(run: RunMetrics) -> float | None:
-    """Return the longest recovery. A repair in one leg does not cover a fault in the other."""
-    if _has_no_repair(run):
-        return None if _has_cut_or_outage(run) else 0.0
-    if any(awaits_repair(leg, RECOVERY) for leg in run.legs.values()):
+    """Return the longest recovery. The repair of one fault does not cover another."""
+    if awaits_repair(run, RECOVERY):
         return None
-    return measure(run, RECOVERY)
+    return 0.0 if _has_no_repair(run) else measure(run, RECOVERY)
 
 
-def _has_cut_or_outage(run: RunMetrics) -> bool:
-    trajectory = run.trajectory
-    holders = {trajectory.joints[board] for board in trajectory.scenario.holders}
-    absent = any(outage.absent_joint not in holders for outage in outages(trajectory))
-    return absent or any(span.kind is SpanKind.CUT for span in commanded_spans(trajectory))
+def _lacks_repair(run: RunMetrics) -> bool:
+    """Return whether a run has a cut or an outage, but no repair from which to measure."""
+    cuts = (span.kind is SpanKind.CUT for span in commanded_spans(run.trajectory))
+    return _has_no_repair(run) and (any(cuts) or any(electing_outages(run.trajectory)))
 
 
 def _has_no_repair(run: RunMetrics) -> bool:

@@ -202,6 +202,7 @@ class PlanRunner:
                 plan,
                 expected,
                 None if plan.length == "own" else subject.ticks,
+                plan.length == "own" and subject.extends and subject.is_late(plan),
             )
             for plan in plans
         )

@@ -24,13 +24,13 @@ from decmesh.tolerance.recovery import (
 )
 from decmesh.tolerance.rest import first_holder_motion_tick, first_motion_tick
 from decmesh.tolerance.stance import stance_load
-from plant_server.session.record import COMPLETE, CUT_OFF
+from plant_server.session.record import COMPLETE, CUT_OFF, FELL
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 
 REQUIREMENT, ERROR = "requirement", "error"
 """Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
-RULES = 3
+RULES = 4
 """Part of each journal key. Increase it when a stored outcome could differ from a new one."""
 MOTION_BINS = 200
 LOAD_MAX = 1e3
@@ -48,6 +48,8 @@ class Trial(NamedTuple):
     """The fault-free motion, with which the run is compared."""
     own_ticks: int | None = None
     """For a lengthened run, the scenario's own duration. After it, a recovered run can end."""
+    is_extended_later: bool = False
+    """Whether the plan also gets the extended run, unless this one fails."""
 
 
 class Problem(NamedTuple):
@@ -112,8 +114,16 @@ class Outcome(NamedTuple):
         return self._replace(problems=tuple(problems))
 
 
-def _measurable_requirements(analysis: RunAnalysis) -> list[RequirementResult]:
-    """Leave the recovery from an outage that outlasts this run to the extended run."""
+def _measurable_requirements(trial: Trial, analysis: RunAnalysis) -> list[RequirementResult]:
+    """Leave the recovery from an added fault that outlasts this run to the extended run.
+
+    A fault of the scenario itself is never left out, because no other run need follow. A fall
+    fails the run anyway, and leaves no time for a repair.
+    """
+    run = analysis.trajectory
+    outlasts = any(fault.lasting or fault.end_tick >= run.end_tick for fault in trial.plan.faults)
+    if not (run.ending == FELL or (outlasts and trial.is_extended_later)):
+        return analysis.requirements
     return [
         result for result in analysis.requirements if not awaits_repair(analysis, result.measure)
     ]
@@ -125,7 +135,7 @@ def run_trial(trial: Trial) -> Outcome:
     try:
         analysis = _simulate(trial)
         problems = [Problem(each.kind, each.message, each.joint) for each in analysis.verdicts]
-        requirements = _measurable_requirements(analysis)
+        requirements = _measurable_requirements(trial, analysis)
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
         return _crash(trial, f"{type(error).__name__}: {error}")
     problems += [
@@ -197,6 +207,7 @@ def _crash(trial: Trial, text: str) -> Outcome:
 def _key(trial: Trial) -> str:
     scenario, plan = trial.scenario, trial.plan
     comparison = [plan.first_tick, plan.length, len(trial.expected), trial.own_ticks]
+    comparison.append(trial.is_extended_later and bool(scenario.requirements))
     return journal_key(scenario, stress=[RULES, list(scenario.requirements), *comparison])
 
 

@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.requirements import is_recovery
 from decmesh.metrics.verdicts import OUTAGE_KINDS
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
@@ -34,11 +35,17 @@ def running(folder, *settings, allowed=()):
 
 
 def run_fails(subject, plan, folder):
-    """Judge the file of a plan as `run --strict --allow failed-elections` does."""
+    """Judge the file of a plan as `run --strict --allow failed-elections` does.
+
+    The recovery from an outage that outlasts the run is left to the extended run.
+    """
     (file := folder / "plan.toml").write_text(subject.file_text(plan, folder), encoding="utf-8")
     run = RunAnalysis(simulated(load(str(file))))
     warned = any(verdict.kind not in OUTAGE_KINDS for verdict in run.verdicts)
-    return warned or not all(result.met for result in run.requirements)
+    outlasts = any(fault.end_tick >= run.trajectory.end_tick for fault in plan.faults)
+    return warned or not all(
+        result.met or (outlasts and is_recovery(result.measure)) for result in run.requirements
+    )
 
 
 @pytest.mark.parametrize(
@@ -87,3 +94,12 @@ def test_a_collapse_cannot_be_allowed(tmp_path):
         assert simulated(subject.scenario_of(plan)).ending == "complete"
         (outcome,) = runner.run([plan])
     assert (outcome.failed, outcome.problems[0].kind) == (True, "fall")
+
+
+@pytest.mark.parametrize(("limit_ms", "fails"), [(150, False), (10, True)])
+def test_the_extended_run_measures_the_recovery_from_a_late_outage(tmp_path, limit_ms, fails):
+    settings = 'event=[{at_s=0.1, do="heal"}]', f'require=["recovery_ms <= {limit_ms}"]'
+    with running(tmp_path, "run.duration_s=0.5", *ROBUST, *settings) as (subject, runner):
+        cut = next(target for target in outage_targets(subject.scenario) if target.kind == "cut")
+        (outcome,) = runner.run([Plan(faults=(Fault(cut, 480, 50),))])
+    assert (outcome.failed, outcome.length) == (fails, "extended")

@@ -48,8 +48,8 @@ class RequirementTally(NamedTuple):
 def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | None]:
     """Return the values that requirements see in place of the measures.
 
-    In a percentile, None is infinite. An undefined recovery time is always included, so that a row
-    without it can be recognised as one of an earlier release.
+    In a percentile, None is infinite. The recovery times are always included. A row without them
+    is from an earlier release, and does not show whether a fault outlasted its run.
     """
     values = {name: required_value(run, name) for name in row if _is_ranked(name)}
     changed = {
@@ -57,10 +57,7 @@ def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | Non
         for name, value in values.items()
         if value is not None and value != row[name]
     }
-    recoveries = {name: required_value(run, name) for name in row if is_recovery(name)}
-    return changed | {
-        name: value for name, value in recoveries.items() if None in (value, row[name])
-    }
+    return changed | {name: required_value(run, name) for name in row if is_recovery(name)}
 
 
 def row_results(texts: Iterable[str], row: dict[str, Any]) -> list[RequirementResult]:
@@ -142,7 +139,7 @@ def _is_ranked(name: str) -> bool:
 
 def _stored_value(row: dict[str, Any], name: str) -> float | None:
     value: float | None = row[name]
-    if is_recovery(name) and (value is None or name in row.get(RANKED_VALUES, ())):
+    if is_recovery(name):
         value = row[RANKED_VALUES][name]
     if not _is_ranked(name):
         return value
