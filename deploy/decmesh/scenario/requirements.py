@@ -72,7 +72,7 @@ def parse_requirement(text: str) -> Requirement:
 
 
 def requirement_notes(texts: Iterable[str]) -> Iterator[str]:
-    """Yield a line for each valid requirement that every fraction meets, such as a percentage."""
+    """Yield a line for each valid requirement that every value meets, such as a percentage."""
     for text in texts:
         requirement = parse_requirement(text)
         extremes = 0.0, 1.0, min(max(requirement.limit, 0.0), 1.0)
@@ -81,6 +81,11 @@ def requirement_notes(texts: Iterable[str]) -> Iterator[str]:
             yield (
                 f"every value meets the requirement {requirement}, because {requirement.measure} is"
                 " a fraction from 0 to 1; write e.g. 0.05 for 5%"
+            )
+        elif requirement.measure == "fell" and all(map(requirement.is_met_by, (0.0, 1.0))):
+            yield (
+                f"every value meets the requirement {requirement}, because fell is 0 or 1 in each"
+                " run; write fell == 0"
             )
 
 
