@@ -359,7 +359,8 @@ class _TimingAnalysis:
 
 def _has_successor(iterations: _Iterations) -> Flags:
     follows: Flags = np.diff(iterations["slot"]) == iterations["skipped"][1:] + 1
-    return follows & (np.diff(iterations["incarnation"]) == 0)
+    follows &= np.diff(iterations["incarnation"]) == 0
+    return follows
 
 
 def _periods_ms(iterations: _Iterations) -> Floats:
