@@ -19,6 +19,7 @@ from decmesh.cli.run_shortcuts import (
     DelayOption,
     DurationOption,
     LossOption,
+    check_rate_settings,
     load_with_shortcuts,
     parse_shortcuts,
     seed_settings,
@@ -288,6 +289,7 @@ def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: boo
         return load(source, overrides)
     if twin:
         raise typer.BadParameter("--twin has no wall clock and cannot be combined with --rate")
+    check_rate_settings(overrides)
     return load_at_rate(source, overrides, rate_hz)
 
 
@@ -337,7 +339,8 @@ def _with_junit(
     problems = [f"exit code {code:d}, ending {summary['ending']}", *warnings]
     output = [f"Warning: {warning}" for warning in warnings]
     cases = [checked_case(name, "complete", "; ".join(problems) if code else "", output)]
-    cases += junit_cases(name, (RequirementResult(**entry) for entry in summary["requirements"]))
+    results = (RequirementResult(**entry) for entry in summary["requirements"])
+    cases += junit_cases(name, results, summary["ending"])
     if allowed is not None:
         cases.append(checked_case(name, "no warnings", "; ".join(_warnings(outcome, allowed))))
     try:
@@ -565,7 +568,7 @@ def _run(
         code = ExitCode.NO_OUTPUT
     if died and not finished.recording.complete:
         process, ticks = "in-process run" if twin else "plant", finished.trajectory.ticks
-        log(f"the {process} died; {ticks:,} ticks were recorded")
+        log(f"the {process} died; {ticks:,} {'tick was' if ticks == 1 else 'ticks were'} recorded")
     return _RunOutcome(code, finished, files)
 
 

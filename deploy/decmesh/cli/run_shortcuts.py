@@ -1,9 +1,10 @@
 """The options that abbreviate a `--set`: `--duration`, `--loss`, `--delay` and `--seed`."""
 
+import math
 import re
 from collections.abc import Callable, Iterator, Sequence
 from decimal import Decimal
-from typing import Annotated, NamedTuple
+from typing import Annotated, Any, NamedTuple
 
 import typer
 
@@ -12,6 +13,7 @@ from decmesh.scenario.link_overrides import link_override_notes, override_times
 from decmesh.scenario.option_setting import OptionSetting
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
 
 DurationOption = Annotated[
     str | None, typer.Option(metavar="TIME", help="Simulated time, e.g. 1, 1.5s or 200ms.")
@@ -26,6 +28,7 @@ UNITS_MS = {"us": "0.001", "µs": "0.001", "μs": "0.001", "ms": "1", "s": "1e3"
 UNITS_MS |= {"m": "6e4", "min": "6e4", "h": "3.6e6"}
 LINK_PARAMETERS = {"--loss": "loss", "--delay": "delay_ticks"}
 TEST_FIX = "omit the option, or change the scenario's file"
+SETTING_FIX = "omit the option or a --set"
 
 
 class Shortcut(NamedTuple):
@@ -74,6 +77,20 @@ def with_shortcuts(
     return [*equivalents, *settings]
 
 
+def check_rate_settings(settings: Sequence[str]) -> None:
+    """Raise `typer.BadParameter` if `--rate` would replace one of `settings`."""
+    from decmesh.scenario.settings import apply_setting
+
+    for setting in settings:
+        tree: dict[str, Any] = {}
+        list(apply_setting(tree, setting))  # Loading reports the errors.
+        match tree:
+            case {"run": {"mode": "realtime"}}:
+                continue
+            case {"run": {"mode": _}} | {"realtime": {"rate_hz": _}}:
+                raise typer.BadParameter(f"--rate conflicts with --set {setting}; omit one")
+
+
 def seed_settings(seed: int | None) -> list[str]:
     """Return the setting that `--seed` abbreviates, if it was given."""
     return [] if seed is None else [OptionSetting.of(f"--seed {seed}", f"run.seed={seed}")]
@@ -89,8 +106,9 @@ def load_with_shortcuts(
 ) -> Scenario:
     """Load a scenario, and print a note for each fault that it drops or weakens.
 
-    If a shortcut and the scenario's events weaken each other, a test (`is_test`, or a scenario with
-    requirements) could pass by mistake, and is rejected.
+    If a shortcut and the scenario's events weaken each other, or `settings` weaken a shortcut and
+    leave it no link, a test (`is_test`, or a scenario with requirements) could pass by mistake, and
+    is rejected.
 
     Raises `typer.BadParameter`, or a `ScenarioError` that names the options instead of their keys.
     """
@@ -102,6 +120,9 @@ def load_with_shortcuts(
     if is_test or scenario.requirements:
         for line in (*cut_off, *_override_notes(shortcuts, scenario, only_milder=True)):
             raise typer.BadParameter(f"{line}, so a pass would prove too little; {TEST_FIX}")
+        for line in _replaced_notes(shortcuts, scenario, settings, only_milder=True):
+            raise typer.BadParameter(f"{line}, so a pass would prove too little; {SETTING_FIX}")
+    without_effect += _replaced_notes(shortcuts, scenario, settings)
     overridden = (*_override_notes(shortcuts, scenario), *link_override_notes(scenario, settings))
     for note in (*replaced_list_notes(source, settings), *without_effect, *cut_off, *overridden):
         log(note)
@@ -148,6 +169,29 @@ def _override_notes(
                 f"{flag} {text} applies from the start, but the scenario's events at {times}"
                 " override it on their links"
             )
+
+
+def _replaced_notes(
+    shortcuts: Sequence[Shortcut],
+    scenario: Scenario,
+    settings: Sequence[str],
+    *,
+    only_milder: bool = False,
+) -> Iterator[str]:
+    """Yield a note for each link option that `settings` override on every link.
+
+    With `only_milder`, they must also set less on at least one.
+    """
+    links = [scenario.initial_link_parameters(*pair) for pair in all_pairs(scenario.adjacency)]
+    for flag, text, key, value in shortcuts:
+        pattern = rf"\s*link\.[^=]+\.{key.partition('.')[2]}\s*="
+        if flag not in LINK_PARAMETERS or not any(re.match(pattern, each) for each in settings):
+            continue
+        unit = 1e3 * scenario.run.tick_s if flag == "--delay" else 1.0
+        actual = [unit * getattr(link, LINK_PARAMETERS[flag]) for link in links]
+        is_replaced = actual and not any(math.isclose(each, value) for each in actual)
+        if is_replaced and (not only_milder or min(actual) < value):
+            yield f"{flag} {text} has no effect, because --set overrides it on every link"
 
 
 def _milliseconds(text: str, option: str, example: str, default_unit: str = "") -> Decimal:

@@ -8,7 +8,7 @@ import typer
 from typer.testing import CliRunner
 
 from decmesh.cli.application import app
-from decmesh.cli.run_shortcuts import load_with_shortcuts, parse_shortcuts
+from decmesh.cli.run_shortcuts import check_rate_settings, load_with_shortcuts, parse_shortcuts
 from decmesh.cli.scenarios import named_scenario
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import available
@@ -179,3 +179,51 @@ def test_link_faults_need_links(capsys: pytest.CaptureFixture[str]) -> None:
     assert capsys.readouterr().err == ""
     loaded("dec-pendulum", "link.loss=1")
     assert "link.loss=1 has no effect" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "realtime.rate_hz=125",
+        "realtime={rate_hz=125}",
+        "run.mode=lockstep",
+        'run.mode = "lockstep"',
+    ],
+)
+def test_a_setting_that_the_rate_would_replace_is_rejected(setting: str) -> None:
+    with pytest.raises(typer.BadParameter) as caught:
+        app(["run", "paper", "--rate", "1000", "--set", setting], standalone_mode=False)
+    assert caught.value.message == f"--rate conflicts with --set {setting}; omit one"
+
+
+def test_the_rate_allows_the_settings_that_it_keeps() -> None:
+    rates = ["board.hip.rate_hz=250", "board.*.rate_hz=250"]
+    check_rate_settings([*rates, "run.mode=realtime", "realtime.missed=skip", "invalid"])
+
+
+@pytest.mark.parametrize(
+    ("options", "key", "values", "has_note", "is_weakened"),
+    [
+        ((None, "30%", None), "loss", (0, 0), True, True),
+        ((None, "30%", None), "loss", (0.5, 0.1), True, True),
+        ((None, "30%", None), "loss", (0.5, 0.5), True, False),
+        ((None, "30%", None), "loss", (0, 0.3), False, False),
+        ((None, "30%", None), "loss", (0,), False, False),
+        ((None, "30%", None), "delay_ms", (1, 1), False, False),
+        ((None, None, "3ms"), "delay_ms", (1, 1), True, True),
+        ((None, None, "3ms"), "delay_ms", (1,), False, False),
+    ],
+)
+def test_an_option_that_settings_override_on_every_link_is_reported(
+    options, key, values, has_note, is_weakened, capsys
+):
+    links = zip(("knee-hip", "ankle-knee"), values, strict=False)
+    settings = ["run.tick_ms=0.5", *(f"link.{link}.{key}={value}" for link, value in links)]
+    arguments = load, "paper", parse_shortcuts(*options), settings
+    load_with_shortcuts(*arguments)
+    assert ("has no effect" in capsys.readouterr().err) == has_note
+    if is_weakened:
+        with pytest.raises(typer.BadParameter, match="every link, so a pass would prove too"):
+            load_with_shortcuts(*arguments, is_test=True)
+    else:
+        load_with_shortcuts(*arguments, is_test=True)
