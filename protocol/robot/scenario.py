@@ -387,7 +387,8 @@ def _election_conflicts(scenario: Scenario) -> Iterator[str]:
     if election.enabled and election.rounds >= election.period_ticks // round_ticks:
         yield (
             f"election.rounds: {election.rounds} rounds plus the opening round do not fit into a "
-            f"period of {election.period_ticks} ticks"
+            f"period of {election.period_ticks} ticks; use fewer rounds or increase"
+            " election.period_s"
         )
     if election.air is not None and election.protocol != "max-consensus":
         yield (

@@ -126,7 +126,7 @@ def test_the_default_is_four_diameters_if_that_fits(settings, rounds):
     [
         ("paper", "election.incomplete=keep-last", "election.incomplete.*each-side"),
         ("paper", "election.rounds=3", "election.rounds: 3 .*at least 4"),
-        ("paper", "election.period_s=0.004", "election.rounds: 4 .*4 ticks"),
+        ("paper", "election.period_s=0.004", "election.period_s: .*4 rounds.*at least 0.005"),
         ("paper", "election.medium=wireless", "election.protocol.*wired"),
         ("add-module", "election.rounds=5", "election.rounds: 5 .*at least 6"),
     ],

@@ -74,7 +74,7 @@ from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
 from protocol.robot.biped import Biped
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
-from protocol.robot.quorum import default_rounds
+from protocol.robot.quorum import default_rounds, rounds_min
 from protocol.robot.scenario import (
     AirSettings,
     BoardSettings,
@@ -374,12 +374,29 @@ def _election(
 
 
 def _rounds(table: ScenarioTable, round_ticks: int) -> int:
+    """Return the rounds per epoch. Raises `ConflictError` if a quorum's default does not fit."""
     election = table.election
     if election.protocol != "quorum" or "rounds" in election.model_fields_set:
         return election.rounds
     rounds_max = _ticks(election.period_s * 1e3, table.run) // round_ticks - 1
     hop_rounds = 1 if table.bus is None else table.bus.every_ticks
-    return default_rounds(structure_from(table.board).diameter * hop_rounds, rounds_max)
+    hops = structure_from(table.board).diameter
+    rounds = default_rounds(hops * hop_rounds, rounds_max)
+    if not election.enabled or rounds <= rounds_max:
+        return rounds
+    period_s = (rounds + 1) * round_ticks * table.run.tick_ms / 1e3
+    needs = f"a quorum election needs {rounds} rounds plus the opening round"
+    every_ticks_max = rounds_max // rounds_min(hops)
+    if every_ticks_max < 1:
+        raise ConflictError(
+            f"election.period_s: an epoch of {election.period_s:g} s is too short, because"
+            f" {needs}; use at least {period_s:.10g}"
+        )
+    raise ConflictError(
+        f"bus.every_ticks: with {hop_rounds} ticks per hop, {needs}, which exceed the period of"
+        f" {election.period_s:g} s; use at most {every_ticks_max}, or increase election.period_s"
+        f" to {period_s:.10g}"
+    )
 
 
 def _air(election: ElectionTable) -> AirSettings | None:

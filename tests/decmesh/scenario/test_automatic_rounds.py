@@ -54,3 +54,29 @@ def test_wireless_rounds_fit_into_an_epoch(settings, rounds):
 def test_an_invalid_value_gets_its_fix(key, value, words):
     with pytest.raises(ScenarioError, match=f"^--set {key}: .*{words}"):
         load("paper", [f"{key}={value}"])
+
+
+@pytest.mark.parametrize("rounds", [[], [AUTO]])
+@pytest.mark.parametrize(
+    ("name", "setting", "message", "fixes"),
+    [
+        (
+            "can-fd",
+            "bus.every_ticks=32",
+            "32 ticks per hop.* 128 rounds.* at most 24, or increase election.period_s to 0.129$",
+            ["bus.every_ticks=24", "election.period_s=0.129"],
+        ),
+        (
+            "paper",
+            "election.period_s=0.004",
+            "0.004 s is too short.* 4 rounds.*; use at least 0.005$",
+            ["election.period_s=0.005", "election.enabled=false"],
+        ),
+    ],
+)
+def test_a_quorum_that_does_not_fit_gets_fixes_that_load(name, setting, message, fixes, rounds):
+    settings = ["election.protocol=quorum", *rounds, setting]
+    with pytest.raises(ScenarioError, match=f"^--set {setting.partition('=')[0]}: .*{message}"):
+        load(name, settings)
+    for fix in fixes:
+        load(name, [*settings, fix])
