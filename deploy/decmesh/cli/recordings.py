@@ -156,7 +156,7 @@ def recover(
         print_json({**facts, "logical_sha256": recorded.logical_sha256, "summary": summary})
         return
     unfinished = "" if recorded.complete else "; the recording is incomplete"
-    print(f"{target}: {recorded.next_tick} ticks{unfinished}")
+    print(f"{target}: {recorded.next_tick} tick{'s' * (recorded.next_tick != 1)}{unfinished}")
     log(f"wrote {summary}" if summary else "no summary was written: the run ended during warm-up")
     for controller in RecordedParts(source.head).substituted:
         print(f"{controller} was not executed; its recorded output was used")

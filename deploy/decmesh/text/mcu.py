@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from decmesh.recording.mcu_load import McuLoad
+from decmesh.text.counts import counted
 
 CAVEAT = "Cycles are estimated from instruction counts; peripherals are not emulated."
 BOARDS_SHOWN = 8
@@ -33,7 +34,8 @@ def mcu_lines(boards: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
         load = loads[joint]
         yield (
             f"{joint}: load p50 {percent(load.load_p50)}, p99 {percent(load.load_p99)},"
-            f" max {percent(load.load_max)}; overruns {load.overruns:,} in {load.ticks:,} ticks"
+            f" max {percent(load.load_max)};"
+            f" overruns {load.overruns:,} in {counted(load.ticks, 'tick')}"
         )
         yield (
             f"  stack {kilobytes(load.stack_bytes)}, flash {kilobytes(load.flash_bytes)},"
@@ -42,6 +44,6 @@ def mcu_lines(boards: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
         if load.functions:
             yield f"  {profile_line(load, FUNCTIONS_SHOWN)}"
     if len(loads) > BOARDS_SHOWN:
-        yield f"{len(loads) - BOARDS_SHOWN} more boards; see summary.json"
+        yield f"{counted(len(loads) - BOARDS_SHOWN, 'more board')}; see summary.json"
     if loads:
         yield CAVEAT

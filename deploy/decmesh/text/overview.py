@@ -16,6 +16,7 @@ from decmesh.metrics.plugs import plug_lines
 from decmesh.metrics.summary import Summary
 from decmesh.metrics.verdicts import RunVerdict, warning_lines
 from decmesh.tabular.percentiles import histogram_percentiles
+from decmesh.text.counts import counted
 from decmesh.text.mcu import mcu_lines
 from plant_server.session.record import FELL
 
@@ -53,7 +54,8 @@ def overview(run: Summary, title: str = "Result") -> Table:
 
 
 def _ending_text(run: Summary, tick_s: float) -> str:
-    ending = f"{run['ending']} after {run['ticks']:,} ticks ({run['simulated_s']:g} s simulated)"
+    ticks = counted(run["ticks"], "tick")
+    ending = f"{run['ending']} after {ticks} ({run['simulated_s']:g} s simulated)"
     if (collapse := run.get("collapse")) is None:
         return ending
     rest = f"the run continued to {run['simulated_s']:g} s" if run["ending"] == FELL else ending
@@ -95,7 +97,7 @@ def _consensus_rows(run: Summary) -> Iterator[tuple[str, str]]:
         return
     histogram = consensus["rounds_to_agreement"]
     agreed = Counter({int(rounds): n for rounds, n in histogram.items() if rounds != NEVER})
-    elections = _counted(consensus["epochs"], "election")
+    elections = counted(consensus["epochs"], "election")
     yield "Consensus", f"{agreed.total():,} of {elections} reached agreement"
     yield "Winners", _winners(consensus)
     if agreed:
@@ -128,7 +130,7 @@ def _leader_rows(consensus: dict[str, Any]) -> Iterator[tuple[str, str]]:
     if not consensus.get("time_to_leader_ms"):
         return
     leader = LeaderSummary._make(consensus[key] for key in LeaderSummary._fields)
-    epochs = _counted(leader.time_to_leader_samples, "epoch")
+    epochs = counted(leader.time_to_leader_samples, "epoch")
     yield "Leader", f"{leader_text(leader)} ms to a leader ({epochs})"
     if note := lower_bound_text(leader):
         yield "", note
@@ -152,12 +154,12 @@ def lower_bound_text(leader: LeaderSummary) -> str:
     """Explain the `≥` of `leader_figures`; empty if there is none."""
     if not (samples := leader.time_to_leader_lower_bound_samples):
         return ""
-    return f"≥: lower bound; no correct decision followed {_counted(samples, 'epoch')}"
+    return f"≥: lower bound; no correct decision followed {counted(samples, 'epoch')}"
 
 
 def coverage_text(covered: int, elections: int) -> str:
     """State how many elections a figure covers, e.g. `50 elections` or `4 of 50 elections`."""
-    total = _counted(elections, "election")
+    total = counted(elections, "election")
     return total if covered == elections else f"{covered:,} of {total}"
 
 
@@ -174,11 +176,7 @@ def percentile_text(values: Percentiles, digits: str = ",.10g") -> str:
 def _winners(consensus: dict[str, Any]) -> str:
     outcomes = {"enabled_1": "exactly one", "enabled_0": "none", "enabled_2_or_more": "several"}
     return ", ".join(
-        f"{winners} in {_counted(consensus[key], 'election')}"
+        f"{winners} in {counted(consensus[key], 'election')}"
         for key, winners in outcomes.items()
         if consensus[key]
     )
-
-
-def _counted(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"

@@ -8,6 +8,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.metrics.realtime_summary import RealtimeKeys, Spread
+from decmesh.text.counts import counted
 from decmesh.text.overview import coverage_text
 from protocol.process.miss_causes import MISSED_SHARE_MAX
 
@@ -82,7 +83,7 @@ def verdict(realtime: RealtimeKeys) -> str:
         )
     if stale:
         cause = "" if problems else ", after a short stall or a fault on a link to the plant"
-        sentences.append(f"A torque command had expired in {stale} ticks{cause}.")
+        sentences.append(f"A torque command had expired in {counted(stale, 'tick')}{cause}.")
     return " ".join(sentences)
 
 

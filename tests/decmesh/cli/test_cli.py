@@ -275,7 +275,8 @@ def test_a_one_tick_run_works_in_a_folder_with_brackets(tmp_path: Path) -> None:
     assert process.returncode == ExitCode.OK, process.stderr
     files = [str(folder / name) for name in ("summary.json", "run.mcap")]
     assert process.stdout.splitlines()[-2:] == files
-    assert decmesh("replay", str(folder)).stdout == "identical: 1 ticks\n"
+    assert decmesh("replay", str(folder)).stdout == "identical: 1 tick\n"
+    assert "complete after 1 tick (" in process.stdout
 
 
 @pytest.mark.parametrize("argv", [(), ("study",), ("measure",), *COMMANDS], ids=" ".join)

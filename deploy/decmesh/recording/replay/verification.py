@@ -112,7 +112,8 @@ class Verification:
         return self.realtime.unreplayed if self.realtime else 0
 
     def _headline(self) -> str:
-        ticks = f"{self.ticks} ticks" + ("" if self.complete else "; the recording is incomplete")
+        ticks = f"{self.ticks} tick{'s' * (self.ticks != 1)}"
+        ticks += "" if self.complete else "; the recording is incomplete"
         if self.realtime is None:
             return f"identical: {ticks}"
         done, frames = self.realtime.periods, f"{self.realtime.torques} torque frames"

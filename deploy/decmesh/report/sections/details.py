@@ -13,6 +13,7 @@ from decmesh.report.differences import differences
 from decmesh.report.page import Block, PageTable, Remark, Section
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
+from decmesh.text.counts import counted
 from decmesh.text.overview import (
     MODES,
     coverage_text,
@@ -79,7 +80,7 @@ def _ended(run: ReportedRun) -> str:
 
 
 def _length(run: ReportedRun) -> str:
-    return f"{run.analysis.simulated_s:g} s, {run.recording.trajectory.ticks:,} ticks"
+    return f"{run.analysis.simulated_s:g} s, {counted(run.recording.trajectory.ticks, 'tick')}"
 
 
 def _speed(run: ReportedRun) -> str:
