@@ -153,7 +153,10 @@ class Result:
 
     @property
     def fell(self) -> bool:
-        """Whether the body fell or collapsed, also in a stopped run or a time range."""
+        """Whether the body fell or collapsed, also in a stopped run or a time range.
+
+        False does not mean that it stood: a diverged or stopped run has another `ending`.
+        """
         return self._motion.fell
 
     @property
@@ -170,7 +173,8 @@ class Result:
     def measures(self) -> Mapping[str, float | None]:
         """The values that requirements see, by name, e.g. `measures["leader_p99_ms"]`.
 
-        None is undefined. A percentile is infinite if failed elections reach its rank.
+        None is undefined, as is every value of a diverged run. A percentile is infinite if failed
+        elections reach its rank.
         """
         return Measures(self._analysis)
 

@@ -3,7 +3,7 @@
 Leaving failures out must not help to meet a requirement. An undefined value violates it, and in a
 percentile over elections, each election without a result ranks as infinite. The recovery time is
 undefined if the network does not work at the end. Otherwise a run without a heal or plug has
-nothing to recover from, so it is 0.
+nothing to recover from, so it is 0. All values of a diverged run are undefined.
 """
 
 from collections import Counter
@@ -32,7 +32,8 @@ from decmesh.metrics.measures import (
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, exact_number, parse_requirement
 from decmesh.scenario.settings import hint
-from decmesh.tabular.junit import JunitCase
+from decmesh.tabular.junit import JunitCase, Outcome
+from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, NATURAL_ENDINGS, STOPPED
 from protocol.robot.scenario import Scenario, ScenarioError
 
 INFINITE_BECAUSE = {
@@ -46,6 +47,11 @@ RANKED = {
     for rank in ("p50", "p99", "max")
 }
 """The family and rank of each measure in which a requirement ranks failures as infinite."""
+ENDING_NOTES = {
+    DIVERGED: ", because the run diverged",
+    **dict.fromkeys((STOPPED, CUT_OFF), ", but the run did not reach its end"),
+}
+"""The end of a result's message, by termination reason."""
 RECOVERY = "recovery_ms"
 """The only measure that exists only after a fault."""
 
@@ -124,17 +130,18 @@ def requirement_results(run: RunMetrics, texts: Iterable[str]) -> list[Requireme
         except ValueError as error:  # A recording can come from a later release.
             results.append(RequirementResult(text, "", "==", 0.0, None, False, False, str(error)))
         else:
-            results.append(judged(requirement, required_value(run, requirement.measure)))
+            result = judged(requirement, required_value(run, requirement.measure))
+            note = ENDING_NOTES.get(run.trajectory.ending, "")
+            results.append(result._replace(message=result.message + note))
     return results
 
 
 def required_value(run: RunMetrics, name: str) -> float | None:
     """Return a measure as requirements see it; it is infinite if failures reach its rank."""
+    if run.trajectory.ending == DIVERGED:
+        return None
     if name in FURTHER_MEASURES:
-        try:
-            return None if run.trajectory.start_tick else measure(run, name)
-        except ScenarioError:  # This machine cannot simulate the recorded scenario.
-            return None
+        return _second_run_value(run, name)
     if name == RECOVERY:
         return _recovery_ms(run)
     legs, planar = legs_of(run, name)
@@ -185,10 +192,13 @@ def violation_count_text(results: Sequence[RequirementResult]) -> str:
     return f"{count} of {len(results)} {noun} violated" if count else ""
 
 
-def junit_cases(group: str, results: Iterable[RequirementResult]) -> list[JunitCase]:
-    """Return a test case for each requirement."""
+def junit_cases(
+    group: str, results: Iterable[RequirementResult], ending: str = COMPLETE
+) -> list[JunitCase]:
+    """Return a test case for each requirement. None passes if the run was interrupted."""
+    if_met: Outcome = "passed" if ending in NATURAL_ENDINGS else "skipped"
     return [
-        JunitCase(group, result.requirement, "passed" if result.met else "failure", result.message)
+        JunitCase(group, result.requirement, if_met if result.met else "failure", result.message)
         for result in results
     ]
 
@@ -204,6 +214,13 @@ def awaits_repair(run: RunMetrics, name: str) -> bool:
         return False
     (part,) = legs_of(run, name)[0] or [run]
     return has_lasting_fault(part) or any(map(_lacks_repair, part.legs.values() or [part]))
+
+
+def _second_run_value(run: RunMetrics, name: str) -> float | None:
+    try:
+        return None if run.trajectory.start_tick else measure(run, name)
+    except ScenarioError:  # This machine cannot simulate the recorded scenario.
+        return None
 
 
 def _recovery_ms(run: RunMetrics) -> float | None:

@@ -53,3 +53,22 @@ def test_requirements_can_be_lists_but_must_be_text():
     for wrong in (None, 3, b"fell == 0", [True], [["fell == 0"]], {"fell": 0}):
         with pytest.raises(TypeError, match="is not a valid requirement; pass text"):
             result.require(wrong)
+
+
+def test_a_diverged_run_meets_no_requirement(tmp_path):
+    stiff = {"board.hip.servo.kd_nm_s_rad": 3000, "board.hip.servo.torque_limit_nm": 1e9}
+    result = decmesh.run("paper", set=SETTINGS | stiff)
+    for each in (result, decmesh.load(result.save(tmp_path / "run"))):
+        assert each.ending == "diverged"
+        assert set(each.measures.values()) == {None}
+        assert [entry["met"] for entry in each.summary["requirements"]] == [False]
+        with pytest.raises(AssertionError, match="undefined, because the run diverged"):
+            each.require("fell == 0")
+
+
+def test_a_requirement_that_is_met_part_way_reports_that_the_run_is_unfinished():
+    robot = decmesh.Robot("paper", set=SETTINGS)
+    robot.step(10)
+    (result,) = robot.result().requirements
+    assert result.met
+    assert result.message.endswith("but the run did not reach its end")

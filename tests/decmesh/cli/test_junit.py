@@ -5,6 +5,8 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from decmesh.metrics.requirements import judged, junit_cases
+from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.study.junit_cases import row_cases
 from tests.commands import decmesh
 
@@ -26,6 +28,15 @@ def cases_in(path):
 def test_only_a_complete_run_of_a_study_passes(row, failed, allowed):
     cases = row_cases([row], [], allowed)
     assert [case.name for case in cases if case.outcome == "failure"] == failed
+
+
+@pytest.mark.parametrize(
+    ("ending", "outcome"),
+    [("complete", "passed"), ("fell", "passed"), ("stopped", "skipped"), ("cut off", "skipped")],
+)
+def test_no_requirement_passes_in_an_interrupted_run(ending, outcome):
+    results = [judged(parse_requirement("lean_deg < 5"), value) for value in (1.0, 9.0)]
+    assert [case.outcome for case in junit_cases("paper", results, ending)] == [outcome, "failure"]
 
 
 @pytest.mark.slow
