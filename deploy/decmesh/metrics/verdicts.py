@@ -120,8 +120,10 @@ class VerdictKind(StrEnum):
     """Several step boards sent one identifier with different data, which collides on a real bus."""
     LOST_EVENT = "lost-event"
     """An event of the scenario was not executed before the run completed, or had no effect.
-    In realtime, this includes a plugged board or module that never drove its joint, and a timed
-    fault that began while its module started."""
+    This includes an outage that a board started by hand delayed or shortened. In realtime, it
+    includes a plugged board or module that never drove its joint, a timed fault that began while
+    its module started, a sensor fault that was never sampled, and a link fault that met no
+    frame."""
     LATE_FAULT = "late-fault"
     """The run completed too soon to show the outcome of a fault or disturbance. It began in the
     last 1 s, or in the last 3 s if it lasts to the end; in a run under 10 s, in the last 10 % or
