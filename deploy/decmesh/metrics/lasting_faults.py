@@ -6,8 +6,9 @@ A network has not recovered in any of these cases:
 2. Dead links, which are cut or lose every frame, divide the boards. This holds even if elections
    succeed, as they do across a one-way cut while the most urgent board is on its sending side.
 3. Dead links leave a route between all boards, but no correct election has shown that it suffices.
-4. All final elections failed: those since the last lasting link fault began, at most
-   `FINAL_ELECTIONS`. The last election alone does not decide, because loss fails some at random.
+4. None of the last `FINAL_ELECTIONS` reached agreement, or none since the last lasting link fault
+   began. A few elections do not decide, because loss fails some at random. A quorum's winner does
+   not count, because a majority can elect one without a board that is lost for good.
 """
 
 from collections.abc import Collection, Iterator
@@ -28,6 +29,8 @@ from protocol.robot.structure import all_pairs
 
 FINAL_ELECTIONS = 20
 """If half of all elections fail at random, this many in a row do so in one run of a million."""
+SINCE_FAULT_MIN = 5
+"""Fewer elections since a fault began are not judged on their own."""
 
 
 def has_lasting_fault(run: RunMetrics) -> bool:
@@ -53,7 +56,7 @@ def has_lasting_fault(run: RunMetrics) -> bool:
         if correct is None or _divides(trajectory, dead, members):
             return True
     since_tick = max((tick for tick, _ in faults.values()), default=0)
-    return _final_elections_failed(trajectory, epochs, since_tick)
+    return _final_elections_failed(epochs, since_tick)
 
 
 def electing_outages(run: Trajectory) -> Iterator[Fault]:
@@ -89,9 +92,9 @@ def _divides(run: Trajectory, dead: Collection[Pair], members: list[int]) -> boo
     return False
 
 
-def _final_elections_failed(run: Trajectory, epochs: Epochs, since_tick: int) -> bool:
+def _final_elections_failed(epochs: Epochs, since_tick: int) -> bool:
     """Apply rule 4. Agreement without a winner is a fault of the boards, not of the network."""
-    first = int(np.searchsorted(epochs.first_tick, since_tick))
-    rows = slice(max(first, len(epochs.number) - FINAL_ELECTIONS), None)
-    failed = epochs.failed(run.scenario.election, rows) & ~epochs.agreed(rows)
-    return bool(epochs.crashed[-1] or (len(failed) and failed.all()))
+    since_fault = len(epochs.number) - int(np.searchsorted(epochs.first_tick, since_tick))
+    count = since_fault if SINCE_FAULT_MIN <= since_fault < FINAL_ELECTIONS else FINAL_ELECTIONS
+    rows = slice(max(len(epochs.number) - count, 0), None)
+    return bool(epochs.crashed[-1] or not epochs.agreed(rows).any())

@@ -161,6 +161,8 @@ def judged(requirement: Requirement, value: float | None) -> RequirementResult:
         f"{requirement} is {'met' if met else 'violated'}: the value is"
         f" {value_text(requirement, value)}"
     )
+    if value is None and is_recovery(requirement.measure):
+        message += " (no correct election confirmed a recovery before the end)"
     if infinite:
         message += f", because of {INFINITE_BECAUSE[RANKED[split_side(requirement.measure)[1]][0]]}"
     return RequirementResult(str(requirement), *requirement, value, infinite, met, message)

@@ -31,10 +31,12 @@ def recovery_ms(*settings):
     assert run.ending == "complete"
     entry = json.loads(json.dumps(SCENARIO_RUNS.encode(run_task(task))))
     assert row_results(scenario.requirements, SCENARIO_RUNS.decode(task, entry)) == run.requirements
+    (result,) = run.requirements
+    assert ("no correct election" in result.message) == (result.value is None)
     assert entry["recovery_ms"] == run.measure("recovery_ms")
     with pytest.raises(KeyError):  # The entry of an earlier release does not show a lasting fault.
         SCENARIO_RUNS.decode(task, entry | {RANKED_VALUES: {}})
-    return run.requirements[0].value
+    return result.value
 
 
 @pytest.mark.parametrize(
@@ -66,6 +68,12 @@ def test_a_repair_of_every_fault_gives_the_measured_time():
         ["link.corrupt=1"],
         ["link.burst_start=0.01", "link.burst_end=0"],
         ["link.delay_ms=30", "election.rounds=2"],
+        ["link.delay_ms=30", "election.rounds=2", events('{at_s=0.495, do="loss", loss=0.01}')],
+        [
+            "election.protocol=quorum",
+            events('{at_s=0.2, do="delay", link="knee-hip", delay_ms=30}'),
+        ],
+        ["election.protocol=quorum", events('{at_s=0.2, do="loss", link="knee-hip", loss=0.999}')],
     ],
 )
 def test_a_network_that_does_not_work_has_no_recovery_time(settings):
@@ -75,6 +83,8 @@ def test_a_network_that_does_not_work_has_no_recovery_time(settings):
 @pytest.mark.parametrize("seed", range(6))
 def test_moderate_loss_leaves_nothing_to_recover_from(seed):
     assert recovery_ms("link.loss=0.4", f"run.seed={seed}") == 0
+    harmless = events('{at_s=0.45, do="faults", duplicate=0.01}')
+    assert recovery_ms("link.loss=0.4", f"run.seed={seed}", harmless) == 0
 
 
 def test_a_cut_with_a_route_around_it_keeps_the_measured_time():
