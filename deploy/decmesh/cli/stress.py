@@ -254,8 +254,8 @@ def _run(
     test: "StressTest", out_folder: Path | None, scheduler: str | None, workers: int | None
 ) -> "StressResult":
     """Run or resume the test. Raises `StoppedError` after printing how to resume it."""
+    from decmesh.text.counts import counted
     from decmesh.tolerance.output import folder_name, run_with_progress
-    from decmesh.tolerance.result_text import counted
     from decmesh.tolerance.trial import TRIALS
 
     with (

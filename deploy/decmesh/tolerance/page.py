@@ -23,6 +23,7 @@ from decmesh.report.page import (
     Section,
     Severity,
 )
+from decmesh.text.counts import counted
 from decmesh.tolerance import charts, claim_text, result_text
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
 from decmesh.tolerance.trial import REQUIREMENT
@@ -104,14 +105,14 @@ def _with_violations(opening: Opening, result: StressResult) -> Opening:
     ]
     counts = Counter(text for failure in failures if failure for text in _violated(failure))
     lines = [
-        f"Requirement {text} is violated in {result_text.counted(count, 'finding')}."
+        f"Requirement {text} is violated in {counted(count, 'finding')}."
         for text, count in counts.most_common()
     ]
     return replace(opening, warnings=[*opening.warnings, *lines])
 
 
 def _opening(result: StressResult) -> Opening:
-    runs, headlines = result_text.counted(result.runs, "run"), list(_headlines(result))
+    runs, headlines = counted(result.runs, "run"), list(_headlines(result))
     if (baseline := result.baseline) is not None:
         headlines = [Headline("Fails with", result_text.failure_kinds(baseline), "", alarming=True)]
         verdict, origin = "Fails without added faults", "No fault was tested."
@@ -156,11 +157,11 @@ def _headlines(result: StressResult) -> Iterator[Headline]:
         if loss.tolerated is None:
             yield Headline(name, "unknown", "no rate confirmed")
         else:
-            runs = result_text.counted(loss.unrecovered, "run")
+            runs = counted(loss.unrecovered, "run")
             scope = f"but {runs} did not recover" if loss.unrecovered else "on every link"
             yield Headline(name, result_text.percent(loss.tolerated), scope)
     for claim in result.claims:
-        runs = result_text.counted(claim.runs, "run")
+        runs = counted(claim.runs, "run")
         yield Headline(claim.claim, claim.status, runs, alarming=claim.status != "holds")
     if search := result.search:
         method = "guided search" if search.interval is None else "random sample"

@@ -5,6 +5,7 @@ from math import ceil, floor
 from pathlib import Path
 from shlex import quote
 
+from decmesh.text.counts import counted
 from decmesh.tolerance.faults import row_label
 from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY, RATES, LossPoint
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
@@ -41,11 +42,6 @@ def percent(share: float) -> str:
 def interval(low: float, high: float) -> str:
     """Format an interval of shares. It is rounded outwards, so that it keeps its confidence."""
     return f"{floor(round(1e3 * low, 6)) / 10:g} to {ceil(round(1e3 * high, 6)) / 10:g} %"
-
-
-def counted(count: int, noun: str) -> str:
-    """Return e.g. `1 run` or `1,200 runs`."""
-    return f"{count:,} {noun}{'s' * (count != 1)}"
 
 
 def row_name(row: ToleranceRow) -> str:

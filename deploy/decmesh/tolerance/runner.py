@@ -13,6 +13,7 @@ A longer run is not blamed for a problem that the fault-free run of the same dur
 from collections.abc import Callable, Iterable, Iterator
 
 from decmesh.sweep.runner import Sweep
+from decmesh.text.counts import counted
 from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
 from decmesh.tolerance.rest import (
@@ -22,7 +23,6 @@ from decmesh.tolerance.rest import (
     only_amplifies,
     without_initial_velocity,
 )
-from decmesh.tolerance.result_text import counted
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
 from protocol.process.stop_signals import StoppedError

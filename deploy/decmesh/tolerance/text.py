@@ -6,6 +6,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.studies.tables import titled_table
+from decmesh.text.counts import counted
 from decmesh.tolerance import claim_text, result_text
 from decmesh.tolerance.results import LossResult, SearchResult, StressResult, ToleranceRow
 
@@ -21,7 +22,7 @@ Part = Table | Text | str
 
 def stress_output(result: StressResult) -> Iterator[Part]:
     """Yield the whole output, with a blank line between its sections."""
-    runs = result_text.counted(result.runs, "run")
+    runs = counted(result.runs, "run")
     yield _heading(f"Stress test of {result.scenario}: {runs}")
     sections = [
         _baseline(result),
