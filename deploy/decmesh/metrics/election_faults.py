@@ -3,13 +3,14 @@
 Each failed election is attributed to the faults of the first group that has one during it:
 
 1. Faults that no vote can pass: a cut between two members, a missing board that forwards the votes
-   of others, a crashed election rule.
+   of others, a crashed election rule, crashed step firmware, a silent link.
 2. Faults that kept a board from driving its joint, if all boards agreed but none was enabled.
 3. An overloaded bus.
 4. Loss, if it is frequent enough to have hit that many elections, and delay, if the rounds are too
    few for it.
 5. A cut or a missing board shortly before the election. This needs a built-in rule.
-6. In realtime, a deadline that a board missed during the election.
+6. A crashed or unresponsive board, or a silent link, during the election or the one before.
+7. In realtime, a deadline that a board missed during the election.
 
 Pushes and duplicated frames are never named. Faults of one group can share an election.
 """
@@ -17,6 +18,7 @@ Pushes and duplicated frames are never named. Faults of one group can share an e
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from math import inf, sqrt
+from operator import attrgetter
 from typing import NamedTuple
 
 import numpy as np
@@ -24,7 +26,8 @@ from msgspec.structs import replace
 
 from decmesh.metrics.bus import BusSummary
 from decmesh.metrics.event_timeline import LinkFilter, faulty_links, sensor_lane, sensor_spans
-from decmesh.metrics.faults import CAUSES_MAX, Fault, outages
+from decmesh.metrics.faults import CAUSES_MAX, Fault, fault_list, outages
+from decmesh.metrics.silent_boards import silent_boards
 from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
@@ -61,7 +64,9 @@ def explain_failed_elections(
     scenario, failed = run.scenario, _FailedElections(run, epochs)
     election = scenario.election
     cuts, absences = list(_link_faults(run, ("cut",))), list(map(_Suspect, outages(run)))
-    failed.attribute([*cuts, *_relays(run, absences), *_board_failures(run, of_rule=True)])
+    silences = list(_silent_links(run, times))
+    rule_failures = list(_board_failures(run, of_rule=True))
+    failed.attribute([*cuts, *_relays(run, absences), *rule_failures, *silences])
     needs_advice = bool(failed.unexplained.any())
 
     agreed, winners = epochs.agreed()[failed.rows], epochs.enabled_boards[failed.rows]
@@ -85,6 +90,9 @@ def explain_failed_elections(
     if not fix and not _has_custom_rule(scenario):
         effect_ticks = election.period_ticks
         failed.attribute(fault._replace(effect_ticks=effect_ticks) for fault in (*cuts, *absences))
+    breakdowns = *silences, *rule_failures, *_crashes(run, absences)
+    if not fix:
+        failed.attribute(_Suspect(suspect.fault, election.period_ticks) for suspect in breakdowns)
     if times is not None:
         misses = _Suspect(Fault(0, run.end_tick, "missed deadlines"))
         failed.attribute(
@@ -92,7 +100,8 @@ def explain_failed_elections(
         )
 
     rest = int(failed.unexplained.sum())
-    unexplained = _unexplained_text(scenario, rest if failed.counts else None) if rest else ""
+    reported = [suspect.fault for suspect in breakdowns]
+    unexplained = _unexplained_text(run, rest if failed.counts else None, reported) if rest else ""
     return "; ".join(filter(None, [failed.cause_text(), fix or unexplained]))
 
 
@@ -185,15 +194,43 @@ def _relays(run: Trajectory, absences: Iterable[_Suspect]) -> Iterator[_Suspect]
 
 
 def _board_failures(run: Trajectory, *, of_rule: bool) -> Iterator[_Suspect]:
-    """Yield the failures of election rules, or of controllers, until the board was replaced."""
+    """Yield the failures of election rules, or of controllers, until the board was replaced.
+
+    Step firmware contains its election rule, so each of its failures is one of the rule.
+    """
     current: dict[int, Fault] = {}
+    is_step = run.scenario.has_step_boards
+    part = "firmware" if is_step else "election rule" if of_rule else "controller"
     for tick, event in run.events:
-        if isinstance(event, BoardFault) and (event.code in ELECTION_FAULTS) == of_rule:
-            name = f"the failed {'election rule' if of_rule else 'controller'} of"
-            current[event.board] = Fault(tick, run.end_tick, f"{name} {run.joints[event.board]}")
+        if isinstance(event, BoardFault) and (is_step or event.code in ELECTION_FAULTS) == of_rule:
+            name = f"the failed {part} of {run.joints[event.board]}"
+            current[event.board] = Fault(tick, run.end_tick, name)
         elif isinstance(event, Admission) and event.board in current:
             yield _Suspect(current.pop(event.board)._replace(end_tick=tick))
     yield from map(_Suspect, current.values())
+
+
+def _crashes(run: Trajectory, absences: Iterable[_Suspect]) -> Iterator[_Suspect]:
+    """Yield the failed controllers, and the boards that died or stopped responding."""
+    yield from _board_failures(run, of_rule=False)
+    died = {joint for joint, _, _ in run.lost.deaths}
+    yield from (absence for absence in absences if absence.fault.absent_joint in died)
+    for joint, from_s in silent_boards(run):
+        yield _Suspect(Fault(round(from_s / run.tick_s), run.end_tick, f"{joint} not responding"))
+
+
+def _silent_links(run: Trajectory, times: RealtimeTimes | None) -> Iterator[_Suspect]:
+    """Yield the outages of real links. Overlapping ones of the two directions count as one."""
+    merged: list[Fault] = []
+    for link in sorted(times.silent_links if times else (), key=attrgetter("link", "from_s")):
+        first = round(link.from_s / run.tick_s)
+        end = round(link.until_s / run.tick_s)
+        name = f"the silent link {link.link}"
+        if merged and merged[-1].name == name and first <= merged[-1].end_tick:
+            earlier = merged.pop()
+            first, end = earlier.first_tick, max(end, earlier.end_tick)
+        merged.append(Fault(first, end, name))
+    return map(_Suspect, merged)
 
 
 def _sensor_faults(run: Trajectory) -> Iterator[_Suspect]:
@@ -253,8 +290,9 @@ def _settings_fix(scenario: Scenario) -> str:
     return f"these links need {set_options(fix)}"
 
 
-def _unexplained_text(scenario: Scenario, count: int | None) -> str:
+def _unexplained_text(run: Trajectory, count: int | None, breakdowns: list[Fault]) -> str:
     """List the parts of a robot that can fail an election without an injected fault."""
+    scenario = run.scenario
     suspects = {
         "the custom election": _has_custom_rule(scenario),
         "external boards": bool(scenario.rig.commands),
@@ -265,5 +303,8 @@ def _unexplained_text(scenario: Scenario, count: int | None) -> str:
         "election.rounds": scenario.election.air is not None,
     }
     text = "the cause is unknown" if count is None else f"the cause of {count:,} is unknown"
+    if breakdowns:
+        subject = "they" if count is None else f"{count:,}"
+        text = f"{subject} did not coincide with {fault_list(run, breakdowns, CAUSES_MAX)}"
     named = " and ".join(name for name, applies in suspects.items() if applies)
     return f"{text}, check {named}" if named else text

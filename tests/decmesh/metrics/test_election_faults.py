@@ -1,11 +1,18 @@
 """The warning about failed elections names their causes."""
 
+import dataclasses
 import random
 import re
+import subprocess
+import sys
+from types import SimpleNamespace
 
+import numpy as np
 import pytest
 
 import decmesh
+from decmesh.metrics.election_faults import explain_failed_elections
+from decmesh.recording.realtime_times import SilentLink
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
 
@@ -151,3 +158,29 @@ def test_a_command_is_explained_like_an_event(keys):
 def test_a_wireless_election_without_agreement_points_to_its_rounds():
     message = warning("wireless", **{"election.rounds": 2})
     assert message.endswith("check the wireless channel and election.rounds")
+
+
+def test_a_silent_link_is_named_once_for_both_directions():
+    cut = event(0.25, "cut", 0.6, link="knee-hip")
+    result = decmesh.run("paper", set={"run.duration_s": 1.0, "event": [cut]})
+    unmodelled = dataclasses.replace(result.ticks, scenario=load("paper"), events=[])
+    silent = [
+        SilentLink("knee-hip", "knee", "hip", 0.25, 0.84, recovered=True),
+        SilentLink("knee-hip", "hip", "knee", 0.251, 0.85, recovered=True),
+    ]
+    punctual = SimpleNamespace(**dict.fromkeys(("due_s", "skipped", "late"), np.zeros(1, bool)))
+    times = SimpleNamespace(silent_links=silent, boards=[punctual] * 3)
+    text = explain_failed_elections(unmodelled, result.epochs, None, times)
+    assert text == "caused by the silent link knee-hip (0.25 s to 0.85 s)"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("board", "joint"), [(0, "ankle"), (1, "knee"), (2, "hip")])
+def test_crashed_step_firmware_is_named(tmp_path, board, joint):
+    command = [sys.executable, "-m", "decmesh", "firmware", tmp_path, "--template", "minimal"]
+    subprocess.run(command, check=True, capture_output=True)
+    crash = f"if (config->board == {board} && in->readings.tick == 100) __builtin_trap();"
+    source = tmp_path / "board.c"
+    source.write_text(source.read_text().replace("/* Act:", f"{crash} /* Act:"))
+    message = warning(tmp_path / "robot.toml", **{"run.duration_s": 0.4})
+    assert message.endswith(f"caused by the failed firmware of {joint} (from 0.1 s)")
