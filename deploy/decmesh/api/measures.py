@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.measures import measure_names
-from decmesh.metrics.requirements import checked_requirement, required_value
+from decmesh.metrics.measures import measure_names, wall_measure_names
+from decmesh.metrics.requirements import checked_requirement, needs_processes, required_value
 
 
 class Measures(Mapping[str, float | None]):
@@ -13,7 +13,8 @@ class Measures(Mapping[str, float | None]):
     def __init__(self, run: RunAnalysis) -> None:
         self._run = run
         self._values: dict[str, float | None] = {}
-        names = measure_names(run.trajectory.scenario)
+        self._wall_names = wall_measure_names(run.trajectory.scenario)
+        names = measure_names(run.trajectory.scenario) + self._wall_names
         self._names = [name for name in dict.fromkeys(names) if self._obstacle(name) is None]
 
     def __getitem__(self, name: str) -> float | None:
@@ -37,6 +38,8 @@ class Measures(Mapping[str, float | None]):
 
     def _obstacle(self, name: str) -> str | None:
         """Return the reason why a requirement cannot use a name, if there is one."""
+        if self._run.mode == "twin" and name in self._wall_names:
+            return needs_processes(name)
         text = f"{name} == 0"
         try:
             checked_requirement(text, self._run.trajectory.scenario, recorded=True)

@@ -48,23 +48,32 @@ JunitOption = Annotated[
 ]
 
 
-def required(scenario: Scenario, require: Sequence[str] | None, *, recorded: bool) -> Scenario:
+def required(
+    scenario: Scenario, require: Sequence[str] | None, *, recorded: bool, twin: bool = False
+) -> Scenario:
     """Add `--require` to a scenario, and validate all its requirements.
 
     See `check_requirements` for `recorded`. Raises `typer.BadParameter` or `ScenarioError`.
     """
     if not (require or scenario.requirements):
         return scenario
-    from decmesh.metrics.requirements import check_requirements, checked_requirement
+    from decmesh.metrics.requirements import (
+        check_in_process,
+        check_requirements,
+        checked_requirement,
+    )
     from decmesh.scenario.requirements import with_requirements
 
     check_requirements(scenario, recorded=recorded)
     try:
         for text in require or ():
             checked_requirement(text, scenario, recorded=recorded)
-        return with_requirements(scenario, require or ())
+        scenario = with_requirements(scenario, require or ())
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--require") from error
+    if twin:
+        check_in_process(scenario)
+    return scenario
 
 
 def with_require_setting(

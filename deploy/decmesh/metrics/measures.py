@@ -19,6 +19,7 @@ from decmesh.metrics.consensus_summary import LatencySummary
 from decmesh.metrics.fault_free import without_faults
 from decmesh.metrics.holders import holder_error_deg
 from decmesh.metrics.indices import NEVER, Elections, Indices, samples, split_side, variables_of
+from decmesh.metrics.latency import Distribution
 from decmesh.metrics.lost_posture import SampledJoints
 from decmesh.metrics.plugs import PlugTiming
 from decmesh.metrics.run_metrics import RunMetrics
@@ -32,11 +33,16 @@ from protocol.robot.states import State
 
 STANDING_FROM_S = 2.0
 """The time by which the paper's body has risen. Later samples count as standing."""
+RANKS = ("p50", "p99", "max")
 COVERED_BY = {
-    f"{side}{name}_{rank}_ms": f"{side}{name}_elections"
+    side + pattern.format(rank): side + count
     for side in ("", "left_", "right_")
-    for name in ("latency", "decision")
-    for rank in ("p50", "p99", "max")
+    for pattern, count in (
+        ("rounds_{}", "latency_elections"),
+        ("latency_{}_ms", "latency_elections"),
+        ("decision_{}_ms", "decision_elections"),
+    )
+    for rank in RANKS
 }
 """For each measure that skips elections, the measure that counts those it covers."""
 
@@ -65,6 +71,12 @@ def measure_names(scenario: Scenario) -> list[str]:
     ]
 
 
+def wall_measure_names(scenario: Scenario) -> list[str]:
+    """Return the names of the further measures of a run whose boards are processes."""
+    prefixes = ["", *(f"{side}_" for side in SIDES if scenario.body)]
+    return [prefix + name for prefix in prefixes for name in WALL_MEASURES]
+
+
 def part_measure_names(scenario: Scenario) -> list[str]:
     """Return the names of the measures of a scenario's controlled variables and of each leg."""
     upright_rad = np.zeros((1, len(scenario.boards)))
@@ -74,7 +86,7 @@ def part_measure_names(scenario: Scenario) -> list[str]:
     sided = variables[len(scenario.holders) :]
     planar = [split_side(name)[1] for name in sided]
     in_both = [name for name in planar if planar.count(name) == len(SIDES)]
-    of_legs = (f"{side}_{name}" for side in SIDES for name in PER_LEG)
+    of_legs = (f"{side}_{name}" for side in SIDES for name in PER_LEG if name not in WALL_MEASURES)
     return [*variable_measure_names([*in_both, *sided]), *of_legs]
 
 
@@ -200,6 +212,10 @@ def _leader_ms(rank: str) -> Formula:
         return percentiles[rank] if percentiles else None
 
     return formula
+
+
+def _rounds(value: Callable[[Distribution], float]) -> Formula:
+    return lambda run: int(value(run.rounds_to_agreement)) if run.rounds_to_agreement else None
 
 
 def _completed_latency(run: RunMetrics) -> LatencySummary | None:
@@ -364,8 +380,16 @@ LATENCY_MEASURES = {
         "99th percentile of the time to agreement.", _latency_ms("latency_ms", "p99")
     ),
     "latency_max_ms": Measure("Longest time to agreement.", _latency_ms("latency_ms", "max")),
+    "rounds_p50": Measure(
+        "Median number of rounds to agreement, over the elections that reached it.",
+        _rounds(lambda rounds: rounds.p50),
+    ),
+    "rounds_p99": Measure(
+        "99th percentile of the rounds to agreement.", _rounds(lambda rounds: rounds.p99)
+    ),
+    "rounds_max": Measure("Most rounds to agreement.", _rounds(lambda rounds: rounds.maximum)),
     "latency_elections": Measure(
-        "Number of elections that the three measures above cover.", _elections_covered("latency_ms")
+        "Number of elections that the six measures above cover.", _elections_covered("latency_ms")
     ),
     "decision_p50_ms": Measure(
         "Median simulated time until the last board of an election had decided.",
@@ -392,7 +416,23 @@ LATENCY_MEASURES = {
         _recovery_ms,
     ),
 }
-"""Consensus latency in simulated time, and traffic. All are None without elections."""
+"""Consensus rounds, latency in simulated time, and traffic. All are None without elections."""
+
+WALL_MEASURES = {
+    "wall_latency_p50_ms": Measure(
+        "Median wall-clock time to agreement, over the elections that reached it. Needs boards"
+        " that run as processes, as do the next two.",
+        _latency_ms("wall_latency_ms", "p50"),
+    ),
+    "wall_latency_p99_ms": Measure(
+        "99th percentile of the wall-clock time to agreement.",
+        _latency_ms("wall_latency_ms", "p99"),
+    ),
+    "wall_latency_max_ms": Measure(
+        "Longest wall-clock time to agreement.", _latency_ms("wall_latency_ms", "max")
+    ),
+}
+"""Consensus latency on the wall clock, which depends on the machine."""
 
 MCU_MEASURES = {
     "cpu_load_p50": Measure(
@@ -480,6 +520,7 @@ MEASURES = (
     OUTCOME_MEASURES
     | RUN_MEASURES
     | LATENCY_MEASURES
+    | WALL_MEASURES
     | MCU_MEASURES
     | BUS_MEASURES
     | REALTIME_MEASURES
@@ -489,7 +530,7 @@ MEASURES = (
 WORSE_LEG: dict[str, Callable[[Iterable[float]], float]] = {
     **dict.fromkeys(("several_enabled", "none_enabled", "holding", "extrapolating"), max),
     **dict.fromkeys(("reckoning", "predicting", "isolated", "reconstructing"), max),
-    **{name: max for name in LATENCY_MEASURES if name != "recovery_ms"},
+    **{name: max for name in LATENCY_MEASURES | WALL_MEASURES if name != "recovery_ms"},
     **dict.fromkeys(("epochs", "agreed", "latency_elections", "decision_elections"), min),
 }
 """The measures that each of two legs has, and the function that selects the worse value."""

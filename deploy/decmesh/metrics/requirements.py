@@ -21,12 +21,14 @@ from decmesh.metrics.measures import (
     BUS_MEASURES,
     FURTHER_MEASURES,
     MCU_MEASURES,
+    RANKS,
     REALTIME_MEASURES,
     STANCE_MEASURES,
     electing_plugs,
     legs_of,
     measure,
     measure_names,
+    wall_measure_names,
     worse_value,
 )
 from decmesh.metrics.run_metrics import RunMetrics
@@ -37,14 +39,14 @@ from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, NATURAL_END
 from protocol.robot.scenario import Scenario, ScenarioError
 
 INFINITE_BECAUSE = {
-    "latency": "elections without agreement",
+    **dict.fromkeys(("rounds", "latency", "wall_latency"), "elections without agreement"),
     "decision": "elections without a decision",
     "leader": "epochs that no correct decision followed",
 }
 RANKED = {
-    f"{family}_{rank}_ms": (family, rank)
+    f"{family}_{rank}{'' if family == 'rounds' else '_ms'}": (family, rank)
     for family in INFINITE_BECAUSE
-    for rank in ("p50", "p99", "max")
+    for rank in RANKS
 }
 """The family and rank of each measure in which a requirement ranks failures as infinite."""
 ENDING_NOTES = {
@@ -96,10 +98,25 @@ def check_requirements(scenario: Scenario, *, recorded: bool = False) -> None:
         raise ScenarioError("\n".join(errors))
 
 
+def check_in_process(scenario: Scenario) -> None:
+    """Raise `ScenarioError` for a requirement that an in-process run has no value for."""
+    for text in scenario.requirements:
+        if (name := parse_requirement(text).measure) in wall_measure_names(scenario):
+            raise ScenarioError(f"{scenario.name}: require: {text!r}: {needs_processes(name)}")
+
+
+def needs_processes(name: str) -> str:
+    """Return the reason why an in-process run lacks a wall-clock measure, and the fix."""
+    return (
+        f"{name} needs boards that run as processes; use decmesh run without --twin, or the"
+        f" simulated time {name.replace('wall_', '')}"
+    )
+
+
 def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False) -> Requirement:
     """Parse a requirement on one of a scenario's measures. Raises ValueError."""
-    requirement, available = parse_requirement(text), measure_names(scenario)
-    name = requirement.measure
+    requirement = parse_requirement(text)
+    name, available = requirement.measure, measure_names(scenario) + wall_measure_names(scenario)
     if name not in available:
         if name in REALTIME_MEASURES:
             raise ValueError(f"{text!r}: {name} needs realtime mode; add --realtime or --rate")
@@ -132,6 +149,8 @@ def requirement_results(run: RunMetrics, texts: Iterable[str]) -> list[Requireme
         else:
             result = judged(requirement, required_value(run, requirement.measure))
             note = ENDING_NOTES.get(run.trajectory.ending, "")
+            if run.mode == "twin" and result.measure in wall_measure_names(run.trajectory.scenario):
+                note = f", because {needs_processes(result.measure)}"
             results.append(result._replace(message=result.message + note))
     return results
 
@@ -150,7 +169,7 @@ def required_value(run: RunMetrics, name: str) -> float | None:
     if name not in RANKED:
         return measure(run, name)
     family, rank = RANKED[name]
-    percentiles = counted_percentiles(_ranked_samples_ms(run, family))
+    percentiles = counted_percentiles(_ranked_samples(run, family))
     return percentiles[rank] if percentiles else None
 
 
@@ -244,15 +263,22 @@ def _has_no_repair(run: RunMetrics) -> bool:
     return has_elections and not run.heals and not electing_plugs(run)
 
 
-def _ranked_samples_ms(run: RunMetrics, family: str) -> Counter[float]:
-    if run.latency is None or run.time_to_leader is None:
+def _ranked_samples(run: RunMetrics, family: str) -> Counter[float]:
+    """Count the values of all elections, except wall-clock times that were not measured."""
+    if run.epochs is None or run.latency is None or run.time_to_leader is None:
         return Counter()
-    if family == "leader":
-        times_ms, failed = run.time_to_leader.time_ms, run.time_to_leader.lower_bound
-    else:
-        times_ms = run.latency.agreement_ms if family == "latency" else run.latency.decision_ms
-        failed = np.isnan(times_ms)
-    return Counter(np.where(failed, inf, times_ms).tolist())
+    if family == "wall_latency" and run.mode == "twin":
+        return Counter()
+    latency, disagreed = run.latency, np.isnan(run.latency.agreement_ms)
+    values, failed = {
+        "rounds": (run.epochs.rounds_to_agreement.astype(float), ~run.epochs.agreed()),
+        "latency": (latency.agreement_ms, disagreed),
+        "wall_latency": (latency.wall_agreement_ms, disagreed),
+        "decision": (latency.decision_ms, np.isnan(latency.decision_ms)),
+        "leader": (run.time_to_leader.time_ms, run.time_to_leader.lower_bound),
+    }[family]
+    ranked = np.where(failed, inf, values)
+    return Counter(ranked[~np.isnan(ranked)].tolist())
 
 
 def _has_custom_code(scenario: Scenario) -> bool:

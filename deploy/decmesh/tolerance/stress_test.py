@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
-from decmesh.metrics.requirements import check_requirements
+from decmesh.metrics.requirements import check_in_process, check_requirements
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.budget import Budget, drive, together
@@ -67,6 +67,7 @@ class StressTest:
                 " test an external program; remove the key, or run its firmware with [board.mcu]"
             )
         check_requirements(scenario)
+        check_in_process(scenario)
         rows = outage_targets(scenario) + further_targets(scenario, self.subject.longest_ticks)
         self._row_count, selected = len(rows), selected_rows(rows, options.rows)
         self._targets = [target for target in selected if target.kind in BASIC_KINDS]

@@ -3,7 +3,13 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from decmesh.metrics.measures import FURTHER_MEASURES, STANCE_MEASURES, measure_names
+from decmesh.metrics.measures import (
+    FURTHER_MEASURES,
+    STANCE_MEASURES,
+    measure_names,
+    wall_measure_names,
+)
+from decmesh.metrics.requirements import check_in_process, needs_processes
 from decmesh.scenario.settings import hint
 from decmesh.studies.study import design
 from decmesh.studies.study.design import DesignError, KeyGroup, Point, Sampling, ValueRange
@@ -81,8 +87,11 @@ def check_request(request: StudyRequest) -> None:
         raise OptionError(
             f"studies run in-process and do not support realtime; add --set {options}"
         )
+    check_in_process(scenario)
     available = measure_names(scenario)
     for name in request.measured:
+        if name in wall_measure_names(scenario):
+            raise OptionError(needs_processes(name), "--measure")
         if name in STANCE_MEASURES and scenario.body is None:
             line = f"{name} needs two legs; add --set body.legs=2, also if you vary body.legs"
             raise OptionError(line, "--measure")

@@ -21,7 +21,7 @@ from decmesh.metrics.measures import (
     COVERED_BY,
     LATENCY_MEASURES,
 )
-from decmesh.metrics.requirements import check_requirements
+from decmesh.metrics.requirements import check_in_process, check_requirements
 from decmesh.scenario.link_overrides import link_override_notes
 from decmesh.scenario.requirements import requirement_notes
 from decmesh.scenario.stimulus_notes import stimulus_notes
@@ -161,6 +161,7 @@ class Study:
         settings = self.settings_of(point)
         scenario = load_source(self._source, settings, self._may_import)
         check_requirements(scenario)
+        check_in_process(scenario)
         reject_serial_chips(scenario, "a study")
         check_emulation(scenario)
         self._report_notes(*link_override_notes(scenario, settings), *stimulus_notes(scenario))
