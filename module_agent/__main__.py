@@ -31,7 +31,12 @@ def main() -> int:
         stop_on_signals()
         if arguments.lifeline:
             stop_at_end_of_input()
-        return serve(*_load_config(arguments), arguments.gdb, priority=arguments.realtime_priority)
+        return serve(
+            *_load_config(arguments),
+            arguments.gdb,
+            priority=arguments.realtime_priority,
+            by_hand=not arguments.lifeline,
+        )
     except UnknownJointError as error:
         print(error, file=sys.stderr)
         return rejection_code(EnrolmentVerdict.UNKNOWN_JOINT)

@@ -72,7 +72,7 @@ def main() -> int:
             zenoh_config=arguments.zenoh_config,
             priority=arguments.realtime_priority,
         )
-        return serve(scenario, options, _board_options(arguments.scenario, arguments.set))
+        return serve(scenario, options)
     except ScenarioError as error:
         print(error, file=sys.stderr)
         return ExitCode.BAD_INPUT
@@ -94,7 +94,7 @@ def _board_options(scenario: str, settings: Sequence[str]) -> list[str]:
     return ["--scenario", source, *(word for setting in settings for word in ("--set", setting))]
 
 
-def serve(scenario: Scenario, options: PlantOptions, board_options: Sequence[str] = ()) -> int:
+def serve(scenario: Scenario, options: PlantOptions) -> int:
     """Run the plant over Zenoh and return the exit code.
 
     Raises `stopping.StoppedError` if the process is stopped before the run begins, and
@@ -103,7 +103,7 @@ def serve(scenario: Scenario, options: PlantOptions, board_options: Sequence[str
     if options.spool is not None and (problem := create_spool_folder(options.spool)):
         _log(problem)
         return ExitCode.NO_OUTPUT
-    registration = _registration(scenario, options, board_options)
+    registration = _registration(scenario, options)
     if options.spool is not None or options.progress:
         return _serve(scenario, options, registration, options.spool)
     with temporary_spool(scenario) as spool:
@@ -160,15 +160,12 @@ def _serve(
     return _report(outcome, runtime, scenario, options)
 
 
-def _registration(
-    scenario: Scenario, options: PlantOptions, board_options: Sequence[str]
-) -> AbstractContextManager[None]:
+def _registration(scenario: Scenario, options: PlantOptions) -> AbstractContextManager[None]:
     """Register the plant for commands such as `decmesh status`, unless a launcher does so."""
     if options.progress:
         return nullcontext()
     folder = None if options.spool is None else options.spool.parent
-    for_boards = {"board_options": board_options} if board_options else {}
-    return registered(describe_rig(rig_of(scenario), scenario.name, folder) | for_boards)
+    return registered(describe_rig(rig_of(scenario), scenario.name, folder), scenario)
 
 
 def _recording(

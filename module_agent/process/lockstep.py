@@ -107,8 +107,9 @@ class BoardLockstepLoop:
         return board is not None and board.is_current_frame(payload)
 
     def needs_restart(self, board: Firmware, reply: EnrolmentReply) -> bool:
-        """Return whether the reply is for another run, and this board has not ticked yet."""
-        return self.membership.last is None and board.run_id != reply.run_id
+        """Return whether the reply supersedes the previous one before the first tick."""
+        is_newer = board.run_id != reply.run_id or board.incarnation < reply.incarnation
+        return self.membership.last is None and is_newer
 
     def make_board(self, run_id: int, incarnation: int) -> Firmware:
         """Build the firmware for a newly admitted incarnation."""

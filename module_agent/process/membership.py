@@ -15,11 +15,12 @@ from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import EnrolmentClient, EnrolmentTimeoutError, FinishedError
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.process.listener_watch import ListenerWatch
-from module_agent.process.network import END, MATCHING, REPLY, BoardNetwork, Event
+from module_agent.process.network import END, MATCHING, REPLY, UNPLUG, BoardNetwork, Event
 from protocol.process.addresses import Reach, reach
 from protocol.process.credentials import handshake_problem, likely_cause
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.states import State, entered
+from protocol.wire import keys
 from protocol.wire.datagrams import HANDSHAKE_MS
 from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.floods import FloodDetector, RejectionCounts
@@ -98,6 +99,9 @@ class Membership:
         self._last_line = ""
         self.floods = FloodDetector()
         self._waiting_state = State.BOOT
+        self.by_hand = False
+        """Whether to log normal progress, which a launcher reports for its own boards."""
+        self._unplugged = False
 
     @property
     def state(self) -> State:
@@ -148,6 +152,10 @@ class Membership:
         """Send a tick's output and keep it for retransmission."""
         self._previous, self.last = self.last, actuation
         self.network.send(actuation)
+        if self._previous is None and self.board is not None:
+            self._unplugged = False
+            if self.by_hand:
+                self.log(f"admitted and running (incarnation {self.board.incarnation})")
 
     def retransmit(self) -> None:
         """Retransmit the last output for peers that have reconnected. Duplicates are harmless."""
@@ -159,6 +167,8 @@ class Membership:
         kind, content = event
         if kind == END:
             self._end(content.payload.to_bytes())
+        elif kind == UNPLUG:
+            self._unplug(content.payload.to_bytes())
         elif kind == REPLY:
             self._handle_reply(content)
         elif kind == MATCHING:
@@ -170,7 +180,7 @@ class Membership:
         elif content.kind == zenoh.SampleKind.PUT:
             self.enrolment.sees_plant = True
         else:
-            self.enrolment.sees_plant = False
+            self.enrolment.sees_plant = self._unplugged = False
             self.enrol_again(f"the plant is gone; waiting {PLANT_BACK_WITHIN_S:g} s for another")
             self._plant_deadline_s, self._reach = time.monotonic() + PLANT_BACK_WITHIN_S, None
 
@@ -208,8 +218,12 @@ class Membership:
             if cause is not None and not self.enrolment.sees_plant:
                 line += f"; if it is running and reachable, {cause}"
             self.log(line)
-        elif self.board is not None and not self.ticking:
-            others = ", ".join(self.network.links_down()) or "the other boards"
+        elif self.board is not None and not self.ticking and not self._unplugged:
+            config = self.config
+            joints = dict(zip(config.neighbour_joints, config.neighbours, strict=True))
+            down = self.network.links_down()
+            needed = [joint for joint in down if joints[joint] not in config.sockets]
+            others = ", ".join(needed) or "the other boards"
             self.log(f"enrolled; waiting for {others}")
 
     def _check_listeners(self) -> None:
@@ -289,11 +303,31 @@ class Membership:
             self.board = self.loop.make_board(enrolment.run_id, enrolment.incarnation)
             self.loop.begin(self.board)
 
-    def _end(self, payload: bytes) -> None:
+    def _unplug(self, payload: bytes) -> None:
+        end = self._end_of_this_run(payload)
+        if end is None:
+            return
+        self.loop.end()
+        target = f"{self.config.joint} --rig {self.rig.base_port}"
+        line = "unplugged; the robot continues without this board. To plug it in again"
+        if end.reason != keys.STAND_BY:
+            module = " --module FILE" if self.config.module else ""
+            raise FinishedError(ExitCode.OK, f"{line}: decmesh board {target}{module}")
+        self.loop.leave()  # The plant accepts the last trace only while the board is present.
+        self.network.reboot()
+        self._unplugged, self.waiting_since_s = True, time.monotonic()
+        self.enrol_again(f"{line}: decmesh plug {target} (a scheduled plug needs no command)")
+
+    def _end_of_this_run(self, payload: bytes) -> End | None:
         try:
             end = decode(End, payload)
         except ProtocolError:
-            return
-        if self.board is not None and end.run_id == self.board.run_id:
+            return None
+        if self.board is None:
+            return end if self._unplugged and end.run_id == self.enrolment.former_run else None
+        return end if end.run_id == self.board.run_id else None
+
+    def _end(self, payload: bytes) -> None:
+        if end := self._end_of_this_run(payload):
             self.loop.end()
             raise FinishedError(ExitCode.OK, f"run over: {end.reason}")

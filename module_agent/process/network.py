@@ -6,6 +6,7 @@ looked up in a `defaultdict` of `time.monotonic_ns`, which stores each new frame
 with its arrival time.
 """
 
+import os
 import time
 from collections import defaultdict
 from collections.abc import Callable, Sequence
@@ -23,7 +24,7 @@ from protocol.wire import keys
 from protocol.wire.frames import Report, reports_of
 from protocol.wire.timing import Timing
 
-END, PLANT, REPLY, MATCHING = range(4)
+END, PLANT, REPLY, MATCHING, UNPLUG = range(5)
 Event = tuple[int, Any]
 """An event kind, and the object that Zenoh delivered."""
 
@@ -151,6 +152,7 @@ class BoardNetwork:
         self._declared = [
             session.declare_subscriber(keys.observation(rig, joint), inbox.observation_handler()),
             session.declare_subscriber(keys.end(rig), self._event_handler(END)),
+            session.declare_subscriber(keys.unplug(rig, joint), self._event_handler(UNPLUG)),
             *[
                 session.declare_subscriber(
                     keys.link(rig, neighbour, joint), inbox.frame_handler(link)
@@ -164,8 +166,16 @@ class BoardNetwork:
             alive.declare_subscriber(
                 keys.plant_alive(rig), self._event_handler(PLANT), history=True
             ),
-            alive.declare_token(keys.alive(rig, joint, self.boot)),
         ]
+        self._rig, self._joint = rig, joint
+        self._token = alive.declare_token(keys.alive(rig, joint, self.boot))
+
+    def reboot(self) -> None:
+        """Take a new boot number. To the plant, one process has ended and another has started."""
+        self._token.undeclare()  # type: ignore[no-untyped-call]
+        self.boot = new_boot()
+        key = keys.alive(self._rig, self._joint, self.boot)
+        self._token = self.session.liveliness().declare_token(key)
 
     def send(self, actuation: Actuation) -> None:
         """Send a tick's output."""
@@ -238,6 +248,11 @@ class BoardNetwork:
         return zenoh.handlers.Callback(
             lambda content: enqueue(kind, (kind, content)), indirect=False
         )
+
+
+def new_boot() -> int:
+    """Return a random boot number."""
+    return int.from_bytes(os.urandom(8), "little") >> 1
 
 
 def publisher(session: zenoh.Session, key: str, *, datagram: bool = False) -> zenoh.Publisher:

@@ -1,7 +1,6 @@
 """The lifecycle of a board process: its Zenoh sessions, reconnection and exit code."""
 
 import json
-import os
 import sys
 import threading
 import time
@@ -16,7 +15,7 @@ from module_agent.custom import sandbox
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import EnrolmentTimeoutError, FinishedError
 from module_agent.process.lockstep import BoardLockstepLoop
-from module_agent.process.network import BoardNetwork, LockstepInbox
+from module_agent.process.network import BoardNetwork, LockstepInbox, new_boot
 from module_agent.process.realtime import BoardRealtimeLoop, RealtimeInbox
 from protocol.process.addresses import listen_problem, udp_port_in_use
 from protocol.process.connections import Connections
@@ -39,9 +38,16 @@ CLOSE_S_MAX = 2e-3 * LEASE_MS
 
 
 def serve(
-    config: BoardConfig, rig: Rig, gdb_port: int | None = None, *, priority: bool = False
+    config: BoardConfig,
+    rig: Rig,
+    gdb_port: int | None = None,
+    *,
+    priority: bool = False,
+    by_hand: bool = False,
 ) -> int:
     """Run a board over Zenoh until it has finished, and return the exit code.
+
+    With `by_hand`, the board has its own terminal and also reports its normal progress.
 
     Raises `StoppedError` on a request to stop. Raises `ScenarioError` if a controller's file does
     not match the scenario, or if its firmware cannot be built or started.
@@ -62,9 +68,9 @@ def serve(
     )
     try:
         with connections.supervised(), _gdb_server(config, gdb_port) as gdb:
-            _run_sessions(config, rig, connections, gdb, priority=priority)
+            _run_sessions(config, rig, connections, gdb, priority=priority, by_hand=by_hand)
     except FinishedError as finished:
-        if finished.code != ExitCode.OK:
+        if by_hand or finished.code != ExitCode.OK:
             print(f"{config.joint}: {one_line(str(finished))}", file=sys.stderr)
         return finished.code
 
@@ -89,11 +95,12 @@ def _run_sessions(
     gdb: "GdbServer | None",
     *,
     priority: bool,
+    by_hand: bool,
 ) -> NoReturn:
     """Run the board's loop, and reopen the session whenever enrolment times out."""
-    boot = int.from_bytes(os.urandom(8), "little") >> 1
     loop: BoardLockstepLoop | BoardRealtimeLoop | None = None
     while True:
+        boot = new_boot() if loop is None else loop.membership.network.boot
         if loop is not None and rig.datagram:
             _wait_for_own_port(rig.address(1 + config.index))
         handshake_ms = HANDSHAKE_MS if loop is None else QUEUED_HANDSHAKE_MS
@@ -103,6 +110,7 @@ def _run_sessions(
             try:
                 loop = _attach_loop(loop, session, config, rig, boot=boot, problem=problem, gdb=gdb)
                 loop.membership.network.connections = connections
+                loop.membership.by_hand = by_hand
                 with realtime_priority(config.joint, requested=priority):
                     loop.run()
             except EnrolmentTimeoutError:

@@ -25,6 +25,7 @@ from plant_server.session.record import TickRecord
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
+from protocol.process.start_hints import deployed_board_command
 from protocol.process.stop_signals import signals_deferred
 from protocol.robot.events import Plugging
 from protocol.robot.failsafe import fallback_note
@@ -86,6 +87,11 @@ class BoardProcesses:
         self._offers = ModuleOffers(driver.plant)
         self.holders = Holders(network.peers)
         self._awaiting_admission: set[int] = set()
+        self._sessions: dict[int, bytes] = {}
+        """The Zenoh session of each joint's latest enrolled process."""
+        self._standing_by: set[int] = set()
+        """Unplugged boards whose process enrols again, and is admitted only by a plug."""
+        plugs.is_automatic = self._is_automatic
         network.events.sample_key = self._is_awaited
 
     def begin(self, busy: Collection[int] = ()) -> Plugging | None:
@@ -124,6 +130,7 @@ class BoardProcesses:
     def admit(self, board: int) -> None:
         """Assign a joint to the board that is enrolled for it."""
         self._awaiting_admission.discard(board)
+        self._standing_by.discard(board)
         self.plugs.end(board)
         plant, seat = self.driver.plant, self.enrolment.seats[board]
         plant.admit(board, seat.incarnation)
@@ -136,7 +143,8 @@ class BoardProcesses:
         """Admit connected boards that were requested, or that await no scheduled plug."""
         for board in sorted(self._awaiting_admission) if self._awaiting_admission else ():
             requested = self.plugs.starting(board)
-            due = requested or not self.driver.plant.command_queue.expects_plug(board)
+            scheduled = self.driver.plant.command_queue.expects_plug(board)
+            due = requested or not (scheduled or board in self._standing_by)
             if due and self.connected(board) and self._offers.prepare(board):
                 if not requested:
                     self.plugs.started_by_hand.add(board)
@@ -167,7 +175,8 @@ class BoardProcesses:
             self.check_plugs()
             if not self.plugs.starting(board):
                 return False
-            if self.plugs.launched and time.monotonic() - started_s > LOG_AFTER_S:
+            instructed = self.plugs.instruction(board, "plug")
+            if not instructed and time.monotonic() - started_s > LOG_AFTER_S:
                 self.console.log(f"waiting for {self.joints[board]} to be plugged in")
         if not self.plugs.launched:
             self._log_admission(board)
@@ -202,10 +211,31 @@ class BoardProcesses:
         self.console.log(f"{self.joints[board]} {change} at tick {plant.tick}")
 
     def kill(self, board: int) -> None:
-        """Ask the launcher or the user to end a board's process."""
+        """Ask the launcher, the board itself or the user to remove a board."""
         self.plugs.begin(board, "unplug", time.monotonic())
         self.console.request(f"kill {self.joints[board]}")
         self._log_instruction(board, "unplug")
+        if reason := self._unplug_reason(board):
+            if reason == keys.STAND_BY:
+                self._standing_by.add(board)
+            self.network.unplug(board, encode(End(self.enrolment.run_id, reason)))
+
+    def _unplug_reason(self, board: int) -> str | None:
+        """Return how a board unplugs itself; None if the launcher or the user must end it."""
+        if not self.network.can_unplug(board):
+            return None
+        if self.plugs.launched:  # The launcher starts its own process at the next plug.
+            return keys.EXIT if board in self.plugs.started_by_hand else None
+        if board not in self.driver.plant.sockets.boards:
+            return keys.STAND_BY
+        # The next module may be another one. A deployed module would be restarted by its service.
+        return None if deployed_board_command(self.joints[board]) else keys.EXIT
+
+    def _is_automatic(self, board: int, action: PlugAction) -> bool:
+        reason = self._unplug_reason(board)
+        if action == "unplug":
+            return reason is not None and board not in self.watch.late
+        return reason == keys.STAND_BY and board in self._standing_by | self.plugs.unplug_queued
 
     def wait_until_gone(self, board: int) -> None:
         """Wait until an unplugged board has left the roster, or until the timeout."""
@@ -213,7 +243,8 @@ class BoardProcesses:
         while self.driver.plant.roster.present(board) and self.plugs.ending(board):
             self._handle_next()
             self.check_plugs()
-            if self.plugs.launched and time.monotonic() - started_s > LOG_AFTER_S:
+            instructed = self.plugs.instruction(board, "unplug")
+            if not instructed and time.monotonic() - started_s > LOG_AFTER_S:
                 joint = self.joints[board]
                 self.console.log(f"waiting for {joint} to be unplugged: end its process")
 
@@ -305,6 +336,11 @@ class BoardProcesses:
             session, _, module = attachment.partition(b" ")
             reply = self.enrolment.decide(request, partial(self._offers.objection, line=module))
             taken = reply.verdict == EnrolmentVerdict.JOINT_TAKEN
+            if taken and (board := self.joints.index(request.joint)) in self._standing_by:
+                if session == self._sessions[board]:
+                    return  # The request has overtaken the removal of the previous boot's token.
+                reason = f"{request.joint} has an unplugged board; use decmesh plug {request.joint}"
+                reply = reply._replace(reason=truncate_text(f"{reason}, or end that process"))
             if taken and not self.holders.defends(request.joint, request.boot, time.monotonic()):
                 return  # The board repeats its request.
             if reply.verdict != EnrolmentVerdict.ACCEPTED:
@@ -313,6 +349,9 @@ class BoardProcesses:
                 self.console.log_throttled((joint, reply.verdict), line)
             else:
                 board = self.joints.index(request.joint)
+                if session != self._sessions.get(board):
+                    self._sessions[board] = session
+                    self._standing_by.discard(board)
                 self.holders.enrolled(request.joint, session.decode(errors="replace") or None)
                 if self.recorder is not None:
                     self.recorder.add_fingerprint(board, str(query.parameters))
@@ -337,7 +376,8 @@ class BoardProcesses:
     def _update_watch(self) -> None:
         """Copy the state of the enrolment for the status."""
         watch = self.watch
-        watch.enrolled, watch.begun = self.enrolment.enrolled, self.enrolment.begun
+        watch.enrolled = self.enrolment.enrolled - self._standing_by
+        watch.begun = self.enrolment.begun
         waiting = () if watch.begun else sorted(watch.enrolled)
         watch.unlinked = [board for board in waiting if not self.connected(board)]
 

@@ -78,6 +78,7 @@ class PlantNetwork:
         self.datagram = rig.datagram
         self._datagrams = self._datagram_publishers(joints) if rig.datagram else []
         self._end = self._publisher(keys.end(name))
+        self._unplugs = [self._publisher(keys.unplug(name, joint)) for joint in joints]
         put = zenoh.handlers.Callback(self.events.put, indirect=False)
         self._declared = [
             *[session.declare_subscriber(key, put) for key in self.torque_keys],
@@ -128,10 +129,15 @@ class PlantNetwork:
 
     def reaches(self, board: int) -> bool:
         """Return whether a process of this board subscribes to its observations."""
-        publisher: Any = self._observations[
-            board
-        ]  # The type stub declares the status as a bool, but it is an object.
-        return bool(publisher.matching_status.matching)
+        return _has_subscriber(self._observations[board])
+
+    def can_unplug(self, board: int) -> bool:
+        """Return whether a process of this board subscribes to its unplug key."""
+        return _has_subscriber(self._unplugs[board])
+
+    def unplug(self, board: int, payload: bytes) -> None:
+        """Ask a board to leave the run."""
+        self._unplugs[board].put(payload)
 
     def peers(self) -> list[Peer]:
         """Return the peers that are connected over TCP or TLS."""
@@ -223,6 +229,11 @@ class PlantNetwork:
             )
             for joint in joints
         ]
+
+
+def _has_subscriber(publisher: zenoh.Publisher) -> bool:
+    untyped: Any = publisher  # The type stub declares the status as a bool, but it is an object.
+    return bool(untyped.matching_status.matching)
 
 
 def _callback(function: Callable[[Any], None]) -> "zenoh.handlers.Callback[Any]":

@@ -58,6 +58,8 @@ class Plugs:
         """The name of the module that was last requested for each socket."""
         self.started_by_hand: set[int] = set()
         """Boards whose process the launcher did not start, and cannot end."""
+        self.is_automatic: Callable[[int, PlugAction], bool] = lambda _board, _action: False
+        """Whether a board that was started by hand carries out an action without the user."""
         self._start_command = start_command
         self._waits: dict[int, Wait] = {}
 
@@ -126,7 +128,9 @@ class Plugs:
         return None if last is None or last.action != action else last.why
 
     def instruction(self, board: int, action: PlugAction) -> str | None:
-        """Return the user's instruction for a plug or unplug; None if a launcher does it."""
+        """Return the user's instruction for a plug or unplug; None if there is nothing to do."""
+        if self.is_automatic(board, action):
+            return None
         joint, within = self.joints[board], f"within {self.within_s:g} s"
         if action == "unplug" and (not self.launched or board in self.started_by_hand):
             return f"end the process of {joint} {within}"

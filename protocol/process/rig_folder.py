@@ -7,7 +7,8 @@ The first process of a run creates the secret, and it is deleted when the plant 
 therefore start in any order and without a launcher.
 
 A running robot has a rig file, locked by its launcher or else by its plant. An unlocked file is
-stale.
+stale. The file names a copy of the resolved scenario for the boards that the user starts, so they
+never take a scenario, which may name code, from the network.
 """
 
 import errno
@@ -15,6 +16,7 @@ import fcntl
 import json
 import os
 import secrets
+import shutil
 import stat
 import tempfile
 from collections.abc import Iterator
@@ -22,6 +24,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import IO, Any
 
+from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.wiring import Rig
 
 USER = "decmesh"
@@ -99,7 +102,29 @@ def describe_rig(rig: Rig, scenario: str, run_folder: Path | None) -> dict[str, 
 
 
 @contextmanager
-def registered(description: dict[str, Any]) -> Iterator[None]:
+def shared_scenario(scenario: Scenario, *, by_hand: bool) -> Iterator[dict[str, Any]]:
+    """Keep a copy of a robot's scenario, and yield the rig file's keys for `decmesh board`.
+
+    Raises `OSError`.
+    """
+    # A subfolder, because every JSON file in the rig folder counts as a rig file.
+    folder = rig_folder() / f"{scenario.rig.base_port}.scenario"
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(mode=0o700)
+    try:
+        file = folder.absolute() / "scenario.json"
+        file.touch(mode=0o600)
+        file.write_bytes(canonical(scenario))
+        entry = {"board_options": ["--scenario", str(file)], "by_hand": by_hand}
+        with suppress(FileNotFoundError):  # The working directory may have been deleted.
+            entry["directory"] = str(Path.cwd())
+        yield entry
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+@contextmanager
+def registered(description: dict[str, Any], scenario: Scenario) -> Iterator[None]:
     """Hold a rig file for a plant without a launcher, so that commands find it.
 
     Does nothing if another process holds the file of that port, or the rig folder is unusable; the
@@ -109,7 +134,8 @@ def registered(description: dict[str, Any]) -> Iterator[None]:
         with suppress(OSError), folder_locked():
             path = rig_folder() / f"{description['base_port']}.json"
             if not _is_held(path):
-                stack.enter_context(locked_rig_file(path, description))
+                for_boards = stack.enter_context(shared_scenario(scenario, by_hand=True))
+                stack.enter_context(locked_rig_file(path, description | for_boards))
                 stack.callback(path.unlink, missing_ok=True)
         yield
 

@@ -105,8 +105,9 @@ def _rules(subject: str, grants: Grants, flow: str) -> Iterator[dict[str, Any]]:
 
 def _plant_grants(rig: str, joints: Sequence[str]) -> Grants:
     queryables = [keys.ANY_ENROL, keys.status(rig), keys.control(rig)]
+    to_boards = [key(rig, joint) for key in (keys.observation, keys.unplug) for joint in joints]
     return {
-        PUT: [*(keys.observation(rig, joint) for joint in joints), keys.end(rig)],
+        PUT: [*to_boards, keys.end(rig)],
         SUBSCRIBE: [key for joint in joints for key in _keys_to_plant(rig, joint)],
         "declare_queryable": queryables,
         "reply": queryables,
@@ -121,7 +122,12 @@ def _board_grants(rig: str, joint: str, neighbours: Sequence[str]) -> Grants:
     incoming = [keys.link(rig, other, joint) for other in neighbours]
     return {
         PUT: [*_keys_to_plant(rig, joint), *outgoing],
-        SUBSCRIBE: [keys.observation(rig, joint), keys.end(rig), *incoming],
+        SUBSCRIBE: [
+            keys.observation(rig, joint),
+            keys.unplug(rig, joint),
+            keys.end(rig),
+            *incoming,
+        ],
         "query": [keys.enrol(joint)],
         "liveliness_token": [keys.any_alive(rig, joint)],
         "declare_liveliness_subscriber": [keys.plant_alive(rig)],

@@ -9,6 +9,8 @@ ENROL = "dec/@enrol"
 """Independent of version and rig, so that an incompatible board still gets a reply."""
 ANY_ENROL = f"{ENROL}/**"
 """The plant's queryable, which matches `ENROL` and the enrolment key of every joint."""
+STAND_BY, EXIT = "stand-by", "exit"
+"""The reasons of an End frame on the `unplug` key: wait for a plug, or end the process."""
 _PREFIX = f"dec/v{VERSION}"
 """The prefix of this version's keys. Processes of other versions do not receive them."""
 
@@ -26,6 +28,11 @@ def observation(rig: str, joint: str) -> str:
 def end(rig: str) -> str:
     """Return the key on which the plant announces the end of the run to all boards."""
     return f"{_PREFIX}/{rig}/plant/@end"
+
+
+def unplug(rig: str, joint: str) -> str:
+    """Return the key on which the plant unplugs a board that no launcher can kill."""
+    return f"{_PREFIX}/{rig}/plant/{joint}/@unplug"
 
 
 def control(rig: str) -> str:

@@ -27,6 +27,7 @@ from protocol.robot.events import (
     tag_of,
 )
 from protocol.robot.states import State
+from protocol.wire.control_requests import RESUME, PaceOrder
 from protocol.wire.wiring import rig_of
 from tests.commands import decmesh
 from tests.recorded import read_run
@@ -339,11 +340,17 @@ def test_manual_plug_and_unplug_give_instructions_and_time_out(
             tick = client.status().tick
             eventually(lambda: client.status().tick > tick)
 
-        assert client.command(Unplug(1))["to_do"] == "end the process of knee within 1 s"
+        client.set_pace(PaceOrder(hold_after_ticks=0))
+        eventually(lambda: (status := client.status()).paused and not status.waits_for)
+        tick = client.command(Unplug(1))["tick"]
+        client.set_pace(PaceOrder(hold_after_ticks=tick - client.status().tick))
+        eventually(lambda: client.status().tick == tick)
+        boards["knee"].send_signal(signal.SIGSTOP)
+        client.set_pace(PaceOrder(hold_after_ticks=RESUME))
         eventually(lambda: client.status().boards[1].unplug_failure is not None)
         unplug_failure = "knee could not be unplugged: its process has not ended within 1 s"
         assert f"{unplug_failure}; continuing with it" in output_of(plant)
-        wait_for_next_tick()
+        eventually(lambda: client.status().late == ["knee"])
         boards["knee"].kill()
         eventually(lambda: client.status().boards[1].state == "absent")
         reply = client.command(Plug(1))

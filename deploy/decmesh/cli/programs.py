@@ -5,9 +5,9 @@ are checked here first, because the programs' own parsers answer an error with t
 """
 
 import os
-import time
 from argparse import ArgumentTypeError
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Annotated, NoReturn
 
@@ -24,15 +24,12 @@ from decmesh.cli.run_shortcuts import (
 )
 from decmesh.cli.scenarios import complete_name
 from decmesh.cli.terminal import SetOption, log
-from decmesh.launch import rigs
-from decmesh.launch.folders import CLAIM
 from decmesh.launch.processes import SCENARIO
 from protocol.process import durations, priority
 from protocol.process.addresses import parse_port
 from protocol.process.interpreter import module_command
 from protocol.robot.scenario import Scenario
 
-POLL_S = 0.1
 Text = str | None
 
 
@@ -177,8 +174,8 @@ def board(
 ) -> None:
     """Start the board of one joint, which enrols with the plant.
 
-    Without --scenario, it waits for a plant on this machine and uses its
-    scenario and settings.
+    Without --scenario, it waits for a plant on this machine that needs the
+    board, and uses the scenario as that plant loaded it.
 
     Example: decmesh board knee
     """
@@ -191,36 +188,31 @@ def board(
     if scenario is not None and rig is not None:
         raise typer.BadParameter("--scenario contains the plant's address; omit --rig")
     options = _options(scenario=scenario, configuration=configuration)
-    if not options:
+    if joint is not None and not options:
         if settings:
             raise typer.BadParameter("the board uses the plant's settings; --set needs --scenario")
-        options = _options_of_plant(rig)
+        if module is not None and os.path.exists(module):  # noqa: PTH110 - accepts any text
+            module = str(Path(module).absolute())
+        options = _join_plant(joint, rig)
     options += (f"--set={setting}" for setting in settings or [])
     options += _options(module=module, gdb=gdb, lifeline=lifeline)
     options += _options(realtime_priority=realtime_priority)
     _become("module_agent", options if joint is None else [joint, *options])
 
 
-def _options_of_plant(selector: Text) -> list[str]:
-    """Wait for a plant of this user, and return the options that select its scenario."""
-    from decmesh.launch.control_client import find_rig, rig_file_entry
+def _join_plant(joint: str, selector: Text) -> list[str]:
+    """Wait for a plant, change to its directory, and return the options for its scenario."""
+    from decmesh.launch.waiting import wait_for_plant
 
-    if not rigs.running():
-        log("waiting for a plant on this machine; start decmesh plant, or add --scenario")
-    while not rigs.running():
-        time.sleep(POLL_S)
-    rig = find_rig(selector)
-    address = f"{rig.host}:{rig.base_port}"
-    if entry := rig_file_entry(rig):
-        log(f"joining the plant at {address} ({entry['scenario']})")
-    while entry := rig_file_entry(rig):
-        if "board_options" in entry:
-            return list(entry["board_options"])
-        if (file := Path(entry["run"]) / SCENARIO).is_file():
-            return ["--scenario", str(file)]
-        if not (file.parent / CLAIM).exists():  # No launcher is about to write the file.
-            break
-        time.sleep(POLL_S)
+    entry = wait_for_plant(joint, selector, log)
+    address = f"{entry['host']}:{entry['base_port']}"
+    log(f"joining the plant at {address} ({entry['scenario']})")
+    with suppress(OSError):  # Only custom code with relative paths needs the directory.
+        os.chdir(entry.get("directory", os.curdir))
+    if "board_options" in entry:
+        return list(entry["board_options"])
+    if (file := Path(entry["run"]) / SCENARIO).is_file():  # The launcher of an earlier release.
+        return ["--scenario", str(file)]
     raise typer.BadParameter(f"the scenario of the plant at {address} is unknown; add --scenario")
 
 

@@ -55,6 +55,10 @@ class LiveError(FailedError):
     """A request to a running robot failed."""
 
 
+class NoRobotError(LiveError):
+    """No running robot matches a selector."""
+
+
 def find_rig(selector: str | None) -> Rig:
     """Return the robot selected by name, run folder or address, or the only one that is running.
 
@@ -84,12 +88,17 @@ def find_rig(selector: str | None) -> Rig:
             "no robot of this user is running on this machine; start one with decmesh run, or use"
             f" --rig {address}"
         )
-        raise LiveError(ExitCode.BAD_INPUT, line)
-    choices = ", ".join(f"{rig['base_port']} ({rig['scenario']}, {rig['run']})" for rig in running)
+        raise NoRobotError(ExitCode.BAD_INPUT, line)
     reason = "several robots are running"
     if selector is not None:
         reason = f"{'several robots match' if matches else 'no running robot matches'} {selector!r}"
-    raise LiveError(ExitCode.BAD_INPUT, f"{reason}; choose with --rig: {choices}")
+    error = LiveError if matches else NoRobotError
+    raise error(ExitCode.BAD_INPUT, f"{reason}; choose with --rig: {rig_choices(running)}")
+
+
+def rig_choices(entries: list[dict[str, Any]]) -> str:
+    """List robots by the values that `--rig` accepts."""
+    return ", ".join(f"{rig['base_port']} ({rig['scenario']}, {rig['run']})" for rig in entries)
 
 
 def rig_file_entry(rig: Rig) -> dict[str, Any]:
@@ -174,9 +183,13 @@ class ControlClient:
         """Return the robot's status. Raises `LiveError`."""
         return decode_status(self.raw_status())
 
-    def raw_status(self) -> dict[str, Any]:
+    def raw_status(self, timeout_s: float | None = None) -> dict[str, Any]:
         """Return the status as the plant sent it, including keys that this release ignores."""
-        return self._request(STATUS)
+        return self._request(STATUS, timeout_s)
+
+    def is_gone(self) -> bool:
+        """Return whether the run has ended, as opposed to being slow or not yet started."""
+        return self._deregistered() or (self._has_answered and self._port_closed())
 
     def newest_events(self) -> dict[str, Any]:
         """Return the plant's event count (`recorded`) and its `newest` events with their ticks."""
@@ -232,7 +245,7 @@ class ControlClient:
                 raise LiveError(ExitCode.REJECTED, line)
             time.sleep(POLL_INTERVAL_S)
 
-    def _request(self, request: str) -> dict[str, Any]:
+    def _request(self, request: str, timeout_s: float | None = None) -> dict[str, Any]:
         """Send a request and return the reply.
 
         Retransmissions carry the same request number, so the plant executes the request only once.
@@ -246,7 +259,7 @@ class ControlClient:
             raise LiveError(ExitCode.REJECTED, line)
         key = keys.status(self.rig.name) if read_only else keys.control(self.rig.name)
         payload = encode_control_request(request, secrets.randbelow(NUMBER_MAX + 1))
-        deadline = time.monotonic() + REPLY_TIMEOUT_S
+        deadline = time.monotonic() + (timeout_s or REPLY_TIMEOUT_S)
         while time.monotonic() < deadline:
             try:
                 replies = self.session.get(key, payload=payload, timeout=RETRANSMIT_AFTER_S)

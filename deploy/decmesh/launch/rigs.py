@@ -11,7 +11,7 @@
 import errno
 import json
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +27,7 @@ from protocol.process.rig_folder import (
     locked_rig_file,
     open_rig_file,
     rig_folder,
+    shared_scenario,
     try_lock,
 )
 from protocol.robot.scenario import Scenario
@@ -77,8 +78,20 @@ def claim(
     fixed = not apart and len(here) <= rig.boards
     if by_hand:  # The boards may already be running, and listen on their ports.
         here, fixed = [0], bool(scenario.rig.addresses)
-    with claim_ports(rig, run_folder, name=scenario.name, here=here, fixed=fixed) as base_port:
-        yield replace(scenario, rig=replace(scenario.rig, base_port=base_port))
+    with claim_ports(
+        rig,
+        run_folder,
+        name=scenario.name,
+        here=here,
+        fixed=fixed,
+        scenario=scenario,
+        by_hand=by_hand,
+    ) as base_port:
+        yield _at_port(scenario, base_port)
+
+
+def _at_port(scenario: Scenario, base_port: int) -> Scenario:
+    return replace(scenario, rig=replace(scenario.rig, base_port=base_port))
 
 
 @contextmanager
@@ -89,26 +102,34 @@ def claim_ports(
     name: str,
     here: Sequence[int] | None = None,
     fixed: bool = False,
+    scenario: Scenario | None = None,
+    by_hand: bool = False,
 ) -> Iterator[int]:
     """Reserve consecutive ports for all processes, and yield the first.
 
     `name` is the scenario name recorded in the rig file. `here` lists the processes that listen on
-    this machine; None means all. With `fixed`, only the rig's base port is tried. Raises
-    `NoPortsError`.
+    this machine; None means all. With `fixed`, only the rig's base port is tried. `scenario` is
+    shared with the boards that the user starts. Raises `NoPortsError`.
     """
-    with _rig_folder_errors(), folder_locked():
+    with _rig_folder_errors(), folder_locked(), ExitStack() as stack:
         all_processes = range(rig.boards + 1)
         base_port = _free_base_port(rig, all_processes if here is None else here, fixed=fixed)
         placed = rig._replace(base_port=base_port)
         prepare_credentials(placed)  # Clients need them as soon as the rig file exists.
         path = folder() / f"{base_port}.json"
-        file = locked_rig_file(path, describe_rig(placed, name, run_folder))
+        description = describe_rig(placed, name, run_folder)
+        if scenario is not None:
+            shared = shared_scenario(_at_port(scenario, base_port), by_hand=by_hand)
+            description |= stack.enter_context(shared)
+        file = locked_rig_file(path, description)
+        scenario_copy = stack.pop_all()
     with file:
         try:
             yield base_port
         finally:
             with _rig_folder_errors(), folder_locked():
                 path.unlink(missing_ok=True)
+                scenario_copy.close()
                 delete_credentials(placed)
 
 

@@ -324,6 +324,8 @@ def unplug(
 ) -> None:
     """Unplug a board by killing its process.
 
+    A board that was started by hand leaves the run and waits for a plug.
+
     Example: decmesh unplug knee --for 1s
     """
     _send_for_joint(joint, events.Unplug, rig, duration, as_json=as_json)
@@ -337,7 +339,7 @@ def plug(
 ) -> None:
     """Plug a new board into a joint that has none, or a module into a free socket.
 
-    If the boards were started manually, prints the command to start one.
+    If the board must be started by hand, prints the command for that.
 
     Example: decmesh plug knee
     """
@@ -360,22 +362,39 @@ def status(
             "--zenoh-config", help="Print a configuration for connecting other Zenoh tools."
         ),
     ] = False,
+    wait: Annotated[
+        bool, typer.Option("--wait", help="Wait until the plant and all boards are running.")
+    ] = False,
+    timeout: Annotated[
+        str | None,
+        typer.Option(
+            metavar="TIME", help="With --wait: exit with code 5 after this time. Default: never."
+        ),
+    ] = None,
 ) -> None:
     """Show the current tick, the boards, the links and any late boards.
 
-    Example: decmesh status
+    Example: decmesh status --wait --timeout 30s
     """
     from decmesh.launch import control_client
+    from decmesh.launch.waiting import wait_until_running
 
+    if timeout is not None and not wait:
+        raise typer.BadParameter(f"--timeout {timeout} needs --wait; add it")
+    timeout_s = math.inf if timeout is None else quantity(timeout, "time")
+    if timeout_s < 0.0:
+        raise typer.BadParameter(f"{timeout} is negative; use e.g. 30s", param_hint="--timeout")
+    reply = wait_until_running(rig, timeout_s) if wait else None
     if zenoh_config:
         print_json(control_client.tools_config(control_client.find_rig(rig)))
         return
-    with control_client.ControlClient(control_client.find_rig(rig)) as client:
-        if as_json:
-            print_json(client.raw_status())
-            return
-        reply = client.status()
-    for renderable in render_status(reply):
+    if reply is None:
+        with control_client.ControlClient(control_client.find_rig(rig)) as client:
+            reply = client.raw_status()
+    if as_json:
+        print_json(reply)
+        return
+    for renderable in render_status(control_client.decode_status(reply)):
         if isinstance(renderable, Table):
             out.print(renderable)
         else:

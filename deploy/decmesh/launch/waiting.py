@@ -1,0 +1,137 @@
+"""Waits for robots on this machine, so that their processes and scripts can start in any order."""
+
+import math
+import time
+from collections.abc import Callable
+from typing import Any
+
+from decmesh.launch import rigs
+from decmesh.launch.control_client import (
+    REPLY_TIMEOUT_S,
+    ControlClient,
+    LiveError,
+    NoRobotError,
+    decode_status,
+    find_rig,
+    rig_choices,
+    rig_file_entry,
+)
+from protocol.process.addresses import is_loopback
+from protocol.process.exit_codes import ExitCode
+from protocol.wire.status import RobotStatus
+from protocol.wire.wiring import Rig
+
+POLL_S = 0.1
+VACANCY_POLL_S = 0.5
+"""Longer than `POLL_S`, because each poll opens a session to every robot."""
+VACANCY_WITHIN_S = 15.0
+"""A board that no running robot needs may be a duplicate, so its wait for another plant ends."""
+REPLY_TIMEOUT_S_MIN = 0.5
+
+
+def wait_for_plant(joint: str, selector: str | None, log: Callable[[str], None]) -> dict[str, Any]:
+    """Return the rig file of the robot that a board should join. Raises `LiveError`."""
+    if selector is None:
+        return _wait_for_vacancy(joint, log)
+    if not (entry := _selected_entry(selector)):
+        others = f"; running: {rig_choices(running)}" if (running := rigs.running()) else ""
+        log(f"waiting for a plant that matches {selector!r} on this machine{others}")
+    while not entry:
+        time.sleep(POLL_S)
+        entry = _selected_entry(selector)
+    return entry
+
+
+def _selected_entry(selector: str | None) -> dict[str, Any]:
+    try:
+        rig = find_rig(selector)
+    except NoRobotError:
+        return {}
+    entry = rig_file_entry(rig)
+    if not entry and not is_loopback(rig.host):
+        line = f"the scenario of the plant at {rig.host}:{rig.base_port} is unknown; use --scenario"
+        raise LiveError(ExitCode.BAD_INPUT, line)
+    return entry
+
+
+def _wait_for_vacancy(joint: str, log: Callable[[str], None]) -> dict[str, Any]:
+    """Wait for a robot that needs this board. On timeout, leave the rejection to the plant."""
+    logged, since_s = "", time.monotonic()
+    while True:
+        running = rigs.running()
+        vacant = [entry for entry in running if _needs_board(entry, joint)]
+        vacant = [entry for entry in vacant if entry.get("by_hand")] or vacant
+        if len(vacant) > 1:
+            line = f"several robots need a board for {joint}; choose with --rig"
+            raise LiveError(ExitCode.BAD_INPUT, f"{line}: {rig_choices(vacant)}")
+        if vacant:
+            return vacant[0]
+        line = "waiting for a plant on this machine; start decmesh plant, or add --scenario"
+        if running:
+            line = (
+                f"no free joint {joint!r} in {rig_choices(running)}; waiting for a plant that has"
+                f" one for {VACANCY_WITHIN_S:g} s (with --rig, without a limit)"
+            )
+        if line != logged:
+            log(line)
+            logged, since_s = line, time.monotonic()
+        if time.monotonic() - since_s > VACANCY_WITHIN_S and (entry := _selected_entry(None)):
+            return entry
+        time.sleep(VACANCY_POLL_S if running else POLL_S)
+
+
+def _needs_board(entry: dict[str, Any], joint: str) -> bool:
+    """Return whether a robot's joint has no board, and no launcher is about to start one."""
+    try:
+        with ControlClient(find_rig(str(entry["base_port"]))) as client:
+            status = client.status()
+    except LiveError:
+        return False
+    board = next((board for board in status.boards if board.joint == joint), None)
+    if board is None or board.state != "absent":
+        return False
+    return entry.get("by_hand", True) or joint not in (status.missing or ())
+
+
+def wait_until_running(selector: str | None, timeout_s: float = math.inf) -> dict[str, Any]:
+    """Return the first status reply in which all boards are running.
+
+    Raises `LiveError` after the timeout, or if the run ends first.
+    """
+    deadline_s = time.monotonic() + timeout_s
+
+    def pause(reason: str) -> None:
+        if time.monotonic() >= deadline_s:
+            raise LiveError(ExitCode.PEER_LOST, f"timeout after {timeout_s:g} s: {reason}")
+        time.sleep(POLL_S)
+
+    with ControlClient(_wait_for_rig(selector, pause)) as client:
+        while True:
+            left_s = max(deadline_s - time.monotonic(), REPLY_TIMEOUT_S_MIN)
+            try:
+                reply = client.raw_status(min(left_s, REPLY_TIMEOUT_S))
+            except LiveError as error:
+                if client.is_gone():
+                    raise
+                pause(str(error))
+                continue
+            if not (joints := not_running(decode_status(reply))):
+                return reply
+            pause(f"still waiting for {', '.join(joints)}")
+
+
+def _wait_for_rig(selector: str | None, pause: Callable[[str], None]) -> Rig:
+    while True:
+        try:
+            return find_rig(selector)
+        except NoRobotError as error:
+            pause(str(error))
+
+
+def not_running(status: RobotStatus) -> list[str]:
+    """Return the joints whose boards have yet to start or have failed, except empty sockets."""
+    # A paused robot runs no tick, so its boards cannot get beyond enrolment.
+    paused = status.paused and status.begun
+    pending = ("absent", "fault") if paused else ("absent", "fault", "enrolling", "syncing")
+    boards = (board for board in status.boards if board.module is not None)
+    return status.missing or [board.joint for board in boards if board.state in pending]
