@@ -130,10 +130,13 @@ def ignore_signals() -> None:
         signal.signal(number, signal.SIG_IGN)
 
 
-def stop_at_end_of_input(on_line: Callable[[str], None] = lambda _line: None) -> None:
+def stop_at_end_of_input(
+    on_line: Callable[[str], None] = lambda _line: None, *, forced: bool = True
+) -> None:
     """Stop this process when its standard input closes, e.g. because its parent died.
 
-    Until then, each input line is passed to `on_line` on a background thread.
+    Until then, each input line is passed to `on_line` on a background thread. If `forced`, the
+    process has only `STOP_TIMEOUT_S` to clean up.
     """
 
     def watch() -> None:
@@ -143,8 +146,9 @@ def stop_at_end_of_input(on_line: Callable[[str], None] = lambda _line: None) ->
             for line in lines:
                 on_line(line.decode("utf-8", "replace"))
         os.kill(os.getpid(), signal.SIGTERM)
-        time.sleep(STOP_TIMEOUT_S)
-        os._exit(signal.SIGTERM)
+        if forced:
+            time.sleep(STOP_TIMEOUT_S)
+            os._exit(signal.SIGTERM)
 
     threading.Thread(target=watch, name="lifeline", daemon=True).start()
 

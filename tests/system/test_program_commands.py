@@ -15,6 +15,7 @@ def test_boards_find_the_plant_and_a_killed_one_can_be_restarted(
 ) -> None:
     rig = make_rig()
     monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))  # Hides the robots of other tests.
+    monkeypatch.chdir(tmp_path)
     spool = tmp_path / "run.spool"
     ankle = rig.start("decmesh", "board", "ankle")
     eventually(lambda: "waiting for a plant" in output_of(ankle))
@@ -36,13 +37,14 @@ def test_boards_find_the_plant_and_a_killed_one_can_be_restarted(
 def test_the_final_output_names_an_abandoned_event_and_unchecked_warnings(
     make_rig: Callable[..., Rig],
 ) -> None:
-    rig = make_rig("run.duration_s=0.1", 'event=[{at_s=0.05, do="unplug", joint="hip"}]')
+    plug = 'event=[{at_s=0.05, do="plug", joint="neck", module="head"}]'
+    rig = make_rig("run.duration_s=0.1", plug, source="add-module")
     plant = rig.plant("--plug-within", "100ms")
-    for joint in rig.scenario.joints:
+    for joint in ("ankle", "knee", "hip"):
         rig.board(joint)
     assert plant.wait(TIMEOUT_S) == ExitCode.OK
     warnings, abandoned, result = output_of(plant).splitlines()[-3:]
     assert "warnings are not checked" in warnings
     assert "decmesh run SCENARIO --by-hand" in warnings, "the temporary spool is deleted"
-    assert "abandoned: hip could not be unplugged" in abandoned
+    assert "abandoned: neck could not be plugged" in abandoned
     assert result.endswith("but 1 event was abandoned")

@@ -113,7 +113,7 @@ def test_a_long_error_wraps_between_words(start: Start) -> None:
 
 def test_by_hand_until_ctrl_c(narrow: Start, tmp_path: Path) -> None:
     with narrow(f"run paper --by-hand {ENDLESS} --out run") as screen, ExitStack() as boards:
-        screen.wait_for("start the boards: decmesh board ankle --scenario")
+        screen.wait_for("start the boards: decmesh board ankle")
         for joint in ("ankle", "knee", "hip"):
             command = [sys.executable, "-m", "module_agent", joint, "--scenario"]
             board = subprocess.Popen([*command, tmp_path / "run" / "scenario.json"])

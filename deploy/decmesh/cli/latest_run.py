@@ -60,7 +60,7 @@ def latest_run() -> Path:
             starts[noted] = max(starts.get(noted, 0), noted_ns)
         elif noted_ns >= max(starts.values(), default=0):
             skipped.append(
-                "a plant that was started without --spool and has no recording"
+                "a plant that has no recording"
                 if noted is None
                 else f"{noted}, which was moved or deleted"
             )

@@ -71,7 +71,7 @@ class Processes:
 
     A context manager; no child remains after exit. With `by_hand`, only the plant is started, and
     the user starts the boards as its output instructs. Built-in boards get realtime priority if the
-    plant does.
+    plant does. A `spool` outside the folder gets a symbolic link in it.
     """
 
     def __init__(
@@ -85,6 +85,7 @@ class Processes:
         by_hand: bool = False,
         hosts: Hosts | None = None,
         gdb: GdbTarget | None = None,
+        spool: Path | None = None,
     ) -> None:
         self.scenario = scenario
         self.folder = Path(os.path.abspath(folder))  # noqa: PTH100 - keeps symlinks unresolved
@@ -94,6 +95,7 @@ class Processes:
         self._hosts = hosts
         """The network namespaces in which to start the processes, if any."""
         self._gdb = gdb
+        self._spool = self.folder / SPOOL if spool is None else spool.absolute()
         self._boards = [] if twin or by_hand else scenario.joints
         self._lead = TWIN if twin else PLANT
         self._numbers = dict.fromkeys(self._boards, 0)
@@ -111,8 +113,10 @@ class Processes:
         self._check_certificates()
         with writing(self.folder), atomic_file(self.folder / SCENARIO) as file:
             file.write(canonical(self.scenario))
+            if self._spool != self.folder / SPOOL:
+                (self.folder / SPOOL).symlink_to(self._spool)
         module = "decmesh.launch.twin_process" if self._lead == TWIN else "plant_server"
-        options = ["--spool", str(self.folder / SPOOL), "--progress", *self.plant_options]
+        options = ["--spool", str(self._spool), "--progress", *self.plant_options]
         if self._gdb is not None and self._lead == TWIN:
             options += ["--gdb", *map(str, self._gdb)]
         first = self._boards[: len(self.scenario.built_in)]

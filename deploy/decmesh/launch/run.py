@@ -2,18 +2,31 @@
 
 from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from decmesh.launch.cable_loss import CableLoss, apply_losses
 from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.namespaces import virtual_hosts
 from decmesh.launch.processes import SCENARIO, LaunchWatch, Processes, RunFailedError
-from decmesh.launch.rigs import NoPortsError, claim, remote_boards
+from decmesh.launch.rigs import NoPortsError, claim, remote_boards, running
 from protocol.process import priority
 from protocol.process.exit_codes import ExitCode
 from protocol.process.start_hints import deployed_board_command
 from protocol.robot.scenario import Scenario
 
 SUMMARY = "summary.json"
+
+
+class Placement(NamedTuple):
+    """The places of a plant that other programs rely on."""
+
+    spool: Path | None = None
+    """A spool that is kept after the run. Its folder selects the robot in `--rig`."""
+    fixed_port: bool = False
+    """Whether a base port that is in use is an error. Otherwise the next free one is taken."""
+
+
+ANYWHERE = Placement()
 
 
 def run(
@@ -27,6 +40,7 @@ def run(
     watch: LaunchWatch,
     plant_options: Sequence[str] = (),
     gdb: GdbTarget | None = None,
+    placement: Placement = ANYWHERE,
 ) -> int:
     """Run a scenario and leave its spool in `folder`; return the exit code of the run.
 
@@ -57,14 +71,20 @@ def run(
             f" with --by-hand, then start each board on its host: decmesh board {joint}"
             " --scenario FILE",
         )
+    spool, port = placement.spool, scenario.rig.base_port
     try:
-        with (
-            claim(scenario, folder, by_hand=by_hand) as placed,
-            Processes(placed, folder, watch, plant_options, by_hand=by_hand, gdb=gdb) as processes,
-        ):
-            if by_hand:
-                watch.on_line(start_instructions(processes))
-            return processes.wait()
+        with claim(scenario, spool.parent if spool else folder, by_hand=by_hand) as placed:
+            if by_hand and placed.rig.base_port != port:
+                if placement.fixed_port:
+                    line = f"port {port} is in use; stop the other run or change rig.base_port"
+                    raise RunFailedError(ExitCode.NO_NETWORK, line)
+                watch.on_line(f"port {port} is in use; this robot uses {placed.rig.base_port}")
+            with Processes(
+                placed, folder, watch, plant_options, by_hand=by_hand, gdb=gdb, spool=spool
+            ) as processes:
+                if by_hand:
+                    watch.on_line(start_instructions(processes))
+                return processes.wait()
     except NoPortsError as error:
         raise RunFailedError(ExitCode.NO_NETWORK, str(error)) from error
 
@@ -80,5 +100,8 @@ def start_instructions(processes: Processes) -> str:
     if deployed is not None:
         return f"start the boards that are not running: {deployed}{also}"
     remote = [f"{joint} at {host}" for joint, host in remote_boards(processes.scenario)]
-    copies = f"; copy that file for {', '.join(remote)}" if remote else ""
+    if not remote:
+        rig = f" --rig {processes.scenario.rig.base_port}" if len(running()) > 1 else ""
+        return f"start the boards: decmesh board {joint}{rig}{also}"
+    copies = f"; copy that file for {', '.join(remote)}"
     return f"start the boards: decmesh board {joint} --scenario {scenario}{also}{copies}"

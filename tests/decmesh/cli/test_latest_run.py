@@ -64,7 +64,7 @@ def test_a_run_elsewhere_counts_only_for_the_folder_that_started_it(
         latest_run()
 
 
-@pytest.mark.parametrize(("newer", "reason"), [(Path("gone"), "deleted"), (None, "--spool")])
+@pytest.mark.parametrize(("newer", "reason"), [(Path("gone"), "deleted"), (None, "no recording")])
 def test_a_newer_run_without_a_recording_is_named(
     newer: Path | None, reason: str, capsys: pytest.CaptureFixture[str]
 ) -> None:

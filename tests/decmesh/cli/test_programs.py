@@ -31,6 +31,7 @@ PLANT = (
 BOARD = (
     "neck --scenario paper --set run.seed=2 --module head --gdb 0 --realtime-priority --lifeline"
 )
+RESULT_FLAGS = "--out", "--json", "--report", "--require", "--strict", "--allow", "--junit"
 PARSERS = {"plant": plant_program._arguments, "board": board_program._parse_arguments}
 
 
@@ -48,7 +49,8 @@ def test_the_program_gets_the_same_values_as_from_its_own_command_line(
 
 
 @pytest.mark.parametrize(
-    ("command", "added"), [("plant", {"--duration", "--loss", "--delay"}), ("board", {"--rig"})]
+    ("command", "added"),
+    [("plant", {"--duration", "--loss", "--delay", *RESULT_FLAGS}), ("board", {"--rig"})],
 )
 def test_a_command_has_all_flags_of_its_program(
     command: str,
@@ -71,7 +73,9 @@ def test_a_command_has_all_flags_of_its_program(
     [
         ("plant paper --scenario lossy", "omit one"),
         ("plant --pace fast", "invalid pace 'fast'"),
-        ("plant --patience 5", "invalid duration '5'"),
+        ("plant --patience soon", "invalid duration 'soon'"),
+        ("plant --progress --json", "omit --progress"),
+        ("plant --out a --spool a/run.spool", "omit --spool"),
         ("board", "joint"),
         ("board knee --gdb x", "invalid port 'x'"),
         ("board knee --set run.seed=2", "--set needs --scenario"),
@@ -88,8 +92,8 @@ def test_bad_input_starts_nothing(line: str, message: str, started: list[str]) -
 
 def test_the_plant_rejects_requirements_that_it_would_not_check(started: list[str]) -> None:
     Path("gate.toml").write_text('extends = "paper"\nrequire = ["several_enabled == 0"]\n')
-    with pytest.raises(typer.BadParameter, match="--by-hand"):
-        app(["plant", "gate.toml"], standalone_mode=False)
+    with pytest.raises(typer.BadParameter, match="omit --progress"):
+        app(["plant", "gate.toml", "--progress"], standalone_mode=False)
     assert not started
-    app(["plant", "gate.toml", "--set", "require=[]"], standalone_mode=False)
+    app(["plant", "gate.toml", "--progress", "--set", "require=[]"], standalone_mode=False)
     assert started[0] == "plant_server"

@@ -1,0 +1,102 @@
+"""`decmesh paper`: the paper's experiment, with both of its controllers."""
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Annotated
+
+import typer
+
+from decmesh.cli.recorded_run import RunOutcome, run_and_record
+from decmesh.cli.requirements import required
+from decmesh.cli.run import TwinOption
+from decmesh.cli.run_printing import print_losses, print_stopped
+from decmesh.cli.run_verdict import exit_code
+from decmesh.cli.strict import AllowOption, StrictOption
+from decmesh.cli.terminal import (
+    JsonOption,
+    OutOption,
+    SetOption,
+    out,
+    print_files,
+    print_json,
+)
+from decmesh.launch.emulation import check_emulation
+from decmesh.launch.folders import new_folder
+from protocol.process.stop_signals import (
+    StoppedError,
+)
+
+CONTROLLERS = ("original", "distributed")
+"""The runs of the paper's experiment, in order."""
+
+
+def paper(
+    scenario: Annotated[
+        str,
+        typer.Option(metavar="NAME", help="Interpretation of the paper to run: paper or paper-b."),
+    ] = "paper",
+    twin: TwinOption = False,
+    settings: SetOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    strict: StrictOption = False,
+    allow: AllowOption = None,
+) -> None:
+    """Run the paper's experiment and compare the results with its Table II.
+
+    Runs the original controller (all joints move at once) and the distributed
+    controller (the boards elect one joint to move), and writes the figures.
+
+    Example: decmesh paper
+    """
+    from decmesh.scenario.load import load
+    from decmesh.studies.planar_only import planar
+
+    scenarios = [
+        load(scenario, [*(settings or []), f"election.enabled={enabled}"])
+        for enabled in ("false", "true")
+    ]
+    required(planar(scenarios[0], "decmesh paper"), None, recorded=True)
+    check_emulation(scenarios[0])
+    folder = new_folder(out_folder, scenarios[0].name)
+    run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
+    runs: list[RunOutcome] = []
+    try:
+        for resolved, run_folder in zip(scenarios, run_folders, strict=True):
+            runs.append(run_and_record(resolved, run_folder, twin=twin, label=run_folder.name))
+            if runs[-1].stop is not None:
+                raise runs[-1].stop
+    except StoppedError:
+        print_stopped(runs, partial(_print_unfinished_paper, runs, as_json=as_json))
+        raise
+    original, distributed = runs
+    from decmesh.plots import figures
+
+    first, second = original.finished, distributed.finished
+    files = figures.write_experiment_figures(first.trajectory, second.trajectory, folder)
+    summaries = {"original": first.summary, "distributed": second.summary}
+    if as_json:
+        print_losses(first, second)
+        print_json({**summaries, "files": files})
+    else:
+        from decmesh.text.run_output import paper_output
+
+        out.print(paper_output(first.summary, second.summary))
+        print_files(files)
+    raise typer.Exit(exit_code(runs, strict=strict, allow=allow))
+
+
+def _print_unfinished_paper(runs: Sequence[RunOutcome], *, as_json: bool) -> None:
+    """Print the runs so far. Table II and the figures need both runs in full."""
+    summaries = {
+        name: outcome.finished.summary for name, outcome in zip(CONTROLLERS, runs, strict=False)
+    }
+    if as_json and runs:
+        print_losses(*(outcome.finished for outcome in runs))
+        print_json({**dict.fromkeys(CONTROLLERS), **summaries, "files": []})
+        return
+    for name, summary in summaries.items():
+        from decmesh.text.run_output import run_output
+
+        out.print(run_output(summary, name.capitalize()))
+        out.line()

@@ -1,0 +1,208 @@
+"""`decmesh plant`: a run whose boards the user starts, recorded and analysed like any other.
+
+Under another launcher (`--progress`), or without a usable folder, the command becomes the plant
+program, which analyses nothing.
+"""
+
+import os
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from tempfile import mkdtemp
+from typing import Annotated
+
+import typer
+
+from decmesh.cli.latest_run import remember_run
+from decmesh.cli.program_options import (
+    LifelineOption,
+    PriorityOption,
+    Text,
+    become,
+    checked_by,
+    program_options,
+)
+from decmesh.cli.recorded_run import run_and_record
+from decmesh.cli.requirements import JunitOption, RequireOption, required
+from decmesh.cli.run import ReportOption, zenoh_options
+from decmesh.cli.run_printing import run_and_print
+from decmesh.cli.run_shortcuts import (
+    DelayOption,
+    DurationOption,
+    LossOption,
+    load_with_shortcuts,
+    parse_shortcuts,
+    with_shortcuts,
+)
+from decmesh.cli.run_verdict import exit_code, with_junit
+from decmesh.cli.scenarios import complete_name
+from decmesh.cli.strict import AllowOption, StrictOption
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log
+from decmesh.failure import FailedError
+from decmesh.launch import rigs
+from decmesh.launch.folders import RUNS, new_folder
+from decmesh.launch.run import Placement
+from plant_server.spool.folder import create_spool_folder
+from protocol.process import durations, priority
+from protocol.process.exit_codes import ExitCode
+from protocol.process.stop_signals import stop_at_end_of_input
+from protocol.robot.scenario import Scenario
+
+
+def _time_option(meaning: str) -> object:
+    return typer.Option(metavar="TIME", callback=checked_by(durations.duration_s), help=meaning)
+
+
+ScenarioArgument = Annotated[
+    Text,
+    typer.Argument(
+        metavar="SCENARIO",
+        autocompletion=complete_name,
+        help="Scenario name, TOML file or resolved JSON file. Default: paper.",
+    ),
+]
+SpoolOption = Annotated[
+    Path | None,
+    typer.Option(metavar="FILE", help="Keep the raw recording here, e.g. first/run.spool."),
+]
+PaceOption = Annotated[
+    Text,
+    typer.Option(
+        metavar="FACTOR",
+        callback=checked_by(durations.pace),
+        help="Speed limit in simulated seconds per wall-clock second, e.g. 1.",
+    ),
+]
+TimeoutOption = Annotated[
+    Text, _time_option("Evict a board that is silent for this long, e.g. 200ms. Default: never.")
+]
+PlugWithinOption = Annotated[Text, _time_option("Timeout of a plug or unplug. Default: 60s.")]
+HoldOption = Annotated[bool, typer.Option("--hold", help="Pause at tick 0 until `decmesh resume`.")]
+ZenohConfigOption = Annotated[
+    Path | None, typer.Option(metavar="FILE", help="JSON5 file with extra Zenoh settings.")
+]
+ProgressOption = Annotated[
+    bool,
+    typer.Option("--progress", help="For a launcher: print tick and wall time, and no results."),
+]
+ByHandOption = Annotated[
+    bool, typer.Option("--by-hand", help="With --progress: the user starts the boards.")
+]
+
+
+def plant(
+    name: ScenarioArgument = None,
+    scenario: Annotated[Text, typer.Option(metavar="NAME", help="Same as the argument.")] = None,
+    duration: DurationOption = None,
+    loss: LossOption = None,
+    delay: DelayOption = None,
+    settings: SetOption = None,
+    out_folder: OutOption = None,
+    as_json: JsonOption = False,
+    report: ReportOption = False,
+    require: RequireOption = None,
+    strict: StrictOption = False,
+    allow: AllowOption = None,
+    junit: JunitOption = None,
+    spool: SpoolOption = None,
+    pace: PaceOption = None,
+    patience: TimeoutOption = None,
+    plug_within: PlugWithinOption = None,
+    hold: HoldOption = False,
+    zenoh_config: ZenohConfigOption = None,
+    realtime_priority: PriorityOption = False,
+    progress: ProgressOption = False,
+    by_hand: ByHandOption = False,
+    lifeline: LifelineOption = False,
+) -> None:
+    """Start the plant, which simulates the body once every joint has a board.
+
+    Start each board with decmesh board JOINT. When the run ends or is stopped,
+    the plant prints the results and writes the files of decmesh run.
+
+    Example: decmesh plant paper --pace 1
+    """
+    from decmesh.scenario.load import load
+
+    if name is not None and scenario is not None:
+        raise typer.BadParameter(f"both {name} and --scenario {scenario} were given; omit one")
+    if spool is not None and out_folder is not None:
+        raise typer.BadParameter("--out contains the whole recording; omit --spool")
+    source = next(text for text in (name, scenario, "paper") if text is not None)
+    shortcuts = parse_shortcuts(duration, loss, delay)
+    is_test, settings = bool(strict or require or junit), settings or []
+    loaded = load_with_shortcuts(load, source, shortcuts, settings, is_test=is_test)
+    resolved = required(loaded, require, recorded=True)
+    options = program_options(pace=pace, patience=patience, plug_within=plug_within, hold=hold)
+    options += program_options(zenoh_config=zenoh_config, realtime_priority=realtime_priority)
+    needs_results = bool(is_test or resolved.requirements or out_folder or as_json or report)
+    if progress and needs_results:
+        raise typer.BadParameter(
+            "--progress leaves requirements, --strict, --junit, --out, --json and --report to the"
+            " launcher; omit --progress"
+        )
+    if not progress:
+        _check_plant(resolved, spool, zenoh_config, realtime_priority=realtime_priority)
+    folder = None if progress else _run_folder(out_folder, resolved.name, needed=needs_results)
+    if folder is None:
+        options += program_options(scenario=source, spool=spool, progress=progress)
+        options += program_options(by_hand=by_hand, lifeline=lifeline)
+        options += (f"--set={text}" for text in with_shortcuts(source, shortcuts, settings))
+        remember_run(spool)
+        become("plant_server", options)
+    else:
+        if lifeline:
+            stop_at_end_of_input(forced=False)  # Saving a long run takes time.
+        placement = Placement(spool, fixed_port=_has_chosen_port(resolved))
+        launch = partial(run_and_record, resolved, twin=False, by_hand=True, label=resolved.name)
+        launch = partial(launch, plant_options=options, placement=placement)
+        if junit is not None:
+            launch = partial(with_junit, launch, junit, (allow or []) if strict else None)
+        outcome = run_and_print(launch, folder, as_json=as_json, report=report)
+        raise typer.Exit(exit_code([outcome], strict=strict, allow=allow))
+
+
+def _check_plant(
+    scenario: Scenario, spool: Path | None, zenoh_config: Path | None, *, realtime_priority: bool
+) -> None:
+    """Reject options with which the plant cannot start, before the run gets a folder."""
+    if realtime_priority:
+        priority.check_priority(in_realtime=scenario.realtime is not None)
+    if zenoh_config is not None:
+        zenoh_options(scenario, zenoh_config)
+    if spool is None:
+        return
+    if os.path.lexists(spool):
+        raise FailedError(ExitCode.NO_OUTPUT, f"{spool} already exists; use another --spool")
+    if problem := create_spool_folder(spool):
+        raise FailedError(ExitCode.NO_OUTPUT, problem)
+
+
+def _has_chosen_port(scenario: Scenario) -> bool:
+    from decmesh.scenario.tables import RigTable
+
+    return scenario.rig.base_port != RigTable().base_port
+
+
+def _run_folder(out: Path | None, name: str, *, needed: bool) -> Path | None:
+    """Return the folder of the run; None if the run cannot be recorded and need not be."""
+    try:
+        rigs.folder()
+        return _default_folder(name) if out is None else new_folder(out, name)
+    except FailedError as error:
+        if needed:
+            raise
+        log(f"this run gets no summary and no run.mcap: {error}")
+        return None
+
+
+def _default_folder(name: str) -> Path:
+    """Return a new folder in `RUNS`, or else among the temporary files. Raises `FailedError`."""
+    try:
+        return new_folder(None, name)
+    except FailedError:
+        with suppress(OSError):
+            folder = new_folder(Path(mkdtemp(prefix="decmesh-run-")), name)
+            log(f"cannot write to {RUNS}; recording to {folder} (--out selects another folder)")
+            return folder
+        raise

@@ -1,0 +1,183 @@
+"""One run of a command, from its launch to its `summary.json` and `run.mcap`."""
+
+import sys
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from decmesh.cli.latest_run import remember_run
+from decmesh.cli.terminal import (
+    log,
+)
+from decmesh.failure import FailedError
+from decmesh.launch.allocator import retain_freed_memory
+from decmesh.launch.cable_loss import CableLoss
+from decmesh.launch.debugging import GdbTarget
+from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
+from decmesh.launch.folders import release_claims
+from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
+from decmesh.launch.run import ANYWHERE, Placement
+from decmesh.launch.run import run as run_scenario
+from decmesh.progress import abandon_display, tick_progress
+from decmesh.scenario.stimulus_notes import stimulus_notes
+from plant_server.session.record import FELL
+from plant_server.session.termination import RUN_ENDS
+from protocol.process.exit_codes import ExitCode
+from protocol.process.stop_signals import (
+    StoppedError,
+    exit_on_signal,
+    signals_deferred,
+    stop_on_signals,
+)
+from protocol.robot.scenario import Scenario
+
+if TYPE_CHECKING:
+    from decmesh.metrics.results import FinishedRun
+
+END_OF_RUN_CODES = {row.code for row in RUN_ENDS}
+"""Exit codes with which a plant reports that its run has ended."""
+SLOW_TO_SAVE_TICKS = 10_000
+RECOVER_HINT = (
+    "run decmesh recover {} to build run.mcap from the recorded data (--out selects another folder)"
+)
+
+
+class StopCommandError(StoppedError):
+    """The run was ended by `decmesh stop`; the launcher itself received no signal."""
+
+
+class RunOutcome(NamedTuple):
+    """The exit code, analysis and output files of a finished run."""
+
+    code: int
+    finished: "FinishedRun"
+    files: list[Path]
+    stop: StoppedError | None = None
+    """The stop that ended the run, to be raised once the result is printed."""
+
+
+def run_and_record(
+    scenario: Scenario,
+    folder: Path,
+    *,
+    twin: bool,
+    by_hand: bool = False,
+    namespaces: bool = False,
+    cable_losses: Sequence[CableLoss] = (),
+    label: str,
+    plant_options: Sequence[str] = (),
+    gdb: GdbTarget | None = None,
+    placement: Placement = ANYWHERE,
+) -> RunOutcome:
+    """Run with a progress bar, then write `summary.json` and `run.mcap` from the spool.
+
+    A stopped run gets these files too. Raises `StoppedError` if it recorded nothing to summarise.
+    """
+    remember_run(folder)
+    _print_notes(scenario, folder, twin=twin)
+    stop_on_signals()
+    stop_type: type[StoppedError] = StopCommandError
+    with tick_progress(label, scenario) as bar:
+        try:
+            code = run_scenario(
+                scenario,
+                folder,
+                twin=twin,
+                by_hand=by_hand,
+                namespaces=namespaces,
+                cable_losses=cable_losses,
+                watch=LaunchWatch(bar, log, _preload_analysis),
+                plant_options=plant_options,
+                gdb=gdb,
+                placement=placement,
+            )
+            _abandon_on_signal(folder)  # Within the `try`, so that no signal can miss both.
+        except StoppedError:
+            code, stop_type = ExitCode.STOPPED, StoppedError
+            _abandon_on_signal(folder)
+    if code == ExitCode.STOPPED and bar.tick >= SLOW_TO_SAVE_TICKS:
+        log("stopping; saving the run so far (press Ctrl-C to skip this)")
+    finished, files = _write_results(folder, bar.tick)
+    if code == ExitCode.STOPPED:
+        if finished is None:
+            raise StoppedError
+        return RunOutcome(code, finished, files, stop_type() if files else StoppedError())
+    died = code < 0
+    code = ExitCode.PEER_LOST if died else code
+    ended = not died and code in END_OF_RUN_CODES
+    if finished is None:
+        line = "the run ended before any data was recorded"
+        raise RunFailedError(ExitCode.NO_OUTPUT if ended else code, line)
+    if ended and finished.summary["ending"] == FELL:  # The plant does not detect a collapse.
+        code = ExitCode.FELL
+    if ended and not (files and finished.recording.complete):
+        code = ExitCode.NO_OUTPUT
+    if died and not finished.recording.complete:
+        process, ticks = "in-process run" if twin else "plant", finished.trajectory.ticks
+        log(f"the {process} died; {ticks:,} {'tick was' if ticks == 1 else 'ticks were'} recorded")
+    return RunOutcome(code, finished, files)
+
+
+def _print_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
+    from decmesh.metrics.lost_events import unfinished_fault_notes
+    from decmesh.scenario.requirements import requirement_notes
+
+    size = expected_size(scenario, twin=twin)
+    notes = [*stimulus_notes(scenario), *unfinished_fault_notes(scenario)]
+    notes += requirement_notes(scenario.requirements)
+    for line in (*size_notes(size), *space_warnings(size, folder), *notes):
+        log(line)
+
+
+def _preload_analysis() -> None:
+    """Import the analysis modules while the processes start, to save time after the run."""
+    with signals_deferred:  # A stopped run needs these modules fully imported.
+        import decmesh.metrics.results
+        import decmesh.text.run_output  # noqa: F401 - loaded ahead of their use
+
+
+def _write_results(folder: Path, reached_tick: int) -> "tuple[FinishedRun | None, list[Path]]":
+    """Analyse a run and write its files. A write failure is reported but not raised.
+
+    The analysis is None if there is nothing to summarise.
+    """
+    finished: FinishedRun | None = None
+    files: list[Path] = []
+    try:
+        from decmesh.launch.twin import gc_disabled
+        from decmesh.metrics import results
+        from decmesh.recording.reading import collect
+
+        retain_freed_memory()
+        with gc_disabled():
+            source = results.open_spool(folder)
+            if source is None:
+                return None, []
+            with results.background_replay(source) as replayed:
+                with tick_progress("summary", source.scenario, reached_tick) as on_tick:
+                    finished = results.summarise_run(source, collect(source, on_tick=on_tick))
+                if finished is not None:
+                    ticks = finished.trajectory.ticks
+                    with tick_progress("run.mcap", source.scenario, ticks) as on_tick:
+                        files.extend(results.write(finished, folder, on_tick, replayed))
+    except OSError as error:
+        log(f"cannot write to {folder}: {error.strerror}; {RECOVER_HINT.format(folder)}")
+    except FailedError as error:
+        log(f"cannot write run.mcap: {error}; the raw data remains in {folder / SPOOL}")
+    return finished, files
+
+
+def _abandon_on_signal(folder: Path) -> None:
+    exit_on_signal(partial(_abandon_results, folder))
+
+
+def _abandon_results(folder: Path) -> None:
+    """Clean up after an interrupted analysis, and print how to recover the run."""
+    abandon_display()
+    if (folder / SPOOL).exists():
+        print(RECOVER_HINT.format(folder), file=sys.stderr)
+        for unfinished in folder.glob("*.unfinished"):
+            unfinished.unlink(missing_ok=True)
+    release_claims()
+    print("stopped", file=sys.stderr)
