@@ -49,7 +49,7 @@ LAYERS = (
     ("launch",),
     ("scenario", "scenarios"),
     ("tabular",),
-    ("atomic_file", "children", "extras", "progress"),
+    ("atomic_file", "children", "extras", "import_log", "progress"),
     ("controller", "failure", "packages", "stale_junit"),
 )
 """The parts of `decmesh`, from the top. A part imports only from lower layers."""

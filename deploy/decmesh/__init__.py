@@ -26,6 +26,7 @@ packages, that first use raises `ImportError`.
 
 from typing import TYPE_CHECKING, Any
 
+from decmesh.import_log import keep_sources
 from decmesh.packages import BOARD_NAMES, NAMES, shadowed_packages, shadowing_error
 
 if TYPE_CHECKING:
@@ -84,6 +85,8 @@ __all__ = [
     "stress",
     "study",
 ]
+
+keep_sources()
 
 
 def __getattr__(name: str) -> Any:

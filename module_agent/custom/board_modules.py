@@ -6,11 +6,12 @@
    for as long. Imports inside functions, `importlib` and `pickle` therefore find the board's copy.
 3. `sys.path` is private too, so the folder of one project cannot supply a module to the next.
 4. Python, installed libraries and decmesh are shared, and are never executed again.
+5. Each copy gets the values that the calling script has assigned in its own (`assignments`).
 """
 
 import os
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import lru_cache
@@ -19,6 +20,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any, NamedTuple, TypeVar
 
+from module_agent.custom.assignments import Assigner
 from module_agent.custom.user_code import is_installed, is_user_code, locations_of
 from protocol.process.interpreter import IMPORT_STATE_LOCK
 
@@ -30,10 +32,22 @@ _BOARD: "ContextVar[list[BoardModules] | None]" = ContextVar("board", default=No
 class SourceOnlyLoader(SourceFileLoader):
     """A loader that neither reads nor writes cached bytecode."""
 
+    def __init__(
+        self, name: str, path: str, assigner: Assigner, code: CodeType | None = None
+    ) -> None:
+        super().__init__(name, path)
+        self._assigner = assigner
+        self._code = code
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Execute a module, and apply its assignments before its importer can read it."""
+        super().exec_module(module)
+        self._assigner.add_module(self.name, self.path, module)
+
     def get_code(self, fullname: str) -> CodeType:
-        """Compile the file's present content."""
+        """Compile the file's present content, unless other code was given."""
         path = self.get_filename(fullname)
-        return _compiled(self.get_data(path), path)
+        return self._code or _compiled(self.get_data(path), path)
 
 
 @lru_cache(maxsize=256)
@@ -55,7 +69,10 @@ _SCANS: dict[frozenset[Path], _Scan] = {}
 class BoardModules:
     """The user's modules of one board. While `call` runs, it is also a finder of modules."""
 
-    def __init__(self) -> None:
+    def __init__(self, code: Mapping[str, CodeType] | None = None) -> None:
+        """`code` replaces the files of some modules, by name."""
+        self.assigner = Assigner()
+        self._code = code or {}
         self._modules: dict[str, ModuleType] = {}
         self._names: set[str] = set()
         self._packages: frozenset[Path] = frozenset()
@@ -120,7 +137,7 @@ class BoardModules:
             if is_user_code(name, locations, self._packages):
                 self._names.add(name)
                 if file and type(spec.loader) is SourceFileLoader:
-                    spec.loader = SourceOnlyLoader(name, file)
+                    spec.loader = SourceOnlyLoader(name, file, self.assigner, self._code.get(name))
             return spec
         return None
 

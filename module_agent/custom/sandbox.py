@@ -10,7 +10,7 @@
 """
 
 import traceback
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import cache, partial
 from hashlib import sha256
 from importlib.util import module_from_spec, spec_from_loader
@@ -18,6 +18,7 @@ from pathlib import Path, PurePath
 from types import TracebackType
 from typing import Any
 
+from module_agent.custom.assignments import Assigner, Assignment
 from module_agent.custom.board_modules import BoardModules, SourceOnlyLoader, board_modules
 from module_agent.custom.validation import valid_torque, valid_vote
 from module_agent.firmware.config import BoardConfig, Source
@@ -45,7 +46,7 @@ def summary(error: BaseException) -> list[str]:
     details = traceback.TracebackException(type(error), error, _custom_frames(error.__traceback__))
     *_, message = details.format_exception_only()
     lines = [message.strip()]
-    calls = list(reversed(details.stack))
+    calls = [call for call in reversed(details.stack) if call.filename not in _SANDBOX_FILES]
     if isinstance(error, SyntaxError):
         calls = [call for call in calls if not _is_loader(call.filename)]
         lines.append(f"{PurePath(error.filename or '').name}:{error.lineno}")
@@ -79,6 +80,11 @@ class _Sandboxed:
                 self._instance = self._modules.call(partial(cls, config, **params))
         except FAILURES as error:
             self._fault = fault(fault_code, error)
+
+    def assign(self, assignments: Sequence[Assignment]) -> None:
+        """Apply assignments that the calling script has made since the board started."""
+        if self._modules is not None:
+            self._modules.call(self._modules.assigner.update, assignments)
 
     def _call(self, method: str, argument: object) -> Any:
         if self._fault is not None:
@@ -139,11 +145,11 @@ def load(source: Source, modules: BoardModules | None = None) -> Any:
     """Execute a file and return its class. Raises `ScenarioError` or the file's own exception."""
     module_name, _, class_name = source.reference.partition(":")
     read(source)
-    loader = _Loader(module_name, source)
+    modules = modules or BoardModules()
+    loader = _Loader(module_name, source, modules.assigner)
     spec = spec_from_loader(module_name, loader)
     assert spec is not None
     module = module_from_spec(spec)
-    modules = modules or BoardModules()
     modules.add_root(Path(source.path).parents[module_name.count(".")], module_name)
     modules.call(modules.register, module_name, module)
     modules.call(loader.exec_module, module)
@@ -176,8 +182,8 @@ def read(source: Source) -> bytes:
 class _Loader(SourceOnlyLoader):
     """A loader that compiles exactly the verified bytes and ignores cached bytecode."""
 
-    def __init__(self, module_name: str, source: Source) -> None:
-        super().__init__(module_name, source.path)
+    def __init__(self, module_name: str, source: Source, assigner: Assigner) -> None:
+        super().__init__(module_name, source.path, assigner)
         self.source = source
 
     def get_data(self, path: str) -> bytes:

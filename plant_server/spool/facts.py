@@ -35,6 +35,8 @@ DISTRIBUTIONS = {
 }
 FAILSAFE_RULES = "failsafe_rules"
 """The version of the fail-operational rules. A recording without this fact has version 1."""
+ASSIGNED = "assigned"
+"""The names of the values that the calling script assigned in the modules of custom classes."""
 EPOCHS_FOLLOW_LAG = "epochs_follow_lag"
 """Present if a realtime recording's epochs include those that ended ahead of a lagging plant."""
 

@@ -18,9 +18,12 @@ import re
 import select
 import sys
 from collections.abc import Callable, Mapping
+from contextvars import ContextVar
 from typing import Any, TextIO
 
 STANDARD_DESCRIPTORS = range(3)
+CHILD_VARIABLES: ContextVar[tuple[tuple[str, str], ...]] = ContextVar("variables", default=())
+"""Further environment variables for the children that the current thread starts."""
 _CONTROL_CHARACTERS = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]"
 )
@@ -182,7 +185,8 @@ def write_utf8() -> None:
 
 def child_environment(**defaults: str) -> Mapping[str, str]:
     """Return the environment for a child whose output this process reads as UTF-8."""
-    return {**defaults, **os.environ, "PYTHONIOENCODING": "utf-8:backslashreplace"}
+    further = dict(CHILD_VARIABLES.get())
+    return {**defaults, **os.environ, **further, "PYTHONIOENCODING": "utf-8:backslashreplace"}
 
 
 def _guarded(

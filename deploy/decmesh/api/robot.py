@@ -2,13 +2,13 @@
 
 import operator
 import time
-from collections.abc import Mapping
 from os import PathLike, fspath
 from typing import Any
 
 import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
+from decmesh.api.assigned import ScriptParts, assigned_facts
 from decmesh.api.collapse_watch import CollapseWatch
 from decmesh.api.in_process_run import InProcessRun
 from decmesh.api.result import Result
@@ -24,10 +24,7 @@ from decmesh.scenario.load import event_context_of
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.validation_errors import error_lines
 from decmesh.tabular.columns import Floats
-from module_agent.assembly import SANDBOXED, SandboxedParts, build_board
-from module_agent.custom.sandbox import SandboxedController, SandboxedRule
-from module_agent.firmware.config import BoardConfig, Source
-from module_agent.firmware.controller import Controller, ElectionRule
+from module_agent.assembly import build_board
 from plant_server.body.stance import Stance
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
@@ -43,22 +40,6 @@ from protocol.wire.frames import Report, decode_report
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
 NATIVE_TICKS_MIN = 6
 """For fewer ticks, the hand-over to the native loop takes longer than it saves."""
-
-
-class ObjectParts(SandboxedParts):
-    """Builds custom servos and rules from `classes`, or from their files if they are not there."""
-
-    def __init__(self, classes: Mapping[str, type]) -> None:
-        self._classes = classes
-
-    def servo(self, source: Source, config: BoardConfig, _incarnation: int) -> Controller:
-        """Build a board's custom servo."""
-        return SandboxedController(self._classes.get(source.reference, source), config)
-
-    def rule(self, source: Source, config: BoardConfig, _incarnation: int) -> ElectionRule:
-        """Build a board's custom election rule."""
-        cls = self._classes.get(source.reference, source)
-        return SandboxedRule(cls, config, config.rule_params)
 
 
 class Robot:
@@ -100,9 +81,12 @@ class Robot:
                 "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
             )
         check_emulation(self.scenario)
-        self._twin = Twin(
-            self.scenario, build_board, custom=ObjectParts(classes) if classes else SANDBOXED
-        )
+        self._custom = ScriptParts(self.scenario, classes)
+        with self._custom.running():
+            self._start()
+
+    def _start(self) -> None:
+        self._twin = Twin(self.scenario, build_board, custom=self._custom)
         self._twin_reports = TwinReports(self.scenario, self._twin.boards)
         self._reports: list[tuple[int, Report]] = []
         self._forwarded: list[tuple[int, bytes]] = []
@@ -203,7 +187,7 @@ class Robot:
 
         """
         start_s, stop_tick = time.perf_counter(), self.tick + operator.index(ticks)
-        with gc_disabled():
+        with self._custom.running(), gc_disabled():
             while self.tick < stop_tick and not self.over:
                 self._advance(stop_tick - self.tick)
         self._elapsed_s += time.perf_counter() - start_s
@@ -347,6 +331,7 @@ class Robot:
     def result(self) -> Result:
         """Return the result so far. Its data is available only after the first `step`."""
         self._collect_reports(final=True)
+        self._custom.check_large_values()
         return self._result()
 
     def _result(self) -> Result:
@@ -354,7 +339,7 @@ class Robot:
         outcome = self._plant.outcome(self._elapsed_s, None if self.over else STOPPED)
         spool = Spool(
             self.scenario,
-            self._facts,
+            self._facts | assigned_facts(self._custom.values),
             [],
             [],
             list(self._reports),

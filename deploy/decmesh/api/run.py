@@ -5,6 +5,7 @@ from os import PathLike
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from decmesh.api.assigned import assigned_facts, warn_about
 from decmesh.api.result import Result
 from decmesh.api.robot import Robot
 from decmesh.api.scenario import Changes, EditableScenario, resolve
@@ -13,6 +14,8 @@ from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import run as launch
 from decmesh.progress import tick_progress
 from decmesh.recording.time_range import TimeRange
+from decmesh.scenario.assigned.capture import AssignedValues
+from decmesh.scenario.assigned.children import passed_to_children
 from decmesh.scenario.class_objects import require_importable
 from plant_server.spool.spool import read_spool
 from protocol.process import priority
@@ -89,7 +92,9 @@ def load(
 def _run_in_processes(scenario: Scenario, plant_options: list[str]) -> Result:
     """Run the scenario with one process per board. All processes have exited on return."""
     check_emulation(scenario)
+    values = warn_about(AssignedValues(scenario.rig.sources))
     with (
+        passed_to_children(values.assignments),
         TemporaryDirectory(prefix="decmesh-") as directory,
         tick_progress(scenario.name, scenario) as on_tick,
     ):
@@ -97,7 +102,9 @@ def _run_in_processes(scenario: Scenario, plant_options: list[str]) -> Result:
         watch = LaunchWatch(on_tick, lambda line: print(line, file=sys.stderr))
         code = launch(scenario, folder, twin=False, watch=watch, plant_options=plant_options)
         try:
-            return Result(read_spool(folder / SPOOL)._replace(scenario=scenario))
+            spool = read_spool(folder / SPOOL)
+            facts = spool.facts | assigned_facts(values)
+            return Result(spool._replace(scenario=scenario, facts=facts))
         except (OSError, ValueError) as error:
             failure_code = code if code > ExitCode.OK else ExitCode.PEER_LOST
             raise RunFailedError(

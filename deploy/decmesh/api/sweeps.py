@@ -4,12 +4,15 @@ import operator
 import warnings
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from functools import partial
 from os import PathLike
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NoReturn
 
 from decmesh.api.argument_errors import with_arguments
+from decmesh.api.assigned import AssigningPool, CaseAssignments, run_assigned
 from decmesh.failure import FailedError
 from decmesh.sweep.journal import Journal, locked_folder
 from decmesh.sweep.pool import worker_pool
@@ -26,13 +29,16 @@ def open_sweep(
     *,
     name: str | None = None,
 ) -> Iterator[Sweep[Case, Result]]:
-    """Yield a sweep whose workers do not execute the main script.
+    """Yield a sweep whose workers do not execute the main script, but get its assigned values.
 
     Without `out`, its folder is a new one in `runs/` if it has a `name`, and else temporary.
     """
     workers = None if workers is None else whole_number("workers", workers)
+    assignments = CaseAssignments(experiment.sources_of)
+    experiment = replace(experiment, key=partial(assignments.journal_key, experiment.key))
+    work = partial(run_assigned, experiment.work)
     with ExitStack() as stack:
-        pool = worker_pool(experiment.work, scheduler, workers, import_main=False)
+        pool = AssigningPool(worker_pool(work, scheduler, workers, import_main=False), assignments)
         stack.enter_context(pool)
         is_kept = out is not None or name is not None
         target = out if is_kept else stack.enter_context(TemporaryDirectory(prefix="decmesh-"))

@@ -95,10 +95,16 @@ def replay(
     from decmesh.recording.replay.message_comparison import background_comparison
     from decmesh.recording.replay.verification import verify
     from decmesh.recording.source import RecordSource
+    from plant_server.spool.facts import ASSIGNED
 
     retain_freed_memory()
     source = RecordSource(recording or latest_run())
     custom = RecordedParts(source.head, permitted_files(source.scenario, controllers))
+    if controllers and isinstance(assigned := source.head.facts.get(ASSIGNED), list):
+        log(
+            f"the script of this run assigned {one_line(', '.join(map(str, assigned))):.400},"
+            " but a replay uses the files; write the same values there, or omit --controllers"
+        )
     with (
         background_comparison(source) as match,
         tick_progress("replay", source.scenario) as on_tick,

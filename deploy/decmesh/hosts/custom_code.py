@@ -24,7 +24,7 @@ FOLDER = "controllers"
 """Import root of custom code in a board's folder."""
 BOARD_PACKAGES = ("protocol", "module_agent")
 PACKAGES = (*BOARD_PACKAGES, "plant_server", "decmesh")
-INTERFACE_FILES = ("__init__.py", "controller.py", "packages.py")
+INTERFACE_FILES = ("__init__.py", "controller.py", "import_log.py", "packages.py")
 """The part of `decmesh` that every board gets: the interface of custom classes."""
 DATA_BYTES_MAX = 100_000_000
 

@@ -35,8 +35,12 @@ def check_in_subprocess(
     source: Source, interface: ControllerInterface, params: Mapping[str, Any]
 ) -> str | None:
     """Return why a class does not fit an interface or its `params`, or None if it fits."""
+    from decmesh.scenario.assigned.capture import AssignedValues  # noqa: PLC0415 - the child starts faster without it
+    from decmesh.scenario.assigned.children import passed_to_children  # noqa: PLC0415 - as above
+
     output: list[str] = []
-    with Children(_log) as children:
+    values = AssignedValues({source.reference.partition(":")[0]: source.path})
+    with passed_to_children(values.assignments), Children(_log) as children:
         children.start(
             source.reference,
             module_command(__name__, *source, *interface, json.dumps(params)),

@@ -5,7 +5,7 @@ whose key is already there is not run again, unless an input of its custom code 
 (`user_inputs`). Results do not depend on the number of workers.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from hashlib import sha256
@@ -65,13 +65,18 @@ class Experiment(Generic[Case, Result]):
     scenario: Callable[[Case], Scenario] | None = None
     """The scenario of a case. It is required if a case can have custom code, and must be picklable.
     """
-    custom_folder: Callable[[Case], Path | None] | None = None
-    """The folder of a case's custom code. It replaces `scenario` for cases that have none."""
+    sources: Callable[[Case], Mapping[str, str]] | None = None
+    """The files of a case's custom modules, by name. It replaces `scenario` if there is none."""
+
+    @property
+    def sources_of(self) -> Callable[[Case], Mapping[str, str]]:
+        """A picklable function that gives the files of a case's custom modules, by name."""
+        return self.sources or partial(_scenario_sources, self.scenario)
 
     @property
     def folder_of(self) -> Callable[[Case], Path | None]:
         """A picklable function that gives the folder of a case's custom code, if it has any."""
-        return self.custom_folder or partial(_scenario_folder, self.scenario)
+        return partial(_first_folder, self.sources_of)
 
     @property
     def work(self) -> Callable[[tuple[int, Case]], FinishedCase[Result]]:
@@ -86,8 +91,12 @@ class Experiment(Generic[Case, Result]):
         return self.folder_of(numbered_case[1]) is None
 
 
-def _scenario_folder(scenario: Callable[[Case], Scenario] | None, case: Case) -> Path | None:
-    return None if scenario is None else user_inputs.custom_folder(scenario(case))
+def _scenario_sources(scenario: Callable[[Case], Scenario] | None, case: Case) -> Mapping[str, str]:
+    return {} if scenario is None else scenario(case).rig.sources
+
+
+def _first_folder(sources_of: Callable[[Case], Mapping[str, str]], case: Case) -> Path | None:
+    return next((Path(file).parent for file in sources_of(case).values()), None)
 
 
 def _run_case(

@@ -2,7 +2,6 @@
 
 from functools import lru_cache
 from hashlib import sha256
-from pathlib import Path
 
 from msgspec import convert
 
@@ -34,9 +33,9 @@ def _decode(batch: EpochBatch, entry: Entry) -> BatchResult:
     return BatchResult(batch.case, epochs)
 
 
-def _custom_folder(batch: EpochBatch) -> Path | None:
+def _sources(batch: EpochBatch) -> dict[str, str]:
     source = batch.case.variant.protocol.source
-    return None if source is None else Path(source.path).parent
+    return {} if source is None else {source.reference.partition(":")[0]: source.path}
 
 
 EPOCH_BATCHES = Experiment[EpochBatch, BatchResult](
@@ -44,5 +43,5 @@ EPOCH_BATCHES = Experiment[EpochBatch, BatchResult](
     key=_digest,
     encode=lambda result: None if result.failure else {"epochs": result.epochs},
     decode=_decode,
-    custom_folder=_custom_folder,
+    sources=_sources,
 )

@@ -1,0 +1,137 @@
+"""The delivery of a script's assigned values and class objects to robots and workers."""
+
+import warnings
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager, nullcontext
+from hashlib import sha256
+from inspect import currentframe
+from pathlib import Path
+from traceback import walk_stack
+from typing import Any, Generic, Self
+
+from decmesh.launch.workers import LostWorkError, Result, Work, WorkerPool, raise_lost_work
+from decmesh.scenario.assigned.capture import AssignedValues
+from decmesh.scenario.assigned.imports import Sources
+from module_agent.assembly import SandboxedParts
+from module_agent.custom.assignments import Assignment, applied
+from module_agent.custom.sandbox import IN_MEMORY, SandboxedController, SandboxedRule, check
+from module_agent.firmware.config import BoardConfig, Source, board_config
+from module_agent.firmware.controller import Controller, ElectionRule
+from plant_server.spool.facts import ASSIGNED
+from protocol.robot.scenario import Scenario
+
+
+def warn_about(values: AssignedValues) -> AssignedValues:
+    """Issue the new notes as warnings at the user's call; return `values`."""
+    while values.notes:
+        files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
+        package = Path(__file__).parents[1]
+        level = max(i for i, file in enumerate(files) if file.is_relative_to(package)) + 2
+        warnings.warn(values.notes.pop(0), stacklevel=level)
+    return values
+
+
+def assigned_facts(values: AssignedValues) -> dict[str, list[str]]:
+    """Return the recording's fact with the names of the assigned values, if there are any."""
+    names = sorted(assignment.name for assignment in values.assignments)
+    return {ASSIGNED: names} if names else {}
+
+
+class ScriptParts(SandboxedParts):
+    """Builds servos and rules from `classes`, or else from their files and the assigned values."""
+
+    def __init__(self, scenario: Scenario, classes: Mapping[str, type]) -> None:
+        sources = {name: file for name, file in scenario.rig.sources.items() if file != IN_MEMORY}
+        used = [scenario.election.rule, *(board.controller for board in scenario.boards)]
+        for joint in scenario.joints if sources and not classes else ():
+            check(board_config(scenario, joint))
+        self.values = AssignedValues(sources)
+        self._has_named = any(custom and custom.reference not in classes for custom in used)
+        self._classes = classes
+        self._built: dict[tuple[int, str], SandboxedController | SandboxedRule] = {}
+        self._warn()
+
+    def servo(self, source: Source, config: BoardConfig, _incarnation: int) -> Controller:
+        """Build a board's custom servo."""
+        with applied(self.values.assignments):
+            servo = SandboxedController(self._classes.get(source.reference, source), config)
+        self._built[config.index, "servo"] = servo
+        return servo
+
+    def rule(self, source: Source, config: BoardConfig, _incarnation: int) -> ElectionRule:
+        """Build a board's custom election rule."""
+        cls = self._classes.get(source.reference, source)
+        with applied(self.values.assignments):
+            rule = SandboxedRule(cls, config, config.rule_params)
+        self._built[config.index, "rule"] = rule
+        return rule
+
+    def running(self) -> AbstractContextManager[None]:
+        """Pass on new assignments, and return the context in which the boards may run."""
+        if new := self.values.update():
+            for part in self._built.values():
+                part.assign(new)
+        self._warn()
+        return self.values.ignoring_changes() if self._classes else nullcontext()
+
+    def check_large_values(self) -> None:
+        """Compare the values that are too large to compare in every step."""
+        self.values.check_large_values(shared=bool(self._classes))
+        self._warn()
+
+    def _warn(self) -> None:
+        """Warn about values that boards lack. Class objects use the script's own modules."""
+        if self._has_named:
+            warn_about(self.values)
+
+
+class CaseAssignments:
+    """The assignments for each case of a sweep."""
+
+    def __init__(self, sources_of: Callable[[Any], Sources]) -> None:
+        self._sources_of = sources_of
+        self._known: dict[frozenset[tuple[str, str]], list[Assignment]] = {}
+
+    def of(self, case: object) -> list[Assignment]:
+        """Return the assignments for a case's custom classes."""
+        sources = self._sources_of(case)
+        if (key := frozenset(sources.items())) not in self._known:
+            self._known[key] = warn_about(AssignedValues(sources)).assignments
+        return self._known[key]
+
+    def journal_key(self, plain_key: Callable[[Any], str], case: object) -> str:
+        """Return a key that covers the assignments; without any, the plain one."""
+        values = sorted((item.name, item.fingerprint) for item in self.of(case))
+        key = plain_key(case)
+        return sha256(ascii((key, values)).encode()).hexdigest() if values else key
+
+
+def run_assigned(work: Callable[[Work], Result], task: tuple[list[Assignment], Work]) -> Result:
+    """Run a task of an `AssigningPool` in a worker."""
+    with applied(task[0]):
+        return work(task[1])
+
+
+class AssigningPool(Generic[Result]):
+    """A `WorkerPool` that sends each numbered case with its assignments to `run_assigned`."""
+
+    def __init__(self, pool: WorkerPool[Any, Result], assignments: CaseAssignments) -> None:
+        self._pool = pool
+        self._assignments = assignments
+
+    def __enter__(self) -> Self:
+        self._pool.__enter__()
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self._pool.__exit__(*error)
+
+    def run_tasks(
+        self,
+        tasks: Iterable[tuple[int, Any]],
+        on_result: Callable[[Result], object],
+        on_lost: Callable[[Any, LostWorkError], Result] = raise_lost_work,
+    ) -> tuple[list[Result], bool]:
+        """Run all tasks; see `WorkerPool.run_tasks`."""
+        paired = ((self._assignments.of(task[1]), task) for task in tasks)
+        return self._pool.run_tasks(paired, on_result, lambda pair, error: on_lost(pair[1], error))

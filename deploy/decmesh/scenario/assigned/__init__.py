@@ -1,0 +1,1 @@
+"""The values that a calling script has assigned in the modules of its custom classes."""

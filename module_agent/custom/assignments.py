@@ -1,0 +1,127 @@
+"""Values that the calling script has assigned in its modules, which each board's copies get too.
+
+They are pickled, so each board has its own objects. They come only from the calling process: never
+from a scenario, a recording or a peer.
+"""
+
+import os
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import reduce
+from pathlib import Path
+from types import ModuleType
+from typing import Any, NamedTuple
+
+import msgspec
+
+FILE_VARIABLE = "_DECMESH_ASSIGNMENTS"
+"""The environment variable with the file in which a child process finds the assignments."""
+
+
+class Assignment(NamedTuple):
+    """One value in a module, or in one of its classes or functions."""
+
+    module: str
+    file: str
+    attributes: tuple[str, ...]
+    pickled: bytes | None
+    """None if the attribute was deleted."""
+    identity: int
+    """Equal for assignments of the same object."""
+    fingerprint: str
+    in_place: bool = False
+    """Whether the script changed the existing object, which a running board may also hold."""
+
+    @property
+    def name(self) -> str:
+        """The dotted name, such as `knobs.GAIN`."""
+        return ".".join((self.module, *self.attributes))
+
+
+_CURRENT: ContextVar[tuple[Assignment, ...] | None] = ContextVar("assignments", default=None)
+
+
+@contextmanager
+def applied(assignments: Iterable[Assignment]) -> Iterator[None]:
+    """Give the assignments to the boards that are built in the context."""
+    token = _CURRENT.set(tuple(assignments))
+    try:
+        yield
+    finally:
+        _CURRENT.reset(token)
+
+
+def current() -> tuple[Assignment, ...]:
+    """Return the assignments of the context, or else those of the parent process."""
+    if (assignments := _CURRENT.get()) is not None:
+        return assignments
+    if file := os.environ.get(FILE_VARIABLE):
+        return msgspec.msgpack.decode(Path(file).read_bytes(), type=tuple[Assignment, ...])
+    return ()
+
+
+class Assigner:
+    """Applies assignments to one board's modules, each as soon as it has been executed."""
+
+    def __init__(self) -> None:
+        self.errors: dict[str, Exception] = {}
+        """The reason for each assignment that has failed so far, by name."""
+        self._pending = list(current())
+        self._executed: dict[tuple[str, str], ModuleType] = {}
+        self._objects: dict[tuple[int, str], object] = {}
+
+    def add_module(self, name: str, file: str, module: ModuleType) -> None:
+        """Apply the assignments of a module that has just been executed."""
+        self._executed[name, os.path.realpath(file)] = module
+        self._apply_pending()
+
+    def update(self, assignments: Iterable[Assignment]) -> None:
+        """Apply further assignments to a running board."""
+        self._objects.clear()
+        self._pending += assignments
+        self._apply_pending()
+
+    def _apply_pending(self) -> None:
+        """Keep a failed assignment: its value may be in a module that is still being imported."""
+        for assignment in self._pending.copy():
+            module = self._executed.get((assignment.module, assignment.file))
+            if module is None or assignment not in self._pending:
+                continue
+            self._pending.remove(assignment)  # Unpickling can import, which calls this again.
+            try:
+                self._apply(assignment, module)
+                self.errors.pop(assignment.name, None)
+            except Exception as error:  # noqa: BLE001 - unpickling runs the user's code
+                self.errors[assignment.name] = error
+                self._pending.append(assignment)
+
+    def _apply(self, assignment: Assignment, module: ModuleType) -> None:
+        import pickle  # noqa: PLC0415 - other boards start faster without it
+
+        *parents, name = assignment.attributes
+        owner = reduce(getattr, parents, module)
+        if assignment.pickled is not None:
+            value = pickle.loads(assignment.pickled)  # noqa: S301 - from the calling script
+            if assignment.in_place:
+                value = _refilled(getattr(owner, name, None), value)
+            key = assignment.identity, assignment.fingerprint
+            setattr(owner, name, self._objects.setdefault(key, value))
+        elif name in vars(owner):
+            delattr(owner, name)
+
+
+def _refilled(target: Any, value: Any) -> Any:
+    """Return `target` with the content of `value` if possible, and otherwise `value`."""
+    if type(target) is not type(value) or target is value:
+        return value
+    if isinstance(target, dict | set):
+        target.clear()
+        target.update(value)
+    elif isinstance(target, list) or getattr(target, "shape", None) == getattr(value, "shape", ()):
+        target[:] = value
+    elif getattr(target, "__dict__", None):
+        _refilled(vars(target), vars(value))
+    else:
+        return value
+    return target
