@@ -37,7 +37,8 @@ def script_modules(sources: Sources, further: Iterable[str] = ()) -> dict[str, M
     roots = [root_of(name, file) for name, file in sources.items()]
     packages = [root / name.partition(".")[0] for root, name in zip(roots, sources, strict=True)]
     folders = [*roots, *map(Path, sys.path), Path()]
-    found, seen, todo = {}, set(), [*sources, *further]
+    seen: set[str] = set()
+    found, todo = {}, [*sources, *further]
     while todo:
         for name in set(accumulate(todo.pop().split("."), "{}.{}".format)) - seen:
             seen.add(name)
