@@ -13,14 +13,8 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 
 from decmesh.studies.consensus.diameter import find_unreachable
-from decmesh.studies.consensus.graph_formats import (
-    ARCS_MAX,
-    FORM,
-    EdgeError,
-    EdgeList,
-    ListedEdge,
-    parse_edges,
-)
+from decmesh.studies.consensus.edge_list import ARCS_MAX, FORM, EdgeError, EdgeList, ListedEdge
+from decmesh.studies.consensus.graph_formats import parse_edges
 from decmesh.studies.consensus.graphs import Arc, Topology
 from decmesh.tabular.number_table import is_number
 from decmesh.tabular.table_rows import FILE_BYTES_MAX
@@ -59,7 +53,8 @@ INFERRED = GraphFileOptions()
 def read_arcs(path: Path, options: GraphFileOptions = INFERRED) -> Topology:
     """Read a strongly connected network. Raises OSError, or ValueError with a one-line message."""
     try:
-        listed = parse_edges(read_text(path, FILE_BYTES_MAX, legacy=True))
+        text = read_text(path, FILE_BYTES_MAX, legacy=True)
+        listed = parse_edges(text, adjacency=".adjlist" in path.suffixes)
         topology, directed, notes = _interpret(listed, options)
     except ValueError as error:
         line = f":{error.line}" if isinstance(error, EdgeError) and error.line else ""
@@ -84,6 +79,7 @@ def _interpret(listed: EdgeList, options: GraphFileOptions) -> tuple[Topology, b
     topology = _network(edges, nodes, directed=directed, scheduled=scheduled)
     _check_connected(topology, listed)
     notes = [f"{topology.boards:,} boards, {len(topology.arcs):,} arcs; {direction}", *third]
+    notes += listed.notes
     if listed.ignored:
         notes.append(f"ignored edge data: {', '.join(listed.ignored)[:200]}")
     if loops := len(listed.edges) - len(edges):
@@ -179,7 +175,8 @@ def _ranges(text: str) -> Iterator[range]:
             start, end = int(first), int(last or first)
         except ValueError:
             raise ValueError(
-                f"invalid rounds {text[:40]!r}; write e.g. 1,3-5, or use --third-column weight"
+                f"invalid rounds {text[:40]!r}; write e.g. 1,3-5, use --third-column weight,"
+                " or quote names that contain spaces"
             ) from None
         if not 1 <= start <= end <= ROUNDS_MAX:
             raise ValueError(

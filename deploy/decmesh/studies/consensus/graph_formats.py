@@ -4,10 +4,24 @@ Edge lists are split here, because networkx skips invalid lines and reports no l
 """
 
 import re
-import warnings
 from collections.abc import Sequence
-from typing import NamedTuple
 
+from decmesh.studies.consensus.edge_lines import (
+    check_names,
+    parse_arrows,
+    split_fields,
+    uncommented,
+    without_attached_comments,
+)
+from decmesh.studies.consensus.edge_list import (
+    ARCS_MAX,
+    FORM,
+    ROUNDS,
+    EdgeError,
+    EdgeList,
+    ListedEdge,
+)
+from decmesh.studies.consensus.graph_documents import parse_document
 from decmesh.tabular.table_rows import (
     DELIMITERS,
     SPACES,
@@ -20,94 +34,22 @@ from decmesh.tabular.table_rows import (
     rows_of,
 )
 
-ARCS_MAX = 100_000
-FORM = "expected RECEIVER SENDER [ROUNDS] on each line, e.g. 'knee hip 1,3-5'"
-ROUNDS = "rounds"
 _SENDER = re.compile(r"(source|src|from|sender)_?(node)?_?(id)?|u|(node|id|board)_?[1a]")
 _RECEIVER = re.compile(
     r"(target|dst|dest|destination|to|receiver)_?(node)?_?(id)?|v|(node|id|board)_?[2b]"
 )
 _SNAP = re.compile(r"#\s*(Nodes:\s*\d+,?\s+Edges:\s*\d+|FromNodeId\s+ToNodeId)")
-_GRAPHML = re.compile(r"\s*<(\?xml|!--|!DOCTYPE|graphml)")
-_TUPLE_GAP = re.compile(r"(?<=,) (?=[^()]{0,100}\))")
-"""networkx names the nodes of a grid `(0, 1)`."""
 _ROUNDS_ATTRIBUTE = re.compile(r"""['"]rounds['"]:\s*(?:['"\[(]([^'"\])]*)|([^,}]*))""")
+_SPACES_HINT = "separate names that contain spaces with tabs or commas"
 _PAIR = 2
 
 
-class ListedEdge(NamedTuple):
-    """An edge as the file lists it."""
-
-    line: int | None
-    receiver: str
-    sender: str
-    extra: str = ""
-    """Its rounds, or an unnamed third column."""
-
-
-class EdgeList(NamedTuple):
-    """The content of a graph file."""
-
-    edges: list[ListedEdge]
-    senders: str
-    """The place in the file that names the sender of an arc, for messages."""
-    directed: bool | None = None
-    """Whether the edges are directed, or None if the file does not declare it."""
-    named_rounds: bool = False
-    """Whether `extra` is declared to be a schedule."""
-    ignored: tuple[str, ...] = ()
-    """Names of other columns or attributes."""
-    nodes: tuple[str, ...] = ()
-    """Nodes that are declared separately from the edges."""
-    native: bool = False
-    """Whether it has the form RECEIVER SENDER [ROUNDS]."""
-
-
-class EdgeError(ValueError):
-    """An invalid graph file. The message names neither the file nor the line."""
-
-    def __init__(self, problem: str, line: int | None = None) -> None:
-        """Store the number of the invalid line, if there is one."""
-        super().__init__(problem)
-        self.line = line
-
-
-def parse_edges(text: str) -> EdgeList:
-    """Parse GraphML, a table with a header, or a plain edge list. Raises ValueError."""
-    if _GRAPHML.match(text):
-        return _parse_graphml(text)
+def parse_edges(text: str, *, adjacency: bool = False) -> EdgeList:
+    """Parse a graph file. `adjacency` declares an adjacency list. Raises ValueError."""
+    if document := parse_document(text, adjacency=adjacency):
+        return document
     lines = lines_of(text, ARCS_MAX)
     return _parse_with_header(lines) or _parse_plain(lines)
-
-
-def _parse_graphml(text: str) -> EdgeList:
-    import networkx as nx  # noqa: PLC0415 - slow to import, and only needed here
-
-    if "<!ENTITY" in text:
-        raise EdgeError("XML entities are not supported; export the graph again without them")
-    if text.count("<edge ") > ARCS_MAX or text.count("<") > 10 * ARCS_MAX:
-        raise EdgeError(f"the graph exceeds the limit of {ARCS_MAX:,} arcs")
-    try:
-        with warnings.catch_warnings(action="ignore"):
-            graph = nx.parse_graphml(text.lstrip())
-    except (nx.NetworkXException, SyntaxError, ValueError, LookupError, TypeError) as error:
-        raise EdgeError(f"invalid GraphML: {error}") from error
-    except (AttributeError, RecursionError) as error:
-        raise EdgeError("invalid GraphML: unsupported nesting; export a flat graph") from error
-    listed = list(graph.edges(data=True))
-    edges = [
-        ListedEdge(None, target, source, str(data.get(ROUNDS, "")))
-        for source, target, data in listed
-    ]
-    ignored = sorted({str(key) for *_, data in listed for key in data} - {ROUNDS, "id"})
-    return EdgeList(
-        edges,
-        "the source",
-        graph.is_directed(),
-        named_rounds=True,
-        ignored=tuple(ignored),
-        nodes=tuple(graph),
-    )
 
 
 def _parse_with_header(lines: Sequence[TextLine]) -> EdgeList | None:
@@ -135,7 +77,7 @@ def _is_header(
     lines: Sequence[TextLine], place: int, delimiter: str, ends: tuple[str, str]
 ) -> bool:
     """Distinguish a header from a comment, and from an edge such as node1 node2."""
-    others = (_uncommented(line).text for i, line in enumerate(lines) if i != place)
+    others = (uncommented(line).text for i, line in enumerate(lines) if i != place)
     if lines[place].is_comment:
         return delimiter in next((text.split()[0] for text in others if text), "")
     text = "\n".join(others)
@@ -179,21 +121,31 @@ def _parse_plain(lines: Sequence[TextLine]) -> EdgeList:
     for comment in comments if snap else ():
         if declared := re.match(r"#\s*(un)?directed", comment, re.IGNORECASE):
             directed = not declared[1]
-    data = [line for line in map(_uncommented, lines) if line.text]
+    with_hashes = [line for line in map(uncommented, lines) if line.text.strip(",;")]
+    data = without_attached_comments(with_hashes)
+    notes = ["a # after a known name starts a comment; quote names with #"] * (data != with_hashes)
+    if any("#" in line.text for line in data):
+        notes.append("a # within a name is part of it; put spaces around the # of a comment")
     attributes = [line.text.partition("{")[2] for line in data]
     networkx = bool(data) and all(text.endswith("}") for text in attributes)
     if networkx:
         data = [TextLine(line.number, line.text.partition("{")[0].strip()) for line in data]
-    rows = _split(data)
+    elif arrows := parse_arrows(data):
+        return arrows._replace(notes=tuple(notes))
+    rows = split_fields(data)
     if _is_matrix(rows):
         raise EdgeError(
             "the file looks like an adjacency matrix; list one edge per line, e.g. with"
             " networkx.write_edgelist"
         )
     edges = [_edge(row, sender_first=snap or networkx) for row in rows]
+    check_names(edges, data)
     if not networkx:
         senders = "the first column" if snap else "the second column"
-        return EdgeList(edges, senders, directed, native=not snap)
+        return EdgeList(edges, senders, directed, native=not snap, notes=tuple(notes))
+    for edge in edges:
+        if edge.extra:
+            raise EdgeError(f"three fields before the edge data; {_SPACES_HINT}", edge.line)
     scheduled = [
         edge._replace(extra=match[1] or match[2] or "")
         if (match := _ROUNDS_ATTRIBUTE.search(text))
@@ -217,34 +169,16 @@ def _is_matrix(rows: Sequence[TableRow]) -> bool:
     return binary or not any(row[i] for i, row in enumerate(values))
 
 
-def _uncommented(line: TextLine) -> TextLine:
-    """Strip a comment, but not at a # within an attribute dictionary."""
-    text = "" if line.is_comment else line.text.partition("#")[0]
-    if "{" in text and "}" not in text:
-        text = line.text[: line.text.rfind("}") + 1] or text
-    return TextLine(line.number, text.strip())
-
-
-def _split(lines: Sequence[TextLine]) -> list[TableRow]:
-    """Split at white space, unless the first line has a delimiter in place of it."""
-    rows = [
-        TableRow(number, (_TUPLE_GAP.sub("", text) if "(" in text else text).split())
-        for number, text in lines
-    ]
-    for first in rows[:1]:
-        for delimiter in ";|,":
-            cell = first.cells[0]
-            if cell.endswith(delimiter) or (delimiter in cell and len(first.cells) == 1):
-                return list(rows_of(lines, delimiter))
-    return rows
-
-
 def _edge(row: TableRow, *, sender_first: bool) -> ListedEdge:
     if not (row.cell(0) and row.cell(1)):
-        raise EdgeError(f"no sender or no receiver given; {FORM}", row.line)
+        raise EdgeError(
+            f"no sender or no receiver given; {FORM}, or an adjacency list named *.adjlist",
+            row.line,
+        )
     if len(row.cells) > _PAIR + 1:
         raise EdgeError(
-            f"too many fields ({len(row.cells)}); {FORM}, or a header row with source and target",
+            f"too many fields ({len(row.cells)}); {FORM}, or a header row with source and target;"
+            f" {_SPACES_HINT}; name an adjacency list *.adjlist",
             row.line,
         )
     receiver, sender = row.cells[1::-1] if sender_first else row.cells[:_PAIR]
