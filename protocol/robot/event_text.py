@@ -170,9 +170,9 @@ class EventFormatter:
                 return f"{point}, {_wrench(event)}, {describe_stimulus(event.stimulus)}"
             case Load(_, mass_kg, at_m):
                 action = "added" if mass_kg >= 0.0 else "removed"
-                return f"{abs(mass_kg):g} kg {action}, {at_m:g} m from its joint"
+                return f"{abs(mass_kg):.9g} kg {action}, {at_m:g} m from its joint"
             case Swap(_, mass_kg):
-                return f"replaced by a segment of {mass_kg:g} kg"
+                return f"replaced by a segment of {mass_kg:.9g} kg"
             case Refit() if event.spec == PLACEHOLDER:
                 return f"module detached; energy change {event.energy_j:+.3g} J"
             case Refit(_, mass_kg, _, com_m, _, energy_j):
@@ -185,9 +185,9 @@ class EventFormatter:
         """Describe the kind, amplitude and waveform of a support motion."""
         match event:
             case Tilt(size_rad, stimulus):
-                return f"tilt, {math.degrees(size_rad):g}°, {describe_stimulus(stimulus)}"
+                return f"tilt, {math.degrees(size_rad):.9g}°, {describe_stimulus(stimulus)}"
             case Translation(size_m, stimulus):
-                return f"move forward, {100.0 * size_m:g} cm, {describe_stimulus(stimulus)}"
+                return f"move forward, {100.0 * size_m:.9g} cm, {describe_stimulus(stimulus)}"
             case _:
                 assert_never(event)
 
@@ -211,7 +211,7 @@ class EventFormatter:
     def _command_text(self, event: JointCommand) -> str:
         match event:
             case ReferenceChange(_, reference_rad):
-                return f"reference {math.degrees(reference_rad):g}°"
+                return f"reference {math.degrees(reference_rad):.9g}°"
             case SensorFault() | MotorFault():
                 duration = "" if event.fault == OK else self._during(event.ticks)
                 return _fault_text(event) + duration
@@ -227,7 +227,7 @@ class EventFormatter:
 
     def _during(self, ticks: int) -> str:
         """Describe a duration; empty for 0, which means permanent."""
-        return f" for {1e3 * ticks * self.tick_s:g} ms" if ticks else ""
+        return f" for {1e3 * ticks * self.tick_s:.9g} ms" if ticks else ""
 
     def _links(self, pairs: Pairs) -> str:
         return ", ".join(link_lanes(pairs, self.joints)) if pairs else ALL_LINKS
@@ -235,7 +235,7 @@ class EventFormatter:
 
 def _push_force(push: Push) -> str:
     if not isinstance(push, SidewaysPush):
-        return f"{push.force_n:+g} N"
+        return f"{push.force_n:+.9g} N"
     sideways = f"{abs(push.left_n):g} N to the {'right' if push.left_n < 0.0 else 'left'}"
     if push.force_n == 0.0:
         return sideways
@@ -280,7 +280,7 @@ def describe_link_faults(faults: dict[str, float], tick_s: float) -> str:
         return "cut"
     faulty = [
         f"{name.removesuffix('_ticks').replace('_', ' ')} "
-        + (f"{1e3 * value * tick_s:g} ms" if name in IN_TICKS else f"{value:g}")
+        + (f"{1e3 * value * tick_s:.9g} ms" if name in IN_TICKS else f"{value:.9g}")
         for name, value in faults.items()
         if value != getattr(PERFECT, name)
     ]
@@ -298,13 +298,13 @@ def describe_sensor_fault(command: SensorFault) -> str:
 def describe_shift(sensor: str, fault: str, amount: float) -> str:
     """Format the size of an offset or a drift, which is given in SI units."""
     unit = SHIFT_UNITS[sensor][SHIFTS.index(fault)]
-    return f"{math.degrees(amount) if '°' in unit else amount:+g}{unit}"
+    return f"{math.degrees(amount) if '°' in unit else amount:+.9g}{unit}"
 
 
 def describe_motor_fault(command: MotorFault) -> str:
     """Name a motor fault, with its size."""
     if command.fault == "weak":
-        return f"weak at {100.0 * command.share:g} % of its limit"
+        return f"weak at {100.0 * command.share:.9g} % of its limit"
     return command.fault
 
 
@@ -345,18 +345,18 @@ def describe_stimulus(stimulus: Stimulus) -> str:
     match stimulus:
         case Prts(states, _, cycles):
             repetitions = f"{cycles} cycles" if cycles > 1 else "a cycle"
-            return f"{repetitions} of a PRTS of {states} states in {stimulus.period_s:g} s"
+            return f"{repetitions} of a PRTS of {states} states in {stimulus.period_s:.9g} s"
         case RaisedCosine(out_s):
-            return f"as a raised cosine of {out_s:g} s"
+            return f"as a raised cosine of {out_s:.9g} s"
         case Ramp(ramp_s):
-            return f"as a ramp of {ramp_s:g} s"
+            return f"as a ramp of {ramp_s:.9g} s"
         case Sines((frequency_hz,)):
-            return f"as a sine of {frequency_hz:g} Hz for {stimulus.length_s:g} s"
+            return f"as a sine of {frequency_hz:.9g} Hz for {stimulus.length_s:.9g} s"
         case Sines(frequencies_hz):
-            span = f"{min(frequencies_hz):g} to {max(frequencies_hz):g} Hz"
-            return f"as {len(frequencies_hz)} sines of {span} for {stimulus.length_s:g} s"
+            span = f"{min(frequencies_hz):.9g} to {max(frequencies_hz):.9g} Hz"
+            return f"as {len(frequencies_hz)} sines of {span} for {stimulus.length_s:.9g} s"
         case Points():
-            return f"following a profile from a file for {stimulus.duration_s:g} s"
+            return f"following a profile from a file for {stimulus.duration_s:.9g} s"
         case _:
             assert_never(stimulus)
 
@@ -364,4 +364,4 @@ def describe_stimulus(stimulus: Stimulus) -> str:
 def _wrench(event: Wrench) -> str:
     """List the non-zero peak forces and moment of a wrench."""
     parts = [(event.forward_n, "N forward"), (event.up_n, "N up"), (event.moment_nm, "N m")]
-    return ", ".join(f"{size:+g} {unit}" for size, unit in parts if size) or "0 N"
+    return ", ".join(f"{size:+.9g} {unit}" for size, unit in parts if size) or "0 N"

@@ -340,7 +340,7 @@ def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:
             else:
                 yield Span(PUSHED, first, end, SpanKind.PUSH, formatter.label(event))
         elif isinstance(event, ReferenceChange):
-            label = f"{formatter.joints[event.board]} {degrees(event.reference_rad):g}°"
+            label = f"{formatter.joints[event.board]} {degrees(event.reference_rad):.9g}°"
             yield Span(REFERENCE, tick, tick, SpanKind.MOMENT, label)
         elif isinstance(event, Refit):
             mass = "detached" if event.spec == PLACEHOLDER else f"{event.mass_kg:.4g} kg"

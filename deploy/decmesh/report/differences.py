@@ -98,7 +98,7 @@ def _scenario_traits(scenario: Scenario) -> Iterator[tuple[str, str]]:
         yield clause, PRESENT
     for event in scenario.events:
         at_s = event.tick * scenario.run.tick_s
-        yield f"at {at_s:g} s, {formatter.event(event.command)}", PRESENT
+        yield f"at {at_s:.12g} s, {formatter.event(event.command)}", PRESENT
 
 
 def _body_traits(body: Biped) -> Iterator[tuple[str, str]]:

@@ -54,7 +54,7 @@ def loss_figure(groups: Sequence[StudyGroup], stem: Path) -> list[Path]:
         for axes in figure.axes:
             last = float(LOSSES[-1])
             axes.set(xlabel="Packet loss on every link", xlim=(-0.015, last + 0.015))
-            axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+            axes.xaxis.set_major_formatter(PercentFormatter(1.0))
         return save_figure(figure, stem)
 
 
@@ -70,7 +70,7 @@ def draw_agreement(axes: Axes, groups: Sequence[StudyGroup]) -> None:
         axes.plot(list(spreads), means, label=f"R = {rounds}", **_line_style(order))
         _mark(axes, line, "several_enabled", 0.0, order)
     axes.set(ylabel="Elections with several winners", ylim=(-0.02, 0.82))
-    axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+    axes.yaxis.set_major_formatter(PercentFormatter(1.0))
     axes.set_title(r"$\bf{A}$  Agreement", loc="left", parse_math=True)
     add_legend(axes, loc="best", borderaxespad=0.2)
 

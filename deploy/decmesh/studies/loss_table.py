@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from rich import box
 from rich.table import Table
 
+from decmesh.studies.labels import loss_label
 from decmesh.studies.loss import LOSS, ROUNDS, SETTLING
 from decmesh.studies.study.groups import StudyGroup
 from decmesh.studies.study.table import mark_legend, marks, rate_cell
@@ -44,7 +45,7 @@ def fall_tables(groups: Sequence[StudyGroup]) -> Iterator[Table]:
     for heading in ("loss", *(f"R = {number}" for number in rounds)):
         table.add_column(heading, justify="right", no_wrap=True)
     for loss in sorted({loss for loss, _ in cells}):
-        table.add_row(f"{loss:.0%}", *(cells.get((loss, number), "-") for number in rounds))
+        table.add_row(loss_label(loss), *(cells.get((loss, number), "-") for number in rounds))
     yield table
 
 
@@ -74,7 +75,7 @@ def _cells(group: StudyGroup, *, first: bool) -> Iterator[str]:
         return "-" if spread is None else format(spread.mean, spec) + marks(group, name)
 
     settled = group.spreads[SETTLING]
-    yield f"{group.values[LOSS]:.0%}" if first else ""
+    yield loss_label(group.values[LOSS]) if first else ""
     yield str(group.values[ROUNDS])
     yield mean_cell("several_enabled", ".1%")
     yield mean_cell("agreed", ".1%")

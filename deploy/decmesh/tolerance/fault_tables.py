@@ -123,18 +123,18 @@ def _impairment(impairment: Impairment, tick_s: float) -> str:
         return f"{_milliseconds(level, tick_s)} jitter"
     nouns = {
         "loss": "loss",
-        "bursts": f"loss in bursts of {1e3 * BURST_S:g} ms",
+        "bursts": f"loss in bursts of {1e3 * BURST_S:.9g} ms",
         "duplicate": "duplication",
         "reorder": "reordering",
         "corrupt": "corruption",
     }
-    return f"{100 * level:g} % {nouns[kind]}"
+    return f"{100 * level:.9g} % {nouns[kind]}"
 
 
 def describe(fault: Fault, tick_s: float) -> str:
     """Describe a fault in a few words, e.g. `cut knee-hip for 42 ms at 0.1 s`."""
     extent = "from" if fault.lasting else f"for {_milliseconds(fault.ticks, tick_s)} at"
-    return f"{_subject(fault, tick_s)} {extent} {seconds(fault.start_tick, tick_s):g} s"
+    return f"{_subject(fault, tick_s)} {extent} {seconds(fault.start_tick, tick_s):.9g} s"
 
 
 def _subject(fault: Fault, tick_s: float) -> str:
@@ -142,21 +142,23 @@ def _subject(fault: Fault, tick_s: float) -> str:
     name = "all links" if name == ALL_LINKS and kind in ("cut-all", "delay") else name
     if kind in SHIFTS:
         unit = _size_key(fault).removeprefix(f"{kind}_").replace("_", "/").replace("nm", "Nm")
-        return f"{amount:g} {unit} {kind} of {name}"
+        return f"{amount:.9g} {unit} {kind} of {name}"
     if fault.target.direction_deg is not None:
-        return f"{abs(amount):g} N push {DIRECTIONS[_push_keys(fault)['direction_deg']]} on {name}"
+        return (
+            f"{abs(amount):.9g} N push {DIRECTIONS[_push_keys(fault)['direction_deg']]} on {name}"
+        )
     subjects = {
         "cut-all": f"cut {name}",
         "one-way": f"cut {name} one way",
         "flap": f"{name} flaps every {_milliseconds(amount, tick_s)}",
         "sensor": f"{name} {fault.value}",
-        "motor-weak": f"{name} motor at {100 * amount:g} % of its torque limit",
-        "loss": f"{100 * amount:g} % loss on {name}",
+        "motor-weak": f"{name} motor at {100 * amount:.9g} % of its torque limit",
+        "loss": f"{100 * amount:.9g} % loss on {name}",
         "delay": f"{_milliseconds(amount, tick_s)} delay on {name}",
-        "push": f"{amount:g} N push on {name}",
+        "push": f"{amount:.9g} N push on {name}",
     }
     return subjects.get(kind, f"{kind} {name}")
 
 
 def _milliseconds(ticks: float, tick_s: float) -> str:
-    return f"{seconds(1e3 * ticks, tick_s):g} ms"
+    return f"{seconds(1e3 * ticks, tick_s):.9g} ms"

@@ -52,5 +52,5 @@ def cable_loss(
     if as_json:
         print_json({"cables": names, "loss": losses[0].probability})
     else:
-        line = f"{100 * losses[0].probability:g} % packet loss on {', '.join(names)}"
+        line = f"{100 * losses[0].probability:.12g} % packet loss on {', '.join(names)}"
         out.print(line, markup=False, highlight=False)

@@ -24,11 +24,13 @@ from decmesh.studies.consensus.figure import (
     Layout,
     figure_notes,
     line_style_for,
+    network_title,
     scale_x,
 )
 from decmesh.studies.consensus.run import ConsensusRow, Quantiles, agreed_rounds
 from decmesh.studies.consensus.table import variant_columns
 from decmesh.studies.figure_files import save_figure
+from decmesh.studies.labels import loss_label
 
 ROW_IN, SINGLE_ROW_IN, COLUMN_IN, MARGIN_IN = 1.35, 2.6, 1.35, 0.8
 WIDTH_IN_MAX = 60.0
@@ -98,8 +100,8 @@ def _layout(rows: Sequence[ConsensusRow]) -> Layout:
     cells = variant_columns(rows).values()
 
     def column_of(row: ConsensusRow) -> str:
-        fixed = f"{row.boards:,} boards" if over_loss else f"{row.loss:.0%} loss"
-        return f"{row.graph.capitalize()}, {fixed}"
+        fixed = f"{row.boards:,} boards" if over_loss else f"{loss_label(row.loss)} loss"
+        return f"{network_title(row)}, {fixed}"
 
     return Layout(over_loss, column_of, lambda row: ", ".join(cell(row) for cell in cells))
 
@@ -133,7 +135,7 @@ def _scale_y(axes: Axes, quantity: Quantity) -> None:
     if quantity.is_fraction:
         high = max(1.04 * high, 0.1)
         axes.set_ylim(-0.04 * high, high)
-        axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+        axes.yaxis.set_major_formatter(PercentFormatter(1.0))
     elif axes.dataLim.y0 > 0.0 and high > 5.0 * axes.dataLim.y0 and low < high:
         axes.set_yscale("log")
         is_narrow = high < DECADES_WITH_SUBTICKS * axes.dataLim.y0

@@ -27,8 +27,10 @@ from matplotlib.ticker import (
 from decmesh.plots.drawing import INK, PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
+from decmesh.studies.consensus.graphs import GRAPHS
 from decmesh.studies.consensus.run import ConsensusRow, Quantiles, observed_beyond_r
 from decmesh.studies.figure_files import save_figure
+from decmesh.studies.labels import loss_label
 
 ROW_IN, ABOVE_IN, BELOW_IN = 1.55, 0.52, 0.4
 NOTE_IN, NOTE_POINTS = 0.14, 7.0
@@ -119,22 +121,24 @@ def figure_notes(rows: Sequence[ConsensusRow], consequence: str) -> list[str]:
 
 def _layout(rows: Sequence[ConsensusRow]) -> Layout:
     if len({row.loss for row in rows}) > len({row.boards for row in rows}):
-        return Layout(over_loss=True, column_of=_boards, line_of=_network)
+        return Layout(over_loss=True, column_of=_boards, line_of=network_title)
     if all(row.weakest is None for row in rows):
-        return Layout(over_loss=False, column_of=_network, line_of=_loss)
-    return Layout(over_loss=False, column_of=_loss, line_of=_network)
+        return Layout(over_loss=False, column_of=network_title, line_of=_loss)
+    return Layout(over_loss=False, column_of=_loss, line_of=network_title)
 
 
 def _boards(row: ConsensusRow) -> str:
     return f"{row.boards:,} boards"
 
 
-def _network(row: ConsensusRow) -> str:
-    return row.graph.capitalize()
+def network_title(row: ConsensusRow) -> str:
+    """Capitalise a built-in name. The names of files may differ only in case."""
+    built_in = row.graph in GRAPHS or row.weakest is not None
+    return row.graph.capitalize() if built_in else row.graph
 
 
 def _loss(row: ConsensusRow) -> str:
-    return f"{row.loss:.0%} packet loss"
+    return f"{loss_label(row.loss)} packet loss"
 
 
 def draw_rounds(axes: Axes, rows: Sequence[ConsensusRow], order: int, xs: Sequence[float]) -> None:
@@ -173,7 +177,7 @@ def _format_axes(panels: Any, rows: Sequence[ConsensusRow], *, over_loss: bool) 
     for axes, label in zip(panels[:, 0], LABELS, strict=False):
         axes.set_ylabel(label)
         if label == LABELS[1]:
-            axes.yaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+            axes.yaxis.set_major_formatter(PercentFormatter(1.0))
             axes.set_ylim(bottom=-0.03 * axes.get_ylim()[1])
             continue
         axes.set_yscale("log")
@@ -188,7 +192,7 @@ def _format_axes(panels: Any, rows: Sequence[ConsensusRow], *, over_loss: bool) 
 def scale_x(axes: Axes, rows: Sequence[ConsensusRow], *, over_loss: bool) -> None:
     """Label the horizontal axis with percentages, or logarithmically with numbers of boards."""
     if over_loss:
-        axes.xaxis.set_major_formatter(PercentFormatter(1.0, decimals=0))
+        axes.xaxis.set_major_formatter(PercentFormatter(1.0))
         return
     boards = sorted({row.boards for row in rows})
     axes.set_xscale("log")

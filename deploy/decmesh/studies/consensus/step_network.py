@@ -19,6 +19,7 @@ from decmesh.studies.consensus.case import ConsensusCase, Epoch
 from decmesh.studies.consensus.graphs import Topology, arc_table
 from decmesh.studies.consensus.round_cost import round_ticks
 from decmesh.studies.consensus.step_choice import first_board
+from decmesh.studies.labels import loss_label
 from module_agent.firmware.config import BoardConfig, ElectionConfig
 from module_agent.firmware.controller import FaultError
 from module_agent.firmware.election.elector import urgency
@@ -56,7 +57,7 @@ def run_step_case(case: ConsensusCase) -> tuple[list[Epoch], str | None]:
     except (_BoardFailedError, ScenarioError) as error:
         failed = range(len(epochs), case.epochs)
         epochs += [Epoch(number, None, 0, wrong=False, faulted=True) for number in failed]
-        place = f"{case.network} of {case.boards} boards with {case.loss:.0%} loss"
+        place = f"{case.network} of {case.boards} boards with {loss_label(case.loss)} loss"
         return epochs, f"{case.variant.protocol.label} failed on the {place}: {error}"
     return epochs, None
 

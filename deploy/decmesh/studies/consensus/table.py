@@ -14,6 +14,7 @@ from decmesh.studies.consensus.run import (
 )
 from decmesh.studies.consensus.theory import MeasuredAndExpected, TheoryComparison
 from decmesh.studies.consensus.variants import MAX_CONSENSUS, NO_BUS, USER_FRAME
+from decmesh.studies.labels import loss_label
 from decmesh.studies.tables import titled_table
 
 
@@ -66,7 +67,7 @@ def variant_columns(rows: Sequence[ConsensusRow]) -> dict[str, Callable[[Consens
     """Return heading and cell of each of delay, bus and protocol that is not the default."""
     columns: dict[str, Callable[[ConsensusRow], str]] = {}
     if any(row.delay_ms for row in rows):
-        columns["delay"] = lambda row: f"{row.delay_ms:g} ms"
+        columns["delay"] = lambda row: f"{row.delay_ms:.12g} ms"
     if any(row.bus for row in rows):
         columns["bus"] = lambda row: row.bus or NO_BUS
     if not columns or any(row.protocol != MAX_CONSENSUS for row in rows):
@@ -100,7 +101,7 @@ def comparison_table(rows: Sequence[ConsensusRow]) -> Table:
         table.add_row(
             Text("" if above else row.graph),
             "" if same_boards else str(row.boards),
-            "" if same_loss else f"{row.loss:.0%}",
+            "" if same_loss else loss_label(row.loss),
             *(Text(cell(row)) for cell in variants.values()),
             str(row.rounds),
             *[_coverage(row)] * len(covers),
@@ -216,7 +217,7 @@ def theory_table(comparisons: Iterable[TheoryComparison]) -> Table:
         if last not in (None, row.loss):
             table.add_section()
         table.add_row(
-            f"{row.loss:.0%}" if row.loss != last else "",
+            loss_label(row.loss) if row.loss != last else "",
             row.place,
             f"{row.epochs:,}",
             *_percentages(row.several_enabled),
@@ -264,7 +265,7 @@ def _case_cells(row: ConsensusRow, above: ConsensusRow | None) -> Iterator[str]:
     yield "" if same_boards else str(row.boards)
     yield "" if same_boards else str(row.diameter)
     yield "" if same_boards else str(row.rounds)
-    yield f"{row.loss:.0%}"
+    yield loss_label(row.loss)
 
 
 def _rounds(value: float | None) -> str:

@@ -34,7 +34,7 @@ def te_table(rows: Sequence[Row]) -> Table:
 
 def _cells(row: Row, names: Sequence[str]) -> Iterator[str]:
     fell = row["ending"] != COMPLETE
-    yield f"{row[PERIOD]:g}" if PERIOD in row else NO_ELECTIONS
+    yield f"{row[PERIOD]:.12g}" if PERIOD in row else NO_ELECTIONS
     for name in names:
         for key, (_, decimals) in _INDICES.items():
             value = None if fell else row[f"{name}_{key}"]

@@ -19,6 +19,7 @@ from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import LEFT_OUT, SURVIVORS_LEGEND
 from decmesh.studies.fall_rate_figure import TITLE, draw_fall_rates, mark_point
 from decmesh.studies.figure_files import save_figure
+from decmesh.studies.labels import loss_label
 from decmesh.studies.posture.elections import ElectionSway, Spread
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 
@@ -124,7 +125,7 @@ def _draw_legend(figure: Figure, losses: Sequence[float]) -> None:
     add_legend(
         figure,
         [*handles, Line2D([], [], **BASELINE_STYLE)],
-        [*(f"{loss:.0%} packet loss" for loss in losses), "original, without elections"],
+        [*(f"{loss_label(loss)} packet loss" for loss in losses), "original, without elections"],
         loc="upper left",
         bbox_to_anchor=(0.082, 1.0),
         ncols=len(losses) + 1,

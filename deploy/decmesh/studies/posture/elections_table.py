@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from rich.table import Table
 
 from decmesh.studies.fall_rate import HEADING, LEFT_OUT, SURVIVORS_LEGEND, rate_text
+from decmesh.studies.labels import loss_label
 from decmesh.studies.posture.elections import ElectionSway
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
 from decmesh.studies.tables import titled_table
@@ -32,8 +33,8 @@ def elections_table(rows: Sequence[ElectionSway]) -> Table:
         first = number == 0 or bodies[number - 1].loss != row.loss
         ends = number + 1 < len(bodies) and bodies[number + 1].loss != row.loss
         table.add_row(
-            f"{row.loss:.0%}" if first else "",
-            f"{row.period_s:g}",
+            loss_label(row.loss) if first else "",
+            f"{row.period_s:.12g}",
             *_cells(row),
             *_cells(trunks[row.loss, row.period_s]),
             *([rate_text(row.fall_rate)] if falls else []),

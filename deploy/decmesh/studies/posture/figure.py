@@ -20,6 +20,7 @@ from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.fall_rate import fall_rate, rate_text
 from decmesh.studies.figure_files import save_figure
+from decmesh.studies.labels import scenario_labels
 from decmesh.studies.posture.humans import HumanGroup
 from decmesh.studies.posture.means import GAIN_MIN, PostureMean, reference_group
 from decmesh.studies.posture.run import BODY_SWAY, TRUNK
@@ -35,18 +36,18 @@ HUMAN: dict[str, Any] = {"color": "0.55", "linewidth": 1.4, "zorder": 0.5}
 def posture_figures(means: Sequence[PostureMean], folder: Path) -> list[Path]:
     """Draw each scenario that has a response; return the files written. Raises OSError."""
     paths = []
-    for scenario in dict.fromkeys(mean.scenario for mean in means):
+    for scenario, name in scenario_labels(mean.scenario for mean in means).items():
         bodies = [mean for mean in means if mean.scenario == scenario]
         if not any(body.angles for body in bodies):
             continue
-        stem = folder / f"posture-{Path(scenario).stem}"
+        stem = folder / f"posture-{name}"
         with style.context(["default", STYLE]):
-            figure = posture_drawing(bodies)
+            figure = posture_drawing(bodies, name)
             paths += save_figure(figure, stem)
     return paths
 
 
-def posture_drawing(bodies: Sequence[PostureMean]) -> Figure:
+def posture_drawing(bodies: Sequence[PostureMean], name: str) -> Figure:
     """Draw all bodies on one support. The caller must have activated the plot style."""
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
     figure.subplots_adjust(left=0.07, right=0.99, bottom=0.075, top=0.875, wspace=0.09, hspace=0.1)
@@ -66,7 +67,7 @@ def posture_drawing(bodies: Sequence[PostureMean]) -> Figure:
         column[2].set_xlabel("Frequency (Hz)")
     _format_axes(panels, bodies[0])
     figure.align_ylabels(panels[:, 0])
-    _draw_legend(figure, bodies)
+    _draw_legend(figure, bodies, name)
     return figure
 
 
@@ -120,14 +121,14 @@ def _format_axes(panels: Any, body: PostureMean) -> None:
     coherences.set_ylim(0.0, 1.05)
 
 
-def _draw_legend(figure: Figure, bodies: Sequence[PostureMean]) -> None:
+def _draw_legend(figure: Figure, bodies: Sequence[PostureMean], name: str) -> None:
     """Draw the stimulus and one legend above the panels, and any fall rates below them."""
     handles: list[Any] = [Line2D([], [], **_line_style(order)) for order in range(len(bodies))]
     labels = [f"{body.body}{_label_suffix(body)}" for body in bodies]
     if any(reference_group(angle, bodies[0].excitation) for angle in ANGLES):
         handles += [Line2D([], [], **HUMAN), Patch(facecolor=PALE)]
         labels += ["humans, eyes closed", "standard deviation"]
-    figure.text(0.07, 0.975, describe(bodies[0]), color=INK, va="center")
+    figure.text(0.07, 0.975, describe(bodies[0], name), color=INK, va="center")
     if any(body.fell for body in bodies):
         rates = (
             f"{body.body} {rate_text(fall_rate(body.fell, body.runs - body.failed))}"

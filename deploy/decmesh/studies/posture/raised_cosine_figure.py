@@ -13,6 +13,7 @@ from decmesh.plots.drawing import PALE, series_style
 from decmesh.plots.figures import DOTS_PER_INCH, STYLE, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.studies.figure_files import save_figure
+from decmesh.studies.labels import scenario_labels
 from decmesh.studies.posture.excitation import TILT
 from decmesh.studies.posture.raised_cosine import StepResult
 from decmesh.studies.posture.raised_cosine_table import describe
@@ -24,16 +25,16 @@ HEIGHT_IN = 2.6
 def raised_cosine_figures(results: Sequence[StepResult], folder: Path) -> list[Path]:
     """Draw each scenario; return the files written. Raises OSError."""
     paths = []
-    for scenario in dict.fromkeys(result.case.scenario for result in results):
+    for scenario, name in scenario_labels(result.case.scenario for result in results).items():
         runs = [result for result in results if result.case.scenario == scenario]
-        stem = folder / f"raised-cosine-{Path(scenario).stem}"
+        stem = folder / f"raised-cosine-{name}"
         with style.context(["default", STYLE]):
-            figure = raised_cosine_drawing(runs)
+            figure = raised_cosine_drawing(runs, name)
             paths += save_figure(figure, stem)
     return paths
 
 
-def raised_cosine_drawing(runs: Sequence[StepResult]) -> Figure:
+def raised_cosine_drawing(runs: Sequence[StepResult], name: str) -> Figure:
     """Draw all bodies on one support. The caller must have activated the plot style."""
     figure = Figure(figsize=(WIDTH_IN, HEIGHT_IN), dpi=DOTS_PER_INCH)
     figure.subplots_adjust(left=0.07, right=0.99, bottom=0.14, top=0.9)
@@ -46,7 +47,7 @@ def raised_cosine_drawing(runs: Sequence[StepResult]) -> Figure:
             run.times_s, run.output, label=f"{run.case.body}{_label_suffix(run)}", **line_style
         )
     tilts = longest.motion.axis == TILT
-    axes.set_title(describe(longest), loc="left")
+    axes.set_title(describe(longest, name), loc="left")
     axes.set_xlabel("Time since stimulus onset (s)")
     axes.set_ylabel("Tilt minus body sway (°)" if tilts else "Centre of mass (cm)")
     axes.set_xlim(0.0, longest.times_s[-1])

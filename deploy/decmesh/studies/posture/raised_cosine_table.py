@@ -1,10 +1,10 @@
 """The terminal tables of the raised-cosine measurement, at most 80 columns wide."""
 
 from collections.abc import Iterator, Sequence
-from pathlib import Path
 
 from rich.table import Table
 
+from decmesh.studies.labels import scenario_labels
 from decmesh.studies.posture.excitation import TILT
 from decmesh.studies.posture.raised_cosine import StepResult
 from decmesh.studies.posture.table import NO_VALUE, UNIT_SUFFIXES
@@ -23,9 +23,9 @@ HEADINGS = (
 
 def raised_cosine_tables(results: Sequence[StepResult]) -> Iterator[Table | str]:
     """Yield a table and a blank line for each scenario."""
-    for scenario in dict.fromkeys(result.case.scenario for result in results):
+    for scenario, name in scenario_labels(result.case.scenario for result in results).items():
         runs = [result for result in results if result.case.scenario == scenario]
-        table = titled_table(describe(runs[0]))
+        table = titled_table(describe(runs[0], name))
         table.add_column("")
         for heading in HEADINGS:
             table.add_column(heading, justify="right", no_wrap=True)
@@ -35,12 +35,12 @@ def raised_cosine_tables(results: Sequence[StepResult]) -> Iterator[Table | str]
         yield ""
 
 
-def describe(result: StepResult) -> str:
+def describe(result: StepResult, name: str) -> str:
     """Describe the stimulus, such as `tilt: raised-cosine tilt of 1°`."""
     motion = result.motion
     kind = "tilt" if motion.axis == TILT else "translation"
-    size = f"{motion.size:g}{UNIT_SUFFIXES[motion.axis]}"
-    return f"{Path(result.case.scenario).stem}: raised-cosine {kind} of {size}"
+    size = f"{motion.size:.12g}{UNIT_SUFFIXES[motion.axis]}"
+    return f"{name}: raised-cosine {kind} of {size}"
 
 
 def _cells(result: StepResult) -> Iterator[str]:

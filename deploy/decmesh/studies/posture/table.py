@@ -1,11 +1,11 @@
 """The terminal tables of the posture measurement, at most 80 columns wide."""
 
 from collections.abc import Iterator, Sequence
-from pathlib import Path
 
 from rich.table import Table
 
 from decmesh.studies.fall_rate import HEADING, LEFT_OUT, SURVIVORS_LEGEND, fall_rate, rate_text
+from decmesh.studies.labels import distinct_labels, scenario_labels
 from decmesh.studies.posture.excitation import TILT, TRANSLATION
 from decmesh.studies.posture.humans import HumanGroup
 from decmesh.studies.posture.means import (
@@ -39,11 +39,11 @@ def posture_tables(means: Sequence[PostureMean]) -> Iterator[Table | str]:
 
 def response_tables(means: Sequence[PostureMean]) -> Iterator[Table]:
     """Yield one table per scenario and angle: gain, phase and coherence of bodies and humans."""
-    for scenario in dict.fromkeys(mean.scenario for mean in means):
+    for scenario, name in scenario_labels(mean.scenario for mean in means).items():
         bodies = [mean for mean in means if mean.scenario == scenario]
         for angle in (BODY_SWAY, TRUNK):
             if any(angle in body.angles for body in bodies):
-                yield _response_table(angle, bodies)
+                yield _response_table(angle, bodies, name)
 
 
 def sway_table(means: Sequence[PostureMean]) -> Table:
@@ -61,32 +61,34 @@ def sway_table(means: Sequence[PostureMean]) -> Table:
         "fell",
     )
     table = _table("Sway while the support moves", headings)
+    names = scenario_labels(mean.scenario for mean in means)
     for number, mean in enumerate(means):
         ends = number + 1 < len(means) and means[number + 1].scenario != mean.scenario
-        table.add_row(*_sway_cells(mean, falls=falls), end_section=ends)
+        table.add_row(*_sway_cells(mean, names[mean.scenario], falls=falls), end_section=ends)
     return table
 
 
-def describe(mean: PostureMean) -> str:
+def describe(mean: PostureMean, name: str) -> str:
     """Describe the stimulus, such as `tilt: PRTS, 1° peak to peak, 2 cycles of 20 s`."""
     motion, cycle = mean.excitation.motion, mean.excitation.cycle
     kind = "PRTS" if isinstance(motion.stimulus, Prts) else "sines"
-    size = f"{motion.size:g}{UNIT_SUFFIXES[motion.axis]} peak to peak"
+    size = f"{motion.size:.12g}{UNIT_SUFFIXES[motion.axis]} peak to peak"
     cycles = "1 cycle" if mean.cycles == 1 else f"{mean.cycles} cycles"
-    return f"{Path(mean.scenario).stem}: {kind}, {size}, {cycles} of {cycle.duration_s:g} s"
+    return f"{name}: {kind}, {size}, {cycles} of {cycle.duration_s:g} s"
 
 
-def _response_table(angle: str, bodies: Sequence[PostureMean]) -> Table:
+def _response_table(angle: str, bodies: Sequence[PostureMean], name: str) -> Table:
     measured = [body for body in bodies if angle in body.angles]
     group = reference_group(angle, bodies[0].excitation)
     headings = ["Hz"]
     for body in measured:
         headings += [f"{body.body}{_mark(body)}\ngain", "\nphase", "\ncoh"]
     headings += ["humans\ngain", "\nSD", "\nphase"] if group else []
-    table = _table(f"{angle.capitalize()} ({describe(bodies[0])})", headings)
-    for band, frequency_hz in enumerate(measured[0].angles[angle].response.frequencies_hz):
+    table = _table(f"{angle.capitalize()} ({describe(bodies[0], name)})", headings)
+    frequencies_hz = measured[0].angles[angle].response.frequencies_hz
+    for band, label in enumerate(distinct_labels(frequencies_hz, 2)):
         cells = [cell for body in measured for cell in _cells(body.angles[angle], band)]
-        table.add_row(f"{frequency_hz:.2f}", *cells, *_human_cells(group, band))
+        table.add_row(label, *cells, *_human_cells(group, band))
     return table
 
 
@@ -105,9 +107,9 @@ def _human_cells(group: HumanGroup | None, band: int) -> Iterator[str]:
         yield f"{group.phase_deg[band]:.0f}°"
 
 
-def _sway_cells(mean: PostureMean, *, falls: bool) -> Iterator[str]:
+def _sway_cells(mean: PostureMean, name: str, *, falls: bool) -> Iterator[str]:
     body, trunk = mean.angles.get(BODY_SWAY), mean.angles.get(TRUNK)
-    yield f"{Path(mean.scenario).stem}, {mean.body}"
+    yield f"{name}, {mean.body}"
     for value in (
         body and body.sway.rms_deg,
         trunk and trunk.sway.rms_deg,
