@@ -153,7 +153,7 @@ def plant(
     else:
         if lifeline:
             stop_at_end_of_input(forced=False)  # Saving a long run takes time.
-        placement = Placement(spool, fixed_port=_has_chosen_port(resolved))
+        placement = Placement(spool, fixed_port=_has_chosen_port(resolved, settings))
         launch = partial(run_and_record, resolved, twin=False, by_hand=True, label=resolved.name)
         launch = partial(launch, plant_options=options, placement=placement)
         if junit is not None:
@@ -178,10 +178,11 @@ def _check_plant(
         raise FailedError(ExitCode.NO_OUTPUT, problem)
 
 
-def _has_chosen_port(scenario: Scenario) -> bool:
+def _has_chosen_port(scenario: Scenario, settings: list[str]) -> bool:
     from decmesh.scenario.tables import RigTable
 
-    return scenario.rig.base_port != RigTable().base_port
+    is_set = any(setting.startswith("rig.base_port") for setting in settings)
+    return is_set or scenario.rig.base_port != RigTable().base_port
 
 
 def _run_folder(out: Path | None, name: str, *, needed: bool) -> Path | None:
