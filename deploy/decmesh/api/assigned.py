@@ -43,7 +43,7 @@ class ScriptParts(SandboxedParts):
     def __init__(self, scenario: Scenario, classes: Mapping[str, type]) -> None:
         sources = {name: file for name, file in scenario.rig.sources.items() if file != IN_MEMORY}
         used = [scenario.election.rule, *(board.controller for board in scenario.boards)]
-        for joint in scenario.joints if sources and not classes else ():
+        for joint in scenario.joints if scenario.rig.sources and not classes else ():
             check(board_config(scenario, joint))
         self.values = AssignedValues(sources)
         self._has_named = any(custom and custom.reference not in classes for custom in used)
