@@ -1,6 +1,7 @@
 """Entry point of one joint board: `python -m module_agent knee --scenario paper`."""
 
 import argparse
+import signal
 import sys
 from pathlib import Path
 
@@ -29,6 +30,7 @@ def main() -> int:
     name = arguments.joint or arguments.configuration
     try:
         stop_on_signals()
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])  # `decmesh board` blocks it.
         if arguments.lifeline:
             stop_at_end_of_input()
         return serve(

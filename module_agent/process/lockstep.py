@@ -153,7 +153,10 @@ class BoardLockstepLoop:
             else:
                 self._observe(event.payload.to_bytes())
         board = self.membership.board
-        if board is not None:
+        unplugged = self.membership.unplugged
+        if unplugged:  # The neighbours keep sending, which must not count as a flood.
+            self.inbox.discard_old_frames()
+        if board is not None and (not unplugged or self.pending_tick is not None):
             self.inbox.deliver(board, self.timing)
             if self.pending_tick is not None:
                 if board.awaited_link() is None:

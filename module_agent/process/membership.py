@@ -101,7 +101,8 @@ class Membership:
         self._waiting_state = State.BOOT
         self.by_hand = False
         """Whether to log normal progress, which a launcher reports for its own boards."""
-        self._unplugged = False
+        self.unplugged = False
+        """Whether the board has left the run and waits for a plug."""
 
     @property
     def state(self) -> State:
@@ -153,7 +154,7 @@ class Membership:
         self._previous, self.last = self.last, actuation
         self.network.send(actuation)
         if self._previous is None and self.board is not None:
-            self._unplugged = False
+            self.unplugged = False
             if self.by_hand:
                 self.log(f"admitted and running (incarnation {self.board.incarnation})")
 
@@ -180,7 +181,7 @@ class Membership:
         elif content.kind == zenoh.SampleKind.PUT:
             self.enrolment.sees_plant = True
         else:
-            self.enrolment.sees_plant = self._unplugged = False
+            self.enrolment.sees_plant = self.unplugged = False
             self.enrol_again(f"the plant is gone; waiting {PLANT_BACK_WITHIN_S:g} s for another")
             self._plant_deadline_s, self._reach = time.monotonic() + PLANT_BACK_WITHIN_S, None
 
@@ -218,7 +219,7 @@ class Membership:
             if cause is not None and not self.enrolment.sees_plant:
                 line += f"; if it is running and reachable, {cause}"
             self.log(line)
-        elif self.board is not None and not self.ticking and not self._unplugged:
+        elif self.board is not None and not self.ticking and not self.unplugged:
             config = self.config
             joints = dict(zip(config.neighbour_joints, config.neighbours, strict=True))
             down = self.network.links_down()
@@ -315,7 +316,7 @@ class Membership:
             raise FinishedError(ExitCode.OK, f"{line}: decmesh board {target}{module}")
         self.loop.leave()  # The plant accepts the last trace only while the board is present.
         self.network.reboot()
-        self._unplugged, self.waiting_since_s = True, time.monotonic()
+        self.unplugged, self.waiting_since_s = True, time.monotonic()
         self.enrol_again(f"{line}: decmesh plug {target} (a scheduled plug needs no command)")
 
     def _end_of_this_run(self, payload: bytes) -> End | None:
@@ -324,7 +325,7 @@ class Membership:
         except ProtocolError:
             return None
         if self.board is None:
-            return end if self._unplugged and end.run_id == self.enrolment.former_run else None
+            return end if self.unplugged and end.run_id == self.enrolment.former_run else None
         return end if end.run_id == self.board.run_id else None
 
     def _end(self, payload: bytes) -> None:

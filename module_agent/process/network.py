@@ -84,6 +84,12 @@ class LockstepInbox:
                 if arrived_ns is not None:  # None if the watchdog has dropped it meanwhile.
                     timing.arrived(link, board.receive(link, sample.payload.to_bytes()), arrived_ns)
 
+    def discard_old_frames(self) -> None:
+        """Keep the last two frames of each link: a retransmission has the two latest ticks."""
+        for _, frames in self._frames:
+            for sample in [*frames][:-2]:
+                frames.pop(sample, None)
+
     def trim_backlog(self) -> bool:
         """Drop useless backlog while the main thread hangs. Return whether there was much."""
         overloaded = self.events.filter_if_overfull()
