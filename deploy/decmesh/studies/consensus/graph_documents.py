@@ -16,7 +16,7 @@ _FORMATS = {
     "GEXF": r"(?s)\s*+(?=<).{0,1000}<gexf",
     "GraphML": r"\s*+<(\?xml|!--|!DOCTYPE|graphml)",
     "GML": _COMMENTS + r"(?:(?:Creator|Version)\b.*+\s*+)*+graph\s*+\[",
-    "JSON": r'\s*+(\{\s*+["}]|\[\s*+[\[{\]])',
+    "JSON": _COMMENTS + r'(```\w*+\s*+)?(\{\s*+["}]|\[\s*+[\[{\]])',
     "Pajek": _COMMENTS + r"(?i:\*(network|vertices))\b",
     _ADJACENCY: r"\s*+#.*+\s*+# GMT ",
 }

@@ -4,6 +4,7 @@ Edge lists are split here, because networkx skips invalid lines and reports no l
 """
 
 import re
+import unicodedata
 from collections.abc import Sequence
 
 from decmesh.studies.consensus.edge_lines import (
@@ -46,6 +47,7 @@ _PAIR = 2
 
 def parse_edges(text: str, *, adjacency: bool = False) -> EdgeList:
     """Parse a graph file. `adjacency` declares an adjacency list. Raises ValueError."""
+    text = unicodedata.normalize("NFC", text).replace("\N{NO-BREAK SPACE}", " ")
     if document := parse_document(text, adjacency=adjacency):
         return document
     lines = lines_of(text, ARCS_MAX)

@@ -74,9 +74,15 @@ def test_one_way_arcs_keep_their_direction(tmp_path, text):
         ("[[1, 2]]", "node_link_data"),
         ('{"nodes": [], "links": [{}]}', "source"),
         ("graph [ node [", "GML"),
+        ('// net\n{"nodes": []}', "JSON"),
     ],
 )
 def test_rejection_names_the_cause(tmp_path, text, cause):
     (tmp_path / "net").write_text(text)
     with pytest.raises(ValueError, match=cause):
         read_arcs(tmp_path / "net")
+
+
+def test_names_that_look_equal_are_one_board(tmp_path):
+    (tmp_path / "net").write_text("a,\xe9 b\ne\u0301\xa0b,a\n", encoding="utf-8")
+    assert arcs_of(tmp_path / "net") == {("a", "é b"), ("é b", "a")}
