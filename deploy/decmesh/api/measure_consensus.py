@@ -12,6 +12,7 @@ from decmesh.api.sweeps import listed, one_of, open_sweep, reject, warn, whole_n
 from decmesh.api.table import Table
 from decmesh.failure import writing
 from decmesh.progress import progress
+from decmesh.scenario.key_units import in_key_unit
 from decmesh.studies.consensus import network, run
 from decmesh.studies.consensus.arc_file import GraphFileOptions
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
@@ -26,21 +27,21 @@ def measure_consensus(
     *,
     boards: int | Iterable[int] = (3, 5, 10, 20, 50),
     graph: Name | Iterable[Name] = FAMILIES,
-    loss: float | Iterable[float] = (0.0, 0.1, 0.3),
+    loss: float | str | Iterable[float | str] = (0.0, 0.1, 0.3),
     epochs: int | None = None,
     rounds: int | None = None,
     seed: int = 1,
     protocol: Name | type | Iterable[Name | type] | None = None,
     bus: str | Iterable[str] | None = None,
-    delay_ms: float | Iterable[float] = 0,
+    delay_ms: float | str | Iterable[float | str] = 0,
     frame: Literal["full", "compact"] | None = None,
-    tick_ms: float = 1,
+    tick_ms: float | str = 1,
     edges: Literal["directed", "undirected"] | None = None,
     third_column: Literal["rounds", "weight"] | None = None,
     channel: Literal["wires", "superposition"] = "wires",
     range: int | str | Iterable[int | str] = (1, "all"),  # noqa: A002 - as on the command line
-    weakest: float = 0.001,
-    noise: float = 0.0,
+    weakest: float | str = 0.001,
+    noise: float | str = 0.0,
     workers: int | None = None,
     out: Name | None = None,
     scheduler: str | None = None,
@@ -116,6 +117,7 @@ def _items(name: str, values: Any) -> list[Any]:
 
 
 def _number(name: str, value: Any) -> float:
+    value = in_key_unit(name, value)
     if isinstance(value, bool) or not isinstance(value, Real) or not isfinite(value):
         reject(f"{name}: {value!r:.40} is invalid; expected a finite number")
     return float(value)

@@ -20,6 +20,7 @@ from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from decmesh.recording.trajectory import block_columns, block_trajectory
 from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
+from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.validation_errors import error_lines
@@ -289,6 +290,7 @@ class Robot:
                 it. Nothing is scheduled then.
 
         """
+        event = in_key_unit("event", event)
         try:
             event_table = _EVENT_ADAPTER.validate_python({"do": what, "at_s": 0.0, **event})
             self._check_start(event_table.at_s)

@@ -161,7 +161,7 @@ def resolve(
     scenario: str | PathLike[str] | EditableScenario, changes: Changes | None, seed: int | None
 ) -> tuple[Scenario, dict[str, type]]:
     """Return the resolved scenario and its class objects by reference. Raises `ScenarioError`."""
-    changes = {**(changes or {}), **({} if seed is None else {"run.seed": seed})}
+    changes = with_seed(changes, seed)
     if isinstance(scenario, EditableScenario):
         edited = scenario.changed(changes)
     elif is_resolved(fspath(scenario)):
@@ -182,7 +182,7 @@ def importable_tables(
     Class objects are replaced by their references. Raises `ScenarioError`.
     """
     editable = scenario if isinstance(scenario, EditableScenario) else EditableScenario(scenario)
-    edited = editable.changed({**(changes or {}), **({} if seed is None else {"run.seed": seed})})
+    edited = editable.changed(with_seed(changes, seed))
     source = edited._written()  # noqa: SLF001 - a function of this module
     require_importable(replace_classes(source.tree), "used by worker processes")
     if require and isinstance(stated := source.tree.get("require", []), list):
@@ -215,13 +215,28 @@ def setting_text(key: str, value: Any) -> str:
         raise ScenarioError(f"{key}: {error}") from error
 
 
+def with_seed(changes: Changes | None, seed: int | None) -> dict[str, Any]:
+    """Add the argument `seed` to the argument `set`, with a warning if they differ."""
+    given = dict(changes or {})
+    if seed is None:
+        return given
+    if (replaced := given.get("run.seed", seed)) != seed:
+        _warn_at_call(f"seed={seed} applies, and overrides run.seed={replaced} in `set`")
+    return given | {"run.seed": seed}
+
+
 def _warn_about_stimuli(scenario: Scenario) -> Scenario:
-    """Issue the notes on stimulus files as warnings at the user's call; return the scenario."""
+    """Issue the notes on stimulus files as warnings; return the scenario."""
     for note in stimulus_notes(scenario):
-        files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
-        package_files = takewhile(lambda file: file.parent == Path(__file__).parent, files)
-        warnings.warn(note, stacklevel=len(list(package_files)) + 1)
+        _warn_at_call(note)
     return scenario
+
+
+def _warn_at_call(note: str) -> None:
+    """Issue a warning at the user's call."""
+    files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
+    package_files = takewhile(lambda file: file.parent == Path(__file__).parent, files)
+    warnings.warn(note, stacklevel=len(list(package_files)) + 1)
 
 
 def _to_toml_types(value: Any) -> Any:

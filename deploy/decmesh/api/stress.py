@@ -9,6 +9,7 @@ from decmesh.api.scenario import Changes, EditableScenario, importable_tables
 from decmesh.api.sweeps import open_sweep
 from decmesh.failure import FailedError, writing
 from decmesh.metrics.verdicts import VerdictKind
+from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.settings import hint
 from decmesh.tolerance.claims import Claim, parse_claim
 from decmesh.tolerance.options import StressOptions
@@ -27,7 +28,7 @@ def stress(
     require: str | Iterable[str] = (),
     allow: str | Iterable[str] = (),
     runs: int | None = None,
-    longest_s: float | None = None,
+    longest_s: float | str | None = None,
     only: Literal["table", "loss", "bursts"] | None = None,
     rows: str | Iterable[str] = (),
     faults: int | None = None,
@@ -75,8 +76,9 @@ def stress(
         source = importable_tables(scenario, set, seed, _texts(require))
         allowed, claims = _kinds(allow), _claims(tolerate)
         patterns = tuple(map(str, _texts(rows) if isinstance(rows, Iterable) else [rows]))
+        longest = in_key_unit("longest_s", longest_s)
         options = StressOptions(
-            runs, allowed, longest_s, only, faults, push_n, random, claims, patterns
+            runs, allowed, longest, only, faults, push_n, random, claims, patterns
         )
         return _run(StressTest(source, options), out, scheduler, workers)
 

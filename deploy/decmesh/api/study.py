@@ -1,16 +1,23 @@
 """`decmesh.study`: a parameter sweep of a scenario, as a table."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from os import PathLike, fspath
 from typing import Any, Literal
 
 from decmesh.api.argument_errors import naming_arguments
-from decmesh.api.scenario import Changes, EditableScenario, importable_tables, setting_text
+from decmesh.api.scenario import (
+    Changes,
+    EditableScenario,
+    importable_tables,
+    setting_text,
+    with_seed,
+)
 from decmesh.api.sweeps import listed, one_of, open_sweep, reject, warn, whole_number
 from decmesh.api.table import Table
 from decmesh.failure import writing
 from decmesh.metrics.requirements import check_requirements
 from decmesh.progress import progress
+from decmesh.scenario.settings import value_of, with_plain_number
 from decmesh.studies.study import design
 from decmesh.studies.study.files import row_columns, write_rows
 from decmesh.studies.study.request import StudyRequest, check_request, study_request
@@ -66,7 +73,7 @@ def study(
     notes: list[str] = []
     with naming_arguments():
         seeds = whole_number("seeds", seeds)
-        changes = {**(set or {}), **({} if seed is None else {"run.seed": seed})}
+        changes = with_seed(set, seed)
         source, settings = _base(scenario, changes, listed(require))
         measured = [name.strip() for names in listed(measure) for name in str(names).split(",")]
         request = _request(source, settings, vary, measured, (samples, sampling), seeds)
@@ -136,7 +143,10 @@ def _key_group(keys: str | tuple[str, ...], values: Any) -> list[design.VariedKe
         reject(f"vary: {keys!r} change together, so each point needs {len(names)} values")
     columns = [items] if rows is None else zip(*rows, strict=True)
     return [
-        design.VariedKey(str(name), tuple(setting_text(name, value) for value in column))
+        design.VariedKey(
+            str(name),
+            tuple(with_plain_number(str(name), setting_text(name, value)) for value in column),
+        )
         for name, column in zip(names, columns, strict=True)
     ]
 
@@ -164,6 +174,16 @@ def _run(
     if write:
         with writing(runner.folder):
             write_rows(runner)
-    columns = row_columns(runner.rows)
-    rows = zip(*(column.tolist() for column in columns.values()), strict=True)
-    return Table(dict(zip(columns, row, strict=True)) for row in rows)
+    return _table(runner.rows, request.points)
+
+
+def _table(rows: list[Row], points: Sequence[design.Point]) -> Table:
+    """Return the rows of `runs.csv`. A varied value keeps its type where the file has text."""
+    columns = {name: column.tolist() for name, column in row_columns(rows).items()}
+    for key in points[0]:
+        if isinstance(columns[key][0], str):
+            texts = dict.fromkeys(point[key] for point in points)
+            by_cell = {repr(design.cell_of(text)): text for text in texts}
+            columns[key] = [value_of(by_cell[repr(row[key])]) for row in rows]
+    cells = zip(*columns.values(), strict=True)
+    return Table(dict(zip(columns, row, strict=True)) for row in cells)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from decmesh.cli.control.faults import quantity
+from decmesh.cli.quantities import parse_time
 from decmesh.cli.terminal import JsonOption, SetOption, log, print_result
 from decmesh.failure import FailedError
 from decmesh.progress import progress
@@ -78,7 +78,7 @@ def conform(
         raise typer.BadParameter(
             f"unknown role {role!r}; choose from {', '.join(Role)}", param_hint="--role"
         )
-    within_s = None if within is None else quantity(within, "time")
+    within_s = None if within is None else parse_time(within, is_short=True)
     clauses = required_clauses(Role(role))
     suite = _build_suite(robot, command, tolerance, timed=within is not None)
     if suite.robot is not robot:

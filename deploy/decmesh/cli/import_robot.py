@@ -13,9 +13,9 @@ from rich.table import Table
 
 from decmesh.atomic_file import atomic_new
 from decmesh.bodies.robot_import.error import RobotError
-from decmesh.cli.control.faults import quantity
 from decmesh.cli.legs_option import LegsOption, OthersOption, roll_and_yaw
 from decmesh.cli.parts_option import PartsOption
+from decmesh.cli.quantities import parse_time
 from decmesh.cli.terminal import JsonOption, out, print_json, print_table
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError, writing
@@ -89,7 +89,7 @@ def import_robot(
     convert = conversion.convert
     if others := roll_and_yaw(legs, others):
         convert = partial(conversion.convert_two_legs, others=others)
-    delay_ms = None if delay is None else round(1e3 * quantity(delay, "time"), 9)
+    delay_ms = None if delay is None else round(1e3 * parse_time(delay, is_short=True), 9)
     with _reading(robot):
         source = _read_source(robot, (xacro_arg or []) if xacro else None)
         robot_model = model.read(source, forward, up=up, folder=robot.parent)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import typer
 from rich.table import Table
 
+from decmesh.cli.quantities import parse_fraction
 from decmesh.cli.study_runner import (
     SchedulerOption,
     SweepOutcome,
@@ -15,12 +16,13 @@ from decmesh.cli.study_runner import (
     run_sweep,
     stop_with_hint,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, fraction, log, parse_numbers, print_result
+from decmesh.cli.terminal import JsonOption, OutOption, log, parse_numbers, print_result
 from decmesh.failure import FailedError
 from decmesh.launch import machine
 from decmesh.launch.folders import new_folder
 from decmesh.progress import err, progress
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shares import fraction
 from protocol.process.stop_signals import StoppedError
 
 if TYPE_CHECKING:
@@ -83,11 +85,19 @@ RangeOption = Annotated[
 ]
 WeakestOption = Annotated[
     float,
-    typer.Option(help="Wireless: smallest channel coefficient, as a fraction of the largest."),
+    typer.Option(
+        metavar="P",
+        parser=parse_fraction,
+        help="Wireless: smallest channel coefficient, as a fraction of the largest.",
+    ),
 ]
 NoiseOption = Annotated[
     float,
-    typer.Option(help="Wireless: noise on each received sum, as a fraction of full strength."),
+    typer.Option(
+        metavar="P",
+        parser=parse_fraction,
+        help="Wireless: noise on each received sum, as a fraction of full strength.",
+    ),
 ]
 ProtocolOption = Annotated[
     str | None,

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from decmesh.cli.quantities import parse_time
 from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
@@ -40,12 +41,22 @@ HumansOption = Annotated[
     Path | None,
     typer.Option(help="CSV or MATLAB file of human responses to score against."),
 ]
+MOVEMENT_S_MIN, MOVEMENT_S_MAX = 0.01, 1000
+
+
+def _movement_s(text: str) -> float:
+    if not MOVEMENT_S_MIN <= (duration_s := parse_time(text)) <= MOVEMENT_S_MAX:
+        raise typer.BadParameter(
+            f"{text:.40} is out of range; use {MOVEMENT_S_MIN}s to {MOVEMENT_S_MAX}s"
+        )
+    return duration_s
+
+
 RaisedCosineOption = Annotated[
     float | None,
     typer.Option(
-        min=0.01,
-        max=1000,
-        metavar="S",
+        metavar="TIME",
+        parser=_movement_s,
         help="Use one movement of this duration.",
     ),
 ]

@@ -1,12 +1,14 @@
 """`--rate HZ`: run all boards in realtime at one rate, or list the rates that are valid."""
 
 import math
+import re
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from typing import Annotated
 
 import typer
 
+from decmesh.cli.terminal import log
 from decmesh.scenario.option_setting import OptionSetting
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.loop_rates import RATE_TOLERANCE, rate_text
@@ -57,15 +59,27 @@ def load_at_rate(source: str, overrides: Sequence[str], rate_hz: float) -> Scena
         )
     else:
         try:
-            return load_period(ticks)
+            scenario = load_period(ticks)
         except ScenarioError as error:
             problem = str(error).splitlines()[0].partition(": ")[2].partition("; ")[0]
+        else:
+            _note_board_rates(overrides, rate_hz)
+            return scenario
     load_period(shortest)  # An error at the highest rate is not caused by the option.
     periods = range(shortest, _longest_period(load_period, shortest) + 1)
     rates = [rate_text(1e3 / (n * tick_ms)) for n in (*periods[:LISTED_MAX], periods[-1])]
     last = rates.pop()
     more = f", ... {last}" if len(periods) > LISTED_MAX else ""
     raise ScenarioError(f"--rate {rate_hz:g}: {problem}; valid rates: {', '.join(rates)}{more}")
+
+
+def _note_board_rates(overrides: Sequence[str], rate_hz: float) -> None:
+    from decmesh.scenario.settings import value_of
+
+    for setting in overrides:
+        key, _, text = map(str.strip, setting.partition("="))
+        if re.fullmatch(r"board\.[^.]+\.rate_hz", key) and value_of(text) != rate_hz:
+            log(f"--set {setting} applies, and overrides --rate {rate_hz:g} on its boards")
 
 
 def _tick_ms(source: str, overrides: Sequence[str]) -> float:

@@ -3,14 +3,17 @@
 import math
 import re
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from decimal import Decimal
 from typing import Annotated, Any, NamedTuple
 
 import typer
 
-from decmesh.cli.terminal import fraction, log
+from decmesh.cli.quantities import parse_share
+from decmesh.cli.terminal import log
 from decmesh.scenario.link_overrides import link_override_notes, override_times
 from decmesh.scenario.option_setting import OptionSetting
+from protocol.process.durations import exact_seconds
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
@@ -24,8 +27,6 @@ LossOption = Annotated[
 DelayOption = Annotated[
     str | None, typer.Option(metavar="TIME", help="Frame delay on all links, e.g. 5ms.")
 ]
-UNITS_MS = {"us": "0.001", "µs": "0.001", "μs": "0.001", "ms": "1", "s": "1e3", "sec": "1e3"}
-UNITS_MS |= {"m": "6e4", "min": "6e4", "h": "3.6e6"}
 LINK_PARAMETERS = {"--loss": "loss", "--delay": "delay_ticks"}
 TEST_FIX = "omit the option, or change the scenario's file"
 SETTING_FIX = "omit the option or a --set"
@@ -44,12 +45,12 @@ def parse_shortcuts(duration: str | None, loss: str | None, delay: str | None) -
     """Parse the options that were given. Raises `typer.BadParameter`."""
     shortcuts = []
     if duration is not None:
-        seconds = _milliseconds(duration, "--duration", "1, 1.5s or 200ms", "s") / 1000
+        seconds = _seconds(duration, "--duration")
         shortcuts.append(Shortcut("--duration", duration, "run.duration_s", float(seconds)))
     if loss is not None:
-        shortcuts.append(Shortcut("--loss", loss, "link.loss", _probability(loss)))
+        shortcuts.append(Shortcut("--loss", loss, "link.loss", parse_share(loss, "loss", "--loss")))
     if delay is not None:
-        delay_ms = _milliseconds(delay, "--delay", "5ms, with its unit")
+        delay_ms = 1000 * _seconds(delay, "--delay", is_short=True)
         shortcuts.append(Shortcut("--delay", delay, "link.delay_ms", float(delay_ms)))
     return shortcuts
 
@@ -96,6 +97,27 @@ def seed_settings(seed: int | None) -> list[str]:
     return [] if seed is None else [OptionSetting.of(f"--seed {seed}", f"run.seed={seed}")]
 
 
+def note_overridden(settings: Sequence[str]) -> None:
+    """Print a note for each `--set` that a later option, such as `--seed`, contradicts."""
+    from decmesh.scenario.settings import apply_setting, value_at, value_of
+
+    for index, option in enumerate(settings):
+        if not isinstance(option, OptionSetting):
+            continue
+        for setting in settings[:index]:
+            tree: dict[str, Any] = {}
+            list(apply_setting(tree, setting))  # Loading reports the errors.
+            with suppress(KeyError):
+                if value_at(tree, option.key) != value_of(option.partition("=")[2]):
+                    log(f"{option.typed} applies, and overrides {option.key} in --set {setting}")
+
+
+def note_overridden_pace(pace: float | str | None, settings: Sequence[str] | None) -> None:
+    """Print a note if `--pace`, which leaves the scenario unchanged, contradicts a `--set`."""
+    if pace is not None:
+        note_overridden([*(settings or []), OptionSetting.of(f"--pace {pace}", f"run.pace={pace}")])
+
+
 def load_with_shortcuts(
     load: Callable[[str, list[str]], Scenario],
     source: str,
@@ -126,6 +148,7 @@ def load_with_shortcuts(
     overridden = (*_override_notes(shortcuts, scenario), *link_override_notes(scenario, settings))
     for note in (*replaced_list_notes(source, settings), *without_effect, *cut_off, *overridden):
         log(note)
+    note_overridden(settings)
     return scenario
 
 
@@ -194,24 +217,13 @@ def _replaced_notes(
             yield f"{flag} {text} has no effect, because --set overrides it on every link"
 
 
-def _milliseconds(text: str, option: str, example: str, default_unit: str = "") -> Decimal:
-    number = r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[-+]?[0-9]{1,2})?"
-    match = re.fullmatch(rf"({number})\s*({'|'.join(UNITS_MS)})?", text.strip())
-    if match is None or not (match[2] or default_unit or Decimal(match[1]) == 0):
-        raise typer.BadParameter(
-            f"invalid time {text!r}; expected e.g. {example}", param_hint=option
-        )
-    return Decimal(match[1]) * Decimal(UNITS_MS[match[2] or default_unit or "ms"])
-
-
-def _probability(text: str) -> float:
-    error = typer.BadParameter(
-        f"invalid loss {text!r}; expected 0 to 1, or a percentage such as 20%", param_hint="--loss"
-    )
+def _seconds(text: str, option: str, *, is_short: bool = False) -> Decimal:
     try:
-        value = fraction(text)
-    except ValueError as cause:
-        raise error from cause
-    if not 0.0 <= value <= 1.0:
-        raise error
-    return value
+        seconds = exact_seconds(text, is_short=is_short)
+    except ValueError as error:
+        raise typer.BadParameter(str(error), param_hint=option) from error
+    if seconds.is_signed():
+        raise typer.BadParameter(
+            f"invalid time {text!r:.40}; it cannot be negative", param_hint=option
+        )
+    return seconds

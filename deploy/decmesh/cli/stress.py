@@ -12,7 +12,7 @@ from rich.table import Table
 from decmesh.cli.control.faults import quantity
 from decmesh.cli.requirements import JunitOption, with_require_setting, write_junit
 from decmesh.cli.run import SeedOption
-from decmesh.cli.run_shortcuts import seed_settings
+from decmesh.cli.run_shortcuts import note_overridden, seed_settings
 from decmesh.cli.scenarios import ScenarioArgument
 from decmesh.cli.strict import AllowOption, strict_code
 from decmesh.cli.study_runner import SchedulerOption, WorkersOption, open_sweep, stop_with_hint
@@ -170,6 +170,7 @@ def stress(
 
     _check_strict(only, strict=strict)
     overrides = [*(settings or []), *seed_settings(seed)]
+    note_overridden(overrides)
     allowed, claims = frozenset(allow or ()), tuple(map(parse_claim, dict.fromkeys(tolerate or ())))
     patterns = tuple(rows or ())
     options = StressOptions(runs, allowed, longest, only, faults, push, random, claims, patterns)

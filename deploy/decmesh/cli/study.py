@@ -26,12 +26,13 @@ from decmesh.cli.terminal import (
     JsonOption,
     OutOption,
     SetOption,
-    fraction,
     parse_numbers,
     print_result,
 )
 from decmesh.failure import FailedError
+from protocol.process.durations import seconds
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shares import fraction
 
 SWEEP_COMMAND = "SCENARIO"
 """The name under which the help lists the parameter sweep. Users need not type it."""
@@ -199,7 +200,7 @@ def posture(
     from decmesh.studies.posture.elections_figure import elections_figure
     from decmesh.studies.posture.elections_table import LEGEND, elections_table
 
-    periods_s, settings = parse_numbers(periods, float, "--te", "0.05,0.1"), settings or []
+    periods_s, settings = parse_numbers(periods, seconds, "--te", "0.05,0.1"), settings or []
     losses = parse_numbers(loss, fraction, "--loss", "0,0.1 or 0,10%")
     check_run_count(1 + len(periods_s) * sum(seeds if probability else 1 for probability in losses))
     cases = elections.grid(

@@ -47,15 +47,6 @@ OutOption = Annotated[
 JsonOption = Annotated[bool, typer.Option("--json", help="Print only the result, as JSON.")]
 
 
-def fraction(text: str) -> float:
-    """Parse a number such as 0.2, or a percentage such as 20%. Raises ValueError."""
-    number = text.strip()
-    if not number.endswith("%"):
-        return float(number)
-    # Shifting the decimal point makes 1.1% the same float as 0.011; a division would not.
-    return float(f"{number.removesuffix('%').rstrip()}e-2")
-
-
 def parse_numbers(
     text: str, parse: Callable[[str], Value], option: str, example: str
 ) -> list[Value]:

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from decmesh.failure import FailedError
 from decmesh.launch.namespaces import Hosts
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shares import fraction
 from protocol.process.streams import one_line
 
 ALL, BOARDS = "all", "boards"
@@ -34,7 +35,7 @@ def cable_name(hosts: Hosts, ends: tuple[int, int]) -> str:
 def cable_losses(hosts: Hosts, cable: str, amount: str) -> list[CableLoss]:
     """Resolve a cable's name, `boards` or `all`, and `0.2` or `20%`. Raises `FailedError`."""
     try:
-        probability = float(amount.removesuffix("%")) / (100.0 if amount.endswith("%") else 1.0)
+        probability = fraction(amount)
     except ValueError:
         probability = -1.0
     if not 0.0 <= probability <= 1.0:

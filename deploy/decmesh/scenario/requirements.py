@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from decmesh.scenario.key_units import converted
 from decmesh.scenario.pasted_text import plain_syntax
 from decmesh.scenario.settings import NUMBER
 from protocol.robot.scenario import REQUIREMENT_LENGTH_MAX, REQUIREMENTS_MAX, Scenario
@@ -65,10 +66,15 @@ def parse_requirement(text: str) -> Requirement:
     measure, sign, limit = (part.strip() for part in parts.groups())
     if sign not in OPERATORS:
         raise ValueError(f"{text!r}: unknown operator {sign!r}; choose from {', '.join(OPERATORS)}")
+    limit = str(converted(measure, limit, is_share=_is_fraction(measure)))
     if not re.fullmatch(NUMBER, limit, re.ASCII) or not isfinite(float(limit)):
-        fix = "a fraction, e.g. 0.01 for 1%" if limit.endswith("%") else "one number without a unit"
+        fix = "one number without a unit"
         raise ValueError(f"{text!r}: the limit {limit!r} is not a finite number; write {fix}")
     return Requirement(measure, sign, float(limit))
+
+
+def _is_fraction(measure: str) -> bool:
+    return measure.removeprefix("left_").removeprefix("right_") in FRACTIONS
 
 
 def requirement_notes(texts: Iterable[str]) -> Iterator[str]:
@@ -76,8 +82,7 @@ def requirement_notes(texts: Iterable[str]) -> Iterator[str]:
     for text in texts:
         requirement = parse_requirement(text)
         extremes = 0.0, 1.0, min(max(requirement.limit, 0.0), 1.0)
-        is_fraction = requirement.measure.removeprefix("left_").removeprefix("right_") in FRACTIONS
-        if is_fraction and all(map(requirement.is_met_by, extremes)):
+        if _is_fraction(requirement.measure) and all(map(requirement.is_met_by, extremes)):
             yield (
                 f"every value meets the requirement {requirement}, because {requirement.measure} is"
                 " a fraction from 0 to 1; write e.g. 0.05 for 5%"

@@ -20,6 +20,7 @@ from contextlib import suppress
 from copy import deepcopy
 from typing import Any
 
+from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.pasted_text import INVISIBLE, plain_syntax
 from protocol.robot.biped import PITCH_JOINTS
 
@@ -74,6 +75,13 @@ def value_of(text: str) -> Any:
     return text.strip(INVISIBLE) if value is None else value
 
 
+def with_plain_number(key: str, text: str) -> str:
+    """Rewrite a time or a percentage as a number in the key's unit. Other text is unchanged."""
+    if isinstance(value := value_of(text), str) and (number := in_key_unit(key, value)) != value:
+        return str(number)
+    return text
+
+
 def _free_text(text: str) -> str:
     value = _parse_toml_value(text)
     return value if isinstance(value, str) else text
@@ -100,6 +108,7 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
     """Set a value in the tables of a scenario. Raises `KeyPathError`."""
     if key == "election" and isinstance(value, str | type):
         key = f"election.{protocol_key(value)}"
+    value = in_key_unit(key, value)
     first, *inner = _stored_path(tree, key)
     if first == "body":
         _check_body_key(tree, inner)

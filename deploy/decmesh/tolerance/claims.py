@@ -1,13 +1,16 @@
 """Claims of the form `KIND=LIMIT`: the kinds of faults, and the units of their limits."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from math import degrees, isfinite
 from typing import Literal, NamedTuple
 
 from decmesh.failure import FailedError
 from decmesh.scenario.settings import hint
+from protocol.process.durations import seconds
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shares import fraction
 
 Unit = Literal[
     "duration", "time", "probability", "share", "force",
@@ -18,27 +21,41 @@ Unit = Literal[
 class Scale(NamedTuple):
     """The notation and the range of a limit. Values are in SI units, with angles in degrees."""
 
-    factors: Mapping[str, float]
+    parse: Callable[[str], float]
     example: str
     highest: float
     highest_text: str
 
 
-_TIMES = {"ms": 1e-3, "s": 1.0, "min": 60.0}
-_SHARES = {"%": 0.01, "": 1.0}
+def _units(factors: Mapping[str, float]) -> Callable[[str], float]:
+    """Return a parser for a number with one of these units. It raises ValueError."""
+
+    def parse(text: str) -> float:
+        match = re.fullmatch(r"([-+]?[0-9]*\.?[0-9]+(?:e[-+]?[0-9]+)?) ?(.*)", text)
+        if match is None or match[2] not in factors:
+            raise ValueError(text)
+        return float(match[1]) * factors[match[2]]
+
+    return parse
+
+
 SCALES: dict[Unit, Scale] = {
-    "duration": Scale(_TIMES, "100ms", 600.0, "600s"),
-    "time": Scale(_TIMES, "5ms", 600.0, "600s"),
-    "probability": Scale(_SHARES, "20%", 1.0, "100%"),
-    "share": Scale(_SHARES, "50%", 1.0, "100%"),
-    "angle": Scale({"deg": 1.0, "°": 1.0, "rad": degrees(1.0)}, "2deg", 180.0, "180deg"),
-    "rate": Scale({"deg/s": 1.0, "°/s": 1.0, "rad/s": degrees(1.0)}, "0.1deg/s", 180.0, "180deg/s"),
-    "acceleration": Scale({"deg/s2": 1.0, "rad/s2": degrees(1.0)}, "1deg/s2", 2e3, "2000deg/s2"),
-    "torque": Scale({"Nm": 1.0}, "5Nm", 1e3, "1000Nm"),
-    "torque rate": Scale({"Nm/s": 1.0}, "1Nm/s", 1e3, "1000Nm/s"),
-    "length": Scale({"mm": 1e-3, "cm": 0.01, "m": 1.0}, "2cm", 0.3, "30cm"),
-    "speed": Scale({"mm/s": 1e-3, "cm/s": 0.01, "m/s": 1.0}, "1mm/s", 0.3, "30cm/s"),
-    "force": Scale({"N": 1.0, "kN": 1e3}, "30N", 10_000.0, "10kN"),
+    "duration": Scale(seconds, "100ms", 600.0, "600s"),
+    "time": Scale(partial(seconds, is_short=True), "5ms", 600.0, "600s"),
+    "probability": Scale(fraction, "20%", 1.0, "100%"),
+    "share": Scale(fraction, "50%", 1.0, "100%"),
+    "angle": Scale(_units({"deg": 1.0, "°": 1.0, "rad": degrees(1.0)}), "2deg", 180.0, "180deg"),
+    "rate": Scale(
+        _units({"deg/s": 1.0, "°/s": 1.0, "rad/s": degrees(1.0)}), "0.1deg/s", 180.0, "180deg/s"
+    ),
+    "acceleration": Scale(
+        _units({"deg/s2": 1.0, "rad/s2": degrees(1.0)}), "1deg/s2", 2e3, "2000deg/s2"
+    ),
+    "torque": Scale(_units({"Nm": 1.0}), "5Nm", 1e3, "1000Nm"),
+    "torque rate": Scale(_units({"Nm/s": 1.0}), "1Nm/s", 1e3, "1000Nm/s"),
+    "length": Scale(_units({"mm": 1e-3, "cm": 0.01, "m": 1.0}), "2cm", 0.3, "30cm"),
+    "speed": Scale(_units({"mm/s": 1e-3, "cm/s": 0.01, "m/s": 1.0}), "1mm/s", 0.3, "30cm/s"),
+    "force": Scale(_units({"N": 1.0, "kN": 1e3}), "30N", 10_000.0, "10kN"),
 }
 SENSOR_TYPES = ("off", "stuck", "garbage", "slow", "delayed", "intermittent")
 KINDS: dict[str, Unit] = {
@@ -92,16 +109,18 @@ def parse_claim(text: str) -> Claim:
     if (kind := ALIASES.get(name, name)) not in KINDS:
         raise invalid_claim(text, f"unknown kind of fault {name!r}; {_kind_hint(name)}")
     scale = SCALES[KINDS[kind]]
-    match = re.fullmatch(r"([-+]?[0-9]*\.?[0-9]+(?:e[-+]?[0-9]+)?) ?(.*)", limit)
-    if match is None or match[2] not in scale.factors:
-        raise invalid_claim(text, f"invalid limit {limit!r}; expected e.g. {name}={scale.example}")
-    value = float(f"{float(match[1]) * scale.factors[match[2]]:.12g}")
+    try:
+        value = float(f"{scale.parse(limit):.12g}")
+    except ValueError as error:
+        problem = f"invalid limit {limit!r}; expected e.g. {name}={scale.example}"
+        raise invalid_claim(text, problem) from error
     if KINDS[kind] == "share":
         valid, allowed = 0.0 <= value < 1.0, "from 0% to less than 100%"
     else:
         valid, allowed = 0.0 < value <= scale.highest, f"above 0 and up to {scale.highest_text}"
     if not (valid and isfinite(value)):
-        raise invalid_claim(text, f"the limit is out of range; use a value {allowed}")
+        fix = f"use a value {allowed}, e.g. {name}={scale.example}"
+        raise invalid_claim(text, f"the limit is out of range; {fix}")
     return Claim(kind, value, f"{name}={limit}")
 
 

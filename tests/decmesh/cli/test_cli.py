@@ -117,7 +117,7 @@ def test_every_non_interactive_command_has_json_output(argv: tuple[str, ...]) ->
         (["run", "paper", "--duration", "1", "--set", "run.duration_s=2"], "conflicts with"),
         (["run", "paper", "--twins"], "decmesh run: No such option: --twins"),
         (["run", "papr"], "papr: no such scenario; did you mean 'paper'?"),
-        (["run", "paper", "--patience", "5"], "200ms or 1.5s"),
+        (["run", "paper", "--patience", "5x"], "200ms or 1.5s"),
         (["check", "paper", "--set", "run.secs=1"], "run.secs: unknown key"),
         (["check", "none.toml"], "none.toml: no such file"),
         (["push", "40"], "decmesh push: Invalid value: '40'"),

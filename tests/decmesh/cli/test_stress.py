@@ -24,7 +24,7 @@ SHORT = ("paper", "--set", "run.duration_s=0.1")
         (["--push", "1000kN"], "--push 1e+06"),
         (["--push", "0"], "--push 0"),
         (["--workers", "0"], "--workers 0"),
-        (["--longest", "3"], "'3'"),
+        (["--longest", "3x"], "'3x'"),
         (["--runs", "3"], "at least --runs"),
         (["--allow", "fal"], "'fall'"),
         (["--require", "fel == 0"], "'fell'"),

@@ -37,7 +37,7 @@ def errors_of(*settings: str, source: str = "paper") -> str:
 @pytest.mark.parametrize(
     ("setting", "message"),
     [
-        ("link.loss=20%", "'20%' is not a number; write a fraction, e.g. 0.2 for 20%"),
+        ("run.pace=20%", "'20%' is not a number; write a fraction, e.g. 0.2 for 20%"),
         ("link.knee-hip.loss=2", "2 is too large; use at most 1"),
         ("link.knee-toe.loss=1", "unknown joint 'toe'; choose from ankle, knee, hip"),
         ("board.*.servo.kd_s=-1", "-1 is too small; use at least 0"),

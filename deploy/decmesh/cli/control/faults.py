@@ -3,19 +3,20 @@
 import math
 import re
 from collections.abc import Callable
-from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 from rich.table import Table
 
-from decmesh.cli.terminal import JsonOption, fraction, out, print_json, print_reply
+from decmesh.cli.quantities import parse_share, parse_time
+from decmesh.cli.terminal import JsonOption, out, print_json, print_reply
 from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
 from decmesh.scenario.fault_amount import WEAK_SHARE, Amount, amount_of
 from decmesh.scenario.pushes import directed_push
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.process.exit_codes import ExitCode
+from protocol.process.shares import fraction
 from protocol.robot import events
 from protocol.robot.events import DELAY_TICKS_MAX, DURATION_TICKS_MAX, Command
 from protocol.robot.modules import Attach, ModuleError
@@ -61,7 +62,6 @@ ModuleOption = Annotated[
 
 QUANTITIES: dict[str, dict[str, float]] = {
     "force": {"N": 1.0, "kN": 1000.0},
-    "time": {"ms": 1e-3, "s": 1.0, "min": 60.0},
     "angle": {"deg": math.pi / 180.0, "rad": 1.0},
     "angular velocity": {"deg/s": math.pi / 180.0, "rad/s": 1.0},
     "length": {"cm": 0.01, "m": 1.0, "mm": 0.001},
@@ -74,7 +74,7 @@ QUANTITIES: dict[str, dict[str, float]] = {
 
 def quantity(text: str, kind: str) -> float:
     """Parse a number with a unit, such as 40N, 5ms or 3deg. Raises `typer.BadParameter`."""
-    return _in_units(text, kind, QUANTITIES[kind])
+    return parse_time(text) if kind == "time" else _in_units(text, kind, QUANTITIES[kind])
 
 
 def _in_units(text: str, kind: str, units: dict[str, float]) -> float:
@@ -158,7 +158,7 @@ def loss(
     """
     _change_link(
         link,
-        {"loss": _parse_fraction(probability, "probability")},
+        {"loss": parse_share(probability, "probability")},
         rig,
         duration,
         one_way=one_way,
@@ -178,7 +178,7 @@ def delay(
 
     Example: decmesh delay 5ms ankle-knee
     """
-    delay_s = quantity(time, "time")
+    delay_s = parse_time(time, is_short=True)
 
     def command(status: "RobotStatus") -> Command:
         from decmesh.launch.control_client import link_pairs
@@ -305,7 +305,7 @@ def motor(
         raise typer.BadParameter(f"--share does not apply to the fault {fault}; omit it")
     if duration is not None and fault == "ok":
         raise typer.BadParameter("--for does not apply to ok, which clears the faults; omit it")
-    size = WEAK_SHARE * (fault == "weak") if share is None else _parse_fraction(share, "share")
+    size = WEAK_SHARE * (fault == "weak") if share is None else parse_share(share, "share")
 
     def command(status: "RobotStatus") -> Command:
         from decmesh.launch.control_client import joint_index
@@ -404,14 +404,6 @@ def status(
 EVENT_COMMANDS = (cut, heal, loss, delay, push, reference, sensor, motor, unplug, plug)
 
 
-def _parse_fraction(text: str, name: str) -> float:
-    """Parse 0.2 or 20%. Raises `typer.BadParameter`."""
-    with suppress(ValueError):
-        if 0.0 <= (value := fraction(text)) <= 1.0:
-            return value
-    raise typer.BadParameter(f"invalid {name} {text!r}; expected 0 to 1, or 0% to 100%")
-
-
 def _change_link(
     link: str,
     changes: dict[str, float],
@@ -481,7 +473,7 @@ def _parse_amount(fault: FaultKind, which: Faultable, text: str | None) -> "Faul
     if fault in SHIFTS:
         return _parse_shift(parameter, text, f"{fault} of the {which}")
     try:
-        value = quantity(text, "time") * 1e3 if parameter.in_ms else fraction(text)
+        value = parse_time(text, is_short=True) * 1e3 if parameter.in_ms else fraction(text)
         return FaultAmounts.model_validate({parameter.key: value})
     except ValueError as error:
         raise typer.BadParameter(

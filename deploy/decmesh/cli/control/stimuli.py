@@ -7,6 +7,7 @@ import typer
 
 from decmesh.cli.control.faults import SEGMENT_HELP, RigOption, quantity, send_command
 from decmesh.cli.terminal import JsonOption
+from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.settings import value_of
 from decmesh.scenario.ticks import ResolutionError
 from protocol.robot import events
@@ -128,7 +129,7 @@ def parse_stimulus(
         key, separator, text = assignment.partition("=")
         if not separator:
             raise typer.BadParameter(f"{assignment!r}: expected key=value, such as cycles=3")
-        table[key] = value_of(text)
+        table[key] = in_key_unit(key, value_of(text))
     try:
         validated = TypeAdapter[Any](AnyStimulus).validate_python(table)
         return resolve_stimulus(validated, amplitude, unit=unit, folders=[Path.cwd()])

@@ -6,7 +6,7 @@ a protocol can also be the path of a step board's firmware.
 
 import os
 import re
-from argparse import ArgumentTypeError
+from contextlib import suppress
 from math import isclose
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -14,13 +14,14 @@ from typing import Any, NamedTuple
 from pydantic import ValidationError
 
 from decmesh.scenario.bus_table import BusTable, resolve_bus
+from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.protocols import RuleFactory, rule_factory
 from decmesh.scenario.settings import hint, value_of
 from decmesh.scenario.validation_errors import error_lines
 from decmesh.studies.consensus.step_choice import FILE_SUFFIXES, StepFirmware, find_step_firmware
 from module_agent.firmware.config import Source
 from module_agent.firmware.election.protocols import PROTOCOLS
-from protocol.process.durations import duration_s
+from protocol.process.durations import seconds
 from protocol.robot.bus import DEFAULTS, BusSettings, bus_conflicts
 from protocol.robot.events import DELAY_TICKS_MAX
 from protocol.robot.scenario import ScenarioError
@@ -170,12 +171,10 @@ def _with_settings(label: str, option: str) -> tuple[str, dict[str, Any]]:
 
 
 def _duration_ns(text: str, option: str) -> float:
-    if re.fullmatch(r"0(ms|s)?", text):
-        return 0.0
-    try:
-        return duration_s(text) * 1e9
-    except ArgumentTypeError:
-        raise ValueError(f"invalid {option} {text!r:.40}; expected a duration, e.g. 2ms") from None
+    with suppress(ValueError):
+        if (time_s := seconds(text, is_short=True)) >= 0.0:
+            return time_s * 1e9
+    raise ValueError(f"invalid {option} {text!r:.40}; expected a duration, e.g. 2ms")
 
 
 def _bus(label: str, tick_ns: int) -> BusChoice:
@@ -186,7 +185,9 @@ def _bus(label: str, tick_ns: int) -> BusChoice:
         if key in changes:
             raise ValueError(f"--bus {label:.80}: {key} has no effect here; remove it")
     try:
-        settings = resolve_bus(BusTable.model_validate({"kind": kind, **changes}))
+        settings = resolve_bus(
+            BusTable.model_validate({"kind": kind, **in_key_unit("bus", changes)})
+        )
     except ValidationError as error:
         raise ValueError(f"--bus {label:.80}: {next(error_lines(error, BusTable))}") from error
     assert settings is not None

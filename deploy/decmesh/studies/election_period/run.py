@@ -13,6 +13,7 @@ from decmesh.scenario.load import load
 from decmesh.scenario.ticks import whole_ticks
 from decmesh.studies.study.design import Point
 from decmesh.studies.study.task import Row
+from protocol.process.durations import seconds
 from protocol.robot.scenario import ScenarioError
 
 SCENARIO = "paper"
@@ -70,10 +71,10 @@ def variables(rows: Sequence[Row]) -> list[str]:
 
 def _seconds(item: str) -> float:
     try:
-        value = float(item)
+        value = seconds(item)
     except ValueError:
         value = 0.0
-    if not 0.0 < value < float("inf"):
+    if value <= 0.0:
         raise ValueError(
             f"invalid period {item.strip()!r}; expected a positive number of seconds, e.g. 0.1"
         )

@@ -14,11 +14,12 @@ value is a text that `--set` accepts, so each run can be reproduced.
 import re
 from collections.abc import Iterator, Sequence
 from decimal import Decimal
+from functools import partial
 from itertools import chain, product
 from math import isfinite, log, prod
 from typing import Literal, NamedTuple
 
-from decmesh.scenario.settings import NUMBER, QUOTED, value_of
+from decmesh.scenario.settings import NUMBER, QUOTED, value_of, with_plain_number
 
 RUNS_MAX = 1_000_000
 _RANGE = re.compile(rf"({NUMBER}):({NUMBER})(?::(x?)({NUMBER}))?")
@@ -208,9 +209,10 @@ def _parse_key(text: str) -> VariedKey:
     key, separator, values = (part.strip() for part in text.partition("="))
     if not separator or not values.strip(", "):
         raise DesignError(f"{text!r}: expected KEY=VALUES, such as link.loss=0,0.1,0.3")
-    match = _RANGE.fullmatch(values)
+    plain = partial(with_plain_number, key)
+    match = _RANGE.fullmatch(":".join(map(plain, values.split(":", 2))))
     if match is None:
-        return VariedKey(key, tuple(filter(None, map(str.strip, _split(values, ",")))))
+        return VariedKey(key, tuple(map(plain, filter(None, map(str.strip, _split(values, ","))))))
     return VariedKey(key, _parse_range(text, *match.groups()))
 
 

@@ -44,6 +44,8 @@ def row_columns(study_rows: Sequence[Row]) -> dict[str, Column]:
 def _column(values: list[Any]) -> Column:
     """Convert values to a column of one type, in which None is a missing value."""
     kinds = {type(value) for value in values if value is not None}
+    if kinds == {bool}:
+        return sparse(values, False)
     if kinds <= {int}:
         return sparse(values, 0)
     if kinds <= {int, float}:
