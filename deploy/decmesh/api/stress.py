@@ -74,11 +74,10 @@ def stress(
         if not isinstance(scenario, EditableScenario):
             require_tables(fspath(scenario))
         source = importable_tables(scenario, set, seed, _texts(require))
-        allowed, claims = _kinds(allow), _claims(tolerate)
+        longest, claims = in_key_unit("longest_s", longest_s), _claims(tolerate)
         patterns = tuple(map(str, _texts(rows) if isinstance(rows, Iterable) else [rows]))
-        longest = in_key_unit("longest_s", longest_s)
         options = StressOptions(
-            runs, allowed, longest, only, faults, push_n, random, claims, patterns
+            runs, _kinds(allow), longest, only, faults, push_n, random, claims, patterns
         )
         return _run(StressTest(source, options), out, scheduler, workers)
 
