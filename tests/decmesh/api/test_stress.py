@@ -101,7 +101,7 @@ def test_a_class_that_workers_cannot_import_is_rejected_by_name(folder: Path) ->
         ("paper", {"faults": 0}, decmesh.FailedError, "^faults=0 .*push_n=30$"),
         ("paper", {"only": "x"}, decmesh.FailedError, "^only='x' is"),
         ("paper", {"only": "loss", "random": 2}, decmesh.FailedError, "faults, push_n or random"),
-        ("paper", {"tolerate": {"cut": 0.1}}, decmesh.FailedError, "^tolerate='cut=0.1': .*100ms"),
+        ("paper", {"tolerate": {"cut": "x"}}, decmesh.FailedError, "^tolerate='cut=x': .*100ms"),
         ("paper", {"tolerate": "cut=1s", "longest_s": 1}, decmesh.FailedError, "longest_s"),
         ("paper", {"out": "/dev/null/x"}, decmesh.FailedError, "another out$"),
         ("paper", {"set": {"run.mode": "realtime"}}, decmesh.ScenarioError, "set={'run.mode': 'l"),
