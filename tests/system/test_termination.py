@@ -198,7 +198,7 @@ def test_by_hand_run_reports_status_while_waiting_and_writes_the_usual_files(
     settings = "--set", "run.duration_s=0.3", "--by-hand", "--out", str(out)
     launcher = rig.start("decmesh", "run", "paper", *settings)
     eventually(lambda: "waiting for ankle, knee, hip" in output_of(launcher))
-    assert f"decmesh board ankle --scenario {out / 'scenario.json'}" in output_of(launcher)
+    assert "start the boards: decmesh board ankle" in output_of(launcher)
     status = decmesh("status", "--rig", str(out))
     assert (status.returncode, "waits for ankle, knee, hip" in status.stdout) == (0, True)
     boards = [

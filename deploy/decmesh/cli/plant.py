@@ -31,6 +31,7 @@ from decmesh.cli.run_shortcuts import (
     DurationOption,
     LossOption,
     load_with_shortcuts,
+    note_overridden_pace,
     parse_shortcuts,
     with_shortcuts,
 )
@@ -122,25 +123,15 @@ def plant(
 
     Example: decmesh plant paper --pace 1
     """
-    from decmesh.scenario.load import load
-
-    if name is not None and scenario is not None:
-        raise typer.BadParameter(f"both {name} and --scenario {scenario} were given; omit one")
-    if spool is not None and out_folder is not None:
-        raise typer.BadParameter("--out contains the whole recording; omit --spool")
-    source = next(text for text in (name, scenario, "paper") if text is not None)
-    shortcuts = parse_shortcuts(duration, loss, delay)
+    source, shortcuts = _source(name, scenario), parse_shortcuts(duration, loss, delay)
     is_test, settings = bool(strict or require or junit), settings or []
-    loaded = load_with_shortcuts(load, source, shortcuts, settings, is_test=is_test)
+    loaded = load_with_shortcuts(_load, source, shortcuts, settings, is_test=is_test)
     resolved = required(loaded, require, recorded=True)
+    note_overridden_pace(pace, settings)
     options = program_options(pace=pace, patience=patience, plug_within=plug_within, hold=hold)
     options += program_options(zenoh_config=zenoh_config, realtime_priority=realtime_priority)
     needs_results = bool(is_test or resolved.requirements or out_folder or as_json or report)
-    if progress and needs_results:
-        raise typer.BadParameter(
-            "--progress leaves requirements, --strict, --junit, --out, --json and --report to the"
-            " launcher; omit --progress"
-        )
+    _check_outputs(spool, out_folder, progress=progress, needs_results=needs_results)
     if not progress:
         _check_plant(resolved, spool, zenoh_config, realtime_priority=realtime_priority)
     folder = None if progress else _run_folder(out_folder, resolved.name, needed=needs_results)
@@ -156,10 +147,33 @@ def plant(
         placement = Placement(spool, fixed_port=_has_chosen_port(resolved, settings))
         launch = partial(run_and_record, resolved, twin=False, by_hand=True, label=resolved.name)
         launch = partial(launch, plant_options=options, placement=placement)
-        if junit is not None:
-            launch = partial(with_junit, launch, junit, (allow or []) if strict else None)
+        launch = partial(with_junit, launch, junit, (allow or []) if strict else None)
         outcome = run_and_print(launch, folder, as_json=as_json, report=report)
         raise typer.Exit(exit_code([outcome], strict=strict, allow=allow))
+
+
+def _source(name: Text, scenario: Text) -> str:
+    if name is not None and scenario is not None:
+        raise typer.BadParameter(f"both {name} and --scenario {scenario} were given; omit one")
+    return next(text for text in (name, scenario, "paper") if text is not None)
+
+
+def _load(source: str, settings: list[str]) -> Scenario:
+    from decmesh.scenario.load import load
+
+    return load(source, settings)
+
+
+def _check_outputs(
+    spool: Path | None, out_folder: Path | None, *, progress: bool, needs_results: bool
+) -> None:
+    if spool is not None and out_folder is not None:
+        raise typer.BadParameter("--out contains the whole recording; omit --spool")
+    if progress and needs_results:
+        raise typer.BadParameter(
+            "--progress leaves requirements, --strict, --junit, --out, --json and --report to the"
+            " launcher; omit --progress"
+        )
 
 
 def _check_plant(

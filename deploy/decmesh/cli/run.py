@@ -20,6 +20,7 @@ from decmesh.cli.run_shortcuts import (
     LossOption,
     check_rate_settings,
     load_with_shortcuts,
+    note_overridden_pace,
     parse_shortcuts,
     seed_settings,
 )
@@ -170,6 +171,7 @@ def run(
     is_test = bool(strict or require or junit)
     loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
     resolved = required(loaded, require, recorded=True, twin=twin)
+    note_overridden_pace(pace, settings)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
@@ -180,17 +182,10 @@ def run(
     options = _plant_options(resolved, patience, zenoh_config, pace, live=live)
     options += _priority_options(resolved) if realtime_priority else []
     folder = new_folder(out_folder, resolved.name)
-    launch = partial(
-        run_and_record,
-        resolved,
-        twin=twin,
-        by_hand=by_hand,
-        namespaces=namespaces,
-        label=resolved.name,
-    )
+    launch = partial(run_and_record, resolved, label=resolved.name)
+    launch = partial(launch, twin=twin, by_hand=by_hand, namespaces=namespaces)
     launch = partial(launch, cable_losses=losses, plant_options=options, gdb=target)
-    if junit is not None:
-        launch = partial(with_junit, launch, junit, (allow or []) if strict else None)
+    launch = partial(with_junit, launch, junit, (allow or []) if strict else None)
     run_once = partial(run_and_print, launch, as_json=as_json, report=report)
     outcome = _run_with_page(run_once, folder) if live else run_once(folder)
     raise typer.Exit(exit_code([outcome], strict=strict, allow=allow))

@@ -25,10 +25,15 @@ def exit_code(runs: Sequence[RunOutcome], *, strict: bool, allow: Sequence[str] 
 
 
 def with_junit(
-    launch: Callable[[Path], RunOutcome], path: Path, allowed: Sequence[str] | None, folder: Path
+    launch: Callable[[Path], RunOutcome],
+    path: Path | None,
+    allowed: Sequence[str] | None,
+    folder: Path,
 ) -> RunOutcome:
-    """Run, then write JUnit XML. `allowed` is None if warnings are not tested."""
+    """Run, then write JUnit XML to `path`, if any. `allowed` is None if warnings are not tested."""
     outcome = launch(folder)
+    if path is None:
+        return outcome
     from decmesh.metrics.requirements import RequirementResult, junit_cases
     from decmesh.tabular.junit import checked_case
 
