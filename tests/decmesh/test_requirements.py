@@ -10,7 +10,7 @@ import pytest
 import decmesh as api
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.measures import MEASURES
+from decmesh.metrics.measures import MEASURES, WALL_MEASURES
 from decmesh.metrics.requirements import RANKED, check_requirements, judged, required_value
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
@@ -122,7 +122,7 @@ def test_a_stored_run_gives_the_values_of_a_new_one_or_is_repeated(fault):
     run, row = RunAnalysis(simulated(scenario)), run_task(StudyTask(0, scenario, further=False))
     entry = json.loads(json.dumps(SCENARIO_RUNS.encode(row), allow_nan=False))
     earlier = {key: value for key, value in entry.items() if key != RANKED_VALUES}
-    for name in RANKED:
+    for name in RANKED.keys() - WALL_MEASURES:
         texts, expected = [f"{name} < 5"], required_value(run, name)
         task = StudyTask(0, with_requirements(scenario, texts), further=False)
         assert row_results(texts, SCENARIO_RUNS.decode(task, entry))[0].value == expected

@@ -144,7 +144,7 @@ def plant(
     else:
         if lifeline:
             stop_at_end_of_input(forced=False)  # Saving a long run takes time.
-        placement = Placement(spool, fixed_port=_has_chosen_port(resolved, settings))
+        placement = Placement(spool, fixed_port=True)
         launch = partial(run_and_record, resolved, twin=False, by_hand=True, label=resolved.name)
         launch = partial(launch, plant_options=options, placement=placement)
         launch = partial(with_junit, launch, junit, (allow or []) if strict else None)
@@ -159,9 +159,10 @@ def _source(name: Text, scenario: Text) -> str:
 
 
 def _load(source: str, settings: list[str]) -> Scenario:
+    """Load a scenario without running its custom code, which only the boards need."""
     from decmesh.scenario.load import load
 
-    return load(source, settings)
+    return load(source, settings, lambda _source: False)
 
 
 def _check_outputs(
@@ -190,13 +191,6 @@ def _check_plant(
         raise FailedError(ExitCode.NO_OUTPUT, f"{spool} already exists; use another --spool")
     if problem := create_spool_folder(spool):
         raise FailedError(ExitCode.NO_OUTPUT, problem)
-
-
-def _has_chosen_port(scenario: Scenario, settings: list[str]) -> bool:
-    from decmesh.scenario.tables import RigTable
-
-    is_set = any(setting.startswith("rig.base_port") for setting in settings)
-    return is_set or scenario.rig.base_port != RigTable().base_port
 
 
 def _run_folder(out: Path | None, name: str, *, needed: bool) -> Path | None:

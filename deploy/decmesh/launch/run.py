@@ -76,7 +76,8 @@ def run(
         with claim(scenario, spool.parent if spool else folder, by_hand=by_hand) as placed:
             if by_hand and placed.rig.base_port != port:
                 if placement.fixed_port:
-                    line = f"port {port} is in use; stop the other run or change rig.base_port"
+                    free = f"--set rig.base_port={placed.rig.base_port}"
+                    line = f"port {port} is in use; stop the other run, or add {free}"
                     raise RunFailedError(ExitCode.NO_NETWORK, line)
                 watch.on_line(f"port {port} is in use; this robot uses {placed.rig.base_port}")
             with Processes(
