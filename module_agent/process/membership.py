@@ -266,7 +266,7 @@ class Membership:
         """Log and report that the main thread is stuck. Called on the watchdog's thread."""
         board = self.board
         tick = "" if pending_tick is None else f" in tick {pending_tick}"
-        self.log(f"stuck{tick}, in {where}")
+        self.log(f"{'still loading its code' if board is None else 'stuck'}{tick}, in {where}")
         if board is not None and pending_tick is not None:
             self.report_stall(board, pending_tick, self.config.index)
 

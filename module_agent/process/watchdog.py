@@ -85,4 +85,5 @@ class Watchdog:
 
 
 def _is_standard_library(file: str) -> bool:
-    return file.startswith(str(PurePath(traceback.__file__).parent)) and PACKAGES not in file
+    prefixes = str(PurePath(traceback.__file__).parent), "<frozen "
+    return file.startswith(prefixes) and PACKAGES not in file

@@ -264,7 +264,7 @@ def _has_no_repair(run: RunMetrics) -> bool:
 
 
 def _ranked_samples(run: RunMetrics, family: str) -> Counter[float]:
-    """Count the values of all elections, except wall-clock times that were not measured."""
+    """Count the values of all epochs, except wall-clock times that were not measured."""
     if run.epochs is None or run.latency is None or run.time_to_leader is None:
         return Counter()
     if family == "wall_latency" and run.mode == "twin":
@@ -278,7 +278,8 @@ def _ranked_samples(run: RunMetrics, family: str) -> Counter[float]:
         "leader": (run.time_to_leader.time_ms, run.time_to_leader.lower_bound),
     }[family]
     ranked = np.where(failed, inf, values)
-    return Counter(ranked[~np.isnan(ranked)].tolist())
+    without_boards = len(run.time_to_leader.epoch) - len(ranked)
+    return Counter(ranked[~np.isnan(ranked)].tolist()) + Counter({inf: without_boards})
 
 
 def _has_custom_code(scenario: Scenario) -> bool:

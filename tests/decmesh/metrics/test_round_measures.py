@@ -51,3 +51,10 @@ def test_an_in_process_run_has_no_wall_clock_latency():
 def test_sweeps_reject_wall_clock_requirements_before_they_run(sweep):
     with pytest.raises(decmesh.ScenarioError, match="wall_latency_p99_ms needs boards"):
         sweep("paper", set={"require": ["wall_latency_p99_ms < 5"]})
+
+
+@pytest.mark.parametrize("name", ["rounds_p50", "latency_p50_ms", "decision_p50_ms"])
+def test_an_epoch_without_any_board_ranks_as_infinite(name):
+    unplugs = [{"at_s": 0.55, "do": "unplug", "joint": joint} for joint in ("ankle", "knee", "hip")]
+    result = decmesh.run("paper", set=SHORT | {"unattended.how": "braked", "event": unplugs})
+    assert result.measures[name] == inf

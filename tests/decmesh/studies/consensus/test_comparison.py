@@ -144,7 +144,8 @@ def test_the_journal_key_of_a_plain_case_is_that_of_earlier_releases():
         (parse_buses, "can/bitrate=1", "bit_rate"),
         (parse_buses, "uart/background_load=nan", "background_load"),
         (lambda text: parse_delays(text, 10**6), "0.5ms", "--tick"),
-        (lambda text: parse_delays(text, 10**6), "9" * 400 + "s", "31ms"),
+        (lambda text: parse_delays(text, 10**6), "9" * 100 + "s", "31ms"),
+        (lambda text: parse_delays(text, 10**6), "9" * 400 + "s", "invalid --delay"),
     ],
 )
 def test_invalid_values_are_rejected_with_a_hint(parse, text, named):
