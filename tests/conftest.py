@@ -118,7 +118,7 @@ def _shared_firmware_cache(tmp_path_factory: pytest.TempPathFactory) -> Iterator
 @pytest.fixture(scope="session", autouse=True)
 def _built_in_classes_checked_once() -> Iterator[None]:
     """Start the checking process once for a class of a built-in scenario, not for every load."""
-    controllers = import_module("decmesh.scenario.controllers")
+    controllers = import_module("decmesh.scenario.user_code.controllers")
     built_in = import_module("decmesh.scenario.reading").SCENARIOS
     check, passed = controllers.check_in_subprocess, set()
 

@@ -7,11 +7,11 @@ from typing import Any, get_args, get_origin
 from pydantic import BaseModel
 
 from decmesh.scenario.addresses import HOST_PATTERN, HOST_TEMPLATE_PATTERN
-from decmesh.scenario.body_tables import HINGE_PATTERN
-from decmesh.scenario.event_tables import LINK_PATTERN
-from decmesh.scenario.programs import PLACEHOLDERS
-from decmesh.scenario.serial_table import PORT_PATTERN
-from decmesh.scenario.tables import NAME_PATTERN, ScenarioTable
+from decmesh.scenario.schema.body_tables import HINGE_PATTERN
+from decmesh.scenario.schema.event_tables import LINK_PATTERN
+from decmesh.scenario.schema.serial_table import PORT_PATTERN
+from decmesh.scenario.schema.tables import NAME_PATTERN, ScenarioTable
+from decmesh.scenario.user_code.programs import PLACEHOLDERS
 from deploy.codegen.markdown import attribute_docs, table
 
 Schema = dict[str, Any]

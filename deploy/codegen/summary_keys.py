@@ -1,19 +1,19 @@
 """Tables of the keys in `summary.json`, generated from its types."""
 
-from decmesh.metrics.bus import BusLinkSummary, BusSummary
-from decmesh.metrics.chatter import Chatter
-from decmesh.metrics.com_path import ComPath
-from decmesh.metrics.consensus_summary import LatencySummary, LeaderSummary
 from decmesh.metrics.failsafe import FailsafeSummary
-from decmesh.metrics.foot_margin import FootMargin
-from decmesh.metrics.heals import HealTiming
-from decmesh.metrics.indices import Elections, Energy, Indices
-from decmesh.metrics.plugs import PlugTiming
-from decmesh.metrics.realtime_summary import BoardKeys, HostKeys, RealtimeKeys
-from decmesh.metrics.requirements import RequirementResult
-from decmesh.metrics.sole_needed import SoleNeeded
+from decmesh.metrics.judging.requirements import RequirementResult
+from decmesh.metrics.judging.verdicts import RunVerdict, VerdictKind
+from decmesh.metrics.network.bus import BusLinkSummary, BusSummary
+from decmesh.metrics.network.consensus_summary import LatencySummary, LeaderSummary
+from decmesh.metrics.network.heals import HealTiming
+from decmesh.metrics.network.plugs import PlugTiming
+from decmesh.metrics.network.realtime_summary import BoardKeys, HostKeys, RealtimeKeys
+from decmesh.metrics.posture.chatter import Chatter
+from decmesh.metrics.posture.com_path import ComPath
+from decmesh.metrics.posture.foot_margin import FootMargin
+from decmesh.metrics.posture.indices import Elections, Energy, Indices
+from decmesh.metrics.posture.sole_needed import SoleNeeded
 from decmesh.metrics.summary import SummaryKeys
-from decmesh.metrics.verdicts import RunVerdict, VerdictKind
 from decmesh.recording.mcu_load import McuLoad
 from deploy.codegen.markdown import attribute_docs, table
 from deploy.codegen.scenario_keys import unit

@@ -12,8 +12,8 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.faults import faults
-from decmesh.metrics.foot_margin import cop_m
+from decmesh.metrics.injected.faults import faults
+from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.plots.fault_marks import COLOUR, SHADE
 from decmesh.plots.figures import STYLE, WIDTH_IN
 from decmesh.recording.trajectory import Trajectory, simulated

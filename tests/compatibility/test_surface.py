@@ -12,7 +12,7 @@ import typer
 
 import decmesh
 from decmesh.cli.application import app
-from decmesh.scenario.tables import ScenarioTable
+from decmesh.scenario.schema.tables import ScenarioTable
 from protocol.process.exit_codes import ExitCode
 from tests import commands
 from tests.compatibility import surface

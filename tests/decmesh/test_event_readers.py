@@ -21,7 +21,7 @@ from msgspec import to_builtins
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.event_timeline import event_entries, timeline
+from decmesh.metrics.injected.event_timeline import event_entries, timeline
 from decmesh.recording.mcap import channels, messages
 from decmesh.recording.mcap.channel import encode_all
 from decmesh.recording.replay.engine import Replay

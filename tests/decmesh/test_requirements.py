@@ -10,8 +10,8 @@ import pytest
 import decmesh as api
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.requirements import RANKED, check_requirements, judged, required_value
 from decmesh.metrics.measures import MEASURES, WALL_MEASURES
-from decmesh.metrics.requirements import RANKED, check_requirements, judged, required_value
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated

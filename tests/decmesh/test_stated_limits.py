@@ -13,9 +13,9 @@ from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.replay.verification import verify
 from decmesh.recording.source import RecordSource
 from decmesh.recording.writing import write_recording
-from decmesh.scenario.board_tables import OVERRUNS_MAX
 from decmesh.scenario.load import RADIO_NEIGHBOURS_MAX, load, resolved
 from decmesh.scenario.reading import EXTENDS_MAX, FILE_BYTES_MAX, read_scenario
+from decmesh.scenario.schema.board_tables import OVERRUNS_MAX
 from decmesh.scenario.settings import put
 from decmesh.scenario.stimulus_file import TOTAL_ROWS_MAX
 from decmesh.tabular.table_rows import FILE_BYTES_MAX as TABLE_BYTES_MAX

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.election_faults import explain_failed_elections
-from decmesh.metrics.election_latency import election_latency
+from decmesh.metrics.network.election_faults import explain_failed_elections
+from decmesh.metrics.network.election_latency import election_latency
 from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.requirements import checked_requirement, requirement_results
-from decmesh.metrics.silent_boards import silent_boards
+from decmesh.metrics.injected.silent_boards import silent_boards
+from decmesh.metrics.judging.requirements import checked_requirement, requirement_results
 from decmesh.scenario.load import load
 from protocol.robot.events import Departure, FreshTorque, StaleTorque, Unplug
 from tests.decmesh.recordings import read_back, run

@@ -3,7 +3,7 @@
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.missed_faults import missed_fault_lines
+from decmesh.metrics.injected.missed_faults import missed_fault_lines
 from decmesh.scenario.load import load
 from tests.decmesh.recordings import read_back
 from tests.realtime.robot import MS, Host, RealtimeRobot

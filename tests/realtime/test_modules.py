@@ -3,7 +3,7 @@
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.realtime_summary import realtime_summary
+from decmesh.metrics.network.realtime_summary import realtime_summary
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load
 from decmesh.text.realtime_table import verdict

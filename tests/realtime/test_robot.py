@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.realtime_summary import realtime_summary
+from decmesh.metrics.network.realtime_summary import realtime_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.replay.realtime import RealtimeReplay
 from decmesh.recording.trajectory import Trajectory, trajectory

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.foot_margin import cop_m
-from decmesh.metrics.sole_needed import centre_of_pressure
+from decmesh.metrics.posture.foot_margin import cop_m
+from decmesh.metrics.posture.sole_needed import centre_of_pressure
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.inverse_tables import module_table
 from decmesh.scenario.load import load, resolved

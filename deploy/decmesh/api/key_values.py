@@ -8,11 +8,11 @@ from typing import Any, get_args
 from pydantic import AliasChoices, BaseModel
 
 from decmesh.scenario.automatic_rounds import has_automatic_rounds
-from decmesh.scenario.event_tables import InitialLinkFaultTable, directed_pairs
 from decmesh.scenario.key_completion import tables_in
-from decmesh.scenario.key_suggestions import unknown_key
+from decmesh.scenario.messages.key_suggestions import unknown_key
+from decmesh.scenario.schema.event_tables import InitialLinkFaultTable, directed_pairs
+from decmesh.scenario.schema.tables import ScenarioTable
 from decmesh.scenario.settings import ALL_LINKS, LINK, KeyPathError, joints_of, put, value_at
-from decmesh.scenario.tables import ScenarioTable
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.two_legs.choice import choose_legs
 from protocol.robot.events import LinkParameters

@@ -3,8 +3,12 @@
 from collections.abc import Iterator, Mapping
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.requirements import (
+    checked_requirement,
+    needs_processes,
+    required_value,
+)
 from decmesh.metrics.measures import measure_names, wall_measure_names
-from decmesh.metrics.requirements import checked_requirement, needs_processes, required_value
 
 
 class Measures(Mapping[str, float | None]):

@@ -16,21 +16,21 @@ from decmesh.atomic_file import atomic_file
 from decmesh.launch.processes import SCENARIO
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.election_latency import ElectionLatency
-from decmesh.metrics.indices import Indices
-from decmesh.metrics.lost_events import event_name, pending_events
-from decmesh.metrics.requirements import (
+from decmesh.metrics.injected.lost_events import event_name, pending_events
+from decmesh.metrics.judging.requirements import (
     RequirementResult,
     checked_requirement,
     requirement_results,
     violation_count_text,
     violations,
 )
+from decmesh.metrics.judging.verdicts import RunVerdict
+from decmesh.metrics.network.election_latency import ElectionLatency
+from decmesh.metrics.network.time_to_leader import TimeToLeader
+from decmesh.metrics.posture.indices import Indices
+from decmesh.metrics.posture.stance import FootMotion
 from decmesh.metrics.results import FinishedRun, write
-from decmesh.metrics.stance import FootMotion
 from decmesh.metrics.summary import Summary, write_summary
-from decmesh.metrics.time_to_leader import TimeToLeader
-from decmesh.metrics.verdicts import RunVerdict
 from decmesh.progress import tick_progress
 from decmesh.recording.arrays import Recording
 from decmesh.recording.board_log import LogLine, log_lines

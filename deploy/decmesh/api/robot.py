@@ -19,11 +19,11 @@ from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from decmesh.recording.trajectory import block_columns, block_trajectory
-from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.load import event_context_of
+from decmesh.scenario.messages.validation_errors import error_lines
+from decmesh.scenario.schema.event_tables import AnyEvent, EventContext, commands
 from decmesh.scenario.ticks import ResolutionError
-from decmesh.scenario.validation_errors import error_lines
 from decmesh.tabular.columns import Floats
 from module_agent.assembly import build_board
 from plant_server.body.stance import Stance

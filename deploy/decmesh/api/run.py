@@ -16,7 +16,7 @@ from decmesh.progress import tick_progress
 from decmesh.recording.time_range import TimeRange
 from decmesh.scenario.assigned.capture import AssignedValues
 from decmesh.scenario.assigned.children import passed_to_children
-from decmesh.scenario.class_objects import require_importable
+from decmesh.scenario.user_code.class_objects import require_importable
 from plant_server.spool.spool import read_spool
 from protocol.process import priority
 from protocol.process.exit_codes import ExitCode

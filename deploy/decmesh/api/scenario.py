@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Any, Self
 
 from decmesh.api.key_values import key_value
 from decmesh.atomic_file import atomic_text
-from decmesh.metrics.requirements import check_requirements
-from decmesh.scenario.class_objects import replace_classes, require_importable
-from decmesh.scenario.key_suggestions import unknown_key
+from decmesh.metrics.judging.requirements import check_requirements
 from decmesh.scenario.load import load, resolved
+from decmesh.scenario.messages.key_suggestions import unknown_key
+from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.reading import WrittenScenario, read_scenario
 from decmesh.scenario.settings import KeyPathError, joints_of, put
-from decmesh.scenario.stimulus_notes import stimulus_notes
+from decmesh.scenario.user_code.class_objects import replace_classes, require_importable
 from decmesh.scenario.writing import inline, scenario_text
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario, ScenarioError

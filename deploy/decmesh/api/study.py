@@ -15,7 +15,7 @@ from decmesh.api.scenario import (
 from decmesh.api.sweeps import listed, one_of, open_sweep, reject, warn, whole_number
 from decmesh.api.table import Table
 from decmesh.failure import writing
-from decmesh.metrics.requirements import check_requirements
+from decmesh.metrics.judging.requirements import check_requirements
 from decmesh.progress import progress
 from decmesh.scenario.settings import value_of, with_plain_number
 from decmesh.studies.study import design

@@ -6,7 +6,7 @@ then causes a torque that is large enough to sustain an oscillation.
 
 from collections.abc import Callable, Mapping
 
-from decmesh.metrics.chatter import chatter
+from decmesh.metrics.posture.chatter import chatter
 from decmesh.recording.trajectory import simulated
 from decmesh.stability.parts import with_parts
 from protocol.robot.scenario import Scenario

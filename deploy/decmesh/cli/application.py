@@ -133,7 +133,7 @@ def main() -> NoReturn:
         print("stopped", file=sys.stderr)
     ignore_signals()  # The command has finished.
     if code != ExitCode.OK and (command := "".join(sys.argv[1:2])) in RUNNING_COMMANDS:
-        from decmesh.cli.latest_run import remember_failure
+        from decmesh.cli.options.latest_run import remember_failure
 
         remember_failure(command, code)
     sys.exit(code)
@@ -153,7 +153,7 @@ def _log(line: str) -> None:
 
 def _print_usage_error(error: Any) -> None:
     """Print a usage error as one line, with a pointer to the command's help."""
-    from decmesh.cli.option_errors import usage_message
+    from decmesh.cli.options.option_errors import usage_message
 
     context = getattr(error, "ctx", None)
     command = "decmesh" if context is None else context.command_path

@@ -5,7 +5,7 @@ from typing import Annotated
 import typer
 
 from decmesh.cli import terminal
-from decmesh.cli.latest_run import latest_run
+from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.recordings import EndOption, LatestArgument, StartOption, time_range
 from decmesh.cli.terminal import JsonOption, print_json
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from decmesh.cli.quantities import parse_time
+from decmesh.cli.options.quantities import parse_time
 from decmesh.cli.terminal import JsonOption, SetOption, log, print_result
 from decmesh.failure import FailedError
 from decmesh.progress import progress
@@ -160,7 +160,7 @@ def _scripted_robot(scenario: str, settings: list[str], joint: str) -> "Scripted
 
 
 def _split_command(command: str) -> list[str]:
-    from decmesh.scenario.programs import validate_command
+    from decmesh.scenario.user_code.programs import validate_command
 
     try:
         return validate_command(shlex.split(command))

@@ -13,9 +13,9 @@ from rich.table import Table
 
 from decmesh.atomic_file import atomic_new
 from decmesh.bodies.robot_import.error import RobotError
-from decmesh.cli.legs_option import LegsOption, OthersOption, roll_and_yaw
-from decmesh.cli.parts_option import PartsOption
-from decmesh.cli.quantities import parse_time
+from decmesh.cli.options.legs_option import LegsOption, OthersOption, roll_and_yaw
+from decmesh.cli.options.parts_option import PartsOption
+from decmesh.cli.options.quantities import parse_time
 from decmesh.cli.terminal import JsonOption, out, print_json, print_table
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError, writing

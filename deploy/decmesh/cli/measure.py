@@ -7,7 +7,7 @@ import typer
 
 from decmesh.cli.measure_consensus import consensus
 from decmesh.cli.measure_posture import posture
-from decmesh.cli.strict import AllowOption, StrictOption
+from decmesh.cli.options.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     WorkersOption,

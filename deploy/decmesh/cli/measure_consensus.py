@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import typer
 from rich.table import Table
 
-from decmesh.cli.quantities import parse_fraction
+from decmesh.cli.options.quantities import parse_fraction
 from decmesh.cli.study_runner import (
     SchedulerOption,
     SweepOutcome,

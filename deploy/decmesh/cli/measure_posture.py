@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from decmesh.cli.quantities import parse_time
-from decmesh.cli.strict import AllowOption, StrictOption
+from decmesh.cli.options.quantities import parse_time
+from decmesh.cli.options.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     WorkersOption,

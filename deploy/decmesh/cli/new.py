@@ -6,8 +6,8 @@ from typing import Annotated
 import typer
 
 from decmesh.bodies.anthropometry.segments import Source
-from decmesh.cli.legs_option import LegsOption, OthersName, OthersOption, roll_and_yaw
-from decmesh.cli.parts_option import PartsName, PartsOption
+from decmesh.cli.options.legs_option import LegsOption, OthersName, OthersOption, roll_and_yaw
+from decmesh.cli.options.parts_option import PartsName, PartsOption
 from decmesh.cli.terminal import JsonOption, print_json
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode

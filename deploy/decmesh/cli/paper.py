@@ -6,12 +6,12 @@ from typing import Annotated
 
 import typer
 
+from decmesh.cli.options.requirements import required
+from decmesh.cli.options.strict import AllowOption, StrictOption
 from decmesh.cli.recorded_run import RunOutcome, run_and_record
-from decmesh.cli.requirements import required
 from decmesh.cli.run import TwinOption
 from decmesh.cli.run_printing import print_losses, print_stopped
 from decmesh.cli.run_verdict import exit_code
-from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.terminal import (
     JsonOption,
     OutOption,

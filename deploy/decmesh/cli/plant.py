@@ -13,8 +13,8 @@ from typing import Annotated
 
 import typer
 
-from decmesh.cli.latest_run import remember_run
-from decmesh.cli.program_options import (
+from decmesh.cli.options.latest_run import remember_run
+from decmesh.cli.options.program_options import (
     LifelineOption,
     PriorityOption,
     Text,
@@ -22,11 +22,8 @@ from decmesh.cli.program_options import (
     checked_by,
     program_options,
 )
-from decmesh.cli.recorded_run import run_and_record
-from decmesh.cli.requirements import JunitOption, RequireOption, required
-from decmesh.cli.run import ReportOption, zenoh_options
-from decmesh.cli.run_printing import run_and_print
-from decmesh.cli.run_shortcuts import (
+from decmesh.cli.options.requirements import JunitOption, RequireOption, required
+from decmesh.cli.options.run_shortcuts import (
     DelayOption,
     DurationOption,
     LossOption,
@@ -35,9 +32,12 @@ from decmesh.cli.run_shortcuts import (
     parse_shortcuts,
     with_shortcuts,
 )
+from decmesh.cli.options.strict import AllowOption, StrictOption
+from decmesh.cli.recorded_run import run_and_record
+from decmesh.cli.run import ReportOption, zenoh_options
+from decmesh.cli.run_printing import run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import complete_name
-from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log
 from decmesh.failure import FailedError
 from decmesh.launch import rigs

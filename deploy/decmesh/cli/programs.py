@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from decmesh.cli.program_options import (
+from decmesh.cli.options.program_options import (
     LifelineOption,
     PriorityOption,
     Text,

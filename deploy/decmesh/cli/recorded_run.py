@@ -6,7 +6,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from decmesh.cli.latest_run import remember_run
+from decmesh.cli.options.latest_run import remember_run
 from decmesh.cli.terminal import (
     log,
 )
@@ -20,7 +20,7 @@ from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import ANYWHERE, Placement
 from decmesh.launch.run import run as run_scenario
 from decmesh.progress import abandon_display, tick_progress
-from decmesh.scenario.stimulus_notes import stimulus_notes
+from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
 from protocol.process.exit_codes import ExitCode
@@ -120,7 +120,7 @@ def run_and_record(
 
 
 def _print_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
-    from decmesh.metrics.lost_events import unfinished_fault_notes
+    from decmesh.metrics.injected.lost_events import unfinished_fault_notes
     from decmesh.scenario.requirements import requirement_notes
 
     size = expected_size(scenario, twin=twin)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.atomic_file import atomic_new
-from decmesh.cli.latest_run import latest_run
+from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.terminal import JsonOption, log, print_files, print_json
 from decmesh.failure import writing
 from decmesh.launch.allocator import retain_freed_memory
@@ -170,7 +170,7 @@ def recover(
 
 def _print_warnings(summary: "Summary") -> None:
     """Print the warnings and violated requirements of a run on standard error."""
-    from decmesh.metrics.verdicts import RunVerdict, warning_lines
+    from decmesh.metrics.judging.verdicts import RunVerdict, warning_lines
 
     for line in warning_lines(RunVerdict(**entry) for entry in summary["verdicts"]):
         log(f"warning: {one_line(line)}")

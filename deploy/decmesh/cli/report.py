@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.latest_run import latest_run
+from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.recordings import EndOption, StartOption, time_range
 from decmesh.cli.terminal import JsonOption, log, print_dim, print_files, print_json
 from decmesh.extras import missing_extra

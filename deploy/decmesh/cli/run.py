@@ -8,13 +8,10 @@ from typing import Annotated
 
 import typer
 
-from decmesh.cli.gdb_option import GdbOption, gdb_target
-from decmesh.cli.rate_option import RateOption, load_at_rate
-from decmesh.cli.recorded_run import RunOutcome, StopCommandError, run_and_record
-from decmesh.cli.requirements import JunitOption, RequireOption, required
-from decmesh.cli.run_page import run_page
-from decmesh.cli.run_printing import run_and_print
-from decmesh.cli.run_shortcuts import (
+from decmesh.cli.options.gdb_option import GdbOption, gdb_target
+from decmesh.cli.options.rate_option import RateOption, load_at_rate
+from decmesh.cli.options.requirements import JunitOption, RequireOption, required
+from decmesh.cli.options.run_shortcuts import (
     DelayOption,
     DurationOption,
     LossOption,
@@ -24,9 +21,12 @@ from decmesh.cli.run_shortcuts import (
     parse_shortcuts,
     seed_settings,
 )
+from decmesh.cli.options.strict import AllowOption, StrictOption
+from decmesh.cli.recorded_run import RunOutcome, StopCommandError, run_and_record
+from decmesh.cli.run_page import run_page
+from decmesh.cli.run_printing import run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import OptionalScenarioArgument, named_scenario
-from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.terminal import (
     JsonOption,
     OutOption,

@@ -3,9 +3,9 @@
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from decmesh.cli.options.requirements import write_junit
+from decmesh.cli.options.strict import strict_code
 from decmesh.cli.recorded_run import RunOutcome
-from decmesh.cli.requirements import write_junit
-from decmesh.cli.strict import strict_code
 from decmesh.cli.terminal import (
     log,
 )
@@ -34,7 +34,7 @@ def with_junit(
     outcome = launch(folder)
     if path is None:
         return outcome
-    from decmesh.metrics.requirements import RequirementResult, junit_cases
+    from decmesh.metrics.judging.requirements import RequirementResult, junit_cases
     from decmesh.tabular.junit import checked_case
 
     summary, code = outcome.finished.summary, outcome.code

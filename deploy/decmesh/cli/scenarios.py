@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from decmesh.cli.requirements import required
+from decmesh.cli.options.requirements import required
 from decmesh.cli.terminal import JsonOption, SetOption, log, out, print_json, print_table
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
 from decmesh.launch.emulation import check_emulation, check_first_ticks, firmware_notes
 from decmesh.launch.folders import RUNS
 from decmesh.launch.rigs import remote_boards
-from decmesh.scenario.stimulus_notes import stimulus_notes
+from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.summaries import SUMMARIES
 from protocol.process.addresses import address_problem, name_problem
 from protocol.process.exit_codes import ExitCode
@@ -191,8 +191,8 @@ def _print_report(
 ) -> None:
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.launch.native.choice import choose_loop
-    from decmesh.metrics.lost_events import event_warnings
-    from decmesh.scenario.replaced_lists import replaced_list_notes
+    from decmesh.metrics.injected.lost_events import event_warnings
+    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.requirements import requirement_notes
     from decmesh.stability import bus, stability_text
 

@@ -10,11 +10,11 @@ import typer
 from rich.table import Table
 
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.requirements import JunitOption, with_require_setting, write_junit
+from decmesh.cli.options.requirements import JunitOption, with_require_setting, write_junit
+from decmesh.cli.options.run_shortcuts import note_overridden, seed_settings
+from decmesh.cli.options.strict import AllowOption, strict_code
 from decmesh.cli.run import SeedOption
-from decmesh.cli.run_shortcuts import note_overridden, seed_settings
 from decmesh.cli.scenarios import ScenarioArgument
-from decmesh.cli.strict import AllowOption, strict_code
 from decmesh.cli.study_runner import SchedulerOption, WorkersOption, open_sweep, stop_with_hint
 from decmesh.cli.terminal import (
     JsonOption,
@@ -227,10 +227,10 @@ def _edited_scenario(
 ) -> "WrittenScenario":
     """Return the tables with settings and requirements, so that every finding contains them."""
     from decmesh.scenario.load import resolved
+    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+    from decmesh.scenario.messages.stimulus_notes import stimulus_notes
     from decmesh.scenario.reading import read_scenario
-    from decmesh.scenario.replaced_lists import replaced_list_notes
     from decmesh.scenario.requirements import requirement_notes
-    from decmesh.scenario.stimulus_notes import stimulus_notes
     from decmesh.tolerance.output import require_tables
 
     require_tables(name)
@@ -255,9 +255,9 @@ def _run(
     test: "StressTest", out_folder: Path | None, scheduler: str | None, workers: int | None
 ) -> "StressResult":
     """Run or resume the test. Raises `StoppedError` after printing how to resume it."""
-    from decmesh.text.counts import counted
     from decmesh.tolerance.output import folder_name, run_with_progress
     from decmesh.tolerance.trial import TRIALS
+    from protocol.counts import counted
 
     with (
         open_sweep(TRIALS, out_folder, folder_name(test), scheduler, workers) as sweep,

@@ -8,7 +8,7 @@ from typer.core import TyperGroup
 
 from decmesh.cli import study_scenario
 from decmesh.cli.control.faults import quantity
-from decmesh.cli.strict import AllowOption, StrictOption
+from decmesh.cli.options.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     WorkersOption,

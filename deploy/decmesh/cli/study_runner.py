@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Generic, NamedTuple, NoReturn
 
 import typer
 
-from decmesh.cli.strict import strict_code
+from decmesh.cli.options.strict import strict_code
 from decmesh.cli.terminal import log
 from decmesh.launch.workers import Result, Work
 from decmesh.progress import progress

@@ -8,9 +8,14 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 import typer
 from rich.table import Table
 
-from decmesh.cli.requirements import JunitOption, RequireOption, with_require_setting, write_junit
+from decmesh.cli.options.requirements import (
+    JunitOption,
+    RequireOption,
+    with_require_setting,
+    write_junit,
+)
+from decmesh.cli.options.strict import AllowOption, StrictOption
 from decmesh.cli.scenarios import ScenarioArgument
-from decmesh.cli.strict import AllowOption, StrictOption
 from decmesh.cli.study_runner import (
     SchedulerOption,
     WorkersOption,
@@ -201,7 +206,7 @@ def _parse_request(
     search: bool,
 ) -> "StudyRequest":
     """Parse the options of a study. Raises `typer.BadParameter` or `ScenarioError`."""
-    from decmesh.scenario.replaced_lists import replaced_list_notes
+    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.studies.study.design import DesignError, parse_vary
     from decmesh.studies.study.request import OptionError, check_request, study_request
 

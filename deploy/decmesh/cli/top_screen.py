@@ -9,7 +9,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.launch.status import render_status
-from decmesh.metrics.indices import NEVER
+from decmesh.metrics.posture.indices import NEVER
 from decmesh.progress import PlainConsole
 from decmesh.tabular.percentiles import histogram_percentiles
 from decmesh.text.overview import percentile_text

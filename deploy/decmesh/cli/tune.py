@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from decmesh.cli.parts_option import PartsOption
+from decmesh.cli.options.parts_option import PartsOption
 from decmesh.cli.terminal import JsonOption, SetOption, print_json
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode

@@ -1,7 +1,7 @@
 """The module files in the folder of a socket's host."""
 
 from decmesh.scenario.inverse_tables import module_table
-from decmesh.scenario.units import in_ms
+from decmesh.scenario.schema.units import in_ms
 from decmesh.scenario.writing import toml
 from protocol.robot.modules import Attach, decode_module
 from protocol.robot.scenario import Scenario

@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 from decmesh.launch import exit_with_parent
-from decmesh.scenario.programs import fill_placeholders
+from decmesh.scenario.user_code.programs import fill_placeholders
 from module_agent.firmware.config import board_file
 from protocol.process.credentials import with_credentials
 from protocol.process.interpreter import module_command

@@ -3,7 +3,7 @@
 import numpy as np
 from msgspec import Struct
 
-from decmesh.metrics.election_latency import ElectionLatency
+from decmesh.metrics.network.election_latency import ElectionLatency
 from decmesh.plots.decimation import MARKER_BINS, bin_rows
 from decmesh.recording.epochs import Epochs
 from decmesh.tabular.columns import Floats

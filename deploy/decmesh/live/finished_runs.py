@@ -9,9 +9,9 @@ from msgspec import Struct
 
 from decmesh.live.server import Request, Routes
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.faults import collapse_cause, fall_cause
-from decmesh.metrics.requirements import violation_count_text
-from decmesh.metrics.verdicts import (
+from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
+from decmesh.metrics.judging.requirements import violation_count_text
+from decmesh.metrics.judging.verdicts import (
     POSTURE_KINDS,
     VerdictKind,
     divergence_fix,

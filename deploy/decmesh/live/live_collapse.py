@@ -12,8 +12,8 @@ from threading import Lock, Thread
 
 import numpy as np
 
-from decmesh.metrics.collapse import OVERTURNED_RAD
-from decmesh.metrics.lost_posture import FAR_RAD, SUSTAINED_S
+from decmesh.metrics.posture.collapse import OVERTURNED_RAD
+from decmesh.metrics.posture.lost_posture import FAR_RAD, SUSTAINED_S
 from decmesh.tabular.columns import Floats
 from plant_server.process.collapse_check import collapse_line
 from protocol.robot.biped import CHAIN_JOINTS

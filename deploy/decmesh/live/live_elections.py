@@ -22,10 +22,10 @@ from decmesh.live.epoch_messages import (
 )
 from decmesh.live.live_leader import LiveTimeToLeader
 from decmesh.live.spool_tail import Answers, SpoolPart, SpoolTail
-from decmesh.metrics.consensus_summary import counted_percentiles
-from decmesh.metrics.election_latency import election_latency
-from decmesh.metrics.indices import NEVER, count_elections
-from decmesh.metrics.time_to_leader import correct_decisions
+from decmesh.metrics.network.consensus_summary import counted_percentiles
+from decmesh.metrics.network.election_latency import election_latency
+from decmesh.metrics.network.time_to_leader import correct_decisions
+from decmesh.metrics.posture.indices import NEVER, count_elections
 from decmesh.recording.chunk import NO_FRAME
 from decmesh.recording.epochs import epochs
 from decmesh.recording.legs import leg_scenario

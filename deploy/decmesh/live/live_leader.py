@@ -4,8 +4,8 @@ from collections import Counter
 
 import numpy as np
 
-from decmesh.metrics.consensus_summary import LeaderSummary, leader_summary
-from decmesh.metrics.time_to_leader import leader_samples
+from decmesh.metrics.network.consensus_summary import LeaderSummary, leader_summary
+from decmesh.metrics.network.time_to_leader import leader_samples
 from decmesh.tabular.columns import Integers
 from protocol.robot.scenario import Scenario
 

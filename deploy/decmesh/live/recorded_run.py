@@ -27,9 +27,9 @@ from decmesh.live.view import (
     motor_note,
 )
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.event_timeline import link_faults
-from decmesh.metrics.link_counts import missed_share
-from decmesh.metrics.motor_faults import motor_intervals
+from decmesh.metrics.injected.event_timeline import link_faults
+from decmesh.metrics.injected.motor_faults import motor_intervals
+from decmesh.metrics.network.link_counts import missed_share
 from decmesh.plots.decimation import (
     bin_rows,
     min_max,

@@ -6,11 +6,11 @@ computes only the results that it depends on. Callers share the results and must
 
 from functools import cached_property
 
+from decmesh.metrics.judging.requirements import RequirementResult, requirement_results
+from decmesh.metrics.judging.verdicts import RunVerdict, verdicts
 from decmesh.metrics.measures import measure
-from decmesh.metrics.requirements import RequirementResult, requirement_results
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.summary import Summary, summary
-from decmesh.metrics.verdicts import RunVerdict, verdicts
 from decmesh.recording.arrays import Recording
 from decmesh.recording.trajectory import Trajectory
 

@@ -14,16 +14,23 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.bus import BusSummary
-from decmesh.metrics.consensus_summary import LatencySummary
-from decmesh.metrics.fault_free import without_faults
-from decmesh.metrics.holders import holder_error_deg
-from decmesh.metrics.indices import NEVER, Elections, Indices, samples, split_side, variables_of
-from decmesh.metrics.latency import Distribution
-from decmesh.metrics.lost_posture import SampledJoints
-from decmesh.metrics.plugs import PlugTiming
+from decmesh.metrics.injected.fault_free import without_faults
+from decmesh.metrics.network.bus import BusSummary
+from decmesh.metrics.network.consensus_summary import LatencySummary
+from decmesh.metrics.network.latency import Distribution
+from decmesh.metrics.network.plugs import PlugTiming
+from decmesh.metrics.posture.holders import holder_error_deg
+from decmesh.metrics.posture.indices import (
+    NEVER,
+    Elections,
+    Indices,
+    samples,
+    split_side,
+    variables_of,
+)
+from decmesh.metrics.posture.lost_posture import SampledJoints
+from decmesh.metrics.posture.stance import sideways_cm, trunk_tilt_rad
 from decmesh.metrics.run_metrics import RunMetrics
-from decmesh.metrics.stance import sideways_cm, trunk_tilt_rad
 from decmesh.recording.mcu_load import McuLoad
 from decmesh.recording.trajectory import simulated
 from decmesh.tabular.columns import Floats

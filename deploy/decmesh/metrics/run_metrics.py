@@ -12,21 +12,26 @@ from typing import Literal, NamedTuple, Self
 
 import numpy as np
 
-from decmesh.metrics.bus import BusSummary, bus_summary
-from decmesh.metrics.chatter import Chatter, chatter
-from decmesh.metrics.collapse import Collapse, describe_collapse, first_collapse
-from decmesh.metrics.com_path import ComPath, com_path
-from decmesh.metrics.consensus_summary import (
+from decmesh.metrics.injected.event_timeline import EventEntry, Span, event_entries, timeline
+from decmesh.metrics.network.bus import BusSummary, bus_summary
+from decmesh.metrics.network.consensus_summary import (
     LatencySummary,
     LeaderSummary,
     latency_summary,
     leader_summary,
 )
-from decmesh.metrics.election_latency import ElectionLatency, election_latency
-from decmesh.metrics.event_timeline import EventEntry, Span, event_entries, timeline
-from decmesh.metrics.foot_margin import FootMargin, foot_margin, worse_foot
-from decmesh.metrics.heals import HealTiming, heal_timings, slower_heals
-from decmesh.metrics.indices import (
+from decmesh.metrics.network.election_latency import ElectionLatency, election_latency
+from decmesh.metrics.network.heals import HealTiming, heal_timings, slower_heals
+from decmesh.metrics.network.latency import Distribution, decisions_ns, spread
+from decmesh.metrics.network.link_counts import LinkCounts, counts
+from decmesh.metrics.network.plugs import PlugTiming, plug_timings
+from decmesh.metrics.network.realtime_summary import RealtimeKeys, realtime_summary
+from decmesh.metrics.network.time_to_leader import TimeToLeader, time_to_leader
+from decmesh.metrics.posture.chatter import Chatter, chatter
+from decmesh.metrics.posture.collapse import Collapse, describe_collapse, first_collapse
+from decmesh.metrics.posture.com_path import ComPath, com_path
+from decmesh.metrics.posture.foot_margin import FootMargin, foot_margin, worse_foot
+from decmesh.metrics.posture.indices import (
     Elections,
     Energy,
     Indices,
@@ -39,20 +44,15 @@ from decmesh.metrics.indices import (
     leg_variables,
     samples,
 )
-from decmesh.metrics.latency import Distribution, decisions_ns, spread
-from decmesh.metrics.link_counts import LinkCounts, counts
-from decmesh.metrics.lost_posture import SampledJoints
-from decmesh.metrics.plugs import PlugTiming, plug_timings
-from decmesh.metrics.realtime_summary import RealtimeKeys, realtime_summary
-from decmesh.metrics.sole_needed import (
+from decmesh.metrics.posture.lost_posture import SampledJoints
+from decmesh.metrics.posture.sole_needed import (
     Pressure,
     SoleNeeded,
     centre_of_pressure,
     sole_for,
     sole_needed,
 )
-from decmesh.metrics.stance import FootMotion, foot_motion
-from decmesh.metrics.time_to_leader import TimeToLeader, time_to_leader
+from decmesh.metrics.posture.stance import FootMotion, foot_motion
 from decmesh.recording.arrays import Recording
 from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs
 from decmesh.recording.legs import leg_views

@@ -1,6 +1,6 @@
 """The summary of a run as one JSON object: its settings, results and software versions.
 
-`SummaryKeys` lists the keys; `decmesh.metrics.indices` defines the indices. Non-finite numbers and
+`SummaryKeys` lists the keys; `posture.indices` defines the indices. Non-finite numbers and
 the times of events that never occurred are null.
 """
 
@@ -12,11 +12,11 @@ from typing import Any, Literal, NamedTuple, NotRequired, TypedDict
 
 from decmesh.atomic_file import atomic_file
 from decmesh.metrics.failsafe import failsafe_summary
-from decmesh.metrics.paper_match import is_paper_experiment
-from decmesh.metrics.realtime_summary import RealtimeKeys
-from decmesh.metrics.requirements import RequirementResult
+from decmesh.metrics.judging.requirements import RequirementResult
+from decmesh.metrics.judging.verdicts import RunVerdict
+from decmesh.metrics.network.realtime_summary import RealtimeKeys
+from decmesh.metrics.posture.paper_match import is_paper_experiment
 from decmesh.metrics.run_metrics import Mode, RunMetrics
-from decmesh.metrics.verdicts import RunVerdict
 from plant_server.spool.facts import versions
 
 Summary = dict[str, Any]

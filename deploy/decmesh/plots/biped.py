@@ -15,7 +15,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 from matplotlib.ticker import MaxNLocator
 
-from decmesh.metrics.faults import faults
+from decmesh.metrics.injected.faults import faults
 from decmesh.plots.decimation import min_max
 from decmesh.plots.drawing import (
     INK,

@@ -17,7 +17,7 @@ from matplotlib.colors import AsinhNorm, ListedColormap
 from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 
-from decmesh.metrics.faults import Fault
+from decmesh.metrics.injected.faults import Fault
 from decmesh.plots.decimation import (
     bin_rows,
     min_max,

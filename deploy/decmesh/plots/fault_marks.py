@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 from matplotlib.axes import Axes
 
-from decmesh.metrics.faults import Fault
+from decmesh.metrics.injected.faults import Fault
 from decmesh.plots.decimation import MARKER_BINS, bin_rows
 from decmesh.plots.text_size import POINTS_PER_IN, shortened, width_in
 from decmesh.recording.trajectory import Trajectory, spans

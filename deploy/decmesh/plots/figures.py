@@ -1,7 +1,7 @@
 """The paper's figures of a run: (A) segment angles, (B) centre of mass, (C) body poses.
 
 This module lays out the panels, and `drawing` draws them. Samples and geometry come from
-`decmesh.metrics.indices`. A figure has the text width of a two-column page.
+`decmesh.metrics.posture.indices`. A figure has the text width of a two-column page.
 
 The same trajectory gives a byte-identical file: there are no dates, random IDs or global state
 (pyplot), and only Matplotlib's bundled fonts are used.
@@ -23,8 +23,8 @@ from matplotlib.ticker import LogFormatter, LogFormatterMathtext, MaxNLocator
 from decmesh.atomic_file import atomic_file
 from decmesh.launch.forks import map_in_forks
 from decmesh.launch.machine import usable_cores
-from decmesh.metrics.faults import faults
-from decmesh.metrics.indices import finite_orientations, samples
+from decmesh.metrics.injected.faults import faults
+from decmesh.metrics.posture.indices import finite_orientations, samples
 from decmesh.plots import drawing
 from decmesh.plots.decimation import (
     min_max,

@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lines
-from decmesh.metrics.faults import fault_list, faults
-from decmesh.metrics.requirements import violation_count_text, violations
-from decmesh.metrics.verdicts import VerdictKind, warning_lines
+from decmesh.metrics.injected.faults import fault_list, faults
+from decmesh.metrics.judging.requirements import violation_count_text, violations
+from decmesh.metrics.judging.verdicts import VerdictKind, warning_lines
 from decmesh.report.page import Headline, Opening, Severity
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE

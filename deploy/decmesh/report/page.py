@@ -13,7 +13,7 @@ from typing import Literal
 
 from jinja2 import Environment, StrictUndefined
 
-from decmesh.metrics.requirements import RequirementResult
+from decmesh.metrics.judging.requirements import RequirementResult
 
 SVG_BYTES_MAX = 300_000
 """A larger SVG is embedded as PNG instead, if the PNG is smaller."""

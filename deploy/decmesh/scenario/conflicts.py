@@ -15,30 +15,34 @@ from typing import Any, TypeGuard, TypeVar
 from pydantic import TypeAdapter, ValidationError
 
 from decmesh.scenario.addresses import address_conflicts, exposure_conflicts
-from decmesh.scenario.board_tables import hardware_conflicts, realtime_clock_conflicts, sensor_names
-from decmesh.scenario.event_tables import (
+from decmesh.scenario.module_file import read_module
+from decmesh.scenario.parents import parent_conflicts, parent_entries, structure_from
+from decmesh.scenario.schema.board_tables import (
+    hardware_conflicts,
+    realtime_clock_conflicts,
+    sensor_names,
+)
+from decmesh.scenario.schema.event_tables import (
     AnyEvent,
     EventContext,
     InitialLinkFaultTable,
     commands,
     initial_link_change,
 )
-from decmesh.scenario.failsafe_table import FailsafeTable
-from decmesh.scenario.mcu_table import mcu_conflicts
-from decmesh.scenario.module_file import read_module
-from decmesh.scenario.parents import parent_conflicts, parent_entries, structure_from
-from decmesh.scenario.realtime_tables import Rounds, realtime_conflicts
-from decmesh.scenario.sockets import socket_conflicts, with_sockets
-from decmesh.scenario.step_firmware import source_conflicts
-from decmesh.scenario.strict_table import StrictTable
-from decmesh.scenario.tables import (
+from decmesh.scenario.schema.failsafe_table import FailsafeTable
+from decmesh.scenario.schema.mcu_table import mcu_conflicts
+from decmesh.scenario.schema.realtime_tables import Rounds, realtime_conflicts
+from decmesh.scenario.schema.strict_table import StrictTable
+from decmesh.scenario.schema.tables import (
     BoardTable,
     ElectionTable,
     RigTable,
     RunTable,
     SocketTable,
 )
+from decmesh.scenario.sockets import socket_conflicts, with_sockets
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
+from decmesh.scenario.user_code.step_firmware import source_conflicts
 from protocol.process.certificates import certificate_name_conflicts
 from protocol.robot.biped import ANKLES, CHAIN_JOINTS, with_ankle_link
 from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command

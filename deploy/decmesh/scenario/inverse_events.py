@@ -12,12 +12,12 @@ from typing import assert_never
 from msgspec.structs import asdict, astuple, replace
 from pydantic import TypeAdapter
 
-from decmesh.scenario.event_tables import AnyEvent, EventContext, commands
-from decmesh.scenario.fault_amount import amount_of
 from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.pushes import force_and_direction
-from decmesh.scenario.units import Table, duration, in_degrees, in_ms
+from decmesh.scenario.schema.event_tables import AnyEvent, EventContext, commands
+from decmesh.scenario.schema.fault_amount import amount_of
+from decmesh.scenario.schema.units import Table, duration, in_degrees, in_ms
 from plant_server.session.link_actions import initial_link_changes
 from protocol.robot import events
 from protocol.robot.body_changes import Load, Swap

@@ -5,22 +5,22 @@ Keys at their default are omitted. Events are in `inverse_events`.
 
 from math import pi
 
-from decmesh.scenario import board_tables
-from decmesh.scenario.bus_table import BusTable
 from decmesh.scenario.formats import CURRENT_FORMAT
-from decmesh.scenario.mcu_table import McuTable, register_table
 from decmesh.scenario.module_file import ModuleTable
-from decmesh.scenario.serial_table import SerialTable
-from decmesh.scenario.step_firmware import source_keys
-from decmesh.scenario.tables import (
+from decmesh.scenario.schema import board_tables
+from decmesh.scenario.schema.bus_table import BusTable
+from decmesh.scenario.schema.mcu_table import McuTable, register_table
+from decmesh.scenario.schema.serial_table import SerialTable
+from decmesh.scenario.schema.tables import (
     BoardTable,
     ElectionTable,
     RunTable,
     ServoTable,
     UnattendedTable,
 )
+from decmesh.scenario.schema.units import Table, duration, in_ms, preimage, table_of
 from decmesh.scenario.two_legs.inverse import two_leg_tables
-from decmesh.scenario.units import Table, duration, in_ms, preimage, table_of
+from decmesh.scenario.user_code.step_firmware import source_keys
 from module_agent.firmware.superposition import FULL
 from protocol.robot.added_keys import to_tables
 from protocol.robot.bus import BusSettings, bus_settings

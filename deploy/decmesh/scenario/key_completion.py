@@ -29,7 +29,7 @@ def complete_key(incomplete: str) -> list[str]:
 @cache
 def setting_keys() -> tuple[str, ...]:
     """Return every key that holds a value, with `*` for a board or socket and events by type."""
-    from decmesh.scenario.tables import ScenarioTable  # noqa: PLC0415 - keeps start-up short
+    from decmesh.scenario.schema.tables import ScenarioTable  # noqa: PLC0415 - keeps start-up short
 
     keys: list[str] = []
     for name, field in ScenarioTable.model_fields.items():

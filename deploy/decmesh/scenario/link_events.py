@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from operator import itemgetter
 from typing import NamedTuple
 
-from decmesh.scenario.event_tables import (
+from decmesh.scenario.schema.event_tables import (
     AnyEvent,
     EventContext,
     InitialLinkFaultTable,

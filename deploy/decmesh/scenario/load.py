@@ -2,7 +2,7 @@
 
 Keys in the file carry their units in their names. The resolved scenario, which plant and boards
 read, uses SI units and whole ticks. All errors are reported together, each with the file and the
-path of the key. `decmesh.scenario.tables` defines the valid keys.
+path of the key. `decmesh.scenario.schema.tables` defines the valid keys.
 """
 
 import math
@@ -14,7 +14,6 @@ import msgspec
 from msgspec.structs import replace
 from pydantic import ValidationError
 
-from decmesh.scenario import controllers
 from decmesh.scenario.addresses import (
     board_addresses,
     resolve_keys_folder,
@@ -24,7 +23,16 @@ from decmesh.scenario.automatic_rounds import (
     with_automatic_rounds,
     with_rounds_for_medium,
 )
-from decmesh.scenario.board_tables import (
+from decmesh.scenario.conflicts import event_context, find_conflicts, with_two_legs
+from decmesh.scenario.link_events import resolve_events
+from decmesh.scenario.messages.error_sources import attributed
+from decmesh.scenario.messages.validation_errors import error_lines
+from decmesh.scenario.module_file import read_module
+from decmesh.scenario.option_setting import OptionSetting
+from decmesh.scenario.optional_packages import check_engine_package
+from decmesh.scenario.parents import structure_from
+from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario
+from decmesh.scenario.schema.board_tables import (
     clock_spec,
     motor_spec,
     passive_element,
@@ -32,30 +40,12 @@ from decmesh.scenario.board_tables import (
     stop_spec,
     with_rotor,
 )
-from decmesh.scenario.bus_table import resolve_bus
-from decmesh.scenario.conflicts import event_context, find_conflicts, with_two_legs
-from decmesh.scenario.error_sources import attributed
-from decmesh.scenario.event_tables import EventContext
-from decmesh.scenario.failsafe_table import check_failsafe
-from decmesh.scenario.link_events import resolve_events
-from decmesh.scenario.mcu_table import mcu_spec
-from decmesh.scenario.module_file import read_module
-from decmesh.scenario.option_setting import OptionSetting
-from decmesh.scenario.optional_packages import check_engine_package
-from decmesh.scenario.parents import structure_from
-from decmesh.scenario.programs import resolve_here
-from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario
-from decmesh.scenario.realtime_tables import resolve_realtime
-from decmesh.scenario.settings import apply_setting, in_applicable_order
-from decmesh.scenario.sockets import with_sockets
-from decmesh.scenario.step_firmware import (
-    firmware_path,
-    resolve_firmware_paths,
-    serial_ports,
-    step_spec,
-)
-from decmesh.scenario.stimulus_file import check_total_rows
-from decmesh.scenario.tables import (
+from decmesh.scenario.schema.bus_table import resolve_bus
+from decmesh.scenario.schema.event_tables import EventContext
+from decmesh.scenario.schema.failsafe_table import check_failsafe
+from decmesh.scenario.schema.mcu_table import mcu_spec
+from decmesh.scenario.schema.realtime_tables import resolve_realtime
+from decmesh.scenario.schema.tables import (
     AUTO,
     BoardTable,
     ElectionTable,
@@ -63,10 +53,20 @@ from decmesh.scenario.tables import (
     ScenarioTable,
     servo_gains,
 )
+from decmesh.scenario.schema.units import in_ms, spec_of
+from decmesh.scenario.settings import apply_setting, in_applicable_order
+from decmesh.scenario.sockets import with_sockets
+from decmesh.scenario.stimulus_file import check_total_rows
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.two_legs.choice import choose_legs, with_joint_names
-from decmesh.scenario.units import in_ms, spec_of
-from decmesh.scenario.validation_errors import error_lines
+from decmesh.scenario.user_code import controllers
+from decmesh.scenario.user_code.programs import resolve_here
+from decmesh.scenario.user_code.step_firmware import (
+    firmware_path,
+    resolve_firmware_paths,
+    serial_ports,
+    step_spec,
+)
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
 from plant_server.session.socket_rules import check_socket_events

@@ -12,7 +12,10 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field, ValidationError
 
-from decmesh.scenario.board_tables import (
+from decmesh.scenario.formats import CURRENT_FORMAT
+from decmesh.scenario.messages.validation_errors import error_lines
+from decmesh.scenario.reading import SCENARIOS, explain_error, read_toml
+from decmesh.scenario.schema.board_tables import (
     ActuatorTable,
     BoardHardware,
     SensorTable,
@@ -21,13 +24,10 @@ from decmesh.scenario.board_tables import (
     sensor_spec,
     with_rotor,
 )
-from decmesh.scenario.formats import CURRENT_FORMAT
-from decmesh.scenario.reading import SCENARIOS, explain_error, read_toml
-from decmesh.scenario.segment_tables import SegmentSpecTable, segment_of
-from decmesh.scenario.strict_table import StrictTable
-from decmesh.scenario.tables import BoardTable, Name, ServoTable, servo_gains
+from decmesh.scenario.schema.segment_tables import SegmentSpecTable, segment_of
+from decmesh.scenario.schema.strict_table import StrictTable
+from decmesh.scenario.schema.tables import BoardTable, Name, ServoTable, servo_gains
 from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
-from decmesh.scenario.validation_errors import error_lines
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.modules import Module, ModuleError, decode_module, encode_module
 from protocol.robot.scenario import ScenarioError

@@ -8,7 +8,7 @@ parent of any other board is the previous one.
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from decmesh.scenario.tables import BoardTable
+from decmesh.scenario.schema.tables import BoardTable
 from protocol.robot.structure import GROUND, NEIGHBOURS_MAX, Structure, in_line
 
 GROUND_NAME = "ground"

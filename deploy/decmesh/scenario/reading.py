@@ -10,8 +10,7 @@ from typing import Any, NamedTuple
 
 from decmesh.scenario.addresses import resolve_keys_folder
 from decmesh.scenario.formats import CURRENT_FORMAT, inherited_format, supported_format
-from decmesh.scenario.pasted_text import parse_pasted, plain_syntax, with_character_hints
-from decmesh.scenario.programs import resolve_here
+from decmesh.scenario.messages.pasted_text import parse_pasted, plain_syntax, with_character_hints
 from decmesh.scenario.settings import (
     apply_setting,
     drop_replaced_protocol,
@@ -19,7 +18,8 @@ from decmesh.scenario.settings import (
     in_applicable_order,
     protocol_key,
 )
-from decmesh.scenario.step_firmware import resolve_firmware_paths
+from decmesh.scenario.user_code.programs import resolve_here
+from decmesh.scenario.user_code.step_firmware import resolve_firmware_paths
 from protocol.process.text_file import TextFileError, read_text
 from protocol.robot.scenario import ScenarioError
 

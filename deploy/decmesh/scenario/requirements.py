@@ -1,6 +1,6 @@
 """The syntax of a requirement: a measure, a comparison operator and a number.
 
-`decmesh.metrics.requirements` knows the measures, and judges a run.
+`decmesh.metrics.judging.requirements` knows the measures, and judges a run.
 """
 
 import operator
@@ -12,7 +12,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from decmesh.scenario.key_units import converted
-from decmesh.scenario.pasted_text import plain_syntax
+from decmesh.scenario.messages.pasted_text import plain_syntax
 from decmesh.scenario.settings import NUMBER
 from protocol.robot.scenario import REQUIREMENT_LENGTH_MAX, REQUIREMENTS_MAX, Scenario
 

@@ -21,7 +21,7 @@ from copy import deepcopy
 from typing import Any
 
 from decmesh.scenario.key_units import in_key_unit
-from decmesh.scenario.pasted_text import INVISIBLE, plain_syntax
+from decmesh.scenario.messages.pasted_text import INVISIBLE, plain_syntax
 from protocol.robot.biped import PITCH_JOINTS
 
 WILDCARD = "*"

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from decmesh.scenario.parents import structure_from
-from decmesh.scenario.tables import (
+from decmesh.scenario.schema.tables import (
     BoardTable,
     LinkTable,
     ServoTable,

@@ -9,7 +9,7 @@ from typing import Any, Literal, TypeVar, get_args
 
 from msgspec import Struct, structs
 
-from decmesh.scenario.board_tables import SensorTable, sensor_spec
+from decmesh.scenario.schema.board_tables import SensorTable, sensor_spec
 from decmesh.scenario.two_legs.split import nearest_pitch_joint, scaled
 from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SIDES
 from protocol.robot.events import SensorFault

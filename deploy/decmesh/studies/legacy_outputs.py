@@ -9,7 +9,7 @@ from operator import itemgetter
 from pathlib import Path
 from statistics import fmean
 
-from decmesh.metrics.indices import Indices
+from decmesh.metrics.posture.indices import Indices
 from decmesh.studies.election_period.run import PERIOD, variables
 from decmesh.studies.loss import LOSS, ROUNDS, SETTLING
 from decmesh.studies.run_status import FAILED

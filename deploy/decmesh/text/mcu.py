@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from decmesh.recording.mcu_load import McuLoad
-from decmesh.text.counts import counted
+from protocol.counts import counted
 
 CAVEAT = "Cycles are estimated from instruction counts; peripherals are not emulated."
 BOARDS_SHOWN = 8

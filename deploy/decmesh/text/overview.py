@@ -7,18 +7,18 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from decmesh.metrics.bus import bus_lines
-from decmesh.metrics.consensus_summary import LeaderSummary, Percentiles
 from decmesh.metrics.failsafe import failsafe_of, fallback_lines, state_lines
-from decmesh.metrics.heals import heal_lines
-from decmesh.metrics.indices import NEVER
-from decmesh.metrics.plugs import plug_lines
+from decmesh.metrics.judging.verdicts import RunVerdict, warning_lines
+from decmesh.metrics.network.bus import bus_lines
+from decmesh.metrics.network.consensus_summary import LeaderSummary, Percentiles
+from decmesh.metrics.network.heals import heal_lines
+from decmesh.metrics.network.plugs import plug_lines
+from decmesh.metrics.posture.indices import NEVER
 from decmesh.metrics.summary import Summary
-from decmesh.metrics.verdicts import RunVerdict, warning_lines
 from decmesh.tabular.percentiles import histogram_percentiles
-from decmesh.text.counts import counted
 from decmesh.text.mcu import mcu_lines
 from plant_server.session.record import FELL
+from protocol.counts import counted
 
 MODES = {"twin": "in-process", "processes": "separate processes"}
 

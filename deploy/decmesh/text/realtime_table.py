@@ -7,9 +7,9 @@ from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
-from decmesh.metrics.realtime_summary import RealtimeKeys, Spread
-from decmesh.text.counts import counted
+from decmesh.metrics.network.realtime_summary import RealtimeKeys, Spread
 from decmesh.text.overview import coverage_text
+from protocol.counts import counted
 from protocol.process.miss_causes import MISSED_SHARE_MAX
 
 COLUMNS: dict[str, Literal["period_ms", "busy_ms", "torque_age_ms", "decision_ms"]] = {

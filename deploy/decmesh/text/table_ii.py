@@ -13,7 +13,7 @@ from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
-from decmesh.metrics.paper_match import PAPERS_SHA256
+from decmesh.metrics.posture.paper_match import PAPERS_SHA256
 from decmesh.metrics.summary import Summary
 from decmesh.progress import PlainConsole
 from decmesh.text.abbreviations import meanings

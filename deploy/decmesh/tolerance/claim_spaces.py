@@ -21,7 +21,7 @@ from math import ceil, floor, log
 from random import Random
 from typing import cast
 
-from decmesh.metrics.motor_faults import default_limit_nm, limit_key
+from decmesh.metrics.injected.motor_faults import default_limit_nm, limit_key
 from decmesh.tolerance.claims import Claim, invalid_claim
 from decmesh.tolerance.faults import (
     ALL_LINKS,

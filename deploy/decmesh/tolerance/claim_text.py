@@ -1,10 +1,10 @@
 """The results of claims in words, shared by the terminal, the page and the JUnit file."""
 
-from decmesh.text.counts import counted
 from decmesh.tolerance.claim_spaces import IMPAIRMENTS
 from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY
 from decmesh.tolerance.result_text import failure_kinds, percent
 from decmesh.tolerance.results import ClaimResult, StressResult
+from protocol.counts import counted
 
 
 def claim_result(claim: ClaimResult) -> str:

@@ -6,7 +6,7 @@ Link, sensor and motor faults are protected, so no `heal` or `ok` of the scenari
 from collections.abc import Iterator
 from typing import Any, assert_never, cast
 
-from decmesh.scenario.fault_amount import amount_of
+from decmesh.scenario.schema.fault_amount import amount_of
 from decmesh.tolerance.faults import ALL_LINKS, BURST_S, Fault, Impairment, Plan, seconds
 from protocol.robot.sensors import SHIFTS, FaultKind, SensorName
 

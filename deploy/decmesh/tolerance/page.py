@@ -8,7 +8,7 @@ from typing import TypeVar
 from matplotlib import style
 from matplotlib.figure import Figure as Drawing
 
-from decmesh.metrics.requirements import violated_requirement
+from decmesh.metrics.judging.requirements import violated_requirement
 from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.report.page import (
     SVG_BYTES_MAX,
@@ -23,10 +23,10 @@ from decmesh.report.page import (
     Section,
     Severity,
 )
-from decmesh.text.counts import counted
 from decmesh.tolerance import charts, claim_text, result_text
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
 from decmesh.tolerance.trial import REQUIREMENT
+from protocol.counts import counted
 from protocol.version import RELEASE
 
 Failure = TypeVar("Failure", Finding, ToleranceRow)

@@ -5,10 +5,10 @@ from math import ceil, floor
 from pathlib import Path
 from shlex import quote
 
-from decmesh.text.counts import counted
 from decmesh.tolerance.faults import row_label
 from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY, RATES, LossPoint
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
+from protocol.counts import counted
 
 LOSS_HEADER = ("loss", "runs", "failed", "95 % interval")
 ONE_WAY = "A one-way cut names the sender first."

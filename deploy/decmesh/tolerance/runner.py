@@ -13,7 +13,6 @@ A longer run is not blamed for a problem that the fault-free run of the same dur
 from collections.abc import Callable, Iterable, Iterator
 
 from decmesh.sweep.runner import Sweep
-from decmesh.text.counts import counted
 from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
 from decmesh.tolerance.rest import (
@@ -25,6 +24,7 @@ from decmesh.tolerance.rest import (
 )
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Outcome, Trial
+from protocol.counts import counted
 from protocol.process.stop_signals import StoppedError
 
 

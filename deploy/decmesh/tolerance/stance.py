@@ -8,7 +8,7 @@ from math import radians
 
 import numpy as np
 
-from decmesh.metrics.stance import limit_shares
+from decmesh.metrics.posture.stance import limit_shares
 from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Floats

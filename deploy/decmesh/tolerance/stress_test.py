@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
-from decmesh.metrics.requirements import check_in_process, check_requirements
+from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.budget import Budget, drive, together

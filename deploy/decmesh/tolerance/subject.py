@@ -10,11 +10,11 @@ from math import ceil
 from pathlib import Path
 from typing import Any
 
-from decmesh.metrics.requirements import is_recovery
+from decmesh.metrics.judging.requirements import is_recovery
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.requirements import parse_requirement
-from decmesh.scenario.tables import SEED_LIMIT
+from decmesh.scenario.schema.tables import SEED_LIMIT
 from decmesh.scenario.writing import scenario_text
 from decmesh.tolerance.fault_tables import event_tables, link_tables
 from decmesh.tolerance.faults import Fault, Length, Plan, seconds

@@ -6,9 +6,9 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.studies.tables import titled_table
-from decmesh.text.counts import counted
 from decmesh.tolerance import claim_text, result_text
 from decmesh.tolerance.results import LossResult, SearchResult, StressResult, ToleranceRow
+from protocol.counts import counted
 
 KINDS_WIDTH = 24
 """Characters for the kinds of a failure. Further kinds are only counted; the page has them all."""

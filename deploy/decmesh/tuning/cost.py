@@ -18,7 +18,7 @@ import numpy as np
 from msgspec import structs
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.verdicts import posture_verdicts
+from decmesh.metrics.judging.verdicts import posture_verdicts
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.damping import growth_at_margin_per_s

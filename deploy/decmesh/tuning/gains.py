@@ -6,7 +6,7 @@ from typing import Any, Literal, NamedTuple, get_args
 
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.scenario.tables import ServoTable
+from decmesh.scenario.schema.tables import ServoTable
 from protocol.robot.scenario import Scenario
 
 Kind = Literal["damping", "gain", "gravity"]

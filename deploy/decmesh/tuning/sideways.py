@@ -4,7 +4,7 @@ from math import sqrt
 
 from msgspec import structs
 
-from decmesh.metrics.fault_free import without_faults
+from decmesh.metrics.injected.fault_free import without_faults
 from protocol.robot.biped import LEGS
 from protocol.robot.events import SidewaysPush
 from protocol.robot.scenario import Scenario, ScenarioEvent

@@ -7,7 +7,7 @@ from math import inf, nextafter
 from typing import Any, NamedTuple
 
 from decmesh.launch.emulation import reject_serial_chips
-from decmesh.metrics.fault_free import without_faults
+from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.stability.parts import Parts, with_parts
 from decmesh.stability.planar_robots import planar_robots

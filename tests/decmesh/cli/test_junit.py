@@ -5,7 +5,7 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from decmesh.metrics.requirements import judged, junit_cases
+from decmesh.metrics.judging.requirements import judged, junit_cases
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.study.junit_cases import row_cases
 from tests.commands import decmesh

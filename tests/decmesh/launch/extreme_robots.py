@@ -11,7 +11,7 @@ from pydantic import BaseModel
 
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.scenario.tables import ScenarioTable
+from decmesh.scenario.schema.tables import ScenarioTable
 from protocol.robot.scenario import Scenario, ScenarioError
 from tests.decmesh.launch.random_robots import Table, random_tables
 

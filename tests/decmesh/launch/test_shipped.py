@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.chatter import chatter
+from decmesh.metrics.posture.chatter import chatter
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import Trajectory, simulated, trajectory
 from decmesh.scenario.load import load

@@ -16,7 +16,7 @@ from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.recorded_timeline import recorded_routes
 from decmesh.live.server import Request
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.election_latency import election_latency
+from decmesh.metrics.network.election_latency import election_latency
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import PER_TICK, STATES
 from plant_server.spool import spool as spool_module

@@ -5,10 +5,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from decmesh.metrics import chatter
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.foot_margin import cop_m, foot_margin
-from decmesh.metrics.indices import samples
+from decmesh.metrics.posture import chatter
+from decmesh.metrics.posture.foot_margin import cop_m, foot_margin
+from decmesh.metrics.posture.indices import samples
 from decmesh.tabular import columns
 from tests.decmesh.recordings import run
 

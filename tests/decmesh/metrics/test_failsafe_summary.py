@@ -8,15 +8,15 @@ from msgspec.structs import replace as replace_struct
 
 from decmesh.live.view import CONDITIONS
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.event_timeline import SpanKind
 from decmesh.metrics.failsafe import (
     failsafe_of,
     failsafe_summary,
     fallback_lines,
     state_lines,
 )
-from decmesh.metrics.foot_margin import cop_m
-from decmesh.metrics.lost_posture import Activity, SampledJoints
+from decmesh.metrics.injected.event_timeline import SpanKind
+from decmesh.metrics.posture.foot_margin import cop_m
+from decmesh.metrics.posture.lost_posture import Activity, SampledJoints
 from decmesh.recording.mcap.viewers import BOARD_COLOURS
 from protocol.robot.events import BasicBoard
 from protocol.robot.failsafe import FailsafeSettings

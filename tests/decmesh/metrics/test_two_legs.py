@@ -15,9 +15,13 @@ from scipy.spatial.transform import Rotation
 import decmesh
 from decmesh.cli.command_table import LazyCommands
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.requirements import (
+    awaits_repair,
+    check_requirements,
+    requirement_results,
+)
+from decmesh.metrics.judging.verdicts import OUTAGE_KINDS
 from decmesh.metrics.measures import measure_names
-from decmesh.metrics.requirements import awaits_repair, check_requirements, requirement_results
-from decmesh.metrics.verdicts import OUTAGE_KINDS
 from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.load import load

@@ -6,8 +6,8 @@ import numpy as np
 
 from decmesh.launch.twin import Twin
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.foot_margin import cop_m
-from decmesh.metrics.indices import samples
+from decmesh.metrics.posture.foot_margin import cop_m
+from decmesh.metrics.posture.indices import samples
 from decmesh.recording.changing_body import bodies, measure_body
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, trajectory

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.event_timeline import event_entries, timeline
+from decmesh.metrics.injected.event_timeline import event_entries, timeline
 from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.trajectory import trajectory
 from decmesh.scenario.load import load

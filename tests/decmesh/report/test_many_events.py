@@ -6,7 +6,7 @@ import pytest
 from matplotlib.figure import Figure
 
 from decmesh.live import recorded_run
-from decmesh.metrics.event_timeline import Span, SpanKind
+from decmesh.metrics.injected.event_timeline import Span, SpanKind
 from decmesh.report.charts.timeline import draw_timeline
 from decmesh.report.runs import analyse_recording
 from decmesh.report.sections import motion_and_elections

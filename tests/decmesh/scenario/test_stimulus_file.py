@@ -7,8 +7,8 @@ import pytest
 import decmesh
 from decmesh.launch.workers import LocalPool
 from decmesh.scenario.load import load
+from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.stimulus_file import read_column
-from decmesh.scenario.stimulus_notes import stimulus_notes
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.sweep.journal import Journal, study_folder

@@ -5,7 +5,7 @@ import json
 import pytest
 from msgspec.structs import replace
 
-from decmesh.metrics.bus import bus_summary
+from decmesh.metrics.network.bus import bus_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from decmesh.metrics.bus import bus_summary
+from decmesh.metrics.network.bus import bus_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from decmesh.api.run import load
-from decmesh.metrics.latency import spread
+from decmesh.metrics.network.latency import spread
 from decmesh.studies.consensus import run as consensus
 from decmesh.tabular.percentiles import histogram_percentiles, nearest_rank_index, percentiles
 from tests.decmesh.report.pages import report_html

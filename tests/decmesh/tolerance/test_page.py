@@ -4,7 +4,7 @@ from html import unescape
 
 import pytest
 
-from decmesh.metrics.requirements import judged, violated_requirement
+from decmesh.metrics.judging.requirements import judged, violated_requirement
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.tolerance.page import stress_page
 from decmesh.tolerance.results import ClaimResult

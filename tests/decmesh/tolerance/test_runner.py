@@ -6,8 +6,8 @@ from random import Random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.requirements import is_recovery
-from decmesh.metrics.verdicts import OUTAGE_KINDS
+from decmesh.metrics.judging.requirements import is_recovery
+from decmesh.metrics.judging.verdicts import OUTAGE_KINDS
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of

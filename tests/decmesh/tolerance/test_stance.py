@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.verdicts import OUTAGE_KINDS
+from decmesh.metrics.judging.verdicts import OUTAGE_KINDS
 from decmesh.recording.trajectory import simulated
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep

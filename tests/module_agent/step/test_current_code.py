@@ -14,7 +14,7 @@ import pytest
 
 from decmesh.launch.emulation import check_emulation, firmware_notes
 from decmesh.scenario.load import load
-from decmesh.scenario.params import checked_params
+from decmesh.scenario.schema.params import checked_params
 from decmesh.sweep.runner import journal_key
 from module_agent.firmware.config import board_config
 from module_agent.mcu import dependency_formats, linking

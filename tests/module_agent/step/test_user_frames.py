@@ -7,8 +7,8 @@ import pytest
 from msgspec.structs import replace
 
 from decmesh.launch.twin import Twin
-from decmesh.metrics.bus import bus_summary
-from decmesh.metrics.link_counts import counts
+from decmesh.metrics.network.bus import bus_summary
+from decmesh.metrics.network.link_counts import counts
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.reading import collect
 from decmesh.recording.replay.custom import RecordedParts

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.motor_faults import motor_intervals
+from decmesh.metrics.injected.motor_faults import motor_intervals
 from decmesh.recording.trajectory import simulated
 
 KNEE, TICKS, LIMIT_NM = 1, 150, 100.0

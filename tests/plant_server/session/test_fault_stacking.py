@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 import decmesh
-from decmesh.metrics.event_timeline import motor_spans, sensor_spans
+from decmesh.metrics.injected.event_timeline import motor_spans, sensor_spans
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load

@@ -8,9 +8,9 @@ import pytest
 
 import decmesh
 from decmesh.launch.twin import Twin
-from decmesh.scenario.board_tables import SensorTable
 from decmesh.scenario.load import load
 from decmesh.scenario.module_file import read_module
+from decmesh.scenario.schema.board_tables import SensorTable
 from module_agent.assembly import build_board
 from plant_server.session.module_offers import ModuleOffers
 from protocol.robot.body_changes import Refit

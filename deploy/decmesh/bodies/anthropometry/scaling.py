@@ -16,7 +16,7 @@ from decmesh.bodies.anthropometry.segments import Source
 from decmesh.bodies.servos import DELAYS_MS, Servos, choose_servos, rated
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
-from decmesh.scenario.tables import ServoTable
+from decmesh.scenario.schema.tables import ServoTable
 from decmesh.stability.parts import Parts, typical_tables
 from protocol.robot.scenario import Scenario
 

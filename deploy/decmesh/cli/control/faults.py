@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from rich.table import Table
 
-from decmesh.cli.quantities import parse_share, parse_time
+from decmesh.cli.options.quantities import parse_share, parse_time
 from decmesh.cli.terminal import JsonOption, out, print_json, print_reply
 from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
-from decmesh.scenario.fault_amount import WEAK_SHARE, Amount, amount_of
 from decmesh.scenario.pushes import directed_push
+from decmesh.scenario.schema.fault_amount import WEAK_SHARE, Amount, amount_of
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shares import fraction
@@ -24,7 +24,7 @@ from protocol.robot.sensors import FAULTS, SHIFTS, Faultable, FaultKind
 from protocol.wire.control_requests import TimedOrder
 
 if TYPE_CHECKING:
-    from decmesh.scenario.sensor_faults import FaultAmounts
+    from decmesh.scenario.schema.sensor_faults import FaultAmounts
     from protocol.wire.status import RobotStatus
 
 FULL_TURN_DEG = 360.0
@@ -259,7 +259,7 @@ def sensor(
 
     Example: decmesh sensor knee stuck --for 500ms
     """
-    from decmesh.scenario.sensor_faults import fault_amount
+    from decmesh.scenario.schema.sensor_faults import fault_amount
 
     for_ms = None if duration is None else quantity(duration, "time") * 1e3
     amount = _aliased_amount(fault, amount, period=period, delay=delay, probability=probability)
@@ -463,7 +463,7 @@ def _aliased_amount(fault: FaultKind, amount: str | None, **aliases: str | None)
 
 def _parse_amount(fault: FaultKind, which: Faultable, text: str | None) -> "FaultAmounts":
     """Parse `--amount` into the key that this kind of fault uses."""
-    from decmesh.scenario.sensor_faults import FaultAmounts
+    from decmesh.scenario.schema.sensor_faults import FaultAmounts
 
     if text is None:
         return FaultAmounts()
@@ -483,7 +483,7 @@ def _parse_amount(fault: FaultKind, which: Faultable, text: str | None) -> "Faul
 
 
 def _parse_shift(parameter: Amount, text: str, kind: str) -> "FaultAmounts":
-    from decmesh.scenario.sensor_faults import FaultAmounts
+    from decmesh.scenario.schema.sensor_faults import FaultAmounts
 
     units = SHIFT_UNITS[parameter.key.partition("_")[2]]
     value = _in_units(text, kind, units)

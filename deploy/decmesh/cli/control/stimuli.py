@@ -14,7 +14,7 @@ from protocol.robot import events
 from protocol.robot.events import Command
 
 if TYPE_CHECKING:
-    from decmesh.scenario.stimulus_tables import SizedStimulus
+    from decmesh.scenario.schema.stimulus_tables import SizedStimulus
     from protocol.wire.status import RobotStatus
 
 KindArgument = Annotated[
@@ -116,12 +116,12 @@ def parse_stimulus(
     """Parse a stimulus from command-line arguments. Raises `typer.BadParameter`."""
     from pydantic import TypeAdapter, ValidationError
 
-    from decmesh.scenario.stimulus_tables import (
+    from decmesh.scenario.messages.validation_errors import error_lines
+    from decmesh.scenario.schema.stimulus_tables import (
         Amplitude,
         AnyStimulus,
         resolve_stimulus,
     )
-    from decmesh.scenario.validation_errors import error_lines
 
     amplitude = Amplitude(peak_to_peak, velocity, force)
     table: dict[str, Any] = {"kind": kind}

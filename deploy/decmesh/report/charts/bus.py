@@ -9,7 +9,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.ticker import PercentFormatter
 
-from decmesh.metrics.link_counts import MISSED
+from decmesh.metrics.network.link_counts import MISSED
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend
 from decmesh.recording.arrays import LinkHistory, Recording

@@ -15,8 +15,8 @@ from matplotlib.figure import Figure
 from matplotlib.image import AxesImage
 from matplotlib.ticker import FixedLocator, FuncFormatter, NullLocator, PercentFormatter
 
-from decmesh.metrics.latency import Distribution, spread
-from decmesh.metrics.link_counts import SENT_STATUSES, LinkCounts
+from decmesh.metrics.network.latency import Distribution, spread
+from decmesh.metrics.network.link_counts import SENT_STATUSES, LinkCounts
 from decmesh.plots.decimation import worst_cells
 from decmesh.plots.drawing import INK, PALE, board_colour
 from decmesh.plots.figures import DOTS_PER_INCH

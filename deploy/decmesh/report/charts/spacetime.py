@@ -16,7 +16,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
-from decmesh.metrics.link_counts import MISSED
+from decmesh.metrics.network.link_counts import MISSED
 from decmesh.plots.drawing import INK, PALE, board_colour
 from decmesh.plots.figures import DOTS_PER_INCH, WIDTH_IN
 from decmesh.plots.legends import add_legend

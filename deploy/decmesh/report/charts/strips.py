@@ -13,9 +13,9 @@ from matplotlib.colors import LinearSegmentedColormap
 from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, LogLocator, MaxNLocator, NullLocator
 
-from decmesh.metrics.event_timeline import Span, SpanKind, absence_label
-from decmesh.metrics.link_counts import missed_share
-from decmesh.metrics.motor_faults import faulty_motors
+from decmesh.metrics.injected.event_timeline import Span, SpanKind, absence_label
+from decmesh.metrics.injected.motor_faults import faulty_motors
+from decmesh.metrics.network.link_counts import missed_share
 from decmesh.plots.decimation import (
     distinct_markers,
     min_max,

@@ -11,7 +11,7 @@ from typing import Any
 
 from matplotlib.axes import Axes
 
-from decmesh.metrics.event_timeline import Span, SpanKind
+from decmesh.metrics.injected.event_timeline import Span, SpanKind
 from decmesh.plots.decimation import (
     MARKER_BINS,
 )

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from decmesh.metrics.bus import BusLinkSummary, bus_lines
+from decmesh.metrics.network.bus import BusLinkSummary, bus_lines
 from decmesh.recording.bus_history import BusHistory
 from decmesh.report.charts.bus import LINKS_SHOWN_MAX, TICKS_SHOWN_MAX, bus_load, bus_timeline
 from decmesh.report.page import Block, Section

@@ -4,16 +4,15 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
-from decmesh.metrics.chatter import chatter_line
-from decmesh.metrics.indices import NEVER, Elections
-from decmesh.metrics.latency import Distribution, spread, ticks_ns
-from decmesh.metrics.link_counts import MISSED, total
+from decmesh.metrics.network.latency import Distribution, spread, ticks_ns
+from decmesh.metrics.network.link_counts import MISSED, total
+from decmesh.metrics.posture.chatter import chatter_line
+from decmesh.metrics.posture.indices import NEVER, Elections
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.differences import differences
 from decmesh.report.page import Block, PageTable, Remark, Section
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
-from decmesh.text.counts import counted
 from decmesh.text.overview import (
     MODES,
     coverage_text,
@@ -21,6 +20,7 @@ from decmesh.text.overview import (
     lower_bound_text,
     percentile_text,
 )
+from protocol.counts import counted
 
 SHOWN_MAX = 25
 """Differences beyond this number go into a collapsed table."""

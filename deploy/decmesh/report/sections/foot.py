@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 from matplotlib.figure import Figure
 
-from decmesh.metrics.foot_margin import cop_m
+from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.plots.decimation import (
     min_max,
 )

@@ -6,8 +6,8 @@ from itertools import zip_longest
 
 import numpy as np
 
-from decmesh.metrics.latency import Distribution, spread, transit_times_ns
-from decmesh.metrics.link_counts import SENT_STATUSES
+from decmesh.metrics.network.latency import Distribution, spread, transit_times_ns
+from decmesh.metrics.network.link_counts import SENT_STATUSES
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import log_limits

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from decmesh.metrics.plugs import PlugTiming
+from decmesh.metrics.network.plugs import PlugTiming
 from decmesh.report.page import PageTable, Section
 from decmesh.report.runs import ReportedRun
 from decmesh.report.sections.run_table import NONE, run_table

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Sequence
 import numpy as np
 from matplotlib.figure import Figure as Drawing
 
-from decmesh.metrics.latency import Distribution, spread
+from decmesh.metrics.network.latency import Distribution, spread
 from decmesh.plots.drawing import board_colour, time_limits_s
 from decmesh.recording.epochs import NOT_KNOWN
 from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes

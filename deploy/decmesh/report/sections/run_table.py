@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from decmesh.metrics.latency import Distribution, spread
+from decmesh.metrics.network.latency import Distribution, spread
 from decmesh.report.page import PageTable
 from decmesh.report.runs import ReportedRun
 from decmesh.tabular.columns import (

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from decmesh.metrics.latency import gaps_ns, ticks_ns, waits
+from decmesh.metrics.network.latency import gaps_ns, ticks_ns, waits
 from decmesh.report.charts import distributions as charts
 from decmesh.report.charts.distributions import Group, log_limits
 from decmesh.report.page import Block, PageTable, Section

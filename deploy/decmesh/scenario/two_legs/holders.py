@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from decmesh.scenario.tables import BoardTable
+from decmesh.scenario.schema.tables import BoardTable
 from decmesh.tabular.columns import Floats
 from protocol.robot.biped import Biped, RigidPart
 from protocol.robot.hardware import GRAVITY_M_S2

@@ -2,7 +2,8 @@
 
 from pydantic import BaseModel
 
-from decmesh.scenario.tables import BoardTable, UnattendedTable
+from decmesh.scenario.schema.tables import BoardTable, UnattendedTable
+from decmesh.scenario.schema.units import Table
 from decmesh.scenario.two_legs.holders import holder_table
 from decmesh.scenario.two_legs.split import (
     NOT_ON_HOLDERS,
@@ -10,7 +11,6 @@ from decmesh.scenario.two_legs.split import (
     scaled,
     with_torque_limit,
 )
-from decmesh.scenario.units import Table
 from protocol.robot.biped import (
     CHAIN_JOINTS,
     PITCH_JOINTS,

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from decmesh.scenario.body_tables import BodyTable, HingeTable, PartTable
+from decmesh.scenario.schema.body_tables import BodyTable, HingeTable, PartTable
 from decmesh.scenario.ticks import ResolutionError
 from protocol.arithmetic.functions import ordered_sum
 from protocol.robot.biped import (

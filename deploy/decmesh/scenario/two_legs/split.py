@@ -9,16 +9,16 @@ from typing import Any, NamedTuple, TypeVar
 
 from pydantic import ValidationError
 
-from decmesh.scenario.body_tables import BodyTable
+from decmesh.scenario.messages.validation_errors import error_lines
 from decmesh.scenario.parents import structure_from
+from decmesh.scenario.schema.body_tables import BodyTable
+from decmesh.scenario.schema.strict_table import StrictTable
+from decmesh.scenario.schema.tables import BoardTable, RunTable, ServoTable
+from decmesh.scenario.schema.units import spec_of
 from decmesh.scenario.settings import hint
-from decmesh.scenario.strict_table import StrictTable
-from decmesh.scenario.tables import BoardTable, RunTable, ServoTable
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.two_legs.holders import default_rotor_kg_m2, holder_gains, holder_table
 from decmesh.scenario.two_legs.shape import PlanarMass, biped_of, combined
-from decmesh.scenario.units import spec_of
-from decmesh.scenario.validation_errors import error_lines
 from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SEGMENTS, SIDES, Biped
 from protocol.robot.hardware import FootSpec
 from protocol.robot.sole import sole_for_height

@@ -13,11 +13,11 @@ from typing import Any, NamedTuple
 
 from pydantic import ValidationError
 
-from decmesh.scenario.bus_table import BusTable, resolve_bus
 from decmesh.scenario.key_units import in_key_unit
-from decmesh.scenario.protocols import RuleFactory, rule_factory
+from decmesh.scenario.messages.validation_errors import error_lines
+from decmesh.scenario.schema.bus_table import BusTable, resolve_bus
 from decmesh.scenario.settings import hint, value_of
-from decmesh.scenario.validation_errors import error_lines
+from decmesh.scenario.user_code.protocols import RuleFactory, rule_factory
 from decmesh.studies.consensus.step_choice import FILE_SUFFIXES, StepFirmware, find_step_firmware
 from module_agent.firmware.config import Source
 from module_agent.firmware.election.protocols import PROTOCOLS

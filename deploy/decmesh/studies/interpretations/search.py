@@ -14,8 +14,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from decmesh.metrics.com_path import CM_PER_M, measure_path
-from decmesh.metrics.indices import SAMPLES_PER_S, indices, variables_of
+from decmesh.metrics.posture.com_path import CM_PER_M, measure_path
+from decmesh.metrics.posture.indices import SAMPLES_PER_S, indices, variables_of
 from decmesh.metrics.summary import Summary
 from decmesh.recording.posture import com_m
 from decmesh.studies.interpretations.batch_simulation import (

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.indices import SAMPLES_PER_S
+from decmesh.metrics.posture.indices import SAMPLES_PER_S
 from decmesh.recording.posture import com_m
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.scenario.load import load

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from decmesh.metrics.requirements import junit_cases
+from decmesh.metrics.judging.requirements import junit_cases
 from decmesh.studies.run_status import RunStatus, status_in
 from decmesh.studies.study.requirements import results_in
 from decmesh.studies.study.run import SEED

@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from decmesh.metrics.judging.requirements import check_in_process, needs_processes
 from decmesh.metrics.measures import (
     FURTHER_MEASURES,
     STANCE_MEASURES,
     measure_names,
     wall_measure_names,
 )
-from decmesh.metrics.requirements import check_in_process, needs_processes
 from decmesh.scenario.settings import hint
 from decmesh.studies.study import design
 from decmesh.studies.study.design import DesignError, KeyGroup, Point, Sampling, ValueRange

@@ -7,9 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import inf, isinf
 from typing import Any, NamedTuple
 
-from decmesh.metrics.indices import split_side
-from decmesh.metrics.measures import COVERED_BY
-from decmesh.metrics.requirements import (
+from decmesh.metrics.judging.requirements import (
     RANKED,
     RequirementResult,
     is_recovery,
@@ -17,6 +15,8 @@ from decmesh.metrics.requirements import (
     required_value,
     value_text,
 )
+from decmesh.metrics.measures import COVERED_BY
+from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, parse_requirement
 from decmesh.tabular.percentiles import nearest_rank_index

@@ -16,16 +16,16 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
-from decmesh.metrics.fault_free import first_baseline_differs
+from decmesh.metrics.injected.fault_free import first_baseline_differs
+from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.metrics.measures import (
     COVERED_BY,
     LATENCY_MEASURES,
 )
-from decmesh.metrics.requirements import check_in_process, check_requirements
-from decmesh.scenario.link_overrides import link_override_notes
+from decmesh.scenario.messages.link_overrides import link_override_notes
+from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from decmesh.scenario.requirements import requirement_notes
-from decmesh.scenario.stimulus_notes import stimulus_notes
-from decmesh.scenario.tables import SEED_LIMIT
+from decmesh.scenario.schema.tables import SEED_LIMIT
 from decmesh.studies.run_status import COLLAPSE_CHECKED, FAILED, stored_status
 from decmesh.studies.study.design import Point, cell_of
 from decmesh.studies.study.overlaps import SettingOrder

@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from copy import deepcopy
 
-from decmesh.scenario.controllers import MayImport
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import WrittenScenario, read_scenario
+from decmesh.scenario.user_code.controllers import MayImport
 from protocol.robot.scenario import Scenario
 
 StudySource = str | WrittenScenario

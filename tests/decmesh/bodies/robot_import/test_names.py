@@ -6,7 +6,7 @@ import re
 import pytest
 
 from decmesh.bodies.robot_import.names import scenario_names
-from decmesh.scenario.tables import NAME_PATTERN
+from decmesh.scenario.schema.tables import NAME_PATTERN
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import msgpack
 import numpy as np
 import pytest
 
-from decmesh.metrics.realtime_summary import realtime_summary
+from decmesh.metrics.network.realtime_summary import realtime_summary
 from decmesh.recording.epochs import epochs
 from decmesh.recording.files import UnreadableError
 from decmesh.recording.reading import read_recording

@@ -14,7 +14,7 @@ import pytest
 from mcap.reader import make_reader
 from mcap.writer import CompressionType, Writer
 
-from decmesh.metrics.event_timeline import event_entries
+from decmesh.metrics.injected.event_timeline import event_entries
 from decmesh.recording.mcap.channels import channels
 from decmesh.recording.mcap.log_time import log_time_ns
 from decmesh.recording.mcap.viewers import EARTH, SUPPORT

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from matplotlib.axes import Axes
 
-from decmesh.metrics.link_counts import MISSED
+from decmesh.metrics.network.link_counts import MISSED
 from decmesh.recording.arrays import Recording
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.epochs import NOT_KNOWN, Epochs, epochs

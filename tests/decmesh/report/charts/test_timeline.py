@@ -3,7 +3,7 @@
 import pytest
 from matplotlib.figure import Figure
 
-from decmesh.metrics.event_timeline import Span, SpanKind
+from decmesh.metrics.injected.event_timeline import Span, SpanKind
 from decmesh.report.charts.timeline import draw_timeline
 
 ABSENT, SYNCING, FAULT = (

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from decmesh.metrics.foot_margin import foot_margin
+from decmesh.metrics.posture.foot_margin import foot_margin
 from decmesh.report.page import Figure, PageTable
 from decmesh.report.pictures import Pictures
 from decmesh.report.runs import ReportedRun, analyse_recording

@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from decmesh.metrics.latency import transit_times_ns
+from decmesh.metrics.network.latency import transit_times_ns
 from decmesh.recording.delivery_status import DeliveryStatus
 from decmesh.recording.reading import read_recording
 from decmesh.recording.time_range import WHOLE_RUN, TimeRange

@@ -5,7 +5,7 @@ import pytest
 
 from decmesh.launch.twin import run_twin
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.indices import samples
+from decmesh.metrics.posture.indices import samples
 from decmesh.recording.trajectory import Trajectory, simulated, trajectory
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.batch_simulation import FALLEN_RAD, Bodies, simulate

@@ -9,7 +9,7 @@ from rich.table import Table
 from scipy.stats import binomtest
 
 from decmesh.cli.study_scenario import _best_rows
-from decmesh.metrics.fault_free import without_faults
+from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.scenario.load import load
 from decmesh.studies import loss
 from decmesh.studies.fall_rate import clopper_pearson, fall_rate, rate_text

@@ -1,0 +1,103 @@
+"""`--require` and `--junit`: limits on the measures of a run, for continuous integration."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from decmesh.failure import FailedError
+from protocol.process.exit_codes import ExitCode
+from protocol.robot.scenario import Scenario
+
+if TYPE_CHECKING:
+    from decmesh.tabular.junit import JunitCase
+
+
+def _checked_file(path: Path | None) -> Path | None:
+    """Reject a path that cannot become a file, before any time is spent on runs."""
+    if path is None:
+        return None
+    try:
+        if path.is_dir():
+            raise typer.BadParameter(f"{path} is a folder; name a file, e.g. {path / 'junit.xml'}")
+        existing = next(parent for parent in path.absolute().parents if parent.exists())
+    except OSError as error:
+        raise typer.BadParameter(f"{path}: {error.strerror}; choose another file") from error
+    if not existing.is_dir():
+        raise typer.BadParameter(f"{existing} is not a folder; choose another file")
+    return path
+
+
+RequireOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--require",
+        metavar="CONDITION",
+        help=(
+            "Add a requirement, e.g. 'leader_p99_ms <= 5'. A violation gives exit code"
+            f" {ExitCode.VIOLATED:d}. Repeatable."
+        ),
+    ),
+]
+JunitOption = Annotated[
+    Path | None,
+    typer.Option(
+        "--junit", metavar="FILE", callback=_checked_file, help="Also write JUnit XML to this file."
+    ),
+]
+
+
+def required(
+    scenario: Scenario, require: Sequence[str] | None, *, recorded: bool, twin: bool = False
+) -> Scenario:
+    """Add `--require` to a scenario, and validate all its requirements.
+
+    See `check_requirements` for `recorded`. Raises `typer.BadParameter` or `ScenarioError`.
+    """
+    if not (require or scenario.requirements):
+        return scenario
+    from decmesh.metrics.judging.requirements import (
+        check_in_process,
+        check_requirements,
+        checked_requirement,
+    )
+    from decmesh.scenario.requirements import with_requirements
+
+    check_requirements(scenario, recorded=recorded)
+    try:
+        for text in require or ():
+            checked_requirement(text, scenario, recorded=recorded)
+        scenario = with_requirements(scenario, require or ())
+    except ValueError as error:
+        raise typer.BadParameter(str(error), param_hint="--require") from error
+    if twin:
+        check_in_process(scenario)
+    return scenario
+
+
+def with_require_setting(
+    source: str, settings: Sequence[str] | None, require: Sequence[str] | None
+) -> list[str]:
+    """Return the `--set` options, with one more that adds `--require` to the scenario's list.
+
+    Validates all requirements. Raises `typer.BadParameter` or `ScenarioError`.
+    """
+    from decmesh.scenario.load import load
+    from decmesh.scenario.writing import inline
+
+    settings = list(settings or ())
+    scenario = required(load(source, settings, lambda _source: False), require, recorded=False)
+    return [*settings, f"require={inline(list(scenario.requirements))}"] if require else settings
+
+
+def write_junit(cases: "Sequence[JunitCase]", path: Path, *, name: str) -> None:
+    """Write the file of `--junit`, and any missing folders. Raises `FailedError`."""
+    from decmesh.tabular.junit import write_cases
+
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_cases(cases, path, name=name)
+    except OSError as error:
+        line = f"cannot write {path}: {error.strerror}; choose another --junit file"
+        raise FailedError(ExitCode.NO_OUTPUT, line) from error

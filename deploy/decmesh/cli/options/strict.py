@@ -1,0 +1,45 @@
+"""`--strict` and `--allow`: warnings become an exit code, for continuous integration."""
+
+from typing import Annotated
+
+import typer
+
+from protocol.process.exit_codes import ExitCode
+
+
+def _checked_kinds(values: list[str] | None) -> list[str] | None:
+    if not values:
+        return values
+    from decmesh.metrics.judging.verdicts import VerdictKind
+    from decmesh.scenario.settings import hint
+
+    kinds = [kind.strip() for value in values for kind in value.split(",")]
+    known = [kind.value for kind in VerdictKind]
+    for kind in kinds:
+        if kind not in known:
+            raise typer.BadParameter(f"unknown kind of warning {kind!r}; {hint(kind, known)}")
+    return kinds
+
+
+StrictOption = Annotated[
+    bool,
+    typer.Option("--strict", help=f"Exit with code {ExitCode.WARNED:d} if a run has a warning."),
+]
+AllowOption = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--allow",
+        metavar="KIND",
+        callback=_checked_kinds,
+        help="Do not count warnings of this kind as a failure, e.g. chatter. Repeatable.",
+    ),
+]
+
+
+def strict_code(code: int, *, strict: bool, warned: bool, violated: bool = False) -> int:
+    """Return the exit code. A violated requirement, or else `--strict`, replaces only success."""
+    if code != ExitCode.OK:
+        return code
+    if violated:
+        return ExitCode.VIOLATED
+    return ExitCode.WARNED if strict and warned else code

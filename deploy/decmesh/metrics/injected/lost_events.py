@@ -1,0 +1,200 @@
+"""Prediction and detection of scenario events that are not executed or have no effect.
+
+The plant executes one command per tick, so events that share a tick queue up and may miss the end
+of the run. The end of a timed fault after the end of the run is not a lost event: the fault lasts
+for the rest of the run, as specified.
+"""
+
+from collections import defaultdict, deque
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from decmesh.metrics.injected.unplugs import Timeline, abandoned_unplugs, unplug_ticks
+from protocol.robot.body_changes import BodyCommand, Refit
+from protocol.robot.event_text import EventFormatter
+from protocol.robot.events import (
+    Admission,
+    Departure,
+    Event,
+    LinkChange,
+    MidwayDeparture,
+    Plug,
+    Push,
+    SensorFault,
+    Unplug,
+)
+from protocol.robot.modules import Attach, ModuleRejection
+from protocol.robot.scenario import Scenario, ScenarioEvent
+
+QUEUED = (
+    "was not executed: the plant executes one command per tick, and the run ended before its turn;"
+    " use an earlier time or increase run.duration_s"
+)
+TOO_LATE = "was not executed: it is not before the end of the run; increase run.duration_s"
+PREDICTED_MAX = 8
+PUSH_S_MIN = 1.0
+"""A push that outlasts the run counts as a constant load once it has acted for this long."""
+
+
+class LostEvent(NamedTuple):
+    """An event of the scenario, and why it changed nothing."""
+
+    event: ScenarioEvent
+    reason: str
+
+
+def event_name(formatter: EventFormatter, event: ScenarioEvent) -> str:
+    """Identify an event by its time and its command."""
+    return f"the event at {event.tick * formatter.tick_s:.10g} s ({formatter.event(event.command)})"
+
+
+def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) -> Iterator[str]:
+    """Yield a line for each lost event. Pending events are listed only for a `complete` run."""
+    formatter, ticks = EventFormatter.from_scenario(scenario), scenario.run.ticks
+    executed, pending = _matched(scenario, timeline)
+    abandoned = abandoned_unplugs(scenario, timeline) if complete else set()
+    lost = list(_without_effect(scenario, timeline, executed, abandoned))
+    if complete:
+        lost += _interrupted_pushes(scenario, timeline, executed)
+        lost += _shortened_outages(scenario, timeline, executed)
+    for event in pending if complete else ():
+        if event.tick < ticks:
+            lost.append(LostEvent(event, QUEUED))
+        elif not isinstance(event.command, LinkChange):
+            lost.append(LostEvent(event, TOO_LATE))
+    yield from (f"{event_name(formatter, event)} {reason}" for event, reason in lost)
+
+
+def pending_events(scenario: Scenario, timeline: Timeline) -> list[ScenarioEvent]:
+    """Return the events within the scenario's duration that a run did not reach."""
+    return [event for event in _matched(scenario, timeline)[1] if event.tick < scenario.run.ticks]
+
+
+def event_warnings(scenario: Scenario) -> Iterator[str]:
+    """Predict the lost events of a run without live commands, start-up delays or board failures."""
+    timeline: list[tuple[int, Event]] = []
+    tick = -1
+    for event in scenario.events:
+        tick, command = max(tick + 1, event.tick), event.command
+        if tick < scenario.run.ticks:
+            timeline += ((tick, effect) for effect in (command, *_expected_effects(command)))
+    lines = list(lost_event_lines(scenario, timeline, complete=True))
+    yield from (f"in a run, {line}" for line in lines[:PREDICTED_MAX])
+    if len(lines) > PREDICTED_MAX:
+        yield f"{len(lines) - PREDICTED_MAX:,} more events are lost"
+    yield from unfinished_fault_notes(scenario)
+
+
+def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
+    """Yield one line if timed faults end after the run; one that ends with the run is intended."""
+    ticks = scenario.run.ticks
+    ends = [
+        event
+        for event in scenario.events
+        if event.tick > ticks and isinstance(event.command, LinkChange)
+    ]
+    if ends:
+        more = f" and {len(ends) - 1:,} more" if len(ends) > 1 else ""
+        yield (
+            f"a timed fault outlasts the run of {ticks * scenario.run.tick_s:.10g} s, so its end"
+            " will not be executed:"
+            f" {event_name(EventFormatter.from_scenario(scenario), ends[0])}{more}"
+        )
+
+
+def _expected_effects(command: Event) -> Iterator[Event]:
+    """Yield the events that a valid command causes, as far as `_without_effect` needs them."""
+    if isinstance(command, Plug | Attach):
+        yield Admission(command.board, 1)
+    elif isinstance(command, Unplug):
+        yield Departure(command.board, "unplugged")
+    elif isinstance(command, BodyCommand):
+        yield Refit(command.link, 0.0, 0.0, 0.0, 0.0, 0.0)
+
+
+def _target(event: Event) -> tuple[type, int | None]:
+    """Return the kind of an event and its board or segment; unlike its values, these are exact."""
+    kind = SensorFault if isinstance(event, SensorFault) else type(event)  # It may be stacked.
+    return kind, getattr(event, "board", getattr(event, "link", None))
+
+
+def _matched(
+    scenario: Scenario, timeline: Timeline
+) -> tuple[dict[int, ScenarioEvent], list[ScenarioEvent]]:
+    """Return the executed events by their position in the timeline, and the others."""
+    queues: defaultdict[object, deque[tuple[int, ScenarioEvent]]] = defaultdict(deque)
+    for number, scheduled in enumerate(scenario.events):
+        queues[_target(scheduled.command)].append((number, scheduled))
+    executed = {}
+    for position, (tick, event) in enumerate(timeline):
+        if (queue := queues.get(_target(event))) and queue[0][1].tick <= tick:
+            executed[position] = queue.popleft()[1]
+    return executed, [
+        event for _, event in sorted(entry for rest in queues.values() for entry in rest)
+    ]
+
+
+def _without_effect(
+    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent], abandoned: set[int]
+) -> Iterator[LostEvent]:
+    """Yield the events that the plant ignored, rejected or abandoned when they were due."""
+    present, starting = set(scenario.built_in), set[int]()
+    for position, (tick, event) in enumerate(timeline):
+        scheduled = executed.get(position)
+        if position in abandoned:
+            if scheduled:
+                yield LostEvent(scheduled, "had no effect: the board kept running")
+            continue
+        if scheduled:
+            effects = [effect for at, effect in timeline[position + 1 : position + 2] if at == tick]
+            if reason := _obstacle(event, effects, present, present | starting | scenario.sockets):
+                yield LostEvent(scheduled, f"had no effect: {reason}")
+        if isinstance(event, Plug):
+            starting.add(event.board)
+        elif isinstance(event, Admission):
+            present.add(event.board)
+        elif isinstance(event, Unplug | Departure | MidwayDeparture):
+            # In realtime, the departure may follow the next plug, which is then deferred.
+            present.discard(event.board)
+        if isinstance(event, Unplug | Admission):
+            starting.discard(event.board)
+
+
+def _interrupted_pushes(
+    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
+) -> Iterator[LostEvent]:
+    """Yield the pushes that the end of the run interrupted before their effect could show."""
+    for position, scheduled in executed.items():
+        tick, event = timeline[position]
+        ticks = scenario.run.ticks - tick
+        acted_s = ticks * scenario.run.tick_s
+        if isinstance(event, Push) and ticks < event.ticks and acted_s < PUSH_S_MIN:
+            reason = (
+                f"acted for only {acted_s:.10g} s before the run ended; increase run.duration_s"
+            )
+            yield LostEvent(scheduled, reason)
+
+
+def _shortened_outages(
+    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
+) -> Iterator[LostEvent]:
+    """Yield the unplugs whose board was stopped late or restarted early."""
+    for position, unplug in unplug_ticks(scenario, timeline).items():
+        if position in executed and (reason := unplug.shortfall(scenario.run.tick_s)):
+            yield LostEvent(executed[position], reason)
+
+
+def _obstacle(
+    command: Event, effects: list[Event], present: set[int], removable: set[int]
+) -> str | None:
+    """Return why a command had no effect, given the event that directly followed it."""
+    effect = effects[0] if len(effects) == 1 else None
+    if isinstance(command, Plug | Attach) and isinstance(effect, ModuleRejection):
+        return effect.text
+    if isinstance(command, Plug) and command.board in present:
+        return "the board was already plugged in; unplug it first"
+    if isinstance(command, Unplug) and command.board not in removable:
+        return "the board was not plugged in"
+    if isinstance(command, BodyCommand) and not isinstance(effect, Refit):
+        return "an earlier command had removed the load or the module"
+    return None

@@ -1,0 +1,1 @@
+"""Whether a run passes: its warnings, its requirements and the one judgement."""

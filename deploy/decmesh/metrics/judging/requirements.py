@@ -1,0 +1,286 @@
+"""Judge a run against requirements on its measures.
+
+Leaving failures out must not help to meet a requirement. An undefined value violates it, and in a
+percentile over elections, each election without a result ranks as infinite. The recovery time is
+undefined if the network does not work at the end. Otherwise a run without a heal or plug has
+nothing to recover from, so it is 0. All values of a diverged run are undefined.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from math import inf, isinf
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.injected.event_timeline import SpanKind, commanded_spans
+from decmesh.metrics.judging.lasting_faults import electing_outages, has_lasting_fault
+from decmesh.metrics.measures import (
+    BUS_MEASURES,
+    FURTHER_MEASURES,
+    MCU_MEASURES,
+    RANKS,
+    REALTIME_MEASURES,
+    STANCE_MEASURES,
+    electing_plugs,
+    legs_of,
+    measure,
+    measure_names,
+    wall_measure_names,
+    worse_value,
+)
+from decmesh.metrics.network.consensus_summary import counted_percentiles
+from decmesh.metrics.posture.indices import split_side
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.scenario.requirements import Requirement, exact_number, parse_requirement
+from decmesh.scenario.settings import hint
+from decmesh.tabular.junit import JunitCase, Outcome
+from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, NATURAL_ENDINGS, STOPPED
+from protocol.robot.scenario import Scenario, ScenarioError
+
+INFINITE_BECAUSE = {
+    **dict.fromkeys(("rounds", "latency", "wall_latency"), "elections without agreement"),
+    "decision": "elections without a decision",
+    "leader": "epochs that no correct decision followed",
+}
+RANKED = {
+    f"{family}_{rank}{'' if family == 'rounds' else '_ms'}": (family, rank)
+    for family in INFINITE_BECAUSE
+    for rank in RANKS
+}
+"""The family and rank of each measure in which a requirement ranks failures as infinite."""
+ENDING_NOTES = {
+    DIVERGED: ", because the run diverged",
+    **dict.fromkeys((STOPPED, CUT_OFF), ", but the run did not reach its end"),
+}
+"""The end of a result's message, by termination reason."""
+RECOVERY = "recovery_ms"
+"""The only measure that exists only after a fault."""
+
+
+class RequirementResult(NamedTuple):
+    """One requirement, judged on one run."""
+
+    requirement: str
+    """The requirement, e.g. `leader_p99_ms <= 5`."""
+    measure: str
+    """Name of the measure."""
+    operator: str
+    """`<`, `<=`, `==`, `!=`, `>=` or `>`."""
+    limit: float
+    """The number with which the value is compared."""
+    value: float | None
+    """Value of the measure; None if it is undefined. In JSON, an infinite value is null too."""
+    infinite: bool
+    """Whether failed elections make the value infinite."""
+    met: bool
+    """Whether the value satisfies the requirement; false if it is undefined."""
+    message: str
+    """One line for the user; the wording may change between releases."""
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the entry of `summary.json`."""
+        return self._replace(value=None if self.infinite else self.value)._asdict()
+
+
+def check_requirements(scenario: Scenario, *, recorded: bool = False) -> None:
+    """Raise `ScenarioError`, with a line each, for requirements that no run could satisfy.
+
+    With `recorded`, the run is to be judged from its recording, as in `decmesh run`.
+    """
+    errors = []
+    for text in scenario.requirements:
+        try:
+            checked_requirement(text, scenario, recorded=recorded)
+        except ValueError as error:
+            errors.append(f"{scenario.name}: require: {error}")
+    if errors:
+        raise ScenarioError("\n".join(errors))
+
+
+def check_in_process(scenario: Scenario) -> None:
+    """Raise `ScenarioError` for a requirement that an in-process run has no value for."""
+    for text in scenario.requirements:
+        if (name := parse_requirement(text).measure) in wall_measure_names(scenario):
+            raise ScenarioError(f"{scenario.name}: require: {text!r}: {needs_processes(name)}")
+
+
+def needs_processes(name: str) -> str:
+    """Return the reason why an in-process run lacks a wall-clock measure, and the fix."""
+    return (
+        f"{name} needs boards that run as processes; use decmesh run without --twin, or the"
+        f" simulated time {name.replace('wall_', '')}"
+    )
+
+
+def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False) -> Requirement:
+    """Parse a requirement on one of a scenario's measures. Raises ValueError."""
+    requirement = parse_requirement(text)
+    name, available = requirement.measure, measure_names(scenario) + wall_measure_names(scenario)
+    if name not in available:
+        if name in REALTIME_MEASURES:
+            raise ValueError(f"{text!r}: {name} needs realtime mode; add --realtime or --rate")
+        if scenario.body is None and (name in STANCE_MEASURES or split_side(name)[1] in available):
+            raise ValueError(f"{text!r}: {name} needs two legs; set body.legs=2, or remove it")
+        if name in MCU_MEASURES | BUS_MEASURES:
+            table = "[bus]" if name in BUS_MEASURES else "[board.mcu]"
+            raise ValueError(f"{text!r}: {name} needs {table}; add it, or remove the requirement")
+        raise ValueError(f"{text!r}: unknown measure {name!r}; {hint(name, available)}")
+    if name in FURTHER_MEASURES and scenario.realtime is not None:
+        raise ValueError(f"{text!r}: {name} needs a second, deterministic run; use lockstep mode")
+    if name in FURTHER_MEASURES and recorded and _has_custom_code(scenario):
+        raise ValueError(
+            f"{text!r}: {name} needs a second run, and the analysis of a recording executes no"
+            " custom code; use decmesh study"
+        )
+    return requirement
+
+
+def requirement_results(run: RunMetrics, texts: Iterable[str]) -> list[RequirementResult]:
+    """Judge a run. A requirement that `check_requirements` rejects has an undefined value."""
+    results = []
+    for text in texts:
+        try:
+            requirement = checked_requirement(
+                text, run.trajectory.scenario, recorded=run.recording is not None
+            )
+        except ValueError as error:  # A recording can come from a later release.
+            results.append(RequirementResult(text, "", "==", 0.0, None, False, False, str(error)))
+        else:
+            result = judged(requirement, required_value(run, requirement.measure))
+            note = ENDING_NOTES.get(run.trajectory.ending, "")
+            if run.mode == "twin" and result.measure in wall_measure_names(run.trajectory.scenario):
+                note = f", because {needs_processes(result.measure)}"
+            results.append(result._replace(message=result.message + note))
+    return results
+
+
+def required_value(run: RunMetrics, name: str) -> float | None:
+    """Return a measure as requirements see it; it is infinite if failures reach its rank."""
+    if run.trajectory.ending == DIVERGED:
+        return None
+    if name in FURTHER_MEASURES:
+        return _second_run_value(run, name)
+    if name == RECOVERY:
+        return _recovery_ms(run)
+    legs, planar = legs_of(run, name)
+    if legs:
+        return worse_value(planar, [required_value(leg, planar) for leg in legs])
+    if name not in RANKED:
+        return measure(run, name)
+    family, rank = RANKED[name]
+    percentiles = counted_percentiles(_ranked_samples(run, family))
+    return percentiles[rank] if percentiles else None
+
+
+def judged(requirement: Requirement, value: float | None) -> RequirementResult:
+    """Compare a value with a requirement."""
+    met, infinite = requirement.is_met_by(value), value is not None and isinf(value)
+    message = (
+        f"{requirement} is {'met' if met else 'violated'}: the value is"
+        f" {value_text(requirement, value)}"
+    )
+    if value is None and is_recovery(requirement.measure):
+        message += " (no correct election confirmed a recovery before the end)"
+    if infinite:
+        message += f", because of {INFINITE_BECAUSE[RANKED[split_side(requirement.measure)[1]][0]]}"
+    return RequirementResult(str(requirement), *requirement, value, infinite, met, message)
+
+
+def violated_requirement(message: str) -> str | None:
+    """Return the requirement that a message of `judged` reports as violated; else None."""
+    requirement, found, _ = message.partition(" is violated: the value is ")
+    return requirement if found else None
+
+
+def value_text(requirement: Requirement, value: float | None) -> str:
+    """Format a value, with all its digits if rounding would move it to or across the limit."""
+    if value is None or isinf(value):
+        return "undefined" if value is None else "infinite"
+    rounded, limit = float(f"{value:.6g}"), requirement.limit
+    same_side = (rounded < limit, rounded > limit) == (value < limit, value > limit)
+    return exact_number(rounded if same_side else value)
+
+
+def violations(results: Sequence[RequirementResult]) -> list[RequirementResult]:
+    """Return the results that are not met."""
+    return [result for result in results if not result.met]
+
+
+def violation_count_text(results: Sequence[RequirementResult]) -> str:
+    """Return e.g. `1 of 3 requirements violated`; empty if all are met."""
+    count, noun = len(violations(results)), "requirement" if len(results) == 1 else "requirements"
+    return f"{count} of {len(results)} {noun} violated" if count else ""
+
+
+def junit_cases(
+    group: str, results: Iterable[RequirementResult], ending: str = COMPLETE
+) -> list[JunitCase]:
+    """Return a test case for each requirement. None passes if the run was interrupted."""
+    if_met: Outcome = "passed" if ending in NATURAL_ENDINGS else "skipped"
+    return [
+        JunitCase(group, result.requirement, if_met if result.met else "failure", result.message)
+        for result in results
+    ]
+
+
+def is_recovery(name: str) -> bool:
+    """Return whether a measure is the recovery time of the robot or of one leg."""
+    return split_side(name)[1] == RECOVERY
+
+
+def awaits_repair(run: RunMetrics, name: str) -> bool:
+    """Return whether a measure is undefined because a fault of the network outlasts the run."""
+    if not is_recovery(name):
+        return False
+    (part,) = legs_of(run, name)[0] or [run]
+    return has_lasting_fault(part) or any(map(_lacks_repair, part.legs.values() or [part]))
+
+
+def _second_run_value(run: RunMetrics, name: str) -> float | None:
+    try:
+        return None if run.trajectory.start_tick else measure(run, name)
+    except ScenarioError:  # This machine cannot simulate the recorded scenario.
+        return None
+
+
+def _recovery_ms(run: RunMetrics) -> float | None:
+    """Return the longest recovery. The repair of one fault does not cover another."""
+    if awaits_repair(run, RECOVERY):
+        return None
+    return 0.0 if _has_no_repair(run) else measure(run, RECOVERY)
+
+
+def _lacks_repair(run: RunMetrics) -> bool:
+    """Return whether a run has a cut or an outage, but no repair from which to measure."""
+    cuts = (span.kind is SpanKind.CUT for span in commanded_spans(run.trajectory))
+    return _has_no_repair(run) and (any(cuts) or any(electing_outages(run.trajectory)))
+
+
+def _has_no_repair(run: RunMetrics) -> bool:
+    """Return whether a run with elections has neither a heal nor a plug."""
+    has_elections = run.trajectory.scenario.election.enabled
+    return has_elections and not run.heals and not electing_plugs(run)
+
+
+def _ranked_samples(run: RunMetrics, family: str) -> Counter[float]:
+    """Count the values of all epochs, except wall-clock times that were not measured."""
+    if run.epochs is None or run.latency is None or run.time_to_leader is None:
+        return Counter()
+    if family == "wall_latency" and run.mode == "twin":
+        return Counter()
+    latency, disagreed = run.latency, np.isnan(run.latency.agreement_ms)
+    values, failed = {
+        "rounds": (run.epochs.rounds_to_agreement.astype(float), ~run.epochs.agreed()),
+        "latency": (latency.agreement_ms, disagreed),
+        "wall_latency": (latency.wall_agreement_ms, disagreed),
+        "decision": (latency.decision_ms, np.isnan(latency.decision_ms)),
+        "leader": (run.time_to_leader.time_ms, run.time_to_leader.lower_bound),
+    }[family]
+    ranked = np.where(failed, inf, values)
+    without_boards = len(run.time_to_leader.epoch) - len(ranked)
+    return Counter(ranked[~np.isnan(ranked)].tolist()) + Counter({inf: without_boards})
+
+
+def _has_custom_code(scenario: Scenario) -> bool:
+    return bool(scenario.rig.sources or scenario.external or scenario.has_step_boards)

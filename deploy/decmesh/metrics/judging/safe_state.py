@@ -1,0 +1,57 @@
+"""Boards that enter the safe state without an injected fault.
+
+This happens if a board's plausibility checks reject a working sensor.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from decmesh.metrics.injected.event_timeline import SpanKind, commanded_spans, sensor_lane
+from decmesh.metrics.injected.faults import Fault, outages
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.column_statistics import matching_spans
+from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS
+from protocol.robot.states import State
+
+SAFE_S = 0.5
+"""The limit for a safe state, beyond the time that the recovery from a fault takes."""
+FINAL_SAFE_S = 0.15
+"""The limit for a safe state in which the run ends."""
+
+
+class SafeBoard(NamedTuple):
+    """A board's first time in the safe state that no injected fault explains."""
+
+    joint: str
+    from_s: float
+    until_s: float | None
+    """None if it lasted until the end of the run."""
+
+
+def safe_boards(run: Trajectory, boards: Sequence[int] | None = None) -> Iterator[SafeBoard]:
+    """Yield the boards that stayed safe without a sensor fault, a cut or a missing board."""
+    for board in range(len(run.joints)) if boards is None else boards:
+        joint = run.joints[board]
+        stays = matching_spans(run.state[:, board], State.SAFE)
+        faults = _fault_ticks(run, board) if stays else []
+        for first, end in ((run.start_tick + first, run.start_tick + end) for first, end in stays):
+            is_final = end == run.end_tick
+            explained = max((stop for start, stop in faults if start < end), default=first)
+            if (end - max(first, explained)) * run.tick_s >= (FINAL_SAFE_S if is_final else SAFE_S):
+                yield SafeBoard(joint, first * run.tick_s, None if is_final else end * run.tick_s)
+                break
+
+
+def _fault_ticks(run: Trajectory, board: int) -> Sequence[tuple[int, int]]:
+    """Return the ticks of each fault that can deprive a board of readings, with its recovery."""
+    settings = run.scenario.boards[board]
+    readings = HOLD_TICKS_MAX + RECOVERY_TICKS
+    recovery_ticks = readings * (settings.ticks_per_period or 1) + settings.lumped_delay_ticks
+    has_links = board not in run.scenario.holders
+    faults = [
+        Fault.of(span)
+        for span in commanded_spans(run)
+        if (has_links and span.kind is SpanKind.CUT) or span.lane == sensor_lane(settings.joint)
+    ]
+    faults += (fault for fault in outages(run) if has_links or fault.absent_joint == settings.joint)
+    return [(fault.first_tick, fault.end_tick + recovery_ticks) for fault in faults]

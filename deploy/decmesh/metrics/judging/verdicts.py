@@ -1,0 +1,580 @@
+"""The warnings of a run. Terminal, summary, report, `Result` and studies all take them from here.
+
+To add one, add a `VerdictKind`, and append a function that yields it to `CHECKS`. If a summary or
+report shows its numbers too, compute them in `RunMetrics`.
+"""
+
+from collections.abc import Callable, Iterable, Iterator
+from enum import StrEnum
+from itertools import chain
+from math import ceil
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.injected.faults import part_faults
+from decmesh.metrics.injected.lost_events import event_name, lost_event_lines, pending_events
+from decmesh.metrics.injected.missed_faults import missed_fault_lines
+from decmesh.metrics.injected.motor_faults import unreached_limit_lines
+from decmesh.metrics.injected.silent_boards import silent_boards
+from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
+from decmesh.metrics.judging.late_faults import late_fault_line, undecided_joint_lines
+from decmesh.metrics.judging.safe_state import safe_boards
+from decmesh.metrics.network.election_faults import explain_failed_elections
+from decmesh.metrics.network.plugs import early_fault_lines, late_plug_lines
+from decmesh.metrics.network.wrong_winners import wrong_winner_line
+from decmesh.metrics.posture.chatter import chatter_line
+from decmesh.metrics.posture.growing_sway import growing_sway
+from decmesh.metrics.posture.holders import dead_ankle_link, strayed_holders, undriven_holders
+from decmesh.metrics.posture.joint_limits import saturated_joints, stopped_joints
+from decmesh.metrics.posture.loose_joints import folding_joints, swinging_joints
+from decmesh.metrics.posture.lost_posture import SampledJoints, lost_postures
+from decmesh.metrics.posture.stance import failing_feet, topple
+from decmesh.metrics.posture.starved_joints import starvation_line, starved_joints
+from decmesh.metrics.posture.toppling import toppling_capture_m
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.realtime_times import SilentLink
+from decmesh.recording.trajectory import Trajectory
+from plant_server.session.record import COMPLETE, DIVERGED, FELL
+from plant_server.session.termination import DIED
+from protocol.robot.biped import ANKLES
+from protocol.robot.event_text import EventFormatter
+from protocol.robot.scenario import SUBSTEPS_MAX
+from protocol.robot.sole import plausible_sole
+from protocol.robot.states import FaultCode
+
+SHOWN_PER_KIND = 8
+EDGE_M = 1e-5
+"""Numerical error of a centre of pressure at an edge of the sole."""
+SLIP_MAX = 0.02
+"""Fraction of the sole's length. Soft contacts let a foot creep by less."""
+
+
+class VerdictKind(StrEnum):
+    """The stable names of the warnings."""
+
+    FALL = "fall"
+    """The body fell or collapsed."""
+    DIVERGENCE = "divergence"
+    """The integration diverged."""
+    BOARD_DEATH = "board-death"
+    """A board exited or timed out without being unplugged. In realtime, this includes one that
+    sent no torque in the last 0.4 s of the run."""
+    CONTROLLER_FAULT = "controller-fault"
+    """A controller or election rule raised an exception or returned an invalid value."""
+    SAFE_STATE = "safe-state"
+    """A board stayed in the state `safe` for 0.5 s, or for the last 0.15 s of the run, although
+    none of its sensors had a fault, no link was cut and no board was missing."""
+    OFF_REFERENCE = "off-reference"
+    """A controlled variable stayed more than 15° from its reference for 2 s, swung freely
+    through it, or had collapsed or was giving way when the run ended. A board that holds is judged
+    against its held value, unless its motor is off, stuck or jammed, or a sensor's offset or drift
+    misleads it by more than 15°. The limit for a holder of a roll or yaw joint is 5°."""
+    SATURATION = "saturation"
+    """A joint's commanded torque stayed at its limit, or that of its weak motor, for 2 s."""
+    END_STOP = "end-stop"
+    """A joint stayed on an end stop for 2 s, away from its reference."""
+    STARVED_JOINT = "starved-joint"
+    """A joint stayed more than 15° from its reference without progress, and its board was not
+    enabled for 2 s longer than waiting its turn takes. Time isolated or absent does not count."""
+    GROWING_SWAY = "growing-sway"
+    """The control error grew while the inputs were constant or periodic."""
+    CHATTER = "chatter"
+    """A joint's torque oscillated regularly without decaying."""
+    SOLE_EXCEEDED = "sole-exceeded"
+    """The run needed more than the scenario's sole or, without one, a plausible sole. This
+    includes a free foot that tipped or lifted, and a body that was toppling when the run ended.
+    With two legs: a foot tilted by 5° in any direction, or the body was toppling."""
+    FOOT_SLIP = "foot-slip"
+    """A free foot moved along the support by more than 2 % of its length. With two legs: a foot
+    slid, turned or lifted by 2 cm."""
+    UNDRIVEN_HOLDER = "undriven-holder"
+    """With two legs, a roll or yaw joint had no driving board or no working motor when the run
+    ended."""
+    ANKLE_LINK = "ankle-link"
+    """With two legs, the link between the ankles lost all frames of one direction for 0.5 s, or
+    until the run ended."""
+    FAILED_ELECTIONS = "failed-elections"
+    """At least one election ended without agreement, or without exactly one winner. A quorum
+    election with one winner needs no agreement. The message names the faults or settings that
+    caused it."""
+    WRONG_WINNER = "wrong-winner"
+    """With a custom election rule or step boards, all boards agreed on a leader, but the only
+    enabled board was a less urgent one."""
+    OVERLAPPING_LEASES = "overlapping-leases"
+    """With quorum elections, several boards were enabled in the same tick. In realtime this
+    means that a board stalled or its clock was off; in lockstep, that custom firmware is wrong."""
+    SILENT_LINK = "silent-link"
+    """In realtime, a link between two running boards delivered no frame for more than 0.5 s.
+    Modelled faults do not count."""
+    OVERRUN = "overrun"
+    """An emulated board needed more cycles than a tick has. For step firmware: in a whole tick,
+    it neither slept nor wrote a torque."""
+    EARLY_FRAMES = "early-frames"
+    """Mailbox firmware computed for longer than `bus.ready_ms`, so the bus sent its frames
+    earlier than a real board could."""
+    BUS_OVERLOAD = "bus-overload"
+    """The bus dropped frames, because a queue overflowed or they timed out."""
+    STARVED_LINK = "starved-link"
+    """The bus delivered no frame of a link for 32 ticks beyond its sending interval."""
+    SHARED_IDENTIFIER = "shared-identifier"
+    """Several step boards sent one identifier with different data, which collides on a real bus."""
+    LOST_EVENT = "lost-event"
+    """An event of the scenario was not executed before the run completed, or had no effect.
+    This includes an outage that a board started by hand delayed or shortened. In realtime, it
+    includes a plugged board or module that never drove its joint, a timed fault that began while
+    its module started, a sensor fault that was never sampled, and a link fault that met no
+    frame."""
+    LATE_FAULT = "late-fault"
+    """The run completed too soon to show the outcome of a fault or disturbance. It began in the
+    last 1 s, or in the last 3 s if it lasts to the end; in a run under 10 s, in the last 10 % or
+    30 %. Or it left a load-bearing joint without drive for the last 3 s or less."""
+
+
+POSTURE_KINDS = (
+    VerdictKind.OFF_REFERENCE,
+    VerdictKind.SATURATION,
+    VerdictKind.END_STOP,
+    VerdictKind.STARVED_JOINT,
+)
+"""A robot with one of these warnings does not stand, even if it did not fall."""
+OUTAGE_KINDS = (
+    VerdictKind.FAILED_ELECTIONS,
+    VerdictKind.UNDRIVEN_HOLDER,
+    VerdictKind.ANKLE_LINK,
+    VerdictKind.LATE_FAULT,
+)
+"""These warnings follow from an injected fault alone, even if the robot tolerates it."""
+
+
+class RunVerdict(NamedTuple):
+    """One warning about a run."""
+
+    kind: str
+    """Stable name of the warning, e.g. `fall`."""
+    message: str
+    """One line for the user; the wording may change between releases."""
+    joint: str | None = None
+    """The affected joint; None if the warning concerns the whole robot."""
+
+
+def verdicts(metrics: RunMetrics) -> list[RunVerdict]:
+    """Return all warnings of a run in the order of `CHECKS`; none for a healthy run."""
+    return [verdict for check in CHECKS for verdict in check(metrics)]
+
+
+def warning_lines(run_verdicts: Iterable[RunVerdict]) -> Iterator[str]:
+    """Yield the messages of the verdicts, at most `SHOWN_PER_KIND` of each kind."""
+    messages: dict[str, list[str]] = {}
+    for verdict in run_verdicts:
+        messages.setdefault(verdict.kind, []).append(verdict.message)
+    for kind, lines in messages.items():
+        yield from lines[:SHOWN_PER_KIND]
+        if len(lines) > SHOWN_PER_KIND:
+            yield f"{len(lines) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"
+
+
+def _ending(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    when = _at(run, run.end_tick)
+    if run.ending == FELL:
+        message = "; ".join(filter(None, [f"the body fell {when}", fall_cause(run)]))
+        yield RunVerdict(VerdictKind.FALL.value, f"{message}{_not_reached(run)}")
+    if collapse := metrics.collapse:
+        message = f"the body collapsed {_at(run, collapse.tick)}; {collapse_cause(run, collapse)}"
+        yield RunVerdict(VerdictKind.FALL.value, message, collapse.joint)
+    if run.ending == DIVERGED:
+        message = f"the integration diverged {when}; {divergence_fix(run)}{_not_reached(run)}"
+        yield RunVerdict(VerdictKind.DIVERGENCE.value, message)
+
+
+def divergence_fix(run: Trajectory) -> str:
+    """Return the change that shortens the integration steps of a run."""
+    at_limit = run.scenario.run.substeps >= SUBSTEPS_MAX
+    return "reduce run.tick_ms" if at_limit else "increase run.substeps"
+
+
+def _not_reached(run: Trajectory) -> str:
+    """Return a clause that names the events that an early ending prevented, if there are any."""
+    if not (pending := pending_events(run.scenario, run.events)):
+        return ""
+    rest = f"and {len(pending) - 1:,} more were" if len(pending) > 1 else "was"
+    first = event_name(EventFormatter.from_scenario(run.scenario), pending[0])
+    return f"; {first} {rest} not executed"
+
+
+def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    for line in lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE):
+        yield RunVerdict(VerdictKind.LOST_EVENT.value, line)
+    if run.scenario.realtime is not None and run.ending == COMPLETE:
+        late_plugs = late_plug_lines(metrics.plugs, run.tick_s)
+        for joint, line in chain(late_plugs, early_fault_lines(run, metrics.plugs)):
+            yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
+        for sensor_joint, line in missed_fault_lines(run, metrics.realtime_times):
+            yield RunVerdict(VerdictKind.LOST_EVENT.value, line, sensor_joint)
+    for joint, line in unreached_limit_lines(run):
+        yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
+
+
+def _late_faults(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if run.ending != COMPLETE or metrics.collapse:
+        return
+    if line := late_fault_line(run):
+        yield RunVerdict(VerdictKind.LATE_FAULT.value, line)
+    elif undecided := list(undecided_joint_lines(run)):
+        reported = _reported_joints(metrics)
+        for joint, line in undecided:
+            if joint not in reported:
+                yield RunVerdict(VerdictKind.LATE_FAULT.value, line, joint)
+
+
+def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    """Yield the warnings of `POSTURE_KINDS`, unless a fall or a divergence ended the run."""
+    run = metrics.trajectory
+    if run.ending in (FELL, DIVERGED):
+        return
+    joints = SampledJoints(run, metrics.samples, metrics.variables)
+    lost = list(lost_postures(joints))
+    lost += [new for new in swinging_joints(joints) if all(new.joint != old.joint for old in lost)]
+    lost += [new for new in strayed_holders(joints) if all(new.joint != old.joint for old in lost)]
+    for joint, from_s, turned_deg, rate_deg_s, saturated in folding_joints(joints):
+        if all(posture.joint != joint for posture in lost):
+            message = (
+                f"{joint} had turned by {_size(turned_deg)}°"
+                f" {'at its torque limit' if saturated else 'without drive'} since {from_s:.2f} s,"
+                f" and was still giving way at the end, at {_size(rate_deg_s)}°/s;"
+                " increase run.duration_s"
+            )
+            message += part_faults(run, [joint], from_s, None)
+            yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
+    for joint, from_s, until_s, error_deg, undriven in lost:
+        until = "the end" if until_s is None else f"{until_s:.2f} s"
+        message = (
+            f"{joint} was up to {error_deg:.0f}° off its reference from {from_s:.2f} s to {until}"
+            f"{', with no board driving it' if undriven else ''}"
+            f"{part_faults(run, [joint], from_s, until_s)}"
+        )
+        yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
+    for kind, where, stays in (
+        (VerdictKind.SATURATION, "at its torque limit", saturated_joints(joints)),
+        (VerdictKind.END_STOP, "on its end stop", stopped_joints(joints)),
+    ):
+        for stay in stays:
+            message = (
+                f"{stay.joint} stayed {where} from {stay.from_s:.2f} s to {stay.until_s:.2f} s"
+                f"{part_faults(run, [stay.joint], stay.from_s, stay.until_s)}"
+            )
+            yield RunVerdict(kind.value, message, stay.joint)
+    legs = [
+        SampledJoints(leg.trajectory, leg.samples, leg.variables) for leg in metrics.legs.values()
+    ]
+    for starved in chain.from_iterable(map(starved_joints, legs or [joints])):
+        causes = part_faults(run, run.joints, starved.from_s, starved.until_s)
+        message = starvation_line(starved) + causes
+        yield RunVerdict(VerdictKind.STARVED_JOINT.value, message, starved.joint)
+
+
+def _safe_boards(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    in_legs = [safe_boards(leg.trajectory) for leg in metrics.legs.values()]
+    others = safe_boards(run, run.scenario.holders if in_legs else None)
+    for joint, from_s, until_s in chain(*in_legs, others):
+        causes = part_faults(run, run.joints, from_s, until_s)
+        until = "the end" if until_s is None else f"{until_s:.2f} s"
+        message = (
+            f"{joint} rejected its readings and did not drive from {from_s:.2f} s to {until}"
+            f"{causes or ', although no injected fault was active'}"
+        )
+        yield RunVerdict(VerdictKind.SAFE_STATE.value, message, joint)
+
+
+def _deaths(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    for joint, tick, reason in run.lost.deaths:
+        message = f"{joint} {'died' if reason == DIED else 'timed out'} {_at(run, tick)}"
+        yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
+    for joint, from_s in silent_boards(run):
+        message = f"{joint} sent no torque from {from_s:.2f} s to the end"
+        yield RunVerdict(VerdictKind.BOARD_DEATH.value, message, joint)
+
+
+def _silent_links(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    outages: dict[str, list[SilentLink]] = {}
+    for outage in metrics.realtime_times.silent_links if metrics.realtime_times else ():
+        outages.setdefault(outage.link, []).append(outage)
+    for link, link_outages in outages.items():
+        longest = max(link_outages, key=lambda entry: entry.until_s - entry.from_s)
+        times = sum(entry.receiver == longest.receiver for entry in link_outages)
+        ending = "recovered at" if longest.recovered else "was still silent at"
+        message = f"link {link} went silent at {longest.from_s:.2f} s"
+        message += f" and {ending} {longest.until_s:.2f} s"
+        if times > 1:
+            message += f" (the longest of {times} outages)"
+        yield RunVerdict(VerdictKind.SILENT_LINK.value, message)
+
+
+def _faults(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    for joint, tick, code, text in run.lost.faults:
+        fault, error = f"fault {code} ({FaultCode(code).label})", "".join(text.splitlines()[:1])
+        message = f"{joint} failed {_at(run, tick)}: {fault}, {error}"
+        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, joint)
+    for board in metrics.degraded:
+        message = f"{board.joint} commanded a non-finite torque in {_ticks(board.ticks)}"
+        yield RunVerdict(VerdictKind.CONTROLLER_FAULT.value, message, board.joint)
+
+
+def _overruns(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    for joint, load in run.mcu.items():
+        if load.first_overrun_tick is not None:
+            detail = f"its worst tick needs {ceil(load.load_max * load.clock_mhz):,} MHz"
+            if run.scenario.has_step_boards:
+                detail = f"at {load.clock_mhz:g} MHz it was busy and wrote no torque in them"
+            message = (
+                f"{joint} overran {load.overruns:,} of {_ticks(load.ticks)}, first"
+                f" {_at(run, load.first_overrun_tick)}; {detail}"
+            )
+            yield RunVerdict(VerdictKind.OVERRUN.value, message, joint)
+
+
+def _early_frames(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if (bus := run.scenario.bus) is None or run.scenario.has_step_boards:
+        return
+    for joint, load in run.mcu.items():
+        if (busy_s := load.load_max * run.tick_s) > bus.ready_s:
+            busy_ms = ceil(busy_s * 1e6) / 1e3
+            fix = "mcu.clock_mhz" if busy_ms >= run.tick_s * 1e3 else "bus.ready_ms to match"
+            message = (
+                f"{joint} computed for up to {busy_ms:g} ms, but its frames were queued at"
+                f" bus.ready_ms = {bus.ready_s * 1e3:g}; increase {fix}"
+            )
+            yield RunVerdict(VerdictKind.EARLY_FRAMES.value, message, joint)
+
+
+def _bus(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if (bus := metrics.bus) is None:
+        return
+    if bus.dropped:
+        message = f"the bus is overloaded and dropped {bus.dropped:,} of {bus.sent:,} frames"
+        fix = "see decmesh check"
+        if metrics.trajectory.scenario.has_step_boards:
+            fix = "send fewer or shorter frames, or raise the bit rate"
+        yield RunVerdict(VerdictKind.BUS_OVERLOAD.value, f"{message}; {fix}")
+    for link in bus.links:
+        if link.starved:
+            name = f"{link.sender} → {link.receiver}"
+            message = f"the bus starved link {name} for {link.gap_max_ms:,g} ms"
+            yield RunVerdict(VerdictKind.STARVED_LINK.value, message, link.receiver)
+
+
+def _shared_identifiers(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    for identifier, senders in run.bus.shared_identifiers.items() if run.bus else ():
+        joints = ", ".join(run.scenario.joints[sender] for sender in senders)
+        message = (
+            f"{joints} sent the identifier {identifier:#x} with different data, which collides on"
+            " a real bus; give each board its own identifiers"
+        )
+        yield RunVerdict(VerdictKind.SHARED_IDENTIFIER.value, message)
+
+
+def _sway(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if run.ending not in (FELL, DIVERGED) and (growth := growing_sway(run, metrics.variables)):
+        subject = "a sensor's drift increased the lean" if growth.follows_drift else "the sway grew"
+        message = (
+            f"{subject} from {growth.from_deg:.3g}° to {growth.until_deg:.3g}° between "
+            f"{growth.from_s:g} s and {growth.until_s:g} s"
+            f"{part_faults(run, run.joints, growth.from_s, growth.until_s)}"
+        )
+        yield RunVerdict(VerdictKind.GROWING_SWAY.value, message)
+
+
+def _chatter(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if joints := metrics.chatter:
+        line = chatter_line(joints, metrics.trajectory.end_tick * metrics.trajectory.tick_s)
+        yield RunVerdict(VerdictKind.CHATTER.value, line)
+
+
+def _sole(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if metrics.feet:
+        return
+    boards, needed = metrics.trajectory.scenario.boards, metrics.sole_needed
+    sole = boards[0].foot or plausible_sole(boards)
+    findings = []
+    if max(needed.ahead_m - sole.ahead_m, needed.behind_m - sole.behind_m) > EDGE_M:
+        findings.append(
+            f"the foot needed {100 * needed.ahead_m:,.1f} cm ahead of and"
+            f" {100 * needed.behind_m:,.1f} cm behind the ankle, but"
+            f" {'the' if boards[0].foot else 'a plausible'} sole has {100 * sole.ahead_m:.1f} cm"
+            f" and {100 * sole.behind_m:.1f} cm"
+        )
+    if metrics.foot and metrics.foot.tipping_ticks:
+        findings.append(f"the foot was tipping for {_ticks(metrics.foot.tipping_ticks)}")
+    if needed.unloaded_ticks:
+        findings.append(f"the foot carried almost no weight for {_ticks(needed.unloaded_ticks)}")
+    if not findings and (point_m := toppling_capture_m(metrics.trajectory, metrics.samples, sole)):
+        findings.append(
+            "the body was toppling when the run ended: stopping it needed a sole of"
+            f" {100 * abs(point_m):,.1f} cm {'ahead of' if point_m > 0.0 else 'behind'} the ankle;"
+            " increase run.duration_s"
+        )
+    if findings:
+        yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, "; ".join(findings))
+
+
+def _slip(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run, sole = metrics.trajectory, metrics.trajectory.scenario.boards[0].foot
+    if run.foot is None or sole is None:
+        return
+    slip_m, start_m = 0.0, run.foot_column("slip_m")[0]
+    for part in run.blocks():
+        tilt_rad = part.foot_column("tilt_rad")
+        if part.support is not None:
+            tilt_rad = tilt_rad - part.support[:, 0]
+        # Turning about an edge moves the ankle too, so measure at that edge.
+        edge_m = np.where(tilt_rad > 0.0, sole.ahead_m, -sole.behind_m)
+        moved_m = part.foot_column("slip_m") - start_m + edge_m * (np.cos(tilt_rad) - 1.0)
+        slip_m = max(slip_m, float(np.abs(moved_m[np.isfinite(moved_m)]).max(initial=0.0)))
+    if slip_m > SLIP_MAX * (sole.ahead_m + sole.behind_m):
+        yield RunVerdict(VerdictKind.FOOT_SLIP.value, f"the foot slipped by {100 * slip_m:.1f} cm")
+
+
+def _stance(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if not metrics.feet or metrics.trajectory.ending == DIVERGED:
+        return
+    run, found = metrics.trajectory, []
+    for ankle, (side, foot) in zip(ANKLES, metrics.feet.items(), strict=True):
+        for kind, tick, motion, limit in (
+            (VerdictKind.SOLE_EXCEEDED, foot.tilted_tick, f"tilted by {foot.tilt_deg:.1f}°", "5°"),
+            (
+                VerdictKind.FOOT_SLIP,
+                foot.shifted_tick,
+                f"shifted by {foot.shift_cm:.1f} cm",
+                "2 cm",
+            ),
+        ):
+            if tick is not None:
+                message = f"the {side} foot {motion}; it reached {limit} {_at(run, tick)}"
+                found.append(RunVerdict(kind.value, message, run.joints[ankle]))
+    yield from found or _unfinished_failures(run)
+
+
+def _unfinished_failures(run: Trajectory) -> Iterator[RunVerdict]:
+    if toppling := topple(run):
+        message = (
+            f"the body was toppling {toppling.direction} when the run ended: its capture point was"
+            f" {100 * toppling.beyond_m:,.1f} cm beyond the feet; increase run.duration_s"
+        )
+        yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, message)
+        return
+    for side, tilts in failing_feet(run):
+        kind = VerdictKind.SOLE_EXCEEDED if tilts else VerdictKind.FOOT_SLIP
+        message = (
+            f"the {side} foot was {'tilting' if tilts else 'shifting'} towards its limit when the"
+            " run ended; increase run.duration_s"
+        )
+        yield RunVerdict(kind.value, message, f"{side}_ankle")
+
+
+def _undriven_holders(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if run.ending in (FELL, DIVERGED) or not (joints := list(undriven_holders(run))):
+        return
+    reported = _reported_joints(metrics)
+    for joint in (joint for joint in joints if joint not in reported):
+        causes = part_faults(run, [joint], (run.end_tick - 1) * run.tick_s, None)
+        message = f"{joint} was not driven when the run ended{causes}"
+        yield RunVerdict(VerdictKind.UNDRIVEN_HOLDER.value, message, joint)
+
+
+def _reported_joints(metrics: RunMetrics) -> set[str | None]:
+    """Return the joints whose lack of drive another warning explains."""
+    checks = _deaths, _faults, _safe_boards, posture_verdicts
+    return {verdict.joint for check in checks for verdict in check(metrics)}
+
+
+def _ankle_link(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if ticks := dead_ankle_link(run):
+        first, end = ticks
+        until = "the end" if end >= run.end_tick else f"{end * run.tick_s:.2f} s"
+        message = (
+            f"link left_ankle-right_ankle lost all frames from {first * run.tick_s:.2f} s to"
+            f" {until}, so a degraded leg could not follow the other"
+        )
+        yield RunVerdict(VerdictKind.ANKLE_LINK.value, message)
+
+
+def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    for side, leg in metrics.legs.items():
+        for verdict in _elections(leg):
+            yield verdict._replace(message=f"{side} leg: {verdict.message}")
+    if (epochs := metrics.epochs) is None:
+        return
+    if failed := metrics.failed_elections:
+        causes = epochs.failure_causes(metrics.trajectory.scenario.election)
+        counts = ", ".join(
+            f"{rows.sum():,} {cause}" for cause, rows in causes.items() if rows.any()
+        )
+        message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
+        explanation = explain_failed_elections(
+            metrics.trajectory, epochs, (metrics.whole or metrics).bus, metrics.realtime_times
+        )
+        yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, f"{message}; {explanation}")
+    if line := wrong_winner_line(metrics.trajectory, epochs):
+        yield RunVerdict(VerdictKind.WRONG_WINNER.value, line)
+
+
+def _leases(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    run = metrics.trajectory
+    if not run.scenario.election.has_quorum:
+        return
+    ticks, first = 0, run.end_tick
+    for part in run.blocks():
+        rows = np.flatnonzero((part.enabled > 0).sum(axis=1) > 1)
+        ticks, first = ticks + len(rows), int((part.start_tick + rows).min(initial=first))
+    if ticks:
+        message = f"several boards were enabled in {_ticks(ticks)}, first {_at(run, first)}"
+        yield RunVerdict(VerdictKind.OVERLAPPING_LEASES.value, f"{message}, despite the quorum")
+
+
+def _at(run: Trajectory, tick: int) -> str:
+    return f"at {tick * run.tick_s:.3f} s, in tick {tick}"
+
+
+def _size(value: float) -> str:
+    return f"{value:,.0f}" if value >= 1.0 else f"{value:.2f}"
+
+
+def _ticks(number: int) -> str:
+    return f"{number:,} tick{'' if number == 1 else 's'}"
+
+
+CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
+    _ending,
+    _deaths,
+    _silent_links,
+    _faults,
+    _safe_boards,
+    _overruns,
+    _early_frames,
+    _bus,
+    _shared_identifiers,
+    posture_verdicts,
+    _sway,
+    _chatter,
+    _sole,
+    _slip,
+    _stance,
+    _undriven_holders,
+    _ankle_link,
+    _elections,
+    _leases,
+    _lost_events,
+    _late_faults,
+)

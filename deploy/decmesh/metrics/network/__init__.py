@@ -1,0 +1,1 @@
+"""Elections, links, buses and recovery times."""

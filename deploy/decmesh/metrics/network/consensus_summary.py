@@ -1,0 +1,111 @@
+"""Election statistics and latency: the key `consensus` of `summary.json`."""
+
+from collections import Counter
+from math import inf
+from typing import NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.network.election_latency import ElectionLatency
+from decmesh.metrics.network.latency import spread
+from decmesh.metrics.network.time_to_leader import TimeToLeader
+from decmesh.tabular.columns import Floats
+from decmesh.tabular.percentiles import histogram_percentiles
+
+Percentiles = dict[str, float]
+"""p50, p99 and max, by nearest rank."""
+
+
+class LatencySummary(NamedTuple):
+    """Each value has p50, p99 and max over the elections, or is None if no election has one."""
+
+    latency_ms: Percentiles | None
+    """Simulated time to agreement: p50, p99 and max over the elections that reached it; None if
+    none did. The following keys have the same form."""
+    decision_ms: Percentiles | None
+    """Simulated time from the start of an election until its last member had decided."""
+    wall_latency_ms: Percentiles | None
+    """Wall-clock time to agreement; None in an in-process run."""
+    wall_decision_ms: Percentiles | None
+    """Wall-clock time to decision; None in an in-process run."""
+    messages_per_election: Percentiles | None
+    """Link frames that carried a vote, including lost ones; in a wireless election, broadcasts."""
+    bytes_per_election: Percentiles | None
+    """Total size of those frames; None in a wireless election, which is analogue."""
+    elections_covered: dict[str, int]
+    """For each of the six keys above, the number of elections that its percentiles cover."""
+
+    def percentiles(self, key: str) -> Percentiles | None:
+        """Return the percentiles of a key of `elections_covered`."""
+        values: Percentiles | None = getattr(self, key)
+        return values
+
+
+class LeaderSummary(NamedTuple):
+    """The time to leader of a run. Unlike the time to agreement, it includes failed elections."""
+
+    time_to_leader_ms: Percentiles | None
+    """Simulated time from the start of each epoch to the first correct decision, in its election or
+    a later one: p50, p99 and max. If none follows, the time to the end of the run. None if no epoch
+    was completed."""
+    time_to_leader_lower_bound: dict[str, bool] | None
+    """For p50, p99 and max, whether it is only a lower bound, which a longer run could raise."""
+    time_to_leader_samples: int
+    """Number of epochs in `time_to_leader_ms`, including any in which no board took part."""
+    time_to_leader_lower_bound_samples: int
+    """Number of those epochs that no correct decision followed."""
+
+
+def latency_summary(latency: ElectionLatency) -> LatencySummary:
+    """Return the percentiles of a run's elections."""
+    columns = {
+        "latency_ms": latency.agreement_ms,
+        "decision_ms": latency.decision_ms,
+        "wall_latency_ms": latency.wall_agreement_ms,
+        "wall_decision_ms": latency.wall_decision_ms,
+        "messages_per_election": latency.messages,
+        "bytes_per_election": latency.bytes,
+    }
+    return LatencySummary(
+        **{
+            key: _percentiles(values, float if key.endswith("_ms") else int)
+            for key, values in columns.items()
+        },
+        elections_covered={key: int(np.isfinite(values).sum()) for key, values in columns.items()},
+    )
+
+
+def leader_summary(
+    samples: TimeToLeader, earlier_ms: Counter[float] | None = None
+) -> LeaderSummary:
+    """Return the percentiles of the time to leader, and which of them are lower bounds.
+
+    `earlier_ms` counts further exact samples.
+    """
+    exact = Counter(samples.time_ms[~samples.lower_bound].tolist()) + (earlier_ms or Counter())
+    bounded = Counter(samples.time_ms[samples.lower_bound].tolist())
+    lowest = counted_percentiles(exact + bounded)
+    # A percentile is exact if it stays the same however late the missing decisions come.
+    highest = counted_percentiles(exact + Counter({inf: bounded.total()}))
+    bounds = {name: highest[name] > lowest[name] for name in lowest} if lowest and highest else None
+    return LeaderSummary(lowest, bounds, exact.total() + bounded.total(), bounded.total())
+
+
+def counted_percentiles(counts: Counter[float]) -> Percentiles | None:
+    """Return the percentiles of a histogram; None if it is empty."""
+    if not counts:
+        return None
+    return dict(
+        zip(("p50", "p99", "max"), histogram_percentiles(counts, (50, 99, 100)), strict=True)
+    )
+
+
+def _percentiles(values: Floats, kind: type[float] = float) -> Percentiles | None:
+    distribution = spread(values)
+    if distribution is None:
+        return None
+    return {
+        "p50": kind(distribution.p50),
+        "p99": kind(distribution.p99),
+        "max": kind(distribution.maximum),
+    }

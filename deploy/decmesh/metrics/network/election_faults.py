@@ -1,0 +1,315 @@
+"""The causes of a run's failed elections: faults, or settings that do not suit the links.
+
+Each failed election is attributed to the faults of the first group that has one during it:
+
+1. Faults that no vote can pass: a cut between two members, a missing board that forwards the votes
+   of others, a crashed election rule, crashed step firmware, a silent link.
+2. Faults that kept a board from driving its joint, if all boards agreed but none was enabled.
+3. An overloaded bus.
+4. Loss, if it is frequent enough to have hit that many elections, and delay, if the rounds are too
+   few for it.
+5. A cut or a missing board shortly before the election. This needs a built-in rule.
+6. A crashed or unresponsive board, or a silent link, during the election or the one before.
+7. In realtime, a deadline that a board missed during the election.
+
+Pushes and duplicated frames are never named. Faults of one group can share an election.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from math import inf, sqrt
+from operator import attrgetter
+from typing import NamedTuple
+
+import numpy as np
+from msgspec.structs import replace
+
+from decmesh.metrics.injected.event_timeline import (
+    LinkFilter,
+    faulty_links,
+    sensor_lane,
+    sensor_spans,
+)
+from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, fault_list, outages
+from decmesh.metrics.injected.silent_boards import silent_boards
+from decmesh.metrics.network.bus import BusSummary
+from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
+from decmesh.recording.realtime_times import RealtimeTimes
+from decmesh.recording.trajectory import Trajectory
+from decmesh.stability.election_network import epoch_timing, loss_rate
+from decmesh.stability.rounds import has_built_in_rounds, round_advice, set_options
+from decmesh.tabular.column_statistics import matching_spans
+from decmesh.tabular.columns import Flags, Integers, blocks
+from protocol.robot.events import PERFECT, Admission, BoardFault, LinkCommand, LinkParameters
+from protocol.robot.scenario import Scenario, ScenarioEvent
+from protocol.robot.states import State
+
+DELAYS = ("delay_ticks", "jitter_ticks", "reorder")
+LOSSES = ("loss", "burst_start", "burst_end", "burst_loss", "corrupt")
+DEVIATIONS_MAX = 10.0
+"""Loss is not the cause if it would have had to exceed its mean by so many standard deviations."""
+
+
+class _Suspect(NamedTuple):
+    """A fault, and the conditions under which it can fail an election."""
+
+    fault: Fault
+    effect_ticks: int = 0
+    """The time for which its effect outlasts it."""
+    pairs: tuple[tuple[int, int], ...] = ()
+    """For a link fault: its links, of which one must connect two members."""
+    loss: float | None = None
+    """For a random fault: the share of frames that it affects."""
+
+
+def explain_failed_elections(
+    run: Trajectory, epochs: Epochs, bus: BusSummary | None, times: RealtimeTimes | None = None
+) -> str:
+    """Name the faults that made elections fail, and the settings that `check` would change."""
+    scenario, failed = run.scenario, _FailedElections(run, epochs)
+    election = scenario.election
+    cuts, absences = list(_link_faults(run, ("cut",))), list(map(_Suspect, outages(run)))
+    silences = list(_silent_links(run, times))
+    rule_failures = list(_board_failures(run, of_rule=True))
+    failed.attribute([*cuts, *_relays(run, absences), *rule_failures, *silences])
+    needs_advice = bool(failed.unexplained.any())
+
+    agreed, winners = epochs.agreed()[failed.rows], epochs.enabled_boards[failed.rows]
+    board_faults = [*absences, *_board_failures(run, of_rule=False), *_sensor_faults(run)]
+    failed.attribute(board_faults, only=agreed & (winners == 0))
+
+    # In these elections, a missing frame matters even if all boards learn the maximum.
+    needs_every_frame = election.has_quorum or election.incomplete == "keep-last"
+    needs_every_frame |= election.air is not None or scenario.realtime is not None
+    by_network = ~agreed | needs_every_frame
+    if bus is not None and (bus.dropped or any(link.starved for link in bus.links)):
+        failed.attribute([_Suspect(Fault(0, run.end_tick, "the overloaded bus"))], only=by_network)
+    delays = list(_link_faults(run, DELAYS))
+    undelayed = failed.unexplained & by_network
+    failed.attribute(_link_faults(run, LOSSES), only=by_network)
+    if election.air is not None and not delays:  # The analysis of this channel is slow.
+        needs_advice = bool(failed.unexplained.any())
+    fix = _settings_fix(_with_recorded_links(run)) if needs_advice else ""
+    if fix or not has_built_in_rounds(scenario):
+        failed.attribute(delays, among=undelayed)
+    if not fix and not _has_custom_rule(scenario):
+        effect_ticks = election.period_ticks
+        failed.attribute(fault._replace(effect_ticks=effect_ticks) for fault in (*cuts, *absences))
+    breakdowns = *silences, *rule_failures, *_crashes(run, absences)
+    if not fix:
+        failed.attribute(_Suspect(suspect.fault, election.period_ticks) for suspect in breakdowns)
+    if times is not None:
+        misses = _Suspect(Fault(0, run.end_tick, "missed deadlines"))
+        failed.attribute(
+            [misses], only=_missed_deadlines(run, times, epochs.first_tick[failed.rows])
+        )
+
+    rest = int(failed.unexplained.sum())
+    reported = [suspect.fault for suspect in breakdowns]
+    unexplained = _unexplained_text(run, rest if failed.counts else None, reported) if rest else ""
+    return "; ".join(filter(None, [failed.cause_text(), fix or unexplained]))
+
+
+class _FailedElections:
+    """The failed elections of a run, and the number that each fault explains."""
+
+    def __init__(self, run: Trajectory, epochs: Epochs) -> None:
+        self._run = run
+        self.rows = np.flatnonzero(epochs.failed(run.scenario.election))
+        self.unexplained = np.ones(len(self.rows), dtype=bool)
+        self.counts: Counter[Fault] = Counter()
+        self._first_tick = epochs.first_tick[self.rows]
+        self._latch_tick = epochs.latch_tick[self.rows]
+        self._members = epochs.members[self.rows]
+
+    def attribute(
+        self, group: Iterable[_Suspect], *, only: Flags | None = None, among: Flags | None = None
+    ) -> None:
+        """Attribute elections to faults: the unexplained ones, `only` some of them, or `among`."""
+        candidates = self.unexplained.copy() if among is None else among
+        if only is not None:
+            candidates &= only
+        for suspect in group:
+            fault = suspect.fault
+            during = slice(
+                np.searchsorted(self._latch_tick, fault.first_tick),
+                np.searchsorted(self._first_tick, fault.end_tick + suspect.effect_ticks),
+            )
+            affected = candidates[during]
+            if suspect.pairs:
+                senders, receivers = self._members[during][:, suspect.pairs].transpose(2, 0, 1)
+                affected = affected & (senders & receivers).any(axis=1)
+            if 0 < (count := int(affected.sum())) <= self._elections_max(suspect):
+                self.counts[fault] += count
+                self.unexplained[during] &= ~affected
+
+    def _elections_max(self, suspect: _Suspect) -> float:
+        """Return a generous bound on the elections in which a random fault hits a frame."""
+        if suspect.loss is None:
+            return inf
+        fault, timing = suspect.fault, epoch_timing(self._run.scenario)
+        elections = (fault.end_tick - fault.first_tick) / timing.epoch_ticks + 1.0
+        frames = self._run.scenario.election.rounds * timing.round_ticks * len(suspect.pairs)
+        mean = elections * (1.0 - (1.0 - suspect.loss) ** frames)
+        return 1.0 + mean + DEVIATIONS_MAX * sqrt(mean)
+
+    def cause_text(self) -> str:
+        """List the faults that explain the most elections, in chronological order."""
+        counts = self.counts
+        if list(counts.values()) == [len(self.rows)]:
+            return f"caused by {self._name(next(iter(counts)))}"
+        shown = sorted(counts.most_common(CAUSES_MAX))
+        parts = [f"{count:,} by {self._name(fault)}" for fault, count in shown]
+        if others := len(counts) - len(shown):
+            parts.append(f"others by {others:,} more")
+        if counts.total() > (~self.unexplained).sum():
+            parts.append("some by several")
+        return ", ".join(parts).replace(" by ", " caused by ", 1)
+
+    def _name(self, fault: Fault) -> str:
+        is_constant = fault.first_tick == 0 and fault.end_tick >= self._run.end_tick
+        return fault.name if is_constant else fault.describe(self._run)
+
+
+def _only(names: tuple[str, ...]) -> LinkFilter:
+    def select(link: LinkParameters) -> LinkParameters:
+        return PERFECT._replace(**{name: getattr(link, name) for name in names})
+
+    return select
+
+
+def _link_faults(run: Trajectory, names: tuple[str, ...]) -> Iterator[_Suspect]:
+    """Yield the faults of some link parameters. One with several values is named by its kind."""
+    for span, pairs, parameters in faulty_links(run, _only(names)):
+        loss = loss_rate(parameters) if names is LOSSES else None
+        if loss != 0.0:
+            label = span.label if ", " not in span.label else "delay" if loss is None else "loss"
+            yield _Suspect(Fault.of(span._replace(label=label)), pairs=pairs, loss=loss)
+
+
+def _relays(run: Trajectory, absences: Iterable[_Suspect]) -> Iterator[_Suspect]:
+    """Yield the absences of boards that forward votes between others."""
+    adjacency, sockets = run.scenario.adjacency, run.scenario.sockets
+    relays = {
+        joint
+        for joint, neighbours in zip(run.joints, adjacency, strict=True)
+        if len(set(neighbours) - sockets) > 1
+    }
+    return (absence for absence in absences if absence.fault.absent_joint in relays)
+
+
+def _board_failures(run: Trajectory, *, of_rule: bool) -> Iterator[_Suspect]:
+    """Yield the failures of election rules, or of controllers, until the board was replaced.
+
+    Step firmware contains its election rule, so each of its failures is one of the rule.
+    """
+    current: dict[int, Fault] = {}
+    is_step = run.scenario.has_step_boards
+    part = "firmware" if is_step else "election rule" if of_rule else "controller"
+    for tick, event in run.events:
+        if isinstance(event, BoardFault) and (is_step or event.code in ELECTION_FAULTS) == of_rule:
+            name = f"the failed {part} of {run.joints[event.board]}"
+            current[event.board] = Fault(tick, run.end_tick, name)
+        elif isinstance(event, Admission) and event.board in current:
+            yield _Suspect(current.pop(event.board)._replace(end_tick=tick))
+    yield from map(_Suspect, current.values())
+
+
+def _crashes(run: Trajectory, absences: Iterable[_Suspect]) -> Iterator[_Suspect]:
+    """Yield the failed controllers, and the boards that died or stopped responding."""
+    yield from _board_failures(run, of_rule=False)
+    died = {joint for joint, _, _ in run.lost.deaths}
+    yield from (absence for absence in absences if absence.fault.absent_joint in died)
+    for joint, from_s in silent_boards(run):
+        yield _Suspect(Fault(round(from_s / run.tick_s), run.end_tick, f"{joint} not responding"))
+
+
+def _silent_links(run: Trajectory, times: RealtimeTimes | None) -> Iterator[_Suspect]:
+    """Yield the outages of real links. Overlapping ones of the two directions count as one."""
+    merged: list[Fault] = []
+    for link in sorted(times.silent_links if times else (), key=attrgetter("link", "from_s")):
+        first = round(link.from_s / run.tick_s)
+        end = round(link.until_s / run.tick_s)
+        name = f"the silent link {link.link}"
+        if merged and merged[-1].name == name and first <= merged[-1].end_tick:
+            earlier = merged.pop()
+            first, end = earlier.first_tick, max(end, earlier.end_tick)
+        merged.append(Fault(first, end, name))
+    return map(_Suspect, merged)
+
+
+def _sensor_faults(run: Trajectory) -> Iterator[_Suspect]:
+    """Yield the sensor faults that put their board into the safe state, until it left that."""
+    spans = list(sensor_spans(run))
+    for board, joint in enumerate(run.joints):
+        faults = [Fault.of(span) for span in spans if span.lane == sensor_lane(joint)]
+        for first, end in matching_spans(run.state[:, board], State.SAFE) if faults else ():
+            first_tick, end_tick = run.start_tick + first, run.start_tick + end
+            delay_ticks = run.scenario.boards[board].lumped_delay_ticks
+            for fault in faults:
+                if fault.first_tick < end_tick and first_tick <= fault.end_tick + delay_ticks:
+                    yield _Suspect(fault, effect_ticks=max(end_tick - fault.end_tick, 0))
+
+
+def _missed_deadlines(run: Trajectory, times: RealtimeTimes, first_tick: Integers) -> Flags:
+    """Return whether a period was late or skipped in the elections that start in these ticks."""
+    round_ticks = epoch_timing(run.scenario).round_ticks
+    decision_tick = first_tick + run.scenario.election.rounds * round_ticks
+    missed = np.zeros(len(first_tick), dtype=bool)
+    for settings, board in zip(run.scenario.boards, times.boards, strict=True):
+        period = settings.ticks_per_period or 1
+        for rows in blocks(len(board.late)):
+            late, skipped = board.late[rows], board.skipped[rows]
+            due = np.rint(board.due_s[rows] / run.tick_s)
+            spans = np.column_stack([due - skipped * period, due + late * period])
+            for start, end in spans[late | (skipped > 0)]:
+                affected = np.searchsorted(decision_tick, start), np.searchsorted(first_tick, end)
+                missed[slice(*affected)] = True
+    return missed
+
+
+def _has_custom_rule(scenario: Scenario) -> bool:
+    return scenario.election.rule is not None or scenario.has_step_boards
+
+
+def _with_recorded_links(run: Trajectory) -> Scenario:
+    """Return the scenario with the link commands of `Robot.do` and control clients as events."""
+    scenario = run.scenario
+    planned = [event.command for event in scenario.events if isinstance(event.command, LinkCommand)]
+    recorded = [
+        ScenarioEvent(max(tick, 0), event)
+        for tick, event in run.events
+        if isinstance(event, LinkCommand)
+    ]
+    if [event.command for event in recorded] == planned[: len(recorded)]:
+        return scenario
+    others = (event for event in scenario.events if not isinstance(event.command, LinkCommand))
+    events = sorted([*others, *recorded], key=lambda event: event.tick)
+    return replace(scenario, events=tuple(events))
+
+
+def _settings_fix(scenario: Scenario) -> str:
+    """Return the advice of `check` for elections that fail even if no frame is lost."""
+    if not has_built_in_rounds(scenario) or not (fix := round_advice(scenario).fix):
+        return ""
+    return f"these links need {set_options(fix)}"
+
+
+def _unexplained_text(run: Trajectory, count: int | None, breakdowns: list[Fault]) -> str:
+    """List the parts of a robot that can fail an election without an injected fault."""
+    scenario = run.scenario
+    suspects = {
+        "the custom election": _has_custom_rule(scenario),
+        "external boards": bool(scenario.rig.commands),
+        "missed deadlines": scenario.realtime is not None
+        or any(board.clock.overrun_ticks or board.mcu for board in scenario.boards),
+        "the bus": scenario.bus is not None,
+        "the wireless channel": scenario.election.air is not None,
+        "election.rounds": scenario.election.air is not None,
+    }
+    text = "the cause is unknown" if count is None else f"the cause of {count:,} is unknown"
+    if breakdowns:
+        subject = "they" if count is None else f"{count:,}"
+        text = f"{subject} did not coincide with {fault_list(run, breakdowns, CAUSES_MAX)}"
+    named = " and ".join(name for name, applies in suspects.items() if applies)
+    return f"{text}, check {named}" if named else text

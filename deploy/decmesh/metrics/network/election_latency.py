@@ -1,0 +1,207 @@
+"""Time to agreement, time to decision and traffic of each election.
+
+Both times start at the election's first tick. Simulated time counts ticks until the boards have
+reported the result, so it includes overruns and is the same in processes and in-process. In
+realtime it counts rounds, unless a report is more than one round late. Wall-clock time exists only
+where boards ran as processes. In realtime it is read from the plant's ticks, so it is unknown for
+an election that the plant began more than a round late.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import numpy as np
+
+from decmesh.metrics.network.latency import between_ns
+from decmesh.recording.arrays import Recording
+from decmesh.recording.epochs import NOT_KNOWN, Epochs
+from decmesh.recording.late_boards import LATE_TICKS_MAX
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import BLOCK_ROWS, ColumnBuffer, Flags, Floats, Integers, blocks
+from protocol.robot.scenario import Scenario
+
+NS_PER_MS = 1e6
+SCHEDULE_S = 0.5
+"""The least delayed tick within this time gives the plant's schedule, as it does on a board."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ElectionLatency:
+    """Times and traffic of E elections, in the order of `Epochs`. NaN: never, or not measured."""
+
+    agreement_ms: Floats
+    """Simulated time until all members agreed, (E,)."""
+    decision_ms: Floats
+    """Simulated time until the last member had decided, (E,)."""
+    wall_agreement_ms: Floats
+    """Wall-clock time until all members agreed; NaN in an in-process run, (E,)."""
+    wall_decision_ms: Floats
+    """Wall-clock time until the last member had decided; NaN in an in-process run, (E,)."""
+    messages: Floats
+    """Link frames that carried a vote; in a wireless election, broadcasts, (E,)."""
+    bytes: Floats
+    """Total size of those frames; NaN in a wireless election, which is analogue, (E,)."""
+
+
+def election_latency(
+    run: Trajectory, epochs: Epochs, recording: Recording | None = None
+) -> ElectionLatency:
+    """Measure each election of a run. Wall-clock times need its `recording`."""
+    columns: dict[str, ColumnBuffer] = {}
+    for block in _election_blocks(run, epochs):
+        for name, values in block.columns(recording).items():
+            if name not in columns:
+                columns[name] = ColumnBuffer(np.float64)
+            columns[name].append(values)
+    return ElectionLatency(**{name: column.finish() for name, column in columns.items()})
+
+
+def decision_ticks(run: Trajectory, epochs: Epochs) -> Integers:
+    """Return the tick of each election's decision, (E,).
+
+    This is where `decision_ms` ends. A member that never decides is not waited for.
+    """
+    ticks = ColumnBuffer(np.int64)
+    for block in _election_blocks(run, epochs):
+        ticks.append(block.decision_ticks())
+    return ticks.finish()
+
+
+def decision_tick(run: Trajectory, epochs: Epochs, row: int) -> int:
+    """Return one entry of `decision_ticks`."""
+    return int(_ElectionBlock(run, epochs, slice(row, row + 1)).decision_ticks()[0])
+
+
+def ticks_to_ms(scenario: Scenario, ticks: Integers) -> Floats:
+    """Convert numbers of ticks to simulated time; `NOT_KNOWN` becomes NaN."""
+    return np.where(ticks == NOT_KNOWN, np.nan, np.round(ticks * 1e3 * scenario.run.tick_s, 9))
+
+
+def _election_blocks(run: Trajectory, epochs: Epochs) -> Iterator["_ElectionBlock"]:
+    size = max(1, BLOCK_ROWS // run.scenario.election.period_ticks)
+    return (_ElectionBlock(run, epochs, rows) for rows in blocks(len(epochs.number), size))
+
+
+def _ticks_per_round(run: Trajectory) -> int:
+    return run.scenario.realtime.ticks_per_round if run.scenario.realtime else 1
+
+
+def _window_ticks(run: Trajectory) -> int:
+    election = run.scenario.election
+    needed = (election.rounds + 1) * _ticks_per_round(run)
+    return min(election.period_ticks, needed + LATE_TICKS_MAX)
+
+
+def _lag_ns(opened_ns: Integers, row: int, tick_s: float) -> int:
+    """Return how late a realtime plant opened a tick; 0 if that was not recorded."""
+    reach = round(SCHEDULE_S / tick_s)
+    first = max(row - reach, 0)
+    nearby_ns = np.asarray(opened_ns[first : row + reach + 1])
+    due_ns = nearby_ns - (np.arange(len(nearby_ns)) + first - row) * round(tick_s * 1e9)
+    own_ns = nearby_ns[row - first]
+    return int(own_ns - due_ns[nearby_ns > 0].min(initial=own_ns))
+
+
+class _ElectionBlock:
+    """Consecutive elections, with the round that each board reported in each of their ticks."""
+
+    def __init__(self, run: Trajectory, epochs: Epochs, rows: slice) -> None:
+        self._run, self._number, self._members = run, epochs.number[rows], epochs.members[rows]
+        self._first = epochs.first_tick[rows] - run.start_tick
+        self._agreed = np.where(epochs.agreed(rows), epochs.agreed_after[rows], NOT_KNOWN)
+        self._known_after = epochs.known_after[rows]
+        ticks = np.minimum(self._first[:, None] + np.arange(_window_ticks(run)), run.ticks - 1)
+        current = run.epoch.take(ticks, axis=0) == self._number[:, None, None]
+        self._round = np.where(current, run.round.take(ticks, axis=0), NOT_KNOWN)
+        self._never = ticks.shape[1]
+        self._left = self._first_ticks(run.state.take(ticks, axis=0) == 0)
+
+    def columns(self, recording: Recording | None) -> dict[str, Floats]:
+        """Return the fields of `ElectionLatency`."""
+        run, rounds = self._run, self._run.scenario.election.rounds
+        agreed_ticks, decided = self._ticks_until_agreed(), self._ticks_until(rounds)
+        agreement = self._simulated_ticks(self._agreed, agreed_ticks)
+        decision = np.where(decided == NOT_KNOWN, NOT_KNOWN, self._simulated_ticks(rounds, decided))
+        messages, size = self._traffic().T
+        return {
+            "agreement_ms": ticks_to_ms(run.scenario, agreement),
+            "decision_ms": ticks_to_ms(run.scenario, decision),
+            "wall_agreement_ms": self._wall_ms(recording, agreed_ticks),
+            "wall_decision_ms": self._wall_ms(recording, decided),
+            "messages": messages,
+            "bytes": size if run.scenario.election.air is None else np.full_like(size, np.nan),
+        }
+
+    def decision_ticks(self) -> Integers:
+        """Return the tick in which the last member that decides has decided."""
+        rounds = self._run.scenario.election.rounds
+        decided = self._report_ticks(rounds)
+        last = np.where(decided == self._never, 0, decided).max(axis=1)
+        all_decided = self._ticks_until(rounds)
+        reported = np.where(all_decided == NOT_KNOWN, last, all_decided)
+        return self._run.start_tick + self._first + self._simulated_ticks(rounds, reported)
+
+    def _ticks_until_agreed(self) -> Integers:
+        """Return the ticks until each member had reported the agreed value, or `NOT_KNOWN`."""
+        scenario, agreed = self._run.scenario, self._agreed
+        # A member that already holds the value may be late without delaying agreement.
+        last_to_know = self._known_after.max(axis=1) == agreed
+        needed = np.where(last_to_know[:, None], self._known_after, agreed[:, None])
+        ticks = self._ticks_until(needed[:, None])
+        if scenario.realtime is None:  # Before the last round, `Epochs` counts ticks.
+            ticks = np.where(agreed < scenario.election.rounds, agreed, np.maximum(ticks, agreed))
+        return np.where(agreed == NOT_KNOWN, NOT_KNOWN, ticks)
+
+    def _ticks_until(self, round_: Integers | int) -> Integers:
+        """Return the ticks until all remaining members had reported a round, or `NOT_KNOWN`.
+
+        `round_` is a scalar, or has a value for each election and board, (E, 1, N).
+        """
+        reported = self._report_ticks(round_)
+        settled = np.where(self._members, np.minimum(reported, self._left), 0)
+        done = np.maximum(settled.max(axis=1), reported.min(axis=1))
+        return np.where(done == self._never, NOT_KNOWN, done)
+
+    def _report_ticks(self, round_: Integers | int) -> Integers:
+        """Return the ticks until each member had reported a round, or `_never`, (E, N)."""
+        return np.where(self._members, self._first_ticks(self._round >= round_), self._never)
+
+    def _first_ticks(self, flags: Flags) -> Integers:
+        """Return the first tick with each election's and board's flag, or `_never`, (E, N)."""
+        first: Integers = flags.argmax(axis=1)
+        return np.where((first > 0) | flags[:, 0], first, self._never)
+
+    def _simulated_ticks(self, rounds: Integers | int, reported: Integers) -> Integers:
+        """Return the duration of some rounds, or the ticks until their report if that is late."""
+        ticks_per_round = _ticks_per_round(self._run)
+        scheduled = np.where(rounds == NOT_KNOWN, NOT_KNOWN, rounds * ticks_per_round)
+        transit = ticks_per_round if self._run.scenario.realtime else 0
+        return np.where(reported > scheduled + transit, reported, scheduled)
+
+    def _wall_ms(self, recording: Recording | None, ticks: Integers) -> Floats:
+        """Return the time until the members had computed a tick; in realtime, until its start."""
+        if recording is None:
+            return np.full(len(ticks), np.nan)
+        rows = self._first + np.maximum(ticks, 0)
+        if self._run.scenario.realtime is not None:
+            return self._realtime_wall_ms(recording, ticks)
+        done_ns = recording.decided_ns if recording.clocks_shared else recording.answered_ns
+        end_ns = np.where(self._members, done_ns[rows], 0).max(axis=1)
+        took_ns = between_ns(recording.opened_ns[self._first], end_ns)
+        return np.where(ticks == NOT_KNOWN, np.nan, took_ns / NS_PER_MS)
+
+    def _realtime_wall_ms(self, recording: Recording, ticks: Integers) -> Floats:
+        """Count from the time at which the first tick was due, since the boards start then."""
+        opened_ns, tick_s = recording.opened_ns, self._run.tick_s
+        lag_ns = np.array([_lag_ns(opened_ns, row, tick_s) for row in self._first.tolist()])
+        took_ns = between_ns(opened_ns[self._first], opened_ns[self._first + np.maximum(ticks, 0)])
+        # Votes need time to travel, so a result in the first tick shows that the plant lagged.
+        lagged = (ticks == 0) & (self._members.sum(axis=1) > 1)
+        lagged |= lag_ns > _ticks_per_round(self._run) * tick_s * 1e9
+        return np.where(lagged | (ticks == NOT_KNOWN), np.nan, (lag_ns + took_ns) / NS_PER_MS)
+
+    def _traffic(self) -> Floats:
+        totals, traffic = self._run.election_traffic, np.zeros((len(self._number), 2))
+        counted = self._number < len(totals)
+        traffic[counted] = totals[self._number[counted]]
+        return traffic

@@ -1,0 +1,128 @@
+"""Recovery time: from a healed link to the next correct election.
+
+An election is correct if it reached agreement and enabled exactly one board. Recovery requires
+agreement even in a quorum election, because a majority can elect a leader despite a cut link.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from decmesh.metrics.network.election_latency import decision_tick
+from decmesh.recording.epochs import Epochs
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Floats, blocks
+from protocol.robot.events import (
+    PERFECT,
+    LinkCommand,
+    LinkParameters,
+    LinkRepair,
+    applies_to,
+    parameters_after,
+    with_changes,
+)
+
+SHOWN_MAX = 8
+SEARCH_ROWS = 256
+
+
+class HealTiming(NamedTuple):
+    """One command that healed links, or that ended or reduced a fault such as a cut."""
+
+    links: list[str]
+    """The links, e.g. `ankle-knee`; empty: all."""
+    tick: int
+    """Tick of the command."""
+    correct_election_s: float | None
+    """Simulated time until the next election was decided with agreement and exactly one winner;
+    None if none was."""
+
+
+def heal_timings(run: Trajectory, epochs: Epochs | None) -> list[HealTiming]:
+    """Return the heals of a run in chronological order."""
+    timings = []
+    for tick, event in heal_commands(run):
+        if tick >= run.start_tick:
+            decided = correct_election_tick(run, epochs, range(tick, run.end_tick))
+            time_s = None if decided is None else round((decided - tick) * run.tick_s, 9)
+            pairs = sorted({(min(pair), max(pair)) for pair in event.pairs})
+            links = [f"{run.joints[lower]}-{run.joints[upper]}" for lower, upper in pairs]
+            timings.append(HealTiming(links, tick, time_s))
+    return timings
+
+
+def slower_heals(legs: Sequence[list[HealTiming]]) -> list[HealTiming]:
+    """Combine the heals of two legs. A command that healed both takes the longer time."""
+    by_tick: dict[int, HealTiming] = {}
+    for heal in (heal for heals in legs for heal in heals):
+        if (other := by_tick.setdefault(heal.tick, heal)) is not heal:
+            first_s, second_s = other.correct_election_s, heal.correct_election_s
+            time_s = None if first_s is None or second_s is None else max(first_s, second_s)
+            by_tick[heal.tick] = HealTiming(other.links + heal.links, heal.tick, time_s)
+    return [by_tick[tick] for tick in sorted(by_tick)]
+
+
+def decision_ticks(run: Trajectory) -> int:
+    """Return the ticks from the start of an election to its last round."""
+    realtime = run.scenario.realtime
+    return run.scenario.election.rounds * (realtime.ticks_per_round if realtime else 1)
+
+
+def correct_election_tick(
+    run: Trajectory, epochs: Epochs | None, ticks: range, member: int | None = None
+) -> int | None:
+    """Return the tick of the first correct decision in `ticks`, optionally with a `member`."""
+    if epochs is None:
+        return None
+    duration = decision_ticks(run)
+    # In an election that had already opened, the member was this board's predecessor.
+    opens = ticks.start - duration if member is None else ticks.start
+    first, end = np.searchsorted(epochs.first_tick, [opens, ticks.stop - duration])
+    for block in blocks(int(end - first), SEARCH_ROWS):
+        rows = slice(first + block.start, first + block.stop)
+        correct = epochs.agreed(rows) & (epochs.enabled[rows].sum(axis=1) == 1)
+        if member is not None:
+            correct &= epochs.members[rows, member]
+        if correct.any():
+            return decision_tick(run, epochs, int(rows.start + correct.argmax()))
+    return None
+
+
+def heal_lines(heals: list[dict[str, Any]], tick_s: float) -> Iterator[str]:
+    """Describe a summary's `heals`, at most `SHOWN_MAX` of them."""
+    for heal in (HealTiming(**entry) for entry in heals[:SHOWN_MAX]):
+        links = ", ".join(heal.links) or "all links"
+        yield f"{links} at {heal.tick * tick_s:.3f} s: {delay_text(heal.correct_election_s)}"
+    if len(heals) > SHOWN_MAX:
+        yield f"{len(heals) - SHOWN_MAX} more; see summary.json"
+
+
+def delay_text(time_s: float | None, event_name: str = "correct election") -> str:
+    """Describe the time until an event, or that it never occurred."""
+    return f"no {event_name}" if time_s is None else f"{event_name} after {1e3 * time_s:g} ms"
+
+
+def heal_commands(run: Trajectory) -> Iterator[tuple[int, LinkCommand]]:
+    """Yield each heal command, and each change that makes some link better and none worse."""
+    adjacency = run.scenario.adjacency
+    links = {(other, board): PERFECT for board, others in enumerate(adjacency) for other in others}
+    for fault in run.scenario.link_faults:
+        links[fault.sender, fault.receiver] = with_changes(PERFECT, fault.changes)
+    for tick, event in run.events:
+        if isinstance(event, LinkCommand):
+            new = {
+                pair: parameters_after(event, links[pair])
+                for pair in links
+                if applies_to(event, *pair)
+            }
+            steps = np.array([_severity(new[pair]) - _severity(links[pair]) for pair in new])
+            links |= new
+            if isinstance(event, LinkRepair) or ((steps < 0).any() and not (steps > 0).any()):
+                yield tick, event
+
+
+def _severity(link: LinkParameters) -> Floats:
+    """Return numbers that grow as a link gets worse."""
+    bursts = link.burst_start * link.burst_loss / (link.burst_start + link.burst_end or 1.0)
+    return np.array(link._replace(burst_start=bursts, burst_end=0.0, burst_loss=0.0))

@@ -1,0 +1,54 @@
+"""Time to leader: from the start of each epoch to the first correct decision, in it or later.
+
+A decision is correct unless `Epochs.failed` counts its election, as the warning `failed-elections`
+does. Unlike the time to agreement, this leaves no epoch out: a failed election, or an epoch without
+any board, lasts until a later election succeeds. If none does, the sample is the time to the end of
+the run, which is a lower bound.
+"""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from decmesh.metrics.network.election_latency import decision_ticks, ticks_to_ms
+from decmesh.recording.epochs import Epochs, epoch_numbers
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Flags, Floats, Integers
+from protocol.robot.scenario import Scenario
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TimeToLeader:
+    """One sample for each of S epochs. Unlike `Epochs`, it includes epochs without any member."""
+
+    epoch: Integers
+    """Number of the epoch, from 0, (S,)."""
+    time_ms: Floats
+    """Simulated time from the start of the epoch to the first correct decision, (S,)."""
+    lower_bound: Flags
+    """Whether no correct decision followed, so that `time_ms` ends with the run, (S,)."""
+
+
+def time_to_leader(run: Trajectory, epochs: Epochs) -> TimeToLeader:
+    """Return a sample for each epoch that had time for all its rounds."""
+    return leader_samples(
+        run.scenario, epoch_numbers(run), correct_decisions(run, epochs), run.end_tick
+    )
+
+
+def correct_decisions(run: Trajectory, epochs: Epochs) -> Integers:
+    """Return the tick of each correct decision, in ascending order."""
+    return decision_ticks(run, epochs)[~epochs.failed(run.scenario.election)]
+
+
+def leader_samples(
+    scenario: Scenario, numbers: range, decisions: Integers, end_tick: int
+) -> TimeToLeader:
+    """Measure some epochs against the ticks of the correct decisions before `end_tick`."""
+    epoch = np.arange(numbers.start, numbers.stop, dtype=np.int64)
+    start = epoch * scenario.election.period_ticks
+    following = np.searchsorted(decisions, start)  # A decision lies within its own epoch.
+    ticks = np.append(decisions, end_tick)[following] - start
+    return TimeToLeader(
+        epoch=epoch, time_ms=ticks_to_ms(scenario, ticks), lower_bound=following == len(decisions)
+    )

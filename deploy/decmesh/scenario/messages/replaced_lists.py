@@ -1,0 +1,108 @@
+"""Notes on inherited events, link faults and requirements that a file or a setting drops.
+
+A list replaces the inherited one, so adding a fault can remove those that made a scenario fail.
+An empty list clears on purpose, and so does a built-in scenario.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from itertools import pairwise
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from pydantic import TypeAdapter
+
+from decmesh.scenario.messages.pasted_text import plain_syntax
+from decmesh.scenario.reading import SCENARIOS, read_layers
+from decmesh.scenario.requirements import normalised
+from decmesh.scenario.schema.event_tables import (
+    AnyEvent,
+    InitialLinkFaultTable,
+    NamedLinkFaultTable,
+)
+from decmesh.scenario.settings import SAME_EVENTS, value_of
+from protocol.process.scenario_loader import is_resolved
+
+_EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
+
+
+class _Layer(NamedTuple):
+    """The keys that one file, or one setting without a `file`, specifies."""
+
+    file: Path | None
+    tree: dict[str, Any]
+
+    @property
+    def is_built_in(self) -> bool:
+        return self.file is not None and self.file.parent == SCENARIOS
+
+    @property
+    def name(self) -> str:
+        if self.file is None:
+            return "--set"
+        return self.file.stem if self.is_built_in else str(self.file)
+
+
+def _event(entry: Any) -> object:
+    table = _EVENT_ADAPTER.validate_python(entry)
+    values = dict(table.as_faults() if isinstance(table, NamedLinkFaultTable) else table)
+    return values | {"do": SAME_EVENTS.get(values["do"], values["do"])}
+
+
+LISTS: dict[str, tuple[str, Callable[[Any], object]]] = {
+    "event": ("event", _event),
+    "link": ("link fault", InitialLinkFaultTable.model_validate),
+    "require": ("requirement", normalised),
+}
+"""By key: the name of an entry, and a function that makes its equivalent spellings equal."""
+
+
+def replaced_list_notes(source: str, settings: Sequence[str] = ()) -> Iterator[str]:
+    """Yield a line for each list that drops inherited entries. Raises `ScenarioError`."""
+    if is_resolved(source):
+        return
+    layers = [_Layer(*layer) for layer in read_layers(source)]
+    for key, _, text in (setting.partition("=") for setting in settings):
+        if (name := plain_syntax(key).strip()) in LISTS:
+            layers.append(_Layer(None, {name: value_of(text.strip())}))
+    for key in LISTS:
+        yield from _notes(key, layers)
+
+
+def _notes(key: str, layers: Sequence[_Layer]) -> Iterator[str]:
+    """Yield the notes on one list. `layers` starts with the base."""
+    owners: list[int] = []
+    for index, layer in enumerate(layers):
+        if key in layer.tree:
+            has_entries = isinstance(layer.tree[key], list) and layer.tree[key]
+            owners = [*owners, index] if has_entries else []
+    noun, standard_form = LISTS[key]
+    for old_index, new_index in pairwise(owners):
+        old, new = layers[old_index], layers[new_index]
+        if new.is_built_in:
+            continue
+        count = min(  # A later list may have restored the entries.
+            _dropped(old.tree[key], later.tree[key], standard_form)
+            for later in (new, layers[owners[-1]])
+        )
+        if count:
+            base = next(layer for layer in reversed(layers[:new_index]) if layer.file)
+            inherited = base.name if old.file else "an earlier --set"
+            place = f"`decmesh scenarios {old.name}`" if old.is_built_in else old.name
+            entries, them = (noun, "it") if count == 1 else (f"{noun}s", "them")
+            yield (
+                f"the {noun}s of {new.name} replace {count:,} {entries} of {inherited}; copy {them}"
+                f" from {place if old.file else 'there'} to keep {them}"
+            )
+
+
+def _dropped(old: list[Any], new: list[Any], standard_form: Callable[[Any], object]) -> int:
+    """Count the entries of `old` that `new` does not repeat."""
+
+    def identity(entry: Any) -> str:
+        try:
+            return repr(standard_form(entry))
+        except (ValueError, TypeError, AttributeError):  # A replaced list is never validated.
+            return repr(entry)
+
+    return (Counter(map(identity, old)) - Counter(map(identity, new))).total()

@@ -1,0 +1,685 @@
+"""Scenario tables for events and link faults, and their conversion to commands.
+
+    [[link]]                        [[event]]
+    link = "all"                    at_s = 3.0
+    loss = 0.2                      do = "cut"
+                                    link = "ankle-knee"
+                                    duration_s = 1.0
+
+A link is named by its two joints, or "all". With `one_way`, only frames from the first joint's
+board to the second's are affected.
+"""
+
+import json
+import math
+from collections.abc import Callable, Container, Sequence
+from pathlib import Path
+from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
+
+from pydantic import AliasChoices, BaseModel, ConfigDict, Field, model_validator
+
+from decmesh.scenario.pushes import directed_push
+from decmesh.scenario.schema.fault_amount import WEAK_SHARE
+from decmesh.scenario.schema.segment_tables import SegmentSpecTable, segment_of
+from decmesh.scenario.schema.sensor_faults import FaultAmounts, fault_amount
+from decmesh.scenario.schema.stimulus_tables import Amplitude, AnyStimulus, resolve_stimulus
+from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
+from protocol.arithmetic.functions import ArithmeticName
+from protocol.robot import events
+from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SEGMENTS, SIDES
+from protocol.robot.biped_conflicts import unsupported_command
+from protocol.robot.body_changes import Load, Swap, segment_values
+from protocol.robot.events import DELAY_TICKS_MAX, Command, EventError, Pairs
+from protocol.robot.hardware import Segment
+from protocol.robot.link_stack import PERMANENT, FaultStart, timed_fault
+from protocol.robot.modules import Attach, ModuleError
+from protocol.robot.sensors import ALL, OK, Faultable, FaultKind
+from protocol.robot.structure import Adjacency
+
+Seconds = Annotated[float, Field(ge=0, le=100_000, allow_inf_nan=False)]
+Probability = Annotated[float, Field(ge=0, le=1, allow_inf_nan=False)]
+Milliseconds = Annotated[float, Field(ge=0, le=100_000)]
+LINK_PATTERN = r"^(all|[a-z][a-z0-9_]*(-[a-z0-9_]+)+)$"
+LinkName = Annotated[str, Field(pattern=LINK_PATTERN)]
+
+
+class LinkFaultTable(BaseModel):
+    """Fault parameters of a link. Omitted keys keep their current values."""
+
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True, defer_build=True)
+
+    loss: Probability | None = None
+    """Probability that a frame is lost."""
+    burst_start: Probability | None = None
+    """Probability per frame that a burst begins."""
+    burst_end: Probability | None = None
+    """Probability per frame that a burst ends."""
+    burst_loss: Probability | None = None
+    """Probability that a frame is lost in a burst."""
+    delay_ms: Milliseconds | None = None
+    """Fixed delay of every frame."""
+    jitter_ms: Milliseconds | None = None
+    """Maximum additional delay per frame (uniform)."""
+    duplicate: Probability | None = None
+    """Probability that a frame is duplicated."""
+    reorder: Probability | None = None
+    """Probability that a frame is delayed by one more tick and arrives after its successor."""
+    corrupt: Probability | None = None
+    """Probability that a frame is corrupted."""
+
+
+class InitialLinkFaultTable(LinkFaultTable):
+    """Link faults that apply from the start of the run.
+
+    By default a link has no faults: burst_end and burst_loss are 1, all other values 0.
+    """
+
+    link: LinkName = "all"
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+    protected: bool = False
+    """Whether the fault lasts despite `heal` and other faults."""
+
+
+class EventTable(BaseModel):
+    """A scheduled event."""
+
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True, defer_build=True)
+
+    at_s: Seconds
+    """Time of the event, counted from the release of the body."""
+
+
+class CutTable(EventTable):
+    """Cut a link, so that it drops every frame."""
+
+    do: Literal["cut"]
+    link: LinkName
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `heal` and other faults."""
+
+
+class HealTable(EventTable):
+    """Remove all faults from a link."""
+
+    do: Literal["heal"]
+    link: LinkName = "all"
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+
+
+class LinkFaultEventTable(EventTable, LinkFaultTable):
+    """Change the fault parameters of a link. Omitted keys keep their current values."""
+
+    do: Literal["faults"]
+    link: LinkName = "all"
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `heal` and other faults."""
+
+
+class NamedLinkFaultTable(EventTable):
+    """A `faults` event under the name of the command that injects it."""
+
+    link: LinkName = "all"
+    """The link's two joints, e.g. knee-hip, or all."""
+    one_way: bool = False
+    """Affect only frames sent from the first joint to the second."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `heal` and other faults."""
+
+    def as_faults(self) -> LinkFaultEventTable:
+        """Return the equivalent `faults` event."""
+        return LinkFaultEventTable.model_validate(self.model_dump() | {"do": "faults"})
+
+
+class LossTable(NamedLinkFaultTable):
+    """Drop frames at random. This is a `faults` event that sets `loss`."""
+
+    do: Literal["loss"]
+    loss: Probability = Field(validation_alias=AliasChoices("loss", "probability"))
+    """Probability that a frame is lost. The key may also be written `probability`."""
+
+
+class DelayTable(NamedLinkFaultTable):
+    """Delay every frame. This is a `faults` event that sets `delay_ms`."""
+
+    do: Literal["delay"]
+    delay_ms: Milliseconds = Field(validation_alias=AliasChoices("delay_ms", "time_ms"))
+    """Fixed delay of every frame. The key may also be written `time_ms`."""
+    jitter_ms: Milliseconds | None = None
+    """Maximum additional delay per frame (uniform)."""
+
+
+class PushTable(EventTable):
+    """Apply a horizontal force at a segment's centre of mass."""
+
+    do: Literal["push"]
+    segment: str
+    """Name of the segment."""
+    force_n: Annotated[float, Field(ge=-10_000, le=10_000)]
+    """Horizontal force; positive is forward."""
+    duration_s: Annotated[float, Field(gt=0, le=10_000)] = 0.1
+    """Duration of the push."""
+    direction_deg: Annotated[float, Field(ge=-360, le=360)] = 0.0
+    """Direction of a positive force: 0 is forward and 90 to the left. Sideways needs two legs."""
+
+
+class WrenchTable(EventTable):
+    """Apply a force and a moment to a segment, times a waveform of range 1 or a file's values."""
+
+    do: Literal["wrench"]
+    segment: str
+    """Name of the segment."""
+    point_m: Annotated[float, Field(ge=0, le=1000)] | None = None
+    """Point of application, from the joint along the segment. Default: its centre of mass."""
+    forward_n: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
+    """Horizontal force; positive is forward."""
+    up_n: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
+    """Vertical force; positive is upward."""
+    moment_nm: Annotated[float, Field(ge=-10_000, le=10_000)] = 0.0
+    """Moment; positive is forward."""
+    stimulus: AnyStimulus
+
+
+class TiltTable(EventTable):
+    """Tilt the support about the ankle, in addition to any motion in progress."""
+
+    do: Literal["tilt"]
+    peak_to_peak_deg: Annotated[float, Field(ge=-40, le=40)] | None = Field(
+        None, validation_alias=AliasChoices("peak_to_peak_deg", "by_deg")
+    )
+    """Peak-to-peak amplitude, or `by_deg`. If positive, positive values tilt the toes down."""
+    velocity_deg_s: Annotated[float, Field(gt=0, le=1000)] | None = None
+    """Peak velocity."""
+    stimulus: AnyStimulus
+
+
+class TranslationTable(EventTable):
+    """Move the support forward and backward, in addition to any motion in progress."""
+
+    do: Literal["translation", "translate"]
+    peak_to_peak_m: Annotated[float, Field(ge=-10, le=10)] | None = Field(
+        None, validation_alias=AliasChoices("peak_to_peak_m", "by_m")
+    )
+    """Peak-to-peak amplitude, or `by_m`. If positive, positive stimulus values move forward."""
+    velocity_m_s: Annotated[float, Field(gt=0, le=100)] | None = None
+    """Peak velocity."""
+    stimulus: AnyStimulus
+
+
+class ReferenceTable(EventTable):
+    """Change a board's reference angle."""
+
+    do: Literal["reference"]
+    joint: str
+    """Joint of the affected board."""
+    reference_deg: Annotated[float, Field(ge=-180, le=180)]
+    """New reference angle."""
+
+
+class LoadTable(EventTable):
+    """Attach a load to a segment or remove it. Joint angles and velocities are unchanged."""
+
+    do: Literal["load", "unload"]
+    segment: str
+    """Name of the segment."""
+    mass_kg: Annotated[float, Field(gt=0, le=10_000)]
+    """Mass of the load."""
+    point_m: Annotated[float, Field(ge=0, le=1000)] | None = None
+    """Load position, from the joint along the segment. Default: the segment's centre of mass."""
+    inertia_kg_m2: Annotated[float, Field(ge=0, le=1_000_000)] = 0.0
+    """Inertia of the load about its centre of mass; 0 is a point mass."""
+
+
+class PlugTable(EventTable):
+    """Unplug a board (kill its process), or plug in a new one. A socket takes a module."""
+
+    do: Literal["unplug", "plug"]
+    joint: str
+    """Joint of the affected board."""
+    link: SegmentSpecTable | None = None
+    """Replacement segment installed with the board. Default: keep the current segment."""
+    module: str | dict[str, Any] | None = None
+    """Module for an empty socket: a file, a built-in module's name, or the file's keys."""
+    duration_s: Seconds | None = None
+    """For unplug: time until the board or module is plugged in again. Default: never."""
+
+    @model_validator(mode="after")
+    def _check_keys(self) -> Self:
+        if self.do == "unplug" and self.link is not None:
+            raise ValueError(
+                "link (a replacement segment) is not allowed with unplug; move it to the plug event"
+            )
+        if self.module is not None and (self.do == "unplug" or self.link is not None):
+            raise ValueError("module is not allowed with unplug or with link; remove one of them")
+        if self.do == "plug" and self.duration_s is not None:
+            raise ValueError("duration_s is not allowed with plug; move it to the unplug event")
+        return self
+
+
+class SensorFaultTable(EventTable, FaultAmounts):
+    """Inject or clear a sensor fault."""
+
+    do: Literal["sensor"]
+    joint: str
+    """Joint of the affected board."""
+    sensor: Faultable = "encoder"
+    """Affected sensor."""
+    fault: FaultKind
+    """Fault to inject; ok clears the fault."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `ok` and other faults."""
+
+
+class MotorFaultTable(EventTable):
+    """Inject or clear a motor fault. The joint's board keeps running."""
+
+    do: Literal["motor"]
+    joint: str
+    """Joint of the affected motor."""
+    fault: events.MotorFaultKind
+    """off: no torque; weak: a lower limit; stuck: the last torque; jammed: locked; ok: clear."""
+    share: Probability | None = None
+    """For "weak": the share of `servo.torque_limit_nm` that remains. Default: 0.5."""
+    duration_s: Seconds | None = None
+    """Duration of the fault. Default: until another event clears it."""
+    protected: bool = False
+    """Whether the fault lasts despite `ok` and other faults."""
+
+
+class ResolvedCommandTable(EventTable):
+    """Apply a command exactly as recorded. `decmesh save` uses it where no other event is exact."""
+
+    do: Literal["command"]
+    command: str
+    """A command of the wire specification as a JSON array, in SI units and ticks."""
+
+
+AnyEvent = Annotated[
+    CutTable
+    | HealTable
+    | LinkFaultEventTable
+    | LossTable
+    | DelayTable
+    | PushTable
+    | TiltTable
+    | TranslationTable
+    | WrenchTable
+    | ReferenceTable
+    | SensorFaultTable
+    | MotorFaultTable
+    | LoadTable
+    | PlugTable
+    | ResolvedCommandTable,
+    Field(discriminator="do"),
+]
+
+
+class EventContext(NamedTuple):
+    """The facts about a robot that are needed to resolve the names and times in events."""
+
+    joints: Sequence[str]
+    adjacency: Adjacency
+    """Neighbour indices of each board."""
+    segments: Sequence[str]
+    sensors: Sequence[Sequence[str]]
+    """Sensor names of each board."""
+    links: Sequence[Segment]
+    """Initial mass properties of each segment."""
+    tick_ms: float
+    ticks: int
+    folders: Sequence[Path]
+    """Folders in which to look for the files that events name."""
+    arithmetic: ArithmeticName = "libm"
+    sockets: Container[int] = ()
+    read_module: Callable[[str | dict[str, Any]], str] | None = None
+    """A function that resolves the `module` key of a plug event; None if modules are unsupported.
+    """
+    two_legs: bool = False
+    """Whether a name without a side, such as knee, means that of both legs."""
+
+
+def directed_pairs(
+    link: str, joints: Sequence[str], adjacency: Adjacency, *, one_way: bool
+) -> Pairs:
+    """Return the directed links (sender, receiver) for a link name; an empty tuple means all.
+
+    A dash may stand for an underscore, as the first one in `left-knee-hip` does for `left_knee`.
+    Raises `ResolutionError`.
+    """
+    if link == "all":
+        return ()
+    parts = link.split("-")
+    if set(parts) <= set(PITCH_JOINTS) and parts[1:] and tuple(joints[:6]) == CHAIN_JOINTS:
+        sided = ("-".join(f"{side}_{joint}" for joint in parts) for side in SIDES)
+        return tuple(
+            pair
+            for one in sided
+            for pair in directed_pairs(one, joints, adjacency, one_way=one_way)
+        )
+    if len(parts) == 1:
+        raise ResolutionError(
+            f"link: invalid link {link!r}; expected two joints, e.g. {'-'.join(joints[:2])}"
+        )
+    splits = [("_".join(parts[:end]), "_".join(parts[end:])) for end in range(1, len(parts))]
+    names = max(splits, key=lambda pair: len(set(pair) & set(joints)))
+    for name in names:
+        if name not in joints:
+            raise ResolutionError(f"link: unknown joint {name!r}; choose from {', '.join(joints)}")
+    sender, receiver = (joints.index(name) for name in names)
+    if sender not in adjacency[receiver]:
+        raise ResolutionError(
+            f"link: {names[0]} and {names[1]} are not neighbours; name two connected joints"
+        )
+    forward, reverse = (sender, receiver), (receiver, sender)
+    return (forward,) if one_way else (forward, reverse)
+
+
+def link_parameters(table: LinkFaultTable, context: EventContext) -> dict[str, float]:
+    """Convert a fault table's values to the names and units of `events.LinkParameters`."""
+    parameters = {}
+    for name, value in table.model_dump(include=set(LinkFaultTable.model_fields)).items():
+        if value is None:
+            continue
+        if name.endswith("_ms"):
+            ticks = require_whole_ticks(value, context.tick_ms, name)
+            if ticks > DELAY_TICKS_MAX:
+                raise ResolutionError(
+                    f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}"
+                )
+            parameters[name.replace("_ms", "_ticks")] = float(ticks)
+        else:
+            parameters[name] = float(value)
+    return parameters
+
+
+def initial_link_change(
+    table: InitialLinkFaultTable, context: EventContext
+) -> tuple[Pairs, events.LinkChange | None]:
+    """Resolve a `[[link]]` table to its links and its fault, if it sets any parameter."""
+    pairs = directed_pairs(table.link, context.joints, context.adjacency, one_way=table.one_way)
+    if not (changes := link_parameters(table, context)):
+        return pairs, None
+    return pairs, _permanent(events.LinkChange(pairs, changes), protected=table.protected)
+
+
+def _permanent(change: events.LinkChange, *, protected: bool) -> events.LinkChange:
+    if protected:
+        return FaultStart(change.pairs, change.changes, PERMANENT, protected=True)
+    return change
+
+
+def commands(
+    event: "AnyEvent", context: EventContext, number: int = 1
+) -> list[tuple[int, Command]]:
+    """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`.
+
+    A link fault gives actions for a `LinkStack`, in which `number` identifies it.
+    """
+    tick = require_whole_ticks(event.at_s * 1e3, context.tick_ms, "at_s")
+    if tick >= context.ticks:
+        raise ResolutionError(
+            f"at_s: {event.at_s:g} s is not before the end of the run; use an earlier time or"
+            " increase run.duration_s"
+        )
+    if isinstance(event, LossTable | DelayTable):
+        event = event.as_faults()
+    if isinstance(event, CutTable | LinkFaultEventTable):
+        return _link_actions(event, tick, context, number)
+    if context.two_legs and (sided := _on_both_sides(event, context)):
+        return [entry for one in sided for entry in commands(one, context, number)]
+    scheduled = [(tick, _command(event, context))]
+    if isinstance(event, PlugTable) and event.link is not None:
+        board = _index(event.joint, context.joints, "joint")
+        scheduled.insert(
+            0, (tick, Swap(board, *segment_values(segment_of(event.link, context.arithmetic))))
+        )
+    if isinstance(event, PlugTable) and event.duration_s is not None:
+        end = tick + require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
+        if end < context.ticks:
+            scheduled.append((end, events.Plug(_index(event.joint, context.joints, "joint"))))
+    for _, command in scheduled:
+        _check(command, context, "command" if isinstance(event, ResolvedCommandTable) else "do")
+    return scheduled
+
+
+def _on_both_sides(event: "AnyEvent", context: EventContext) -> "list[AnyEvent]":
+    """Return the events that one without a side stands for; empty if it names a side or nothing.
+
+    A push is shared between the two sides of a segment, but the trunk is one rigid body.
+    """
+    key, names = "joint", context.joints
+    if hasattr(event, "segment"):
+        key, names = "segment", context.segments
+    name = getattr(event, key, None)
+    sided = [f"{side}_{name}" for side in SIDES if f"{side}_{name}" in names]
+    if name == SEGMENTS[-1]:
+        sided = sided[:1]
+    share = (
+        {"force_n": event.force_n / len(sided)} if sided and isinstance(event, PushTable) else {}
+    )
+    return [event.model_copy(update={key: one, **share}) for one in sided]
+
+
+def _check(command: Command, context: EventContext, key: str) -> None:
+    if reason := unsupported_command(command, two_legs=context.two_legs):
+        raise ResolutionError(f"{key}: {reason}")
+    try:
+        events.check_event(command, list(context.joints), context.adjacency)
+    except EventError as error:
+        raise ResolutionError(f"{key}: {error}") from error
+
+
+SingleCommandTable = (
+    HealTable
+    | PushTable
+    | WrenchTable
+    | TiltTable
+    | TranslationTable
+    | ReferenceTable
+    | SensorFaultTable
+    | MotorFaultTable
+    | LoadTable
+    | PlugTable
+    | ResolvedCommandTable
+)
+"""The event tables that `_command` converts."""
+
+
+def _command(event: SingleCommandTable, context: EventContext) -> Command:
+    """Convert an event table to its command."""
+    command: Command
+    match event:
+        case HealTable():
+            command = events.LinkRepair(
+                directed_pairs(event.link, context.joints, context.adjacency, one_way=event.one_way)
+            )
+        case PushTable():
+            link = _index(event.segment, context.segments, "segment")
+            ticks = _duration_ticks(event.duration_s, context)
+            command = directed_push(link, float(event.force_n), event.direction_deg, ticks)
+        case WrenchTable():
+            command = _wrench(event, context)
+        case TiltTable() | TranslationTable():
+            command = _motion(event, context)
+        case ReferenceTable():
+            rad = math.radians(event.reference_deg)
+            command = events.ReferenceChange(_index(event.joint, context.joints, "joint"), rad)
+        case SensorFaultTable() | MotorFaultTable():
+            command = _part_fault(event, context)
+        case LoadTable():
+            command = _load(event, context)
+        case PlugTable():
+            command = _plug_command(event, context)
+        case ResolvedCommandTable():
+            command = _resolved_command(event.command, context)
+        case _:
+            assert_never(event)
+    return command
+
+
+def _resolved_command(text: str, context: EventContext) -> Command:
+    try:
+        command = events.command_of(json.loads(text))
+    except (ValueError, RecursionError) as error:
+        raise ResolutionError(
+            f"command: {error}; expected e.g. '[\"push\", 0, 20.0, 100]'"
+        ) from error
+    if isinstance(command, Attach) and command.board not in context.sockets:
+        raise ResolutionError(f"command: board {command.board} is not a socket; use a [[socket]]")
+    return command
+
+
+def _plug_command(event: PlugTable, context: EventContext) -> events.Plugging | Attach:
+    board = _index(event.joint, context.joints, "joint")
+    if event.module is None:
+        return events.Plug(board) if event.do == "plug" else events.Unplug(board)
+    if board not in context.sockets or context.read_module is None:
+        raise ResolutionError(f"module: {event.joint} is not a socket; declare one with [[socket]]")
+    try:
+        return Attach(board, context.read_module(event.module))
+    except ModuleError as error:
+        raise ResolutionError(f"module: {error}") from error
+
+
+def _point_m(event: WrenchTable | LoadTable, link: int, context: EventContext) -> float:
+    if event.point_m is None and link in context.sockets:
+        raise ResolutionError(
+            f"point_m: required for the socket {event.segment}, whose module varies"
+        )
+    return context.links[link].com_m if event.point_m is None else event.point_m
+
+
+def _wrench(event: WrenchTable, context: EventContext) -> events.Wrench:
+    link = _index(event.segment, context.segments, "segment")
+    at_m = _point_m(event, link, context)
+    components = float(event.forward_n), float(event.up_n), float(event.moment_nm)
+    if not any(components):
+        raise ResolutionError("forward_n: a wrench needs a non-zero forward_n, up_n or moment_nm")
+    amplitude = Amplitude(1.0, None, max(map(abs, components)))
+    _, stimulus = resolve_stimulus(event.stimulus, amplitude, unit="", folders=context.folders)
+    return events.Wrench(link, float(at_m), *components, stimulus)
+
+
+def _load(event: LoadTable, context: EventContext) -> Load:
+    link = _index(event.segment, context.segments, "segment")
+    at_m = _point_m(event, link, context)
+    mass_kg = event.mass_kg if event.do == "load" else -event.mass_kg
+    return Load(link, float(mass_kg), float(at_m), float(event.inertia_kg_m2))
+
+
+def _motion(event: TiltTable | TranslationTable, context: EventContext) -> events.SupportCommand:
+    """Convert a tilt or translation. Errors name the amplitude keys with their unit suffix."""
+    if isinstance(event, TiltTable):
+        unit, suffixes = "rad", ("_deg", "_deg_s")
+        amplitude = Amplitude(_rad(event.peak_to_peak_deg), _rad(event.velocity_deg_s))
+    else:
+        unit, suffixes = "m", ("_m", "_m_s")
+        amplitude = Amplitude(event.peak_to_peak_m, event.velocity_m_s)
+    try:
+        size, stimulus = resolve_stimulus(
+            event.stimulus, amplitude, unit=unit, folders=context.folders
+        )
+    except ResolutionError as error:
+        key, colon, reason = str(error).partition(":")
+        full_key = {"peak_to_peak": f"{key}{suffixes[0]}", "velocity": f"{key}{suffixes[1]}"}.get(
+            key, key
+        )
+        raise ResolutionError(f"{full_key}{colon}{reason}") from error
+    if isinstance(event, TiltTable):
+        return events.Tilt(size, stimulus)
+    return events.Translation(size, stimulus)
+
+
+def _rad(degrees: float | None) -> float | None:
+    return None if degrees is None else math.radians(degrees)
+
+
+def _link_actions(
+    event: CutTable | LinkFaultEventTable, tick: int, context: EventContext, number: int
+) -> list[tuple[int, Command]]:
+    """Return the start of a link fault and, if it has a duration, its end."""
+    pairs = directed_pairs(event.link, context.joints, context.adjacency, one_way=event.one_way)
+    values = {"cut": 1.0} if isinstance(event, CutTable) else link_parameters(event, context)
+    _check(change := events.LinkChange(pairs, values), context, "do")
+    if event.duration_s is None:
+        return [(tick, _permanent(change, protected=event.protected))]
+    ticks = require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
+    start, end = timed_fault(change, number, protected=event.protected)
+    return [(tick, start), (tick + ticks, end)]
+
+
+def _part_fault(event: SensorFaultTable | MotorFaultTable, context: EventContext) -> Command:
+    if isinstance(event, SensorFaultTable):
+        return _sensor_fault(event, context)
+    return _motor_fault(event, context)
+
+
+def _sensor_fault(event: SensorFaultTable, context: EventContext) -> events.SensorFault:
+    board = _index(event.joint, context.joints, "joint")
+    if event.sensor not in (*context.sensors[board], ALL):
+        raise ResolutionError(
+            f"sensor: {event.joint} has no {event.sensor}; choose from"
+            f" {', '.join(context.sensors[board])}"
+        )
+    amount = fault_amount(event.fault, event.sensor, event, tick_ms=context.tick_ms)
+    ticks = _fault_ticks(event, context)
+    kind = events.ProtectedSensorFault if event.protected else events.SensorFault
+    return kind(board, event.sensor, event.fault, amount, ticks)
+
+
+def _motor_fault(event: MotorFaultTable, context: EventContext) -> events.MotorFault:
+    board, share = _index(event.joint, context.joints, "joint"), 0.0
+    if event.fault == "weak":
+        share = WEAK_SHARE if event.share is None else float(event.share)
+    elif event.share is not None:
+        raise ResolutionError(f"share: does not apply to the fault {event.fault!r}; remove the key")
+    if event.duration_s is not None and event.fault == OK:
+        raise ResolutionError("duration_s: ok clears the faults for good; remove the key")
+    if event.duration_s is not None and not _duration_ticks(event.duration_s, context):
+        raise ResolutionError(
+            f"duration_s: {event.duration_s:g} s is too short; use at least"
+            f" {context.tick_ms / 1e3:g} s, or remove the key for a permanent fault"
+        )
+    ticks = _fault_ticks(event, context)
+    return events.MotorFault(board, event.fault, share, ticks, event.protected)
+
+
+def _fault_ticks(event: SensorFaultTable | MotorFaultTable, context: EventContext) -> int:
+    """Check how long a fault lasts, and return its duration; 0 if it is permanent."""
+    if event.protected and event.fault == OK:
+        raise ResolutionError("protected: ok is not a fault; remove the key")
+    return 0 if event.duration_s is None else max(1, _duration_ticks(event.duration_s, context))
+
+
+def _duration_ticks(duration_s: float, context: EventContext) -> int:
+    """Convert a duration that is stored in the command to ticks. Raises `ResolutionError`."""
+    ticks = require_whole_ticks(duration_s * 1e3, context.tick_ms, "duration_s")
+    if ticks > events.DURATION_TICKS_MAX:
+        limit_s = events.DURATION_TICKS_MAX * context.tick_ms / 1e3
+        raise ResolutionError(
+            f"duration_s: {duration_s:g} s is too long; use at most {limit_s:g} s"
+        )
+    return ticks
+
+
+def _index(name: str, names: Sequence[str], key: str) -> int:
+    if name not in names:
+        raise ResolutionError(f"{key}: unknown {key} {name!r}; choose from {', '.join(names)}")
+    return names.index(name)

@@ -1,0 +1,1 @@
+"""The controllers, election rules, programs and firmware that a scenario names."""

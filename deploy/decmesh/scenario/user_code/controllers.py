@@ -1,0 +1,251 @@
+"""Lookup and validation of the custom controllers and election rules that a scenario names.
+
+1. An unusable class is reported before anything starts, with the file and key that name it. The
+   check executes its file in a separate process (`controller_check`), but creates no instance.
+2. The caller may forbid the execution; the file is then only located.
+
+`my_module:MyServo` is the class `MyServo` in `my_module.py`. The file is searched for beside the
+scenario, beside the scenarios that it extends, in the working directory and on the Python path.
+"""
+
+import hashlib
+import re
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from importlib.machinery import PathFinder
+from pathlib import Path
+from typing import Annotated, Any, NamedTuple
+
+from pydantic import AfterValidator
+
+from decmesh.scenario.schema.params import are_valid
+from decmesh.scenario.settings import hint
+from decmesh.scenario.user_code.class_objects import replace_classes, source_of
+from decmesh.scenario.user_code.controller_check import (
+    ControllerInterface,
+    check_in_subprocess,
+    interface_problem,
+)
+from module_agent.custom.parameters import parameter_problem
+from module_agent.firmware.config import Source
+from module_agent.firmware.election.protocols import PROTOCOLS, NodeConfig
+
+
+def _validate_reference(text: str) -> str:
+    if re.fullmatch(r"([A-Za-z_]\w*\.)*[A-Za-z_]\w*:[A-Za-z_]\w*", text) is None:
+        raise ValueError(f"invalid class reference {text!r}; expected e.g. my_module:MyClass")
+    return text
+
+
+def _validate_protocol(text: str) -> str:
+    return _validate_reference(text) if ":" in text else text  # `find` reports an unknown name.
+
+
+def _validate_controllers(value: Any) -> Any:
+    match value:
+        case str():
+            _validate_reference(value)
+        case dict() if all(isinstance(reference, str) for reference in value.values()):
+            for reference in value.values():
+                _validate_reference(reference)
+        case _:
+            raise ValueError(
+                "must be a class, such as my_module:MyServo, or a table with one for each joint"
+            )
+    return value
+
+
+Reference = Annotated[str, AfterValidator(_validate_reference)]
+"""A reference to a custom class, such as `my_module:MyServo`."""
+ProtocolOrReference = Annotated[str, AfterValidator(_validate_protocol)]
+"""The name of a built-in election protocol, or a `Reference`."""
+ControllerReferences = Annotated[Any, AfterValidator(_validate_controllers)]
+"""One class for all boards, or a table of classes by joint."""
+
+
+SERVO, ELECTION = ControllerInterface("torque_nm", "seen"), ControllerInterface("vote", "now")
+
+
+class Controllers(NamedTuple):
+    """The custom classes that a scenario names, and the errors in them."""
+
+    sources: dict[str, Source]
+    """Sources by reference, such as `my_module:MyServo`."""
+    errors: list[str]
+    """Errors, each as `path: reason`."""
+
+
+MayImport = Callable[[Source], bool]
+"""A predicate that decides whether a file may be executed."""
+
+
+class _Use(NamedTuple):
+    """One use of a custom class in a scenario."""
+
+    path: str
+    """The scenario key that names the class."""
+    reference: str
+    interface: ControllerInterface
+    params: dict[str, Any]
+
+
+def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -> Controllers:
+    """Find and check every class that a scenario names, even if it has other errors.
+
+    Class objects in `tree` are replaced by their references. Raises `ScenarioError`.
+    """
+    objects = replace_classes(tree)
+    controllers = Controllers(
+        {}, [*_unknown_joints(tree), *_protocol_problems(tree), *_unused_params(tree)]
+    )
+    problems: dict[tuple[Source, ControllerInterface, str], str | None] = {}
+    for path, reference, interface, params in _uses(tree):
+        if reference in objects:
+            controllers.sources[reference] = source_of(reference, objects[reference])
+            if problem := interface_problem(objects[reference], interface, params):
+                controllers.errors.append(f"{path}: {objects[reference].__name__}: {problem}")
+            continue
+        module, _, _name = reference.partition(":")
+        file = _find_module(module, [*folders, Path.cwd()])
+        if file is None:
+            searched = ", ".join(map(str, dict.fromkeys(folders)))
+            fix = f"; write {reference.replace('.py:', ':')}" if module.endswith(".py") else ""
+            controllers.errors.append(
+                f"{path}: {module.replace('.', '/')}.py not found in {searched}, the working"
+                f" directory or the Python path{fix}"
+            )
+            continue
+        source = Source(reference, str(file), hashlib.sha256(file.read_bytes()).hexdigest())
+        controllers.sources[reference] = source
+        key = source, interface, repr(params)
+        if key not in problems:
+            usable = may_import(source) and are_valid(params)
+            problems[key] = check_in_subprocess(source, interface, params) if usable else None
+        if problems[key] is not None:
+            controllers.errors.append(f"{path}: {problems[key]}")
+    return controllers._replace(errors=list(dict.fromkeys(controllers.errors)))
+
+
+def reference_for(joint: str, board_reference: str | None, common: Any) -> str | None:
+    """Return a board's controller: from its own table, or else the scenario's `controller`."""
+    reference: str | None = board_reference or (
+        common.get(joint) if isinstance(common, dict) else common
+    )
+    return reference
+
+
+def _uses(tree: dict[str, Any]) -> Iterator[_Use]:
+    """Yield every use of a custom class, with the parameters that it gets there."""
+    election = _table(tree, "election")
+    uses = [
+        *_servo_uses(tree),
+        *(
+            _Use(f"election.{key}", election[key], ELECTION, _table(election, "params"))
+            for key in ("rule", "protocol")
+            if key in election
+        ),
+    ]
+    return (use for use in uses if isinstance(use.reference, str) and use.reference.count(":") == 1)
+
+
+def _servo_uses(tree: dict[str, Any]) -> Iterator[_Use]:
+    common, shared = tree.get("controller"), _table(tree, "params")
+    unused = (
+        {f"controller.{joint}": reference for joint, reference in common.items()}
+        if isinstance(common, dict)
+        else {"controller": common}
+    )
+    defaults = dict(unused)
+    for i, board in _boards(tree):
+        params = shared | _table(board, "params")
+        path = f"controller.{board.get('joint')}" if isinstance(common, dict) else "controller"
+        if "controller" in board:
+            yield _Use(f"board.{i}.controller", board["controller"], SERVO, params)
+        elif defaults.get(path) is not None:
+            unused.pop(path, None)
+            yield _Use(path, defaults[path], SERVO, params)
+    yield from (
+        _Use(path, reference, SERVO, shared)
+        for path, reference in unused.items()
+        if reference is not None
+    )
+
+
+def _unused_params(tree: dict[str, Any]) -> Iterator[str]:
+    common, any_custom = tree.get("controller"), False
+    for i, board in _boards(tree):
+        custom = reference_for(str(board.get("joint")), board.get("controller"), common)
+        custom = custom or board.get("source") or _table(board, "mcu").get("elf")
+        any_custom = any_custom or bool(custom)
+        if board.get("params") and not custom:
+            yield (
+                f"board.{i}.params: only a custom controller or a step board takes parameters; set"
+                f" board.{i}.controller, or use board.{i}.servo for the built-in one"
+            )
+    if tree.get("params") and not any_custom:
+        yield "params: no board has a custom controller; for the election, use election.params"
+
+
+def _protocol_problems(tree: dict[str, Any]) -> Iterator[str]:
+    """Check the choice of protocol, and the parameters of a built-in one."""
+    election = _table(tree, "election")
+    name, params = election.get("protocol", "max-consensus"), _table(election, "params")
+    if "rule" in election:
+        if "protocol" in election:
+            yield "election.protocol: cannot be combined with election.rule; remove one of them"
+    elif isinstance(name, str) and name.count(":") != 1:
+        if name not in PROTOCOLS:
+            suggestion = hint(name, [*PROTOCOLS, "my_module:MyRule"])
+            yield f"election.protocol: unknown protocol {name!r:.40}; {suggestion}"
+        elif params and are_valid(params) and (problem := _built_in_problem(name, params)):
+            yield f"election.params: {name}: {problem}"
+
+
+def _built_in_problem(name: str, params: dict[str, Any]) -> str | None:
+    problem = parameter_problem(PROTOCOLS[name], params)
+    if problem is None:
+        try:
+            PROTOCOLS[name](NodeConfig(0, 1, ()), **params)
+        except ValueError as error:
+            return str(error)
+    return problem
+
+
+def _table(tree: dict[str, Any], key: str) -> dict[str, Any]:
+    """Return a nested table, or an empty one if it is missing or invalid."""
+    table = tree.get(key)
+    return table if isinstance(table, dict) else {}
+
+
+def _boards(tree: dict[str, Any]) -> list[tuple[int, dict[str, Any]]]:
+    boards = tree.get("board")
+    listed = enumerate(boards if isinstance(boards, list) else [])
+    return [(i, board) for i, board in listed if isinstance(board, dict)]
+
+
+def _unknown_joints(tree: dict[str, Any]) -> Iterator[str]:
+    """Yield an error for each unknown joint in the `controller` table."""
+    boards, common = tree.get("board"), tree.get("controller")
+    if isinstance(common, dict) and isinstance(boards, list):
+        joints = [board.get("joint") for board in boards if isinstance(board, dict)]
+        for joint in common:
+            if joint not in joints:
+                choices = ", ".join(map(str, joints))
+                yield f"controller.{joint}: unknown joint; choose from {choices}"
+
+
+def _find_module(module: str, folders: Sequence[Path]) -> Path | None:
+    """Return a module's file from one of the folders or the Python path, or None."""
+    for folder in folders:
+        path = folder.joinpath(*module.split(".")).with_suffix(".py")
+        if path.is_file():
+            return path.resolve()
+    search_path: Sequence[str] | None = sys.path
+    parts, spec = module.split("."), None
+    for end in range(len(parts)):
+        spec = PathFinder.find_spec(".".join(parts[: end + 1]), search_path)
+        if spec is None:
+            return None
+        search_path = spec.submodule_search_locations
+    origin = "" if spec is None else spec.origin or ""
+    return Path(origin) if origin.endswith(".py") else None

@@ -1,0 +1,45 @@
+"""Construction of built-in or custom election rules for graphs that have no scenario."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from decmesh.scenario.schema.params import checked_params
+from decmesh.scenario.user_code import controllers
+from module_agent.custom.sandbox import SandboxedRule
+from module_agent.firmware.config import Source
+from module_agent.firmware.controller import ElectionRule
+from module_agent.firmware.election.protocols import PROTOCOLS, NodeConfig
+from protocol.robot.scenario import ScenarioError
+
+
+@dataclass(frozen=True, slots=True)
+class RuleFactory:
+    """A validated protocol with its parameters. It can be pickled for worker processes."""
+
+    name: str
+    params: Mapping[str, Any]
+    source: Source | None
+    """The file of a custom class; None for a built-in protocol."""
+
+    def __call__(self, node: NodeConfig) -> ElectionRule:
+        """Build the rule of one board. A custom rule's `vote` may raise `FaultError`."""
+        if self.source is None:
+            return PROTOCOLS[self.name](node, **self.params)
+        return SandboxedRule(self.source, node, self.params)
+
+
+def rule_factory(
+    name: str, params: Mapping[str, Any] | None = None, folders: Sequence[Path] = (Path(),)
+) -> RuleFactory:
+    """Find and validate a built-in protocol or a `module:Class`. Raises `ScenarioError`."""
+    try:
+        params = checked_params(dict(params or {}))
+    except ValueError as error:
+        raise ScenarioError(f"{name}: {error}") from error
+    tree = {"election": {"protocol": name, "params": params}}
+    custom = controllers.find(tree, folders, lambda _source: True)
+    if custom.errors:
+        raise ScenarioError("\n".join(line.partition(": ")[2] for line in custom.errors))
+    return RuleFactory(name, params, custom.sources.get(name))

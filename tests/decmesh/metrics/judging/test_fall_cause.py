@@ -1,0 +1,79 @@
+"""The faults of a run, and the cause of a fall in every output."""
+
+from dataclasses import replace
+
+import pytest
+
+from decmesh.live.finished_runs import outcome_view
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.injected.faults import faults
+from decmesh.metrics.judging.fall_cause import fall_cause
+from decmesh.recording.reading import read_recording
+from decmesh.report.opening import opening
+from decmesh.report.runs import analyse_recording
+from protocol.robot.events import Admission, Departure, LinkChange, Push, ReferenceChange
+from tests.commands import decmesh
+from tests.decmesh.recordings import run
+
+KNEE_HIP = ((1, 2), (2, 1))
+
+
+def with_events(*events, scenario="paper", ending="fell"):
+    return replace(
+        run(scenario, "run.duration_s=4", "event=[]"), events=list(events), ending=ending
+    )
+
+
+def descriptions(trajectory):
+    return [fault.describe(trajectory) for fault in faults(trajectory)]
+
+
+@pytest.mark.slow
+def test_terminal_banner_and_report_name_the_same_cause(tmp_path):
+    """Unplugging the knee also partitions the network, which is the later event."""
+    unplug = 'event=[{at_s=0.1, do="unplug", joint="knee"}]'
+    result = decmesh("run", "hotplug-limp", "--twin", "--set", unplug, "--out", str(tmp_path / "r"))
+    cause = "knee had had no board since 0.10 s and was limp"
+    recording = read_recording(tmp_path / "r")
+    assert cause in result.stderr
+    assert cause in " ".join(result.stdout.split())
+    assert outcome_view(RunAnalysis(recording)).cause == cause
+    assert opening(analyse_recording(recording, "r"), several=False).warnings[0].endswith(cause)
+
+
+def test_a_fall_names_the_latest_faults_but_no_old_ones_or_commands():
+    fell = with_events(
+        (100, Push(2, 10.0, 100)),
+        (2000, Departure(1, "unplugged")),
+        (2500, Admission(1, 2)),
+        (3000, LinkChange(KNEE_HIP, {"cut": 1.0})),
+        (3500, ReferenceChange(2, 0.1)),
+    )
+    assert fall_cause(fell) == "preceded by knee-hip cut (from 3 s), knee unplugged (2 s to 2.5 s)"
+    assert fall_cause(replace(fell, ending="complete")) == fall_cause(with_events()) == ""
+
+
+def test_further_faults_before_a_fall_are_counted():
+    fell = with_events(*((3000 + 100 * i, Push(2, 10.0, 50)) for i in range(5)))
+    assert fall_cause(fell).startswith("preceded by push on trunk +10 N (3.4 s to 3.45 s), ")
+    assert fall_cause(fell).endswith(" and 2 more")
+
+
+def test_a_cut_does_not_split_a_constant_loss():
+    cut, healed = (LinkChange(KNEE_HIP, {"cut": value}) for value in (1.0, 0.0))
+    assert descriptions(with_events((1000, cut), (1500, healed), scenario="lossy")) == [
+        "all links: loss 0.2 (from the start)",
+        "knee-hip cut (1 s to 1.5 s)",
+    ]
+
+
+def test_a_time_range_keeps_the_start_of_an_earlier_fault():
+    whole = with_events((100, Push(2, 10.0, 100)), (500, Departure(2, "died")))
+    assert descriptions(whole.rows(slice(1000, 2000))) == ["hip died (from 0.5 s)"]
+
+
+@pytest.mark.parametrize(
+    ("why", "expected"), [("unplugged", []), ("silent", ["neck timed out (from 1 s)"])]
+)
+def test_detaching_a_module_is_not_a_fault(why, expected):
+    assert descriptions(with_events((1000, Departure(3, why)), scenario="add-module")) == expected

@@ -1,0 +1,86 @@
+"""The tipping margin of the foot, computed from the recording of a run."""
+
+from functools import cache
+
+import numpy as np
+import pytest
+
+from decmesh.launch.twin import Twin
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.posture.foot_margin import cop_m, foot_margin, margin_m
+from decmesh.recording.trajectory import Trajectory, trajectory
+from decmesh.scenario.load import load
+from protocol.wire.frames import Observation, decode
+
+SOLE = ("board.0.foot.ahead_m=0.2", "board.0.foot.behind_m=0.06")
+PUSH = "event=[{at_s=0.2, do='push', segment='trunk', force_n=-300.0}]"
+
+
+@cache
+def run_with_plate(*settings: str) -> tuple[Trajectory, tuple[float, ...]]:
+    """Return a run and the centre of pressure that the force plate measured in each tick."""
+    scenario = load("paper", ["run.duration_s=0.4", *settings])
+    twin = Twin(scenario)
+    records, plate_m = [], []
+    for record in twin.run():
+        records.append(record)
+        plate_m.append(twin.lockstep.plant.body.foot_cop_m)
+    run = trajectory(scenario, records, twin.lockstep.plant.outcome(1.0))
+    return run, tuple(plate_m[-run.ticks :])
+
+
+def test_without_a_foot_there_is_no_margin() -> None:
+    run, _ = run_with_plate()
+    assert margin_m(run) is None
+    assert foot_margin(run) is None
+    assert RunAnalysis(run).summary["foot"] is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stiffness", [0.0, 200.0])
+def test_centre_of_pressure_matches_the_force_plate(stiffness: float) -> None:
+    """The margin uses the previous tick's force, which causes an error below a millimetre."""
+    run, plate_m = run_with_plate(*SOLE, f"board.0.passive.stiffness_nm_rad={stiffness}")
+    error_m = np.abs(cop_m(run) - np.array(plate_m))[20:]
+    assert error_m.max() < 1e-3
+    assert np.abs(np.array(plate_m)).max() > 5e-3
+
+
+def test_the_margin_is_to_the_nearest_edge() -> None:
+    run, _ = run_with_plate(*SOLE)
+    margins = margin_m(run)
+    assert margins is not None
+    cop = cop_m(run)
+    assert (margins == np.minimum(0.2 - cop, 0.06 + cop)).all()
+    margin = foot_margin(run)
+    assert margin is not None
+    assert margin.margin_min_m == margins.min() > 0.0
+    assert margin.tipping_ticks == 0
+
+
+def test_tipping_push_gives_tipping_ticks_and_zero_margin() -> None:
+    run, _ = run_with_plate(*SOLE, PUSH)
+    margins = margin_m(run)
+    assert margins is not None
+    margin = foot_margin(run)
+    assert margin is not None
+    assert margin.margin_min_m == pytest.approx(0.0, abs=1e-9)
+    assert margin.tipping_ticks == (margins < 1e-9).sum() > 0
+    assert RunAnalysis(run).summary["foot"] == margin._asdict()
+
+
+def test_margin_is_unknown_while_the_ankle_is_braked() -> None:
+    settings = ("event=[{at_s=0.2, do='unplug', joint='ankle'}]", "unattended.how=braked")
+    run, _ = run_with_plate(*SOLE, *settings)
+    margins = margin_m(run)
+    assert margins is not None
+    assert np.isfinite(margins[:200]).all()
+    assert np.isnan(margins[200:]).all()
+
+
+def test_ankle_observation_contains_the_centre_of_pressure() -> None:
+    twin = Twin(load("paper", ["run.duration_s=0.05", *SOLE]))
+    for _ in range(40):
+        twin.tick()
+    observation = decode(Observation, next(iter(twin.lockstep.open()))[1])
+    assert observation.readings.foot_cop_m == twin.lockstep.plant.body.foot_cop_m != 0.0

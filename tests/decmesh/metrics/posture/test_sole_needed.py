@@ -1,0 +1,63 @@
+"""The inverse dynamics agree with the plant's force plate, however the ankle is held."""
+
+import numpy as np
+import pytest
+
+from decmesh.launch.twin import Twin
+from decmesh.metrics.posture.ground_reaction import ground_reaction
+from decmesh.metrics.posture.sole_needed import sole_needed
+from decmesh.scenario.load import load
+from tests.decmesh import recordings
+
+SHORT = "run.duration_s=0.4"
+MOVE = 'stimulus={kind="raised-cosine", out_s=0.2}'
+UNPLUG = 'event=[{at_s=0.1, do="unplug", joint="ankle"}]'
+PUSH = 'event=[{at_s=0.1, do="push", segment="trunk", force_n=-80, duration_s=0.1}]'
+WRENCH = 'segment="thigh", point_m=0.4, forward_n=30, up_n=90, moment_nm=5'
+CASES = {
+    "tree": ("two-arms",),
+    "push": ("paper", PUSH),
+    "braked": ("knee-out", UNPLUG),
+    "passive": ("hotplug-limp", UNPLUG),
+    "tilt": ("paper", f'event=[{{at_s=0.1, do="tilt", peak_to_peak_deg=4, {MOVE}}}]'),
+    "translation": (
+        "paper",
+        f'event=[{{at_s=0.1, do="translation", peak_to_peak_m=0.05, {MOVE}}}]',
+    ),
+    "wrench": ("paper", f'event=[{{at_s=0.1, do="wrench", {WRENCH}, {MOVE}}}]'),
+    "load": ("paper", 'event=[{at_s=0.1, do="load", segment="trunk", mass_kg=15, point_m=0.3}]'),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", CASES)
+def test_the_needed_sole_is_the_range_of_the_force_plate(case):
+    name, *settings = *CASES[case], SHORT
+    twin = Twin(load(name, settings))
+    body = twin.lockstep.plant.body
+    plate = [(body.foot_force_n, body.foot_cop_m) for record in twin.run() if record.tick >= 0]
+    force_n, cop_m = np.array(plate).T
+    run = recordings.run(name, *settings)
+    ankle_nm, normal_n = ground_reaction(run)
+    smooth = np.ones(run.ticks, bool)
+    smooth[99:101] = case not in ("braked", "load")
+    assert normal_n[smooth] == pytest.approx(force_n[smooth], abs=0.5)
+    assert (-ankle_nm / normal_n)[smooth] == pytest.approx(cop_m[smooth], abs=1e-3)
+    expected_m = max(0.0, cop_m[smooth].max()), max(0.0, -cop_m[smooth].min())
+    assert sole_needed(run) == pytest.approx((*expected_m, 0), abs=1e-3)
+
+
+@pytest.mark.parametrize(("factor", "same_motion"), [(1.02, True), (0.9, False)])
+def test_the_needed_sole_is_the_smallest_that_leaves_the_motion_unchanged(factor, same_motion):
+    bolted = recordings.run("paper", SHORT, PUSH)
+    ahead_m, behind_m, _ = (factor * length for length in sole_needed(bolted))
+    sole = f"board.ankle.foot={{ahead_m={ahead_m}, behind_m={behind_m}}}"
+    with_sole = recordings.run("paper", SHORT, PUSH, sole)
+    assert (with_sole.state_sha256 == bolted.state_sha256) == same_motion
+    assert (sole_needed(with_sole).behind_m <= behind_m) == same_motion
+
+
+def test_a_time_range_includes_a_push_that_began_before_it():
+    run = recordings.run("paper", PUSH, SHORT)
+    part = ground_reaction(run.rows(slice(150, 250)))
+    assert part.ankle_nm == pytest.approx(ground_reaction(run).ankle_nm[150:250])
