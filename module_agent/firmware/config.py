@@ -278,7 +278,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
 
 def _on_two_legs(config: BoardConfig, scenario: Scenario) -> BoardConfig:
     """Make a board a holder, or give it its place in a leg, if the robot has two."""
-    if scenario.body is None:
+    if not scenario.has_two_legs:
         return config
     leg = next((leg for leg in scenario.legs if config.index in leg), None)
     if leg is None:

@@ -237,7 +237,7 @@ def _feet(scenario: Scenario, optional: Sequence[Any]) -> tuple[FootState | None
     """Decode the last field of a record, which only a run with free feet has."""
     if not optional:
         return None, None
-    if scenario.body is None:
+    if not scenario.has_two_legs:
         return FootState._make(*optional), None
     return None, Stance.from_row(*optional)
 

@@ -224,6 +224,11 @@ class Scenario(
         custom = map(self.joints.index, (*self.rig.commands, *self.rig.firmware))
         return frozenset(i for i in custom if self.boards[i].step is None)
 
+    @property
+    def has_two_legs(self) -> bool:
+        """Whether the robot has two legs in 3D, and not the planar body."""
+        return self.body is not None
+
     @cached_property
     def has_step_boards(self) -> bool:
         """Whether the boards have their own CAN protocol. Either all of them do, or none."""
@@ -411,7 +416,7 @@ def _parent_conflicts(scenario: Scenario) -> Iterator[str]:
         if board.parent is not None and board.parent >= i:
             yield f"board.{i}.parent: board {board.parent} must be listed before its child"
             return
-        if board.parent == GROUND and scenario.body is None:
+        if board.parent == GROUND and not scenario.has_two_legs:
             yield f"board.{i}.parent: a second chain needs a body with two legs"
             return
     for i, neighbours in enumerate(scenario.structure.adjacency):

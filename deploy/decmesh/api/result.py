@@ -252,7 +252,7 @@ class Result:
     @cached_property
     def legs(self) -> dict[str, LegResult]:
         """The elections and the foot of the `left` and the `right` leg; empty with one leg."""
-        if self.scenario.body is None:
+        if not self.scenario.has_two_legs:
             return {}
         return {
             side: LegResult(
@@ -268,7 +268,7 @@ class Result:
 
     def _one_election(self, analysis: RunAnalysis, name: str) -> RunAnalysis:
         """Return `analysis`, unless None would wrongly mean that elections are disabled."""
-        if self.scenario.body is not None and self.scenario.election.enabled:
+        if self.scenario.has_two_legs and self.scenario.election.enabled:
             raise ValueError(f'each of two legs has its own election; use legs["left"].{name}')
         return analysis
 
@@ -340,7 +340,7 @@ class Result:
         from decmesh.plots.figures import STYLE, stacked_figure  # noqa: PLC0415 - as above
 
         with style.context(["default", STYLE]):
-            if self.scenario.body is not None:
+            if self.scenario.has_two_legs:
                 return motion_figure(biped_motion(self.ticks))
             return stacked_figure([("", self.ticks)], strip=self.scenario.election.enabled)
 

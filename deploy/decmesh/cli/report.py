@@ -183,7 +183,7 @@ def _write_motion(
         return files
     with ExitStack() as stack:
         run, picture = recording.trajectory, None
-        if run.scenario.body is not None:
+        if run.scenario.has_two_legs:
             if (backend := working_backend()) is None:
                 log(NO_OPENGL)
             picture = stack.enter_context(biped_picture(run, shapes, backend))

@@ -83,7 +83,7 @@ def verify(text: str, file: Path) -> Verdicts:
     )
     retain_freed_memory()
     parts = verify_parts(scenario, verification)  # The scenario usually has one of these sets.
-    return Verdicts(verification.standing(scenario), parts, two_legs=scenario.body is not None)
+    return Verdicts(verification.standing(scenario), parts, two_legs=scenario.has_two_legs)
 
 
 def tuned_verdicts(result: TuningResult) -> Verdicts:

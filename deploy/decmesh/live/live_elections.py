@@ -54,7 +54,7 @@ class LiveElections:
         first = self._boards.start
         self._neighbours = [[i - first for i in scenario.adjacency[own]] for own in self._boards]
         """In the order of each board's receipts, which includes the other ankle."""
-        scenario = leg_scenario(scenario, leg) if scenario.body else scenario
+        scenario = leg_scenario(scenario, leg) if scenario.has_two_legs else scenario
         self.cells: deque[EpochCell] = deque(maxlen=CELLS_KEPT)
         self.failed = 0
         """Failed elections so far."""

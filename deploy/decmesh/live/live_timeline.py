@@ -66,7 +66,7 @@ class LiveTimeline:
                 return "No election has been recorded yet."
             if not scenario.election.enabled:
                 return "Elections are disabled; all joints move at once."
-            sides = SIDES if scenario.body else ("",)
+            sides = SIDES if scenario.has_two_legs else ("",)
             return [
                 ElectionTotals(side, leg.failed, leg.figures())
                 for side, leg in zip(sides, self._elections, strict=True)
@@ -86,7 +86,7 @@ class LiveTimeline:
             return {
                 "setup": timeline_setup(scenario),
                 "behind": behind,
-                **({"legs": legs} if scenario.body else planar),
+                **({"legs": legs} if scenario.has_two_legs else planar),
                 "cells": _cells_from(elections, first),
                 "mcu_peak": loads and loads.peak,
                 "mcu": loads.points(request.numbers.get("mcu_from", 0)) if loads else [],

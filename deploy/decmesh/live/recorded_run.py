@@ -69,7 +69,7 @@ class RecordedRun:
         self.recording = recording
         self.analysis = RunAnalysis(recording)
         self.run = recording.trajectory
-        self.two_legs = self.run.scenario.body is not None
+        self.two_legs = self.run.scenario.has_two_legs
         self.pairs = all_pairs(self.run.scenario.adjacency)
         self._faults = {pair: list(link_faults(self.run, pair)) for pair in self.pairs}
 
@@ -313,7 +313,7 @@ def _references_rad(run: Trajectory) -> Floats:
 
 def _motion_lines(run: Trajectory) -> list[Floats]:
     """Return the plotted segment angles, control errors and torques, each (T, lines)."""
-    count, two_legs = len(run.joints), run.scenario.body is not None
+    count, two_legs = len(run.joints), run.scenario.has_two_legs
     lines, present = plotted_boards(count, two_legs=two_legs), run.state > 0
     segments = plotted_segments(count, two_legs=two_legs)
     errors_rad = np.abs(run.controlled_rad - _references_rad(run))

@@ -80,7 +80,7 @@ def measure_names(scenario: Scenario) -> list[str]:
 
 def wall_measure_names(scenario: Scenario) -> list[str]:
     """Return the names of the further measures of a run whose boards are processes."""
-    prefixes = ["", *(f"{side}_" for side in SIDES if scenario.body)]
+    prefixes = ["", *(f"{side}_" for side in SIDES if scenario.has_two_legs)]
     return [prefix + name for prefix in prefixes for name in WALL_MEASURES]
 
 
@@ -88,7 +88,7 @@ def part_measure_names(scenario: Scenario) -> list[str]:
     """Return the names of the measures of a scenario's controlled variables and of each leg."""
     upright_rad = np.zeros((1, len(scenario.boards)))
     variables = [variable.name for variable in variables_of(scenario, upright_rad)]
-    if scenario.body is None:
+    if not scenario.has_two_legs:
         return [*variable_measure_names(variables)]
     sided = variables[len(scenario.holders) :]
     planar = [split_side(name)[1] for name in sided]
@@ -102,7 +102,7 @@ def hardware_measure_names(scenario: Scenario) -> list[str]:
     return [
         *(MCU_MEASURES if scenario.emulated else ()),
         *(BUS_MEASURES if scenario.bus else ()),
-        *(STANCE_MEASURES if scenario.body else ()),
+        *(STANCE_MEASURES if scenario.has_two_legs else ()),
     ]
 
 

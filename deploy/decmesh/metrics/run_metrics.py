@@ -92,7 +92,7 @@ class RunMetrics:
     @cached_property
     def legs(self) -> dict[str, Self]:
         """The planar analysis of the `left` and the `right` leg; empty for a planar robot."""
-        if self.trajectory.scenario.body is None:
+        if not self.trajectory.scenario.has_two_legs:
             return {}
         views = leg_views(self.recording or self.trajectory)
         legs = {side: type(self)(view) for side, view in views.items()}
@@ -223,7 +223,7 @@ class RunMetrics:
     @cached_property
     def feet(self) -> dict[str, FootMotion]:
         """The tilt and shift of the `left` and the `right` foot; empty for a planar robot."""
-        sides = SIDES if self.trajectory.scenario.body else ()
+        sides = SIDES if self.trajectory.scenario.has_two_legs else ()
         return {side: foot_motion(self.trajectory, leg) for leg, side in enumerate(sides)}
 
     @cached_property

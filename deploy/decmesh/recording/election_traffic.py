@@ -42,7 +42,9 @@ class ElectionTrafficBuilder:
         self._scenario, self._ticks = scenario, ticks
         self._width = 2 * len(scenario.legs)
         self._totals = ColumnBuffer(np.int64, self._width)
-        self._adjacency = scenario.structure.adjacency if scenario.body else scenario.adjacency
+        self._adjacency = (
+            scenario.structure.adjacency if scenario.has_two_legs else scenario.adjacency
+        )
         self._open: dict[int, list[int]] = {}
         """Messages and bytes of the epochs that may continue in the next chunk."""
         self._previous = [NO_FRAME] * len(scenario.boards)

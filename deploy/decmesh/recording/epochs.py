@@ -95,7 +95,7 @@ def epochs(trajectory: Trajectory, *, follows_lag: bool = True) -> Epochs | None
     as in the stored messages of release 0.3.0.
     """
     election = trajectory.scenario.election
-    if not election.enabled or trajectory.scenario.body is not None:
+    if not election.enabled or trajectory.scenario.has_two_legs:
         return None
     numbers = epoch_numbers(trajectory)
     in_realtime = partial(_in_realtime, follows_lag=follows_lag)

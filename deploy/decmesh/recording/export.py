@@ -65,7 +65,7 @@ def tables(
         if elections is not None:
             for rows in blocks(len(elections.number), size):
                 yield dict(_epochs(elections, run.joints, rows))
-        for leg, side in enumerate(SIDE_NAMES if run.scenario.body else ()):
+        for leg, side in enumerate(SIDE_NAMES if run.scenario.has_two_legs else ()):
             if (in_leg := leg_recording(recording, leg).epochs) is not None:
                 for rows in blocks(len(in_leg.number), size):
                     sides = np.full(rows.stop - rows.start, side, "U5")
@@ -152,7 +152,7 @@ def _events(recording: Recording) -> Table:
         **{
             name: sparse([fields.get(name) for fields in named_fields], fill)
             for name, fill in EVENT_COLUMNS.items()
-            if name != SIDEWAYS or run.scenario.body is not None
+            if name != SIDEWAYS or run.scenario.has_two_legs
         },
         "event_json": np.array([json.dumps(values_of(event)) for _, event in events], np.str_),
     }

@@ -10,7 +10,7 @@ from protocol.robot.scenario import Scenario
 
 def feet_columns(scenario: Scenario) -> dict[str, int]:
     """Return the name and the width of a scenario's column; nothing if its foot is fixed."""
-    if scenario.body is not None:
+    if scenario.has_two_legs:
         return {"stance": STANCE_COLUMNS}
     return {"foot": len(FootState._fields)} if scenario.run.free_foot else {}
 

@@ -48,7 +48,7 @@ def leg_views(run: Trajectory | Recording) -> dict[str, Trajectory | Recording]:
     scenario = (run.trajectory if isinstance(run, Recording) else run).scenario
     return {
         side: leg_recording(run, leg) if isinstance(run, Recording) else leg_trajectory(run, leg)
-        for leg, side in enumerate(SIDES if scenario.body else ())
+        for leg, side in enumerate(SIDES if scenario.has_two_legs else ())
     }
 
 

@@ -35,7 +35,7 @@ class ReportedRun:
     @property
     def two_legs(self) -> bool:
         """Whether the robot has two legs."""
-        return self.scenario.body is not None
+        return self.scenario.has_two_legs
 
     @property
     def scenario(self) -> Scenario:

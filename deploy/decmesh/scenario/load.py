@@ -165,7 +165,7 @@ def event_context_of(scenario: Scenario) -> EventContext:
         arithmetic=scenario.run.arithmetic,
         sockets=scenario.sockets,
         read_module=lambda keys: read_module(keys, tick_ms),
-        two_legs=scenario.body is not None,
+        two_legs=scenario.has_two_legs,
     )
 
 

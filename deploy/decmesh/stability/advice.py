@@ -51,7 +51,7 @@ class LegStability(NamedTuple):
 
 def least_stable_leg(scenario: Scenario, apply: Apply) -> LegStability:
     """Analyse each of two legs as a planar robot, and return the one with the worse verdicts."""
-    if scenario.body is None:
+    if not scenario.has_two_legs:
         return LegStability(BOTH_LEGS, scenario, stability_with_advice(scenario, apply))
 
     if (hindrance := starved_control_link(scenario)) is not None:
@@ -79,7 +79,7 @@ def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
 
     With two legs, the result is that of `least_stable_leg`.
     """
-    if scenario.body is not None:
+    if scenario.has_two_legs:
         return least_stable_leg(scenario, apply).result
     result = with_cut_fixes(scenario, stability(scenario), apply)
     robot, to_robot = fixed_robot(without_bus(scenario)), partial(_without_sockets, apply)

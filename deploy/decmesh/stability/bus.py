@@ -129,7 +129,7 @@ def without_bus(scenario: Scenario) -> Scenario:
 
 def _board_key(scenario: Scenario, board: int) -> str:
     """Return a board's key for `--set`. With two legs, a number would select a planar board."""
-    return f"board.{board if scenario.body is None else scenario.joints[board]}"
+    return f"board.{board if not scenario.has_two_legs else scenario.joints[board]}"
 
 
 def delay_overrides(scenario: Scenario) -> tuple[str, ...]:

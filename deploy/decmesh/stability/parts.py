@@ -57,7 +57,7 @@ def typical_tables(scenario: Scenario) -> list[PartTables]:
 def add_typical_parts(tree: dict[str, Any], scenario: Scenario) -> None:
     """Write typical parts into the tables from which `scenario` was resolved."""
     missing = typical_tables(scenario)
-    if scenario.body is not None:
+    if scenario.has_two_legs:
         by_joint = dict(zip(scenario.joints, missing, strict=True))
         missing = [_add_to_legs(tree["body"], joint, by_joint) for joint in PITCH_JOINTS]
     for board, tables in zip(tree["board"], missing, strict=True):

@@ -25,7 +25,7 @@ def planar_robots(scenario: Scenario) -> dict[str, Scenario]:
 
     A scenario with one leg is returned as it is.
     """
-    if scenario.body is None:
+    if not scenario.has_two_legs:
         return {BOTH_LEGS: scenario}
     left, right = (planar_robot(scenario, leg) for leg in range(len(SIDES)))
     return {BOTH_LEGS: left} if left == right else {"the left leg": left, "the right leg": right}
@@ -33,7 +33,7 @@ def planar_robots(scenario: Scenario) -> dict[str, Scenario]:
 
 def fault_free_robots(scenario: Scenario) -> dict[str, Scenario]:
     """Return `planar_robots` for an analysis that ignores events."""
-    return planar_robots(scenario if scenario.body is None else replace(scenario, events=()))
+    return planar_robots(scenario if not scenario.has_two_legs else replace(scenario, events=()))
 
 
 def planar_robot(scenario: Scenario, leg: int) -> Scenario:

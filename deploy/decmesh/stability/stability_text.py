@@ -70,7 +70,7 @@ def failures(scenario: Scenario, result: Stability) -> list[str]:
 
 def scope_note(scenario: Scenario, legs: str) -> str:
     """Return what the planar verdicts cover; `legs` names the legs that were analysed."""
-    if scenario.body is None:
+    if not scenario.has_two_legs:
         return (
             "scope: the verdicts assume that both legs fail alike; for a fault in one leg, use"
             " --legs 2 with decmesh import or new"

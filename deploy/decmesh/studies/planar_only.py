@@ -6,7 +6,7 @@ from protocol.robot.scenario import Scenario, ScenarioError
 
 def planar(scenario: Scenario, feature: str) -> Scenario:
     """Return a scenario with one leg. Raises `ScenarioError` for one with two."""
-    if scenario.body is not None:
+    if scenario.has_two_legs:
         raise ScenarioError(
             f"{scenario.name}: {feature} is not supported with two legs; {TO_ONE_LEG}"
         )

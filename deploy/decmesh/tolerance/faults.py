@@ -218,7 +218,7 @@ def searched_faults(board: BoardSettings, sensor: SensorName) -> tuple[FaultKind
 
 def push_target(scenario: Scenario) -> Target:
     """Return the heaviest segment, which is the trunk of a humanoid."""
-    if scenario.body is not None:
+    if scenario.has_two_legs:
         return Target("push", SEGMENTS[-1], direction_deg=0)
     board = max(scenario.built_in, key=lambda board: (scenario.boards[board].link.mass_kg, board))
     return Target("push", scenario.link_names[board])

@@ -100,13 +100,13 @@ def _interval_ticks(scenario: Scenario) -> int:
 
 def _states(run: Trajectory) -> Floats:
     interval = _interval_ticks(run.scenario)
-    stance = [] if run.scenario.body is None else [stance_states(run, interval)]
+    stance = [] if not run.scenario.has_two_legs else [stance_states(run, interval)]
     return np.hstack([run.angles_rad[::interval], run.rates_rad_s[::interval], *stance])
 
 
 def _tolerances(scenario: Scenario) -> Floats:
     joints = np.repeat([ANGLE_RAD, RATE_RAD_S], len(scenario.boards))
-    return joints if scenario.body is None else np.concatenate([joints, STANCE_TOLERANCES])
+    return joints if not scenario.has_two_legs else np.concatenate([joints, STANCE_TOLERANCES])
 
 
 def _matches(state: Floats, expected: tuple[float, ...], tolerances: Floats) -> bool:

@@ -40,7 +40,7 @@ def without_initial_velocity(scenario: Scenario) -> Scenario:
 
 def first_motion_tick(run: Trajectory) -> int | None:
     """Return the first tick at whose start a joint moves; None if none ever does."""
-    if run.scenario.body is None:
+    if not run.scenario.has_two_legs:
         return _first_tick(np.abs(run.rates_rad_s) > REST_RAD_S)
     segments_rad = run.orientations_rad[:, : run.scenario.holders.start]
     pitching = np.abs(segments_rad - segments_rad[0]) > SEGMENT_REST_RAD
@@ -68,7 +68,7 @@ def hits_only_holders(plan: Plan, scenario: Scenario) -> bool:
 def only_amplifies(plan: Plan, scenario: Scenario) -> bool:
     """Return whether any motion that a plan causes at rest grows from the settling of the soles."""
     disturbs = any(fault.target.kind in DISTURBING_KINDS for fault in plan.faults)
-    return scenario.body is not None and not disturbs
+    return scenario.has_two_legs and not disturbs
 
 
 def moves_at_once(moves_from: int | None, tick_s: float) -> bool:

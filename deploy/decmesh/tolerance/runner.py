@@ -85,7 +85,7 @@ class PlanRunner:
                 plan: outcome
                 for plan, outcome in passed.items()
                 if not only_amplifies(plan, scenario)
-                and (scenario.body is None or not moves_at_once(fault_free[plan], tick_s))
+                and (not scenario.has_two_legs or not moves_at_once(fault_free[plan], tick_s))
             }
         )
         for plan, outcome in passed.items():

@@ -57,7 +57,7 @@ class Subject:
     @property
     def lowest_joint(self) -> str:
         """The name of the first board in overrides. With two legs, it means both ankles."""
-        if self.scenario.body is None:
+        if not self.scenario.has_two_legs:
             return self.scenario.joints[0]
         return str(self._source.tree["board"][0]["joint"])
 

@@ -184,7 +184,7 @@ def _simulate(trial: Trial) -> RunAnalysis:
 
 def _sole_load(analysis: RunAnalysis) -> Floats:
     """Return the share of the sole that each tick needs."""
-    if analysis.trajectory.scenario.body is not None:
+    if analysis.trajectory.scenario.has_two_legs:
         return stance_load(analysis.trajectory)
     boards = analysis.trajectory.scenario.boards
     sole = boards[0].foot or plausible_sole(boards)

@@ -142,7 +142,7 @@ def _simulated_problems(scenario: Scenario, duration_s: float) -> Lines:
 
 def _sideways_problems(scenario: Scenario) -> Lines:
     """Return the problems of a robot with two legs that is pushed to each side."""
-    if scenario.body is None:
+    if not scenario.has_two_legs:
         return ()
     push = f"in a test with sideways pushes of {push_force_n(scenario):g} N for {PUSH_S:g} s"
     run = simulate(pushed_sideways(scenario), PUSHED_RUN_S)

@@ -148,7 +148,7 @@ def _evaluate(
     try:
         scenario = resolve(values)
         check_modules(scenario, modules)
-        if scenario.body is not None:  # Only the verification runs in 3D.
+        if scenario.has_two_legs:  # Only the verification runs in 3D.
             return _worst(list(map(with_enough_steps, planar_robots(scenario).values())), to_beat)
         return _worst(list(fixed_robots(scenario, modules).values()), to_beat)
     except (ScenarioError, ModuleError):  # For example, too stiff for `run.substeps`.

@@ -76,7 +76,10 @@ def default_limit_nm(scenario: Scenario, board: int, events: Iterable[Event]) ->
     if board in scenario.sockets:
         attached = (event for event in events if isinstance(event, Attach) and event.board == board)
         servos = [decode_module(event.module).servo for event in attached]
-    defaults_nm = DEFAULT_TORQUE_LIMIT_NM, DEFAULT_TORQUE_LIMIT_NM / (2 if scenario.body else 1)
+    defaults_nm = (
+        DEFAULT_TORQUE_LIMIT_NM,
+        DEFAULT_TORQUE_LIMIT_NM / (2 if scenario.has_two_legs else 1),
+    )
     limits_nm = (servo.torque_limit_nm for servo in servos)
     return next((limit_nm for limit_nm in limits_nm if limit_nm in defaults_nm), None)
 

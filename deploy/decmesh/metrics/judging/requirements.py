@@ -120,7 +120,9 @@ def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False
     if name not in available:
         if name in REALTIME_MEASURES:
             raise ValueError(f"{text!r}: {name} needs realtime mode; add --realtime or --rate")
-        if scenario.body is None and (name in STANCE_MEASURES or split_side(name)[1] in available):
+        if not scenario.has_two_legs and (
+            name in STANCE_MEASURES or split_side(name)[1] in available
+        ):
             raise ValueError(f"{text!r}: {name} needs two legs; set body.legs=2, or remove it")
         if name in MCU_MEASURES | BUS_MEASURES:
             table = "[bus]" if name in BUS_MEASURES else "[board.mcu]"

@@ -128,7 +128,7 @@ def _collapse(joints: SampledJoints, board: int) -> Collapse | None:
     if not (timers.expired or timers.running):
         return None
     run = joints.run
-    is_trunk = run.scenario.body is not None and any(board == leg[-1] for leg in run.scenario.legs)
+    is_trunk = run.scenario.has_two_legs and any(board == leg[-1] for leg in run.scenario.legs)
     return Collapse(
         run.joints[board],
         "trunk" if is_trunk else run.scenario.link_names[board],

@@ -166,7 +166,7 @@ def _variables(scenario: Scenario, evaluate: Callable[[Measure], Floats]) -> lis
             continue
         values_rad = evaluate(partial(_controlled_rad, board=i))
         name = _name(board.controls, board.joint, scenario.link_names[i], i)
-        if scenario.body is not None:
+        if scenario.has_two_legs:
             name = _sided_name(scenario, i)
         if name in variables:
             name = f"{board.joint}/{board.controls}"

@@ -80,7 +80,7 @@ def strips(run: Strips, shared: Limits) -> Figure:
     trajectory = run.recording.trajectory
     boards = trajectory.torques_nm.shape[1]
     lanes = lane_names(run.spans)
-    elects = trajectory.scenario.body is None  # Each of two legs has strips of its own.
+    elects = not trajectory.scenario.has_two_legs  # Each of two legs has strips of its own.
     heights = [max(ROWS_IN_MIN, BOARD_ROW_IN * (boards + 1))] * elects
     if run.epochs is not None:
         heights += [W_IN, ROUNDS_IN]

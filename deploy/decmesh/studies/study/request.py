@@ -92,7 +92,7 @@ def check_request(request: StudyRequest) -> None:
     for name in request.measured:
         if name in wall_measure_names(scenario):
             raise OptionError(needs_processes(name), "--measure")
-        if name in STANCE_MEASURES and scenario.body is None:
+        if name in STANCE_MEASURES and not scenario.has_two_legs:
             line = f"{name} needs two legs; add --set body.legs=2, also if you vary body.legs"
             raise OptionError(line, "--measure")
         if name not in available:
