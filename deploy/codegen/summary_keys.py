@@ -1,8 +1,8 @@
 """Tables of the keys in `summary.json`, generated from its types."""
 
 from decmesh.metrics.failsafe import FailsafeSummary
+from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirements import RequirementResult
-from decmesh.metrics.judging.verdicts import RunVerdict, VerdictKind
 from decmesh.metrics.network.bus import BusLinkSummary, BusSummary
 from decmesh.metrics.network.consensus_summary import LatencySummary, LeaderSummary
 from decmesh.metrics.network.heals import HealTiming

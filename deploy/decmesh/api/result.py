@@ -17,6 +17,7 @@ from decmesh.launch.processes import SCENARIO
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.lost_events import event_name, pending_events
+from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.requirements import (
     RequirementResult,
     checked_requirement,
@@ -24,7 +25,6 @@ from decmesh.metrics.judging.requirements import (
     violation_count_text,
     violations,
 )
-from decmesh.metrics.judging.verdicts import RunVerdict
 from decmesh.metrics.network.election_latency import ElectionLatency
 from decmesh.metrics.network.time_to_leader import TimeToLeader
 from decmesh.metrics.posture.indices import Indices

@@ -8,7 +8,7 @@ from decmesh.api.argument_errors import naming_arguments
 from decmesh.api.scenario import Changes, EditableScenario, importable_tables
 from decmesh.api.sweeps import open_sweep
 from decmesh.failure import FailedError, writing
-from decmesh.metrics.judging.verdicts import VerdictKind
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.settings import hint
 from decmesh.tolerance.claims import Claim, parse_claim

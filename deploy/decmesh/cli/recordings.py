@@ -170,7 +170,8 @@ def recover(
 
 def _print_warnings(summary: "Summary") -> None:
     """Print the warnings and violated requirements of a run on standard error."""
-    from decmesh.metrics.judging.verdicts import RunVerdict, warning_lines
+    from decmesh.metrics.judging.kinds import RunVerdict
+    from decmesh.metrics.judging.verdicts import warning_lines
 
     for line in warning_lines(RunVerdict(**entry) for entry in summary["verdicts"]):
         log(f"warning: {one_line(line)}")

@@ -10,13 +10,9 @@ from msgspec import Struct
 from decmesh.live.server import Request, Routes
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.judging.requirements import violation_count_text
-from decmesh.metrics.judging.verdicts import (
-    POSTURE_KINDS,
-    VerdictKind,
-    divergence_fix,
-    warning_lines,
-)
+from decmesh.metrics.judging.verdicts import POSTURE_KINDS, divergence_fix, warning_lines
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.report.opening import FOOT_FAILURES
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED

@@ -6,8 +6,10 @@ computes only the results that it depends on. Callers share the results and must
 
 from functools import cached_property
 
+from decmesh.metrics.judging.judgement import Judgement, Reason, judge
+from decmesh.metrics.judging.kinds import Category, RunVerdict
 from decmesh.metrics.judging.requirements import RequirementResult, requirement_results
-from decmesh.metrics.judging.verdicts import RunVerdict, verdicts
+from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.measures import measure
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.summary import Summary, summary
@@ -31,6 +33,16 @@ class RunAnalysis(RunMetrics):
     def requirements(self) -> list[RequirementResult]:
         """The result of each of the scenario's requirements."""
         return requirement_results(self, self.trajectory.scenario.requirements)
+
+    @cached_property
+    def judgement(self) -> Judgement:
+        """The reasons why the run might not pass."""
+        violated = (
+            Reason(Category.VIOLATION, result.message, subject=result.requirement)
+            for result in self.requirements
+            if not result.met
+        )
+        return judge(self.ending, [*map(Reason.of, self.verdicts), *violated])
 
     @cached_property
     def summary(self) -> Summary:

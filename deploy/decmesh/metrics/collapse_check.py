@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import VerdictKind
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.recording.reading import collect
 from decmesh.recording.source import RecordSource
 

@@ -12,8 +12,8 @@ from typing import Any, Literal, NamedTuple, NotRequired, TypedDict
 
 from decmesh.atomic_file import atomic_file
 from decmesh.metrics.failsafe import failsafe_summary
+from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.requirements import RequirementResult
-from decmesh.metrics.judging.verdicts import RunVerdict
 from decmesh.metrics.network.realtime_summary import RealtimeKeys
 from decmesh.metrics.posture.paper_match import is_paper_experiment
 from decmesh.metrics.run_metrics import Mode, RunMetrics

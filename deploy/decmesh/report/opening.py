@@ -4,8 +4,9 @@ from dataclasses import replace
 
 from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lines
 from decmesh.metrics.injected.faults import fault_list, faults
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.judging.requirements import violation_count_text, violations
-from decmesh.metrics.judging.verdicts import VerdictKind, warning_lines
+from decmesh.metrics.judging.verdicts import warning_lines
 from decmesh.report.page import Headline, Opening, Severity
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE

@@ -5,7 +5,7 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import VerdictKind
+from decmesh.metrics.judging.kinds import VerdictKind
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario
 

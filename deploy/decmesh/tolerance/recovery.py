@@ -11,7 +11,7 @@ from math import ceil, radians
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import VerdictKind
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.tabular.columns import Floats
 from decmesh.tolerance.stance import STANCE_TOLERANCES, stance_states

@@ -7,8 +7,9 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.judging.requirements import RequirementResult, awaits_repair, violations
-from decmesh.metrics.judging.verdicts import OUTAGE_KINDS, VerdictKind
+from decmesh.metrics.judging.verdicts import OUTAGE_KINDS
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment, journal_key

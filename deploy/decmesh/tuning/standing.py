@@ -8,7 +8,7 @@ import numpy as np
 
 from decmesh.launch.forks import map_in_forks
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import RunVerdict, VerdictKind
+from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, driving_joint

@@ -10,7 +10,7 @@ from protocol.process.exit_codes import ExitCode
 def _checked_kinds(values: list[str] | None) -> list[str] | None:
     if not values:
         return values
-    from decmesh.metrics.judging.verdicts import VerdictKind
+    from decmesh.metrics.judging.kinds import VerdictKind
     from decmesh.scenario.settings import hint
 
     kinds = [kind.strip() for value in values for kind in value.split(",")]

@@ -5,10 +5,8 @@ report shows its numbers too, compute them in `RunMetrics`.
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from enum import StrEnum
 from itertools import chain
 from math import ceil
-from typing import NamedTuple
 
 import numpy as np
 
@@ -18,6 +16,7 @@ from decmesh.metrics.injected.missed_faults import missed_fault_lines
 from decmesh.metrics.injected.motor_faults import unreached_limit_lines
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
+from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.late_faults import late_fault_line, undecided_joint_lines
 from decmesh.metrics.judging.safe_state import safe_boards
 from decmesh.metrics.network.election_faults import explain_failed_elections
@@ -50,87 +49,6 @@ SLIP_MAX = 0.02
 """Fraction of the sole's length. Soft contacts let a foot creep by less."""
 
 
-class VerdictKind(StrEnum):
-    """The stable names of the warnings."""
-
-    FALL = "fall"
-    """The body fell or collapsed."""
-    DIVERGENCE = "divergence"
-    """The integration diverged."""
-    BOARD_DEATH = "board-death"
-    """A board exited or timed out without being unplugged. In realtime, this includes one that
-    sent no torque in the last 0.4 s of the run."""
-    CONTROLLER_FAULT = "controller-fault"
-    """A controller or election rule raised an exception or returned an invalid value."""
-    SAFE_STATE = "safe-state"
-    """A board stayed in the state `safe` for 0.5 s, or for the last 0.15 s of the run, although
-    none of its sensors had a fault, no link was cut and no board was missing."""
-    OFF_REFERENCE = "off-reference"
-    """A controlled variable stayed more than 15° from its reference for 2 s, swung freely
-    through it, or had collapsed or was giving way when the run ended. A board that holds is judged
-    against its held value, unless its motor is off, stuck or jammed, or a sensor's offset or drift
-    misleads it by more than 15°. The limit for a holder of a roll or yaw joint is 5°."""
-    SATURATION = "saturation"
-    """A joint's commanded torque stayed at its limit, or that of its weak motor, for 2 s."""
-    END_STOP = "end-stop"
-    """A joint stayed on an end stop for 2 s, away from its reference."""
-    STARVED_JOINT = "starved-joint"
-    """A joint stayed more than 15° from its reference without progress, and its board was not
-    enabled for 2 s longer than waiting its turn takes. Time isolated or absent does not count."""
-    GROWING_SWAY = "growing-sway"
-    """The control error grew while the inputs were constant or periodic."""
-    CHATTER = "chatter"
-    """A joint's torque oscillated regularly without decaying."""
-    SOLE_EXCEEDED = "sole-exceeded"
-    """The run needed more than the scenario's sole or, without one, a plausible sole. This
-    includes a free foot that tipped or lifted, and a body that was toppling when the run ended.
-    With two legs: a foot tilted by 5° in any direction, or the body was toppling."""
-    FOOT_SLIP = "foot-slip"
-    """A free foot moved along the support by more than 2 % of its length. With two legs: a foot
-    slid, turned or lifted by 2 cm."""
-    UNDRIVEN_HOLDER = "undriven-holder"
-    """With two legs, a roll or yaw joint had no driving board or no working motor when the run
-    ended."""
-    ANKLE_LINK = "ankle-link"
-    """With two legs, the link between the ankles lost all frames of one direction for 0.5 s, or
-    until the run ended."""
-    FAILED_ELECTIONS = "failed-elections"
-    """At least one election ended without agreement, or without exactly one winner. A quorum
-    election with one winner needs no agreement. The message names the faults or settings that
-    caused it."""
-    WRONG_WINNER = "wrong-winner"
-    """With a custom election rule or step boards, all boards agreed on a leader, but the only
-    enabled board was a less urgent one."""
-    OVERLAPPING_LEASES = "overlapping-leases"
-    """With quorum elections, several boards were enabled in the same tick. In realtime this
-    means that a board stalled or its clock was off; in lockstep, that custom firmware is wrong."""
-    SILENT_LINK = "silent-link"
-    """In realtime, a link between two running boards delivered no frame for more than 0.5 s.
-    Modelled faults do not count."""
-    OVERRUN = "overrun"
-    """An emulated board needed more cycles than a tick has. For step firmware: in a whole tick,
-    it neither slept nor wrote a torque."""
-    EARLY_FRAMES = "early-frames"
-    """Mailbox firmware computed for longer than `bus.ready_ms`, so the bus sent its frames
-    earlier than a real board could."""
-    BUS_OVERLOAD = "bus-overload"
-    """The bus dropped frames, because a queue overflowed or they timed out."""
-    STARVED_LINK = "starved-link"
-    """The bus delivered no frame of a link for 32 ticks beyond its sending interval."""
-    SHARED_IDENTIFIER = "shared-identifier"
-    """Several step boards sent one identifier with different data, which collides on a real bus."""
-    LOST_EVENT = "lost-event"
-    """An event of the scenario was not executed before the run completed, or had no effect.
-    This includes an outage that a board started by hand delayed or shortened. In realtime, it
-    includes a plugged board or module that never drove its joint, a timed fault that began while
-    its module started, a sensor fault that was never sampled, and a link fault that met no
-    frame."""
-    LATE_FAULT = "late-fault"
-    """The run completed too soon to show the outcome of a fault or disturbance. It began in the
-    last 1 s, or in the last 3 s if it lasts to the end; in a run under 10 s, in the last 10 % or
-    30 %. Or it left a load-bearing joint without drive for the last 3 s or less."""
-
-
 POSTURE_KINDS = (
     VerdictKind.OFF_REFERENCE,
     VerdictKind.SATURATION,
@@ -145,17 +63,6 @@ OUTAGE_KINDS = (
     VerdictKind.LATE_FAULT,
 )
 """These warnings follow from an injected fault alone, even if the robot tolerates it."""
-
-
-class RunVerdict(NamedTuple):
-    """One warning about a run."""
-
-    kind: str
-    """Stable name of the warning, e.g. `fall`."""
-    message: str
-    """One line for the user; the wording may change between releases."""
-    joint: str | None = None
-    """The affected joint; None if the warning concerns the whole robot."""
 
 
 def verdicts(metrics: RunMetrics) -> list[RunVerdict]:

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import VerdictKind
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.posture.indices import SAMPLES_PER_S
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m

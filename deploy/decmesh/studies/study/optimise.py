@@ -16,8 +16,9 @@ from typing import Any
 
 import scipy  # Submodules load on first use; most studies optimise nothing.
 
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.judging.requirements import RequirementResult, violations
-from decmesh.metrics.judging.verdicts import POSTURE_KINDS, VerdictKind
+from decmesh.metrics.judging.verdicts import POSTURE_KINDS
 from decmesh.studies.run_status import status_in
 from decmesh.studies.study.design import Point, ValueRange
 from decmesh.studies.study.requirements import excess, results_in

@@ -1,0 +1,95 @@
+"""The one judgement of a run: pass, fail or inconclusive, with its reasons.
+
+A judgement lists every reason why a run might not pass. A gate selects the reasons that count, and
+the worst of them gives the status. Front ends choose a gate from `gates` and render the result;
+none has a rule of its own. `judge` needs only stored values, so it also serves a journal's rows.
+"""
+
+from collections.abc import Iterable
+from enum import StrEnum
+from typing import NamedTuple, Self
+
+from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
+from plant_server.session.record import CUT_OFF, NATURAL_ENDINGS, STOPPED
+
+UNFINISHED_ENDINGS = {
+    STOPPED: "the run was stopped before its end",
+    CUT_OFF: "the recording does not reach the end of the run",
+}
+
+
+class Status(StrEnum):
+    """The answers to "does it pass?", from best to worst."""
+
+    PASS = "pass"  # noqa: S105 - not a password
+    INCONCLUSIVE = "inconclusive"
+    FAIL = "fail"
+
+
+def worst(statuses: Iterable[Status]) -> Status:
+    """Return the worst status; `PASS` if there is none."""
+    return max(statuses, key=list(Status).index, default=Status.PASS)
+
+
+class Reason(NamedTuple):
+    """One reason why a run might not pass."""
+
+    category: Category
+    message: str
+    kind: str | None = None
+    """For a warning, the kind that `--allow` takes."""
+    subject: str | None = None
+    """The joint of a warning, or the text of a requirement."""
+
+    @classmethod
+    def of(cls, warning: RunVerdict) -> Self:
+        """Classify a warning by its kind. A kind of a later release counts as a failure."""
+        category = CATEGORIES.get(warning.kind, Category.EXCEEDED_LIMIT)
+        return cls(category, warning.message, warning.kind, warning.joint)
+
+    @property
+    def status(self) -> Status:
+        """The status of a run for which this reason counts."""
+        return Status.INCONCLUSIVE if self.category.is_inconclusive else Status.FAIL
+
+
+class Gate(NamedTuple):
+    """The reasons that count: some categories, except for the allowed kinds of warnings."""
+
+    categories: frozenset[Category]
+    allowed: frozenset[str] = frozenset()
+    binding: frozenset[Category] = frozenset({Category.FATAL})
+    """The categories whose warnings cannot be allowed."""
+
+    def allowing(self, kinds: Iterable[str]) -> Self:
+        """Return this gate with further allowed kinds of warnings."""
+        return self._replace(allowed=self.allowed.union(kinds))
+
+    def counts(self, reason: Reason) -> bool:
+        """Return whether a reason keeps a run from passing this gate."""
+        is_allowed = reason.kind in self.allowed and reason.category not in self.binding
+        return reason.category in self.categories and not is_allowed
+
+
+class Judgement(NamedTuple):
+    """All reasons why a run might not pass, the most serious first."""
+
+    reasons: tuple[Reason, ...]
+
+    def counted(self, gate: Gate) -> list[Reason]:
+        """Return the reasons that a gate counts. The first is the main reason."""
+        return [reason for reason in self.reasons if gate.counts(reason)]
+
+    def status(self, gate: Gate) -> Status:
+        """Return the status of the run under a gate."""
+        return worst(reason.status for reason in self.counted(gate))
+
+
+def judge(ending: str, reasons: Iterable[Reason]) -> Judgement:
+    """Judge a run by its termination reason, and the reasons from its warnings and requirements."""
+    found = list(reasons)
+    if ending not in NATURAL_ENDINGS:
+        message = UNFINISHED_ENDINGS.get(ending, f"the run ended early ({ending})")
+        found.append(Reason(Category.UNFINISHED, message))
+    order = list(Category)
+    return Judgement(tuple(sorted(found, key=lambda reason: order.index(reason.category))))
