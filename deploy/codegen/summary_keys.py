@@ -2,7 +2,7 @@
 
 from decmesh.metrics.failsafe import FailsafeSummary
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
-from decmesh.metrics.judging.requirements import RequirementResult
+from decmesh.metrics.judging.requirement_result import Comparison
 from decmesh.metrics.network.bus import BusLinkSummary, BusSummary
 from decmesh.metrics.network.consensus_summary import LatencySummary, LeaderSummary
 from decmesh.metrics.network.heals import HealTiming
@@ -21,7 +21,7 @@ from deploy.codegen.scenario_keys import unit
 PARTS: dict[str, type] = {
     "": SummaryKeys,
     "verdicts.0": RunVerdict,
-    "requirements.0": RequirementResult,
+    "requirements.0": Comparison,
     "indices.TS": Indices,
     "energy_j": Energy,
     "com_path": ComPath,

@@ -44,7 +44,7 @@ def with_junit(
     output = [f"Warning: {warning}" for warning in warnings]
     cases = [checked_case(name, "complete", "; ".join(problems) if code else "", output)]
     results = (RequirementResult(**entry) for entry in summary["requirements"])
-    cases += junit_cases(name, results, summary["ending"])
+    cases += junit_cases(name, results)
     if allowed is not None:
         cases.append(checked_case(name, "no warnings", "; ".join(_warnings(outcome, allowed))))
     try:

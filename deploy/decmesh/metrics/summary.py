@@ -5,15 +5,16 @@ the times of events that never occurred are null.
 """
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from math import isfinite
 from pathlib import Path
 from typing import Any, Literal, NamedTuple, NotRequired, TypedDict
 
 from decmesh.atomic_file import atomic_file
 from decmesh.metrics.failsafe import failsafe_summary
-from decmesh.metrics.judging.kinds import RunVerdict
-from decmesh.metrics.judging.requirements import RequirementResult
+from decmesh.metrics.judging.judgement import Reason, worst
+from decmesh.metrics.judging.kinds import Category, RunVerdict
+from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.network.realtime_summary import RealtimeKeys
 from decmesh.metrics.posture.paper_match import is_paper_experiment
 from decmesh.metrics.run_metrics import Mode, RunMetrics
@@ -35,6 +36,11 @@ class SummaryKeys(TypedDict):
     """`processes`, or `twin` for an in-process run."""
     controller: Literal["distributed", "original"]
     """`original`: all joints move at once; `distributed`: the boards elect one joint to move."""
+    status: str
+    """The verdict: `pass`, `fail` or `inconclusive`. It respects `--strict` and `--allow`."""
+    reasons: list[dict[str, Any]]
+    """Why the run does not pass, the main reason first: category, message, kind (of a warning) and
+    subject (a joint or a requirement). Empty for a pass."""
     ending: str
     """Termination reason, e.g. `complete`, `fell`, `diverged`, `stopped`; `cut off` if unknown.
     A run that reached its duration after a collapse has `fell`."""
@@ -44,7 +50,8 @@ class SummaryKeys(TypedDict):
     verdicts: list[dict[str, Any]]
     """All warnings about the run; empty if it is healthy."""
     requirements: list[dict[str, Any]]
-    """Each [requirement](stress.md#requirements) with its value and limit."""
+    """Each [requirement](stress.md#requirements) with its value, its limit and a `status`:
+    `pass`, `fail`, or `inconclusive` if it is met but the run does not confirm it."""
     ticks: int
     """Ticks after the release of the body."""
     simulated_s: float
@@ -102,9 +109,15 @@ class SummaryKeys(TypedDict):
 
 
 def summary(
-    metrics: RunMetrics, verdicts: Iterable[RunVerdict], requirements: Iterable[RequirementResult]
+    metrics: RunMetrics,
+    verdicts: Iterable[RunVerdict],
+    requirements: Iterable[RequirementResult],
+    reasons: Sequence[Reason] = (),
 ) -> Summary:
-    """Convert the results of a run to JSON values; see `SummaryKeys`."""
+    """Convert the results of a run to JSON values; see `SummaryKeys`.
+
+    `reasons` are those that the gate of the verdict counts.
+    """
     run, recording, bus = metrics.trajectory, metrics.recording, metrics.bus
     lost = run.lost
     values: SummaryKeys = {
@@ -113,6 +126,8 @@ def summary(
         "seed": run.scenario.run.seed,
         "mode": metrics.mode,
         "controller": metrics.controller,
+        "status": _status(reasons),
+        "reasons": _reason_objects(reasons),
         "ending": metrics.ending,
         "collapse": metrics.collapse and metrics.collapse._asdict(),
         "verdicts": _objects(verdicts),
@@ -147,6 +162,34 @@ def summary(
         values["legs"] = {side: _leg_keys(metrics, side) for side in metrics.legs}
     finite: Summary = _finite(values)
     return finite
+
+
+def reasons_in(values: Summary) -> list[Reason]:
+    """Return the reasons of a summary."""
+    return [
+        Reason(**entry | {"category": Category(entry["category"])}) for entry in values["reasons"]
+    ]
+
+
+def with_reasons(values: Summary, reasons: Sequence[Reason]) -> Summary:
+    """Return a summary with other reasons, and the status that they give."""
+    return values | {"status": _status(reasons), "reasons": _reason_objects(reasons)}
+
+
+def _status(reasons: Iterable[Reason]) -> str:
+    return worst(reason.status for reason in reasons).value
+
+
+def _reason_objects(reasons: Iterable[Reason]) -> list[dict[str, Any]]:
+    return [
+        {
+            "category": reason.category.value,
+            "message": reason.message,
+            "kind": reason.kind,
+            "subject": reason.subject,
+        }
+        for reason in reasons
+    ]
 
 
 def consensus_keys(metrics: RunMetrics) -> dict[str, Any] | None:

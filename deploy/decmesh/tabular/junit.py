@@ -11,7 +11,7 @@ from decmesh.atomic_file import atomic_file
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 """Characters that XML 1.0 forbids even as references. ElementTree writes them unchecked."""
 
-Outcome = Literal["passed", "failure", "skipped"]
+CaseStatus = Literal["passed", "failure", "skipped"]
 
 
 class JunitCase(NamedTuple):
@@ -19,7 +19,7 @@ class JunitCase(NamedTuple):
 
     group: str
     name: str
-    outcome: Outcome
+    outcome: CaseStatus
     message: str = ""
     """The reason for a failure or skip, or the output of a case that passed."""
     details: str = ""

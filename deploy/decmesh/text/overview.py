@@ -9,7 +9,7 @@ from rich.text import Text
 
 from decmesh.metrics.failsafe import failsafe_of, fallback_lines, state_lines
 from decmesh.metrics.judging.kinds import RunVerdict
-from decmesh.metrics.judging.verdicts import warning_lines
+from decmesh.metrics.judging.verdict_text import warning_lines
 from decmesh.metrics.network.bus import bus_lines
 from decmesh.metrics.network.consensus_summary import LeaderSummary, Percentiles
 from decmesh.metrics.network.heals import heal_lines

@@ -4,17 +4,21 @@ Leaving failures out must not help to meet a requirement. An undefined value vio
 percentile over elections, each election without a result ranks as infinite. The recovery time is
 undefined if the network does not work at the end. Otherwise a run without a heal or plug has
 nothing to recover from, so it is 0. All values of a diverged run are undefined.
+
+A requirement that is met is still inconclusive if the run does not confirm it; see `doubts`.
 """
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from math import inf, isinf
-from typing import Any, NamedTuple
 
 import numpy as np
 
 from decmesh.metrics.injected.event_timeline import SpanKind, commanded_spans
+from decmesh.metrics.judging.doubts import run_doubts, with_doubts
+from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.lasting_faults import electing_outages, has_lasting_fault
+from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.measures import (
     BUS_MEASURES,
     FURTHER_MEASURES,
@@ -34,8 +38,8 @@ from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, exact_number, parse_requirement
 from decmesh.scenario.settings import hint
-from decmesh.tabular.junit import JunitCase, Outcome
-from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, NATURAL_ENDINGS, STOPPED
+from decmesh.tabular.junit import CaseStatus, JunitCase
+from plant_server.session.record import DIVERGED
 from protocol.robot.scenario import Scenario, ScenarioError
 
 INFINITE_BECAUSE = {
@@ -49,38 +53,8 @@ RANKED = {
     for rank in RANKS
 }
 """The family and rank of each measure in which a requirement ranks failures as infinite."""
-ENDING_NOTES = {
-    DIVERGED: ", because the run diverged",
-    **dict.fromkeys((STOPPED, CUT_OFF), ", but the run did not reach its end"),
-}
-"""The end of a result's message, by termination reason."""
 RECOVERY = "recovery_ms"
 """The only measure that exists only after a fault."""
-
-
-class RequirementResult(NamedTuple):
-    """One requirement, judged on one run."""
-
-    requirement: str
-    """The requirement, e.g. `leader_p99_ms <= 5`."""
-    measure: str
-    """Name of the measure."""
-    operator: str
-    """`<`, `<=`, `==`, `!=`, `>=` or `>`."""
-    limit: float
-    """The number with which the value is compared."""
-    value: float | None
-    """Value of the measure; None if it is undefined. In JSON, an infinite value is null too."""
-    infinite: bool
-    """Whether failed elections make the value infinite."""
-    met: bool
-    """Whether the value satisfies the requirement; false if it is undefined."""
-    message: str
-    """One line for the user; the wording may change between releases."""
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the entry of `summary.json`."""
-        return self._replace(value=None if self.infinite else self.value)._asdict()
 
 
 def check_requirements(scenario: Scenario, *, recorded: bool = False) -> None:
@@ -138,9 +112,18 @@ def checked_requirement(text: str, scenario: Scenario, *, recorded: bool = False
     return requirement
 
 
-def requirement_results(run: RunMetrics, texts: Iterable[str]) -> list[RequirementResult]:
-    """Judge a run. A requirement that `check_requirements` rejects has an undefined value."""
-    results = []
+def requirement_results(
+    run: RunMetrics,
+    texts: Iterable[str],
+    warnings: Sequence[RunVerdict] = (),
+    *,
+    falls_later: bool = False,
+) -> list[RequirementResult]:
+    """Judge a run, given its warnings and whether the body falls in its follow-up.
+
+    A requirement that `check_requirements` rejects has an undefined value.
+    """
+    results, doubts = [], run_doubts(run, warnings, falls_later=falls_later)
     for text in texts:
         try:
             requirement = checked_requirement(
@@ -150,10 +133,11 @@ def requirement_results(run: RunMetrics, texts: Iterable[str]) -> list[Requireme
             results.append(RequirementResult(text, "", "==", 0.0, None, False, False, str(error)))
         else:
             result = judged(requirement, required_value(run, requirement.measure))
-            note = ENDING_NOTES.get(run.trajectory.ending, "")
+            note = ", because the run diverged" if run.trajectory.ending == DIVERGED else ""
             if run.mode == "twin" and result.measure in wall_measure_names(run.trajectory.scenario):
                 note = f", because {needs_processes(result.measure)}"
-            results.append(result._replace(message=result.message + note))
+            result = result._replace(message=result.message + note)
+            results.append(with_doubts(result, doubts))
     return results
 
 
@@ -215,15 +199,18 @@ def violation_count_text(results: Sequence[RequirementResult]) -> str:
     return f"{count} of {len(results)} {noun} violated" if count else ""
 
 
-def junit_cases(
-    group: str, results: Iterable[RequirementResult], ending: str = COMPLETE
-) -> list[JunitCase]:
-    """Return a test case for each requirement. None passes if the run was interrupted."""
-    if_met: Outcome = "passed" if ending in NATURAL_ENDINGS else "skipped"
+def junit_cases(group: str, results: Iterable[RequirementResult]) -> list[JunitCase]:
+    """Return a test case for each requirement."""
     return [
-        JunitCase(group, result.requirement, if_met if result.met else "failure", result.message)
+        JunitCase(group, result.requirement, _case_status(result), result.message)
         for result in results
     ]
+
+
+def _case_status(result: RequirementResult) -> CaseStatus:
+    if result.fails_gate:
+        return "failure"
+    return "passed" if result.doubt is None else "skipped"
 
 
 def is_recovery(name: str) -> bool:

@@ -1,0 +1,58 @@
+"""Why a run may not confirm a requirement that its value meets.
+
+The doubts of a run do not depend on its requirements, so a study can store them and apply them to
+requirements that are added later.
+"""
+
+from collections.abc import Collection, Iterable
+from typing import NamedTuple
+
+from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.posture.indices import split_side
+from decmesh.metrics.run_metrics import RunMetrics
+from plant_server.session.record import NATURAL_ENDINGS
+
+
+class Doubt(NamedTuple):
+    """An objection to the requirements on one measure, or on all."""
+
+    category: Category
+    objection: str
+    measure: str | None = None
+
+
+DOUBTS = {
+    "board-death": Doubt(Category.UNCONFIRMED, "a board died"),
+    "controller-fault": Doubt(Category.UNCONFIRMED, "a board's code failed"),
+    "no-outage": Doubt(Category.UNCONFIRMED, "a requested outage never happened", "recovery_ms"),
+    "no-end": Doubt(Category.UNFINISHED, "the run did not reach its end"),
+    "no-start": Doubt(Category.UNFINISHED, "the time range omits the start of the run"),
+    "later-fall": Doubt(Category.LATER_FAILURE, "the body falls after the end of the run", "fell"),
+}
+"""The doubts by their stored names, the most serious first."""
+
+
+def run_doubts(
+    run: RunMetrics, warnings: Iterable[RunVerdict], *, falls_later: bool = False
+) -> list[str]:
+    """Name the doubts about a run, given its warnings and whether it falls in its follow-up."""
+    kinds = {warning.kind for warning in warnings}
+    applies = {
+        "board-death": VerdictKind.BOARD_DEATH in kinds,
+        "controller-fault": VerdictKind.CONTROLLER_FAULT in kinds,
+        "no-end": run.trajectory.ending not in NATURAL_ENDINGS,
+        "no-start": run.trajectory.start_tick > 0,
+        "later-fall": falls_later,
+    }
+    return [name for name, is_found in applies.items() if is_found]
+
+
+def with_doubts(result: RequirementResult, names: Collection[str]) -> RequirementResult:
+    """Add the most serious doubt that concerns a result, if there is one."""
+    for name, (category, objection, measure) in DOUBTS.items():
+        # The rest of an unfinished run could also have undone a violation.
+        is_open = result.met or category is Category.UNFINISHED
+        if name in names and is_open and measure in (None, split_side(result.measure)[1]):
+            return result.doubted(category, objection)
+    return result

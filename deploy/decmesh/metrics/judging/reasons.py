@@ -1,0 +1,33 @@
+"""The reasons that the warnings and requirements of a run give against a pass."""
+
+from collections.abc import Iterable, Iterator
+
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.run_metrics import RunMetrics
+
+
+def run_reasons(
+    run: RunMetrics, warnings: Iterable[RunVerdict], requirements: Iterable[RequirementResult]
+) -> Iterator[Reason]:
+    """Yield the reasons of a run, except those of its follow-up and its ending."""
+    for reason in map(Reason.of, warnings):
+        if reason.kind == VerdictKind.FAILED_ELECTIONS and run.has_unprovoked_election_failures:
+            yield reason._replace(category=Category.FAULTY_ELECTIONS)
+        else:
+            yield reason
+    yield from requirement_reasons(requirements)
+    if run.trajectory.start_tick:
+        yield Reason(Category.UNFINISHED, "the time range omits the start of the run")
+
+
+def requirement_reasons(results: Iterable[RequirementResult]) -> Iterator[Reason]:
+    """Yield a reason for each violated or unconfirmed requirement.
+
+    Other doubts need none, because the ending or the follow-up is a reason already.
+    """
+    for result in results:
+        if result.fails_gate:
+            category = Category.UNCONFIRMED if result.met else Category.VIOLATION
+            yield Reason(category, result.message, subject=result.requirement)
