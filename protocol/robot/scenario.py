@@ -361,6 +361,8 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
         yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, adjacency)
     for i, event in enumerate(scenario.events):
         yield from _command_conflicts(f"event.{i}", event.command, joints, adjacency)
+    for i, plug in enumerate(scenario.rig.late_plugs):
+        yield from _command_conflicts(f"rig.late_plugs.{i}", plug.command, joints, adjacency)
     for ankle in scenario.ankles if scenario.run.free_foot else ():
         if boards[ankle].foot is None:
             yield f'board.{ankle}.foot: required with run.engine = "mujoco"'

@@ -155,6 +155,13 @@ class Security(StrEnum):
     """No authentication: any process that can reach the addresses."""
 
 
+class ScenarioEvent(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+    """A scheduled command and its tick: `[tick, command]`."""
+
+    tick: Ticks
+    command: Command
+
+
 class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The settings outside the digest: addresses, security, local files and requirements."""
 
@@ -182,6 +189,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """Limits on the run's measures. Only the analysis reads them."""
     link_schedule: Annotated[LinkSchedule | None, ADDED] = None
     """The origin of the link events, with which faults that are added during a run stack."""
+    late_plugs: Annotated[tuple[ScenarioEvent, ...], ADDED] = ()
+    """The ends of timed unplugs that lie at or after the end of the run, for a longer one."""
     serial: Annotated[dict[Name, SerialSpec], ADDED] = {}
     """The port of each board that is a real chip, by joint. Recordings omit it."""
 
@@ -259,13 +268,6 @@ class LinkFaults(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tru
     def __post_init__(self) -> None:
         """Raise ValueError for an invalid link parameter."""
         check_changes(self.changes)
-
-
-class ScenarioEvent(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """A scheduled command and its tick: `[tick, command]`."""
-
-    tick: Ticks
-    command: Command
 
 
 class BoardSettings(

@@ -4,50 +4,146 @@ Create one `RunAnalysis` per run and pass it on. Construction costs nothing, and
 computes only the results that it depends on. Callers share the results and must not modify them.
 """
 
+from collections.abc import Iterable
+from dataclasses import replace
 from functools import cached_property
+from typing import Any
 
-from decmesh.metrics.judging.judgement import Judgement, Reason, judge
-from decmesh.metrics.judging.kinds import Category, RunVerdict
-from decmesh.metrics.judging.requirements import RequirementResult, requirement_results
+import msgspec
+
+from decmesh.metrics.judging.follow_up import (
+    FACT,
+    FollowUp,
+    FollowUpPolicy,
+    OpenFault,
+    StoredJudging,
+    open_faults,
+    stored_judging,
+)
+from decmesh.metrics.judging.follow_up_run import simulate_follow_up
+from decmesh.metrics.judging.gates import verdict_gate
+from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
+from decmesh.metrics.judging.kinds import RunVerdict
+from decmesh.metrics.judging.late_faults import late_reason
+from decmesh.metrics.judging.reasons import run_reasons
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.judging.requirements import requirement_results
 from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.measures import measure
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.metrics.summary import Summary, summary
 from decmesh.recording.arrays import Recording
 from decmesh.recording.trajectory import Trajectory
+from module_agent.assembly import SANDBOXED, CustomParts
 
 
 class RunAnalysis(RunMetrics):
     """The metrics of a run, and the verdicts, requirements, summary and measures they give."""
 
-    def __init__(self, run: Trajectory | Recording) -> None:
+    def __init__(
+        self,
+        run: Trajectory | Recording,
+        *,
+        follow_up: FollowUpPolicy = FollowUpPolicy.NEVER,
+        strict: bool | None = None,
+        allow: Iterable[str] | None = None,
+        custom: CustomParts = SANDBOXED,
+        facts: dict[str, Any] | None = None,
+    ) -> None:
+        """Analyse a run. `strict`, `allow` and `facts` default to those of a recording.
+
+        `custom` builds the controllers and election rules of the follow-up.
+        """
         super().__init__(run)
+        self._facts = facts or (self.recording.facts if self.recording else {})
+        self._stored = stored_judging(self._facts)
+        self.strict = self._stored.strict if strict is None else strict
+        self.allow = self._stored.allow if allow is None else tuple(sorted(map(str, allow)))
+        self._policy, self._custom = follow_up, custom
         self._measures: dict[str, float | None] = {}
+
+    @cached_property
+    def follow_up(self) -> FollowUp | None:
+        """The outcome after the end of the run; None if it needs no follow-up or gets none."""
+        if isinstance(self.whole, RunAnalysis):
+            return self.whole.follow_up
+        run = self.trajectory
+        if self._stored.follow_up is not None:
+            return self._stored.follow_up if run.end_tick == run.scenario.run.ticks else None
+        if not (self._policy.covers(run.scenario) and self._open_faults):
+            return None
+        ticks = max(fault.decided_tick for fault in self._open_faults)
+        return simulate_follow_up(
+            run, self._facts, ticks=ticks, known=self._own_verdicts, custom=self._custom
+        )
+
+    @cached_property
+    def late_reason(self) -> Reason | None:
+        """The failure of the follow-up, or the lack of one that the run needs."""
+        return late_reason(self.trajectory, self._open_faults, self.follow_up, self.allow)
+
+    @cached_property
+    def _open_faults(self) -> list[OpenFault]:
+        return open_faults(self, self._facts)
+
+    @cached_property
+    def _own_verdicts(self) -> list[RunVerdict]:
+        return verdicts(self)
 
     @cached_property
     def verdicts(self) -> list[RunVerdict]:
         """All warnings; empty for a healthy run. Those of a leg are the whole robot's."""
-        return self.whole.verdicts if isinstance(self.whole, RunAnalysis) else verdicts(self)
+        if isinstance(self.whole, RunAnalysis):
+            return self.whole.verdicts
+        if (late := self.late_reason) is None or late.kind is None:
+            return self._own_verdicts
+        return [*self._own_verdicts, RunVerdict(late.kind, late.message, late.subject)]
 
     @cached_property
     def requirements(self) -> list[RequirementResult]:
         """The result of each of the scenario's requirements."""
-        return requirement_results(self, self.trajectory.scenario.requirements)
+        texts = self.trajectory.scenario.requirements
+        return self.requirement_results(texts) if texts else []
+
+    def requirement_results(self, texts: Iterable[str]) -> list[RequirementResult]:
+        """Judge the run by any requirements."""
+        falls_later = self.follow_up is not None and self.follow_up.fell
+        return requirement_results(self, texts, self.verdicts, falls_later=falls_later)
 
     @cached_property
     def judgement(self) -> Judgement:
-        """The reasons why the run might not pass."""
-        violated = (
-            Reason(Category.VIOLATION, result.message, subject=result.requirement)
-            for result in self.requirements
-            if not result.met
-        )
-        return judge(self.ending, [*map(Reason.of, self.verdicts), *violated])
+        """The reasons why the run might not pass. Those of a leg are the whole robot's."""
+        if isinstance(self.whole, RunAnalysis):
+            return self.whole.judgement
+        reasons = run_reasons(self, self._own_verdicts, self.requirements)
+        return judge(self.ending, [*reasons, *filter(None, [self.late_reason])])
+
+    @property
+    def gate(self) -> Gate:
+        """The gate of the verdict."""
+        if isinstance(self.whole, RunAnalysis):
+            return self.whole.gate
+        return verdict_gate(strict=self.strict, allow=self.allow)
+
+    @property
+    def status(self) -> Status:
+        """The verdict."""
+        return self.judgement.status(self.gate)
 
     @cached_property
     def summary(self) -> Summary:
         """The contents of `summary.json`."""
-        return summary(self, self.verdicts, self.requirements)
+        return summary(self, self.verdicts, self.requirements, self.judgement.counted(self.gate))
+
+    @property
+    def judged_recording(self) -> Recording:
+        """The analysed recording, with the follow-up, `strict` and `allow` among its facts."""
+        assert self.recording is not None
+        facts = {name: value for name, value in self.recording.facts.items() if name != FACT}
+        stored = StoredJudging(self.follow_up, self.strict, self.allow)
+        if stored != StoredJudging():
+            facts[FACT] = msgspec.json.decode(msgspec.json.encode(stored))
+        return replace(self.recording, facts=facts)
 
     def measure(self, name: str) -> float | None:
         """Return a measure, e.g. `latency_p99_ms`; None if it is undefined or not finite.

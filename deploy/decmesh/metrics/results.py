@@ -4,7 +4,7 @@ The spool is deleted only when it is complete and `run.mcap` has been written, s
 can finish the job after a full disk or an interrupt.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, suppress
 from functools import partial
 from pathlib import Path
@@ -15,6 +15,7 @@ from decmesh.launch.machine import usable_cores
 from decmesh.launch.processes import SPOOL
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.summary import Summary, write_summary
 from decmesh.recording.arrays import Recording
 from decmesh.recording.files import MCAP, UnreadableError
@@ -55,11 +56,24 @@ def background_replay(source: RecordSource) -> AbstractContextManager[Iterator[l
     return prefetch_in_fork(partial(regenerated_messages, source), processes)
 
 
-def summarise_run(source: RecordSource, recording: Recording) -> FinishedRun | None:
-    """Summarise a run; None if it ended during warm-up."""
+def summarise_run(
+    source: RecordSource,
+    recording: Recording,
+    *,
+    strict: bool | None = None,
+    allow: Iterable[str] | None = None,
+    is_gate: bool = False,
+) -> FinishedRun | None:
+    """Judge and summarise a run; None if it ended during warm-up.
+
+    Custom code gets a follow-up only if `is_gate`. An MCAP file keeps the one that it has.
+    """
     if not recording.trajectory.ticks:
         return None
-    return FinishedRun(source, recording, RunAnalysis(recording).summary)
+    policy = FollowUpPolicy.GATE if is_gate else FollowUpPolicy.BUILT_IN
+    policy = FollowUpPolicy.NEVER if source.mcap else policy
+    analysis = RunAnalysis(recording, follow_up=policy, strict=strict, allow=allow)
+    return FinishedRun(source, analysis.judged_recording, analysis.summary)
 
 
 def write(

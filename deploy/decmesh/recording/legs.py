@@ -69,7 +69,9 @@ def leg_scenario(scenario: Scenario, leg: int) -> Scenario:
             if link.sender in boards and link.receiver in boards
         ),
         events=tuple(ScenarioEvent(tick, command) for tick, command in commands if command),  # type: ignore[arg-type]
-        rig=structs.replace(scenario.rig, addresses=addresses, requirements=(), link_schedule=None),
+        rig=structs.replace(
+            scenario.rig, addresses=addresses, requirements=(), link_schedule=None, late_plugs=()
+        ),
     )
 
 

@@ -15,6 +15,7 @@ from decmesh.recording.mcap.log_time import log_time_ns
 from decmesh.recording.mcap.reader import read_batches
 from decmesh.recording.time_range import ALL_TICKS
 from decmesh.upgrade.spool1 import upgrade_records
+from plant_server.session.remaining_commands import remaining_commands
 from plant_server.spool.spool import Spool, read_parts
 from protocol.process.streams import one_line
 from protocol.robot.events import check_event
@@ -123,6 +124,8 @@ def _validated(chunks: Iterable[RecordChunk], start_tick: int) -> Iterator[Recor
                 raise ValueError(f"invalid outcome at tick {outcome.tick} of {next_tick}")
         for _, event in chunk.events:
             check_event(event, records.scenario.joints, records.scenario.adjacency)
+        for queued in remaining_commands(records.facts) or ():
+            check_event(queued.command, records.scenario.joints, records.scenario.adjacency)
         _check_facts(records.facts)
         _check_traces(chunk)
         yield chunk

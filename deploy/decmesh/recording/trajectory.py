@@ -27,7 +27,7 @@ from decmesh.recording.support_motion import SupportState, support_motion
 from decmesh.recording.time_range import ALL_TICKS, EXCERPT
 from decmesh.recording.vote_columns import VoteDetails
 from decmesh.tabular.columns import ColumnBuffer, Floats, Integers, blocks
-from module_agent.assembly import build_board
+from module_agent.assembly import SANDBOXED, CustomParts, build_board
 from module_agent.firmware.firmware import Firmware
 from plant_server.body.foot_state import FootState
 from plant_server.body.stance import FOOT_COLUMNS
@@ -392,8 +392,8 @@ def block_trajectory(
 class Simulation:
     """An in-process run without emulated boards, which keeps only its trajectory."""
 
-    def __init__(self, scenario: Scenario) -> None:
-        self._twin = Twin(scenario, build_board)
+    def __init__(self, scenario: Scenario, custom: CustomParts = SANDBOXED) -> None:
+        self._twin = Twin(scenario, build_board, custom=custom)
         self.plant = self._twin.lockstep.plant
         self._loop = NativeLoop(self._twin)
         self._records: list[TickRecord] = []

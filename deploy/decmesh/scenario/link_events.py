@@ -11,7 +11,7 @@ from decmesh.scenario.schema.event_tables import (
     commands,
     initial_link_change,
 )
-from protocol.robot.events import LinkCommand
+from protocol.robot.events import LinkCommand, Plug
 from protocol.robot.link_stack import FaultStart, LinkSchedule, LinkStack
 from protocol.robot.scenario import LinkFaults, ScenarioEvent
 from protocol.robot.structure import all_pairs
@@ -24,6 +24,7 @@ class ResolvedEvents(NamedTuple):
     events: tuple[ScenarioEvent, ...]
     link_schedule: LinkSchedule | None
     """None if no link fault is timed or protected."""
+    late_plugs: tuple[ScenarioEvent, ...]
 
 
 def resolve_events(
@@ -45,11 +46,13 @@ def resolve_events(
         (entry for i, table in enumerate(tables, 1) for entry in commands(table, context, i)),
         key=itemgetter(0),
     )
-    events = tuple(ScenarioEvent(*entry) for entry in stack.expand(scheduled))
+    events, late_plugs = list[ScenarioEvent](), list[ScenarioEvent]()
+    for tick, command in stack.expand(scheduled):
+        is_late = isinstance(command, Plug) and tick >= context.ticks
+        (late_plugs if is_late else events).append(ScenarioEvent(tick, command))
     actions = tuple((tick, action) for tick, action in scheduled if isinstance(action, LinkCommand))
     stacks = any(
         isinstance(action, FaultStart) for action in (*initial, *(action for _, action in actions))
     )
-    return ResolvedEvents(
-        link_faults, events, LinkSchedule(tuple(initial), actions) if stacks else None
-    )
+    schedule = LinkSchedule(tuple(initial), actions) if stacks else None
+    return ResolvedEvents(link_faults, tuple(events), schedule, tuple(late_plugs))

@@ -279,7 +279,9 @@ def _resolve(
     )
     if body is not None:
         context = with_two_legs(context, table.failsafe)
-    link_faults, events, link_schedule = resolve_events(table.link, table.event, context)
+    link_faults, events, link_schedule, late_plugs = resolve_events(
+        table.link, table.event, context
+    )
     realtime, periods = _realtime(table)
     boards = [
         _board(board, table, period, sources, None if parent == i - 1 else parent)
@@ -311,6 +313,7 @@ def _resolve(
             firmware={board.joint: path for board in table.board if (path := firmware_path(board))},
             serial=serial_ports(table.board),
             link_schedule=link_schedule,
+            late_plugs=late_plugs,
         ),
         election=_election(table, sources, realtime.ticks_per_round if realtime else 1),
         link_faults=link_faults,

@@ -1,48 +1,88 @@
-"""Faults and disturbances whose outcome a completed run was too short to show.
+"""The judgement of faults and disturbances whose outcome a completed run does not show.
 
-1. It began in the last `LATE_S` of the run, or in the last `UNDECIDED_S` if it lasts to the end.
-   Both shrink with a run shorter than `FULL_RUN_S`, so that it can have faults at all.
-2. It left a load-bearing joint without drive within the last `UNDECIDED_S`, and the joint still
-   moves. A body near its equilibrium takes seconds to fall.
+A follow-up decides them. A run without one is inconclusive, and gets a warning by a time rule: a
+fault began in its last `LATE_S`, or in the last `UNDECIDED_S` if it lasts to the end. Both times
+shrink with a run shorter than `FULL_RUN_S`, so that it can have faults at all, unless it ends with
+a load-bearing joint that moves without drive.
 """
 
-from collections.abc import Iterator
+from collections.abc import Collection, Sequence
+from math import ceil
 
 from decmesh.metrics.injected.event_timeline import SpanKind, commanded_spans
 from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, fault_list, outages
+from decmesh.metrics.judging.follow_up import FollowUp, OpenFault, can_follow
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import CATEGORIES, Category, VerdictKind
 from decmesh.metrics.network.heals import heal_commands
-from decmesh.metrics.posture.loose_joints import CREEP_RAD_S, UNDECIDED_S, supporting_joints
-from decmesh.metrics.posture.lost_posture import undriven_rows
+from decmesh.metrics.posture.loose_joints import ends_without_drive
 from decmesh.recording.trajectory import Trajectory
+from protocol.process.streams import one_line
 
-LATE_S, FULL_RUN_S = 1.0, 10.0
-FIX = "increase run.duration_s"
+LATE_S, UNDECIDED_S, FULL_RUN_S = 1.0, 3.0, 10.0
+KIND = VerdictKind.LATE_FAULT.value
+
+
+def late_reason(
+    run: Trajectory, faults: Sequence[OpenFault], follow_up: FollowUp | None, allow: Collection[str]
+) -> Reason | None:
+    """Return the reason that the open faults give. It is a warning if it has a kind."""
+    if follow_up is not None and follow_up.obstacle is None:
+        return _later_failure(run, faults, follow_up, allow)
+    if not faults:
+        return None
+    if line := late_fault_line(run):
+        return Reason(Category.UNTESTED, line, KIND)
+    if KIND in allow:
+        return None
+    if follow_up is not None:
+        fix = f"the follow-up failed: {one_line(follow_up.obstacle)}"
+    elif can_follow(run.scenario):
+        fix = "run with --strict (in Python, follow_up=True) to simulate it"
+    else:
+        missing_s = (max(each.decided_tick for each in faults) - run.end_tick) * run.tick_s
+        fix = f"increase run.duration_s by {ceil(round(missing_s, 6))} s"
+    message = f"the run ended before the outcome of {_names(run, faults)} was known; {fix}"
+    return Reason(Category.UNDECIDED, message)
+
+
+def _later_failure(
+    run: Trajectory, faults: Sequence[OpenFault], follow_up: FollowUp, allow: Collection[str]
+) -> Reason | None:
+    counted = (
+        problem
+        for problem in follow_up.problems
+        if problem.kind not in allow or CATEGORIES.get(problem.kind) is Category.FATAL
+    )
+    if (first := next(counted, None)) is None:
+        return None
+    time = f"{follow_up.simulated_s:.3g} s"
+    if first.kind == VerdictKind.FALL:
+        cause = f", following {_names(run, faults)}" if faults else ""
+        message = f"the body fell {time} after the end of the run{cause}"
+    else:
+        message = f"a run {time} longer gives {first.kind}: {first.message}"
+    return Reason(Category.LATER_FAILURE, one_line(message), KIND, first.joint)
+
+
+def _names(run: Trajectory, faults: Sequence[OpenFault]) -> str:
+    return fault_list(run, [each.fault for each in faults], CAUSES_MAX)
 
 
 def late_fault_line(run: Trajectory) -> str | None:
-    """Name the faults and disturbances to which rule 1 applies."""
+    """Name the faults and disturbances to which the time rule applies."""
     # A heal may leave a milder link fault. No other command shares its tick.
     remaining = {(tick, SpanKind.FAULTS) for tick, _ in heal_commands(run)}
     spans = commanded_spans(run)
     started = (Fault.of(span) for span in spans if (span.first_tick, span.kind) not in remaining)
-    late = [fault for fault in (*started, *outages(run)) if _is_late(run, fault)]
+    share = 1.0 if ends_without_drive(run) else min(1.0, run.end_tick * run.tick_s / FULL_RUN_S)
+    late = [fault for fault in (*started, *outages(run)) if _is_late(run, fault, share)]
     if not late:
         return None
     names = fault_list(run, late, CAUSES_MAX)
-    return f"the run ended too soon to show the effect of {names}; {FIX}"
+    return f"the run ended too soon to show the effect of {names}; increase run.duration_s"
 
 
-def _is_late(run: Trajectory, fault: Fault) -> bool:
+def _is_late(run: Trajectory, fault: Fault, share: float) -> bool:
     needed_s = UNDECIDED_S if fault.end_tick >= run.end_tick else LATE_S
-    needed_ticks = round(needed_s * min(1.0 / run.tick_s, run.end_tick / FULL_RUN_S))
-    return fault.first_tick >= run.end_tick - needed_ticks
-
-
-def undecided_joint_lines(run: Trajectory) -> Iterator[tuple[str, str]]:
-    """Yield each joint to which rule 2 applies, with its line."""
-    for board in supporting_joints(run.scenario):
-        undriven_s = len(undriven_rows(run, board)) * run.tick_s
-        if 0.0 < undriven_s < UNDECIDED_S and abs(run.rates_rad_s[-1, board]) > CREEP_RAD_S:
-            joint = run.joints[board]
-            line = f"{joint} was not driven for the last {undriven_s:.10g} s, too short to show"
-            yield joint, f"{line} whether the body stands without it; {FIX}"
+    return fault.first_tick >= run.end_tick - round(share * needed_s / run.tick_s)

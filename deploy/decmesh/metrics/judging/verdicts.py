@@ -17,7 +17,6 @@ from decmesh.metrics.injected.motor_faults import unreached_limit_lines
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
-from decmesh.metrics.judging.late_faults import late_fault_line, undecided_joint_lines
 from decmesh.metrics.judging.safe_state import safe_boards
 from decmesh.metrics.network.election_faults import explain_failed_elections
 from decmesh.metrics.network.plugs import early_fault_lines, late_plug_lines
@@ -26,9 +25,9 @@ from decmesh.metrics.posture.chatter import chatter_line
 from decmesh.metrics.posture.growing_sway import growing_sway
 from decmesh.metrics.posture.holders import dead_ankle_link, strayed_holders, undriven_holders
 from decmesh.metrics.posture.joint_limits import saturated_joints, stopped_joints
-from decmesh.metrics.posture.loose_joints import folding_joints, swinging_joints
+from decmesh.metrics.posture.loose_joints import swinging_joints
 from decmesh.metrics.posture.lost_posture import SampledJoints, lost_postures
-from decmesh.metrics.posture.stance import failing_feet, topple
+from decmesh.metrics.posture.stance import topple
 from decmesh.metrics.posture.starved_joints import starvation_line, starved_joints
 from decmesh.metrics.posture.toppling import toppling_capture_m
 from decmesh.metrics.run_metrics import RunMetrics
@@ -66,7 +65,7 @@ OUTAGE_KINDS = (
 
 
 def verdicts(metrics: RunMetrics) -> list[RunVerdict]:
-    """Return all warnings of a run in the order of `CHECKS`; none for a healthy run."""
+    """Return the warnings about a run's own ticks, in the order of `CHECKS`."""
     return [verdict for check in CHECKS for verdict in check(metrics)]
 
 
@@ -124,19 +123,6 @@ def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
         yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
 
 
-def _late_faults(metrics: RunMetrics) -> Iterator[RunVerdict]:
-    run = metrics.trajectory
-    if run.ending != COMPLETE or metrics.collapse:
-        return
-    if line := late_fault_line(run):
-        yield RunVerdict(VerdictKind.LATE_FAULT.value, line)
-    elif undecided := list(undecided_joint_lines(run)):
-        reported = _reported_joints(metrics)
-        for joint, line in undecided:
-            if joint not in reported:
-                yield RunVerdict(VerdictKind.LATE_FAULT.value, line, joint)
-
-
 def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
     """Yield the warnings of `POSTURE_KINDS`, unless a fall or a divergence ended the run."""
     run = metrics.trajectory
@@ -146,16 +132,6 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
     lost = list(lost_postures(joints))
     lost += [new for new in swinging_joints(joints) if all(new.joint != old.joint for old in lost)]
     lost += [new for new in strayed_holders(joints) if all(new.joint != old.joint for old in lost)]
-    for joint, from_s, turned_deg, rate_deg_s, saturated in folding_joints(joints):
-        if all(posture.joint != joint for posture in lost):
-            message = (
-                f"{joint} had turned by {_size(turned_deg)}°"
-                f" {'at its torque limit' if saturated else 'without drive'} since {from_s:.2f} s,"
-                f" and was still giving way at the end, at {_size(rate_deg_s)}°/s;"
-                " increase run.duration_s"
-            )
-            message += part_faults(run, [joint], from_s, None)
-            yield RunVerdict(VerdictKind.OFF_REFERENCE.value, message, joint)
     for joint, from_s, until_s, error_deg, undriven in lost:
         until = "the end" if until_s is None else f"{until_s:.2f} s"
         message = (
@@ -368,24 +344,16 @@ def _stance(metrics: RunMetrics) -> Iterator[RunVerdict]:
             if tick is not None:
                 message = f"the {side} foot {motion}; it reached {limit} {_at(run, tick)}"
                 found.append(RunVerdict(kind.value, message, run.joints[ankle]))
-    yield from found or _unfinished_failures(run)
+    yield from found or _toppling(run)
 
 
-def _unfinished_failures(run: Trajectory) -> Iterator[RunVerdict]:
+def _toppling(run: Trajectory) -> Iterator[RunVerdict]:
     if toppling := topple(run):
         message = (
             f"the body was toppling {toppling.direction} when the run ended: its capture point was"
             f" {100 * toppling.beyond_m:,.1f} cm beyond the feet; increase run.duration_s"
         )
         yield RunVerdict(VerdictKind.SOLE_EXCEEDED.value, message)
-        return
-    for side, tilts in failing_feet(run):
-        kind = VerdictKind.SOLE_EXCEEDED if tilts else VerdictKind.FOOT_SLIP
-        message = (
-            f"the {side} foot was {'tilting' if tilts else 'shifting'} towards its limit when the"
-            " run ended; increase run.duration_s"
-        )
-        yield RunVerdict(kind.value, message, f"{side}_ankle")
 
 
 def _undriven_holders(metrics: RunMetrics) -> Iterator[RunVerdict]:
@@ -454,10 +422,6 @@ def _at(run: Trajectory, tick: int) -> str:
     return f"at {tick * run.tick_s:.3f} s, in tick {tick}"
 
 
-def _size(value: float) -> str:
-    return f"{value:,.0f}" if value >= 1.0 else f"{value:.2f}"
-
-
 def _ticks(number: int) -> str:
     return f"{number:,} tick{'' if number == 1 else 's'}"
 
@@ -483,5 +447,4 @@ CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
     _elections,
     _leases,
     _lost_events,
-    _late_faults,
 )

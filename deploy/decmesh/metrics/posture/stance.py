@@ -4,12 +4,10 @@ A foot has failed when it tilts by `TILT_MAX_RAD` in any direction, or shifts by
 shift combines the largest horizontal displacement of a corner of its sole, which includes turning,
 with the height of its lowest corner. Smaller motions and an uneven load on the feet are normal.
 
-A run can end before a failure that is under way. That is the case if a foot's motion would reach a
-limit within `LOOK_AHEAD_S`, or if the body topples: its capture point is outside the support
-polygon and it still moves that way.
+A run can end while the body topples: its capture point is outside the support polygon, and it still
+moves that way.
 """
 
-from collections.abc import Iterator
 from math import degrees, radians, sqrt
 from typing import NamedTuple
 
@@ -27,8 +25,8 @@ from protocol.robot.events import Push
 from protocol.robot.hardware import GRAVITY_M_S2
 
 TILT_MAX_RAD, SHIFT_MAX_M = radians(5.0), 0.02
-WINDOW_S, LOOK_AHEAD_S = 0.05, 0.3
-"""Final rates are averaged over the first time, and extrapolated for the second."""
+WINDOW_S = 0.05
+"""Final rates are averaged over this time."""
 DIRECTIONS = {"forward": 1.0, "backward": -1.0, "to the left": 1j, "to the right": -1j}
 """Points on the floor are complex numbers: forward + i left."""
 
@@ -86,17 +84,6 @@ def limit_shares(run: Trajectory, leg: int) -> Floats:
         heights_m = up_m - corners_m.real * np.sin(pitch) + corners_m.imag * np.sin(roll)
         shift_m = np.hypot(slid_m.max(axis=1), np.maximum(heights_m.min(axis=1), 0.0))
     return np.array([tilt_rad / TILT_MAX_RAD, shift_m / SHIFT_MAX_M])
-
-
-def failing_feet(run: Trajectory) -> Iterator[tuple[str, bool]]:
-    """Yield the side of each foot that is about to fail at the end, and whether by tilting."""
-    if (last := _final_window(run)) is None:
-        return
-    for leg, side in enumerate(SIDES):
-        before, now = limit_shares(last, leg)[:, [0, -1]].T
-        ahead = now + (now - before) * LOOK_AHEAD_S / (last.ticks * run.tick_s)
-        if ahead.max() >= 1.0:
-            yield side, bool(ahead.argmax() == 0)
 
 
 def topple(run: Trajectory) -> Topple | None:

@@ -430,7 +430,8 @@ def commands(
 ) -> list[tuple[int, Command]]:
     """Resolve an `[[event]]` table to commands with their ticks. Raises `ResolutionError`.
 
-    A link fault gives actions for a `LinkStack`, in which `number` identifies it.
+    A link fault gives actions for a `LinkStack`, in which `number` identifies it. The end of a
+    timed fault may lie beyond the run.
     """
     tick = require_whole_ticks(event.at_s * 1e3, context.tick_ms, "at_s")
     if tick >= context.ticks:
@@ -452,8 +453,7 @@ def commands(
         )
     if isinstance(event, PlugTable) and event.duration_s is not None:
         end = tick + require_whole_ticks(event.duration_s * 1e3, context.tick_ms, "duration_s")
-        if end < context.ticks:
-            scheduled.append((end, events.Plug(_index(event.joint, context.joints, "joint"))))
+        scheduled.append((end, events.Plug(_index(event.joint, context.joints, "joint"))))
     for _, command in scheduled:
         _check(command, context, "command" if isinstance(event, ResolvedCommandTable) else "do")
     return scheduled

@@ -1,0 +1,142 @@
+"""The follow-up of a run: when one is needed, who gets one, and its stored result.
+
+A run can end before the outcome of a fault is known. The follow-up repeats it in-process and
+continues it. It changes no tick, measure or hash of the run.
+
+1. A timed fault or a disturbance is followed until `TAIL_S` after its end.
+2. A fault that lasts for good is followed for another `FOLLOW_UP_S`.
+3. With two legs, a motor or board that is lost for good is also followed until `TWO_LEGS_S` after
+   its loss, because the other leg delays the fall.
+4. A load-bearing joint that ends at its torque limit is followed for `TAIL_S`.
+"""
+
+from dataclasses import replace
+from enum import Enum, auto
+from operator import attrgetter
+from typing import Any, NamedTuple
+
+from msgspec import Struct, ValidationError, convert
+
+from decmesh.metrics.injected.event_timeline import commanded_spans, motor_spans
+from decmesh.metrics.injected.faults import Fault, outages
+from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.posture.loose_joints import joints_at_limit
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.continuation import queued_at_end
+from decmesh.recording.trajectory import Trajectory
+from plant_server.session.record import COMPLETE
+from protocol.robot.events import Admission, Plug
+from protocol.robot.scenario import Scenario
+
+TAIL_S, FOLLOW_UP_S, TWO_LEGS_S = 4.0, 20.0, 30.0
+FACT = "judging"
+
+
+class FollowUpPolicy(Enum):
+    """The runs for which an analysis may simulate a follow-up."""
+
+    NEVER = auto()
+    """None. A recording still has the result that was stored in it."""
+    BUILT_IN = auto()
+    """Those with only built-in boards, which are fast and have no side effects."""
+    GATE = auto()
+    """Also those with custom code or emulated chips."""
+
+    def covers(self, scenario: Scenario) -> bool:
+        """Return whether runs of a scenario get the follow-up that they need."""
+        if self is FollowUpPolicy.NEVER or not can_follow(scenario):
+            return False
+        return self is FollowUpPolicy.GATE or is_built_in(scenario)
+
+
+class FollowUp(Struct, frozen=True):
+    """The result of a follow-up."""
+
+    simulated_s: float
+    """The time from the end of the run to the end of the follow-up, or to its fall."""
+    problems: tuple[RunVerdict, ...] = ()
+    """Its failures, except those that the run itself or the robot without faults has too."""
+    obstacle: str | None = None
+    """The reason why it has decided nothing; None if it has."""
+
+    @property
+    def fell(self) -> bool:
+        """Whether the body fell or collapsed."""
+        return any(problem.kind == VerdictKind.FALL for problem in self.problems)
+
+
+class StoredJudging(Struct, frozen=True, omit_defaults=True):
+    """The `FACT` with which a reader of a recording reaches the verdict that the run had."""
+
+    follow_up: FollowUp | None = None
+    strict: bool = False
+    allow: tuple[str, ...] = ()
+
+
+def stored_judging(facts: dict[str, Any]) -> StoredJudging:
+    """Decode the `FACT`. If it is missing or damaged, nothing is allowed or followed up."""
+    try:
+        return convert(facts.get(FACT, {}), StoredJudging)
+    except ValidationError:
+        return StoredJudging()
+
+
+class OpenFault(NamedTuple):
+    """A fault or disturbance whose outcome a run does not show."""
+
+    fault: Fault
+    decided_tick: int
+    """The duration of a run that shows it."""
+    is_lasting: bool = False
+
+
+def can_follow(scenario: Scenario) -> bool:
+    """Return whether an in-process run can repeat a run of this scenario."""
+    return scenario.realtime is None and not (scenario.rig.commands or scenario.rig.serial)
+
+
+def is_built_in(scenario: Scenario) -> bool:
+    """Return whether a robot has neither custom code nor emulated chips."""
+    classes = scenario.election.rule, *(board.controller for board in scenario.boards)
+    return not (any(classes) or scenario.emulated or scenario.has_step_boards)
+
+
+def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
+    """Return the faults that need a follow-up; none if the run is unfinished or fell."""
+    run, scenario = metrics.trajectory, metrics.trajectory.scenario
+    if run.ending != COMPLETE or not run.ticks or metrics.collapse:
+        return []
+    tail_ticks, lasting_ticks, two_legs_ticks = (
+        round(duration_s / run.tick_s) for duration_s in (TAIL_S, FOLLOW_UP_S, TWO_LEGS_S)
+    )
+    horizon_tick = run.end_tick + lasting_ticks
+    planned = _planned(run, facts, horizon_tick)
+    absences = list(outages(planned))
+    slow = {*absences, *map(Fault.of, motor_spans(planned))} if scenario.has_two_legs else set()
+    initial = set[Fault]()
+    if not can_follow(scenario):  # Constant link conditions are then a property of the robot.
+        initial.update(map(Fault.of, commanded_spans(replace(planned, events=[]))))
+    found = []
+    for fault in (*map(Fault.of, commanded_spans(planned)), *absences):
+        if fault.end_tick < horizon_tick:
+            found.append(OpenFault(fault, fault.end_tick + tail_ticks))
+        elif fault not in initial:
+            slow_tick = fault.first_tick + two_legs_ticks if fault in slow else 0
+            # Without a follow-up, only a run that is long enough itself can decide.
+            own_tick = horizon_tick if can_follow(scenario) else fault.first_tick + lasting_ticks
+            found.append(OpenFault(fault, max(own_tick, slow_tick), is_lasting=True))
+    for joint, tick in joints_at_limit(run):
+        fault = Fault(tick, run.end_tick, f"{joint} at its torque limit")
+        found.append(OpenFault(fault, run.end_tick + tail_ticks))
+    return [each for each in found if each.decided_tick > run.end_tick]
+
+
+def _planned(run: Trajectory, facts: dict[str, Any], tick: int) -> Trajectory:
+    """Return an empty time range at a later tick, with the commands that are due before it."""
+    queued = (*queued_at_end(run.scenario, facts), *run.scenario.rig.late_plugs)
+    events = list(run.events)
+    for event in sorted((each for each in queued if each.tick < tick), key=attrgetter("tick")):
+        events.append((event.tick, event.command))
+        if isinstance(event.command, Plug):
+            events.append((event.tick, Admission(event.command.board, 1)))
+    return replace(run.rows(slice(0, 0)), events=events, start_tick=tick)

@@ -1,0 +1,63 @@
+"""The simulation of a follow-up, and the failures that count in it."""
+
+from collections.abc import Iterable
+from math import radians
+from typing import Any
+
+import numpy as np
+from msgspec.structs import replace
+
+from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
+from decmesh.metrics.judging.verdicts import verdicts
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.continuation import continuation, streamed
+from decmesh.recording.trajectory import Trajectory
+from module_agent.assembly import CustomParts
+from protocol.process.streams import one_line
+from protocol.robot.scenario import ConflictError, ScenarioError
+
+FAILURES = Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_LIMIT
+SAME_RAD = radians(0.1)
+"""A repeat is exact, except that a command that arrived during warm-up comes a few ticks later."""
+
+
+def simulate_follow_up(
+    run: Trajectory,
+    facts: dict[str, Any],
+    *,
+    ticks: int,
+    known: Iterable[RunVerdict],
+    custom: CustomParts,
+) -> FollowUp:
+    """Repeat a run that has the `known` warnings, and continue it to `ticks` in total."""
+    try:
+        scenario = continuation(run, facts, ticks)
+        longer = RunMetrics(streamed(scenario, custom))
+        if not _repeats(longer.trajectory, run):
+            return FollowUp(0.0, obstacle="an in-process run did not repeat the motion")
+        problems = _beyond(_failures(longer), known)
+        if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
+            problems = fatal
+        elif problems and (scenario.events or scenario.link_faults):
+            fault_free = streamed(replace(scenario, events=(), link_faults=()), custom)
+            problems = _beyond(problems, _failures(RunMetrics(fault_free)))
+    except (ConflictError, ScenarioError, OSError) as error:
+        return FollowUp(0.0, obstacle=one_line(str(error)))
+    end_tick = longer.collapse.tick if longer.collapse else longer.trajectory.end_tick
+    return FollowUp(round(max(end_tick - run.end_tick, 0) * run.tick_s, 9), tuple(problems))
+
+
+def _repeats(longer: Trajectory, run: Trajectory) -> bool:
+    if longer.end_tick < run.end_tick:
+        return False
+    return np.allclose(longer.angles_rad[run.end_tick], run.angles_rad[-1], 0.0, SAME_RAD)
+
+
+def _failures(metrics: RunMetrics) -> list[RunVerdict]:
+    return [verdict for verdict in verdicts(metrics) if CATEGORIES[verdict.kind] in FAILURES]
+
+
+def _beyond(problems: Iterable[RunVerdict], others: Iterable[RunVerdict]) -> list[RunVerdict]:
+    known = {(other.kind, other.joint) for other in others}
+    return [problem for problem in problems if (problem.kind, problem.joint) not in known]

@@ -1,0 +1,23 @@
+"""A resolved scenario with another duration."""
+
+from operator import attrgetter
+
+from msgspec.structs import replace
+
+from protocol.robot.scenario import Scenario
+
+
+def lengthened(scenario: Scenario, ticks: int) -> Scenario:
+    """Return a scenario that lasts `ticks` in total, in which each timed fault still ends on time.
+
+    Replacing `run.ticks` alone would make an outage permanent that ends at or after the former end.
+    Raises `ConflictError` if the scenario cannot last so long.
+    """
+    plugs = scenario.rig.late_plugs
+    events = (*scenario.events, *(plug for plug in plugs if plug.tick < ticks))
+    return replace(
+        scenario,
+        run=replace(scenario.run, ticks=ticks),
+        rig=replace(scenario.rig, late_plugs=tuple(plug for plug in plugs if plug.tick >= ticks)),
+        events=tuple(sorted(events, key=attrgetter("tick"))),
+    )
