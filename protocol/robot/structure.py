@@ -106,10 +106,6 @@ class Structure:
             path.append(joint)
         return path
 
-    def root_of(self, joint: int) -> int:
-        """Return the lowest joint of a joint's tree."""
-        return self.path_to_ground(joint)[-1]
-
     @cached_property
     def trunk(self) -> int:
         """The highest segment below all branches: the first that branches, or the last."""
