@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 
+from protocol.counts import counted
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import Admission, EnergyLoss, Event, FreshTorque, StaleTorque, Tipping
 
@@ -48,7 +49,7 @@ class EventLog:
         """Print the number of events that the rate limit has omitted since the last line."""
         if omitted := self._omitted:
             self._omitted = 0
-            events = f"{omitted:,} event{'s' if omitted > 1 else ''}"
+            events = counted(omitted, "event")
             self._print(self._omitted_tick, f"{events} not shown; the recording has all")
 
     def _may_print(self, tick: int, now_s: float, reserved: int = 0) -> bool:

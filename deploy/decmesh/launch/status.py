@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from rich.table import Table
 
+from protocol.counts import counted
 from protocol.robot.event_text import (
     SHIFT_UNITS,
     describe_link_faults,
@@ -132,12 +133,11 @@ def _counter_lines(boards: "list[BoardStatus]") -> Iterator[str]:
 
 def _counter_text(name: str, count: int) -> str:
     """Describe a counter, including one that only a newer plant knows."""
-    plural = "" if count == 1 else "s"
     if name in COUNTER_TEXTS:
-        return COUNTER_TEXTS[name].format(f"{count:,}", plural)
+        return COUNTER_TEXTS[name].format(f"{count:,}", "" if count == 1 else "s")
     words = name.removeprefix(REJECTED).replace("_", " ")
     if name.startswith(REJECTED):
-        return f"rejected {count:,} frame{plural} ({REASON_TEXTS.get(words, words)})"
+        return f"rejected {counted(count, 'frame')} ({REASON_TEXTS.get(words, words)})"
     return f"{count:,} {words}"
 
 
