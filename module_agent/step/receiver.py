@@ -6,6 +6,9 @@
    as one frame that does not need the bus, so that receipts always show the state of the link.
 """
 
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
 from msgspec import Struct
 
 from module_agent.firmware.links.link_model import FrameDelivery, LinkModel
@@ -15,13 +18,27 @@ from protocol.wire.frames import Neighbour, Reason
 from protocol.wire.user_frames import RECEIVED_MAX, UserFrame, UserFrames
 
 
-class _Batch(Struct, gc=False):
+class FrameBatch(Struct, gc=False):
     """The frames of one tick. Bit i of each mask is frame i."""
 
     message: UserFrames
     deliveries: list[FrameDelivery]
     on_bus: int
     unconsumed: int
+
+
+Flight = tuple[int | None, FrameBatch, int]
+"""A frame that can still be consumed: its due tick (None while on the bus), batch and index."""
+
+
+class ReceiverState(NamedTuple):
+    """A receiver without its frames, for the native tick loop. The counts start at the export."""
+
+    in_burst: bool = False
+    newest_tick: int = 0
+    unheard_ticks: int = 0
+    corrupt: int = 0
+    overflowed: int = 0
 
 
 class UserFrameReceiver(TickBuffer[UserFrames]):
@@ -38,8 +55,8 @@ class UserFrameReceiver(TickBuffer[UserFrames]):
         self.newest_frames: tuple[UserFrame, ...] = ()
         """The frames that the neighbour sent in the previous tick."""
         self._newest_deliveries: list[FrameDelivery] = []
-        self._held: dict[int, _Batch] = {}
-        self._late: dict[int, list[tuple[_Batch, int]]] = {}
+        self._held: dict[int, FrameBatch] = {}
+        self._late: dict[int, list[tuple[FrameBatch, int]]] = {}
 
     @property
     def worst_delivery(self) -> FrameDelivery | None:
@@ -62,7 +79,7 @@ class UserFrameReceiver(TickBuffer[UserFrames]):
             self.newest_frames, count = message.frames, len(message.frames) or 1
             self._newest_deliveries = deliveries = self.link.deliveries(tick - 1, count)
             everything = (1 << count) - 1
-            self._held[tick - 1] = _Batch(message, deliveries, everything, everything)
+            self._held[tick - 1] = FrameBatch(message, deliveries, everything, everything)
             if not message.frames and deliveries[0].late_ticks:
                 self.deliver(0, 0, inbox)
         else:
@@ -85,7 +102,47 @@ class UserFrameReceiver(TickBuffer[UserFrames]):
             elif age + late <= LATE_TICKS_MAX:
                 self._late.setdefault(self._consumed_tick + 1 + late, []).append((batch, index))
 
-    def _consume(self, batch: _Batch, index: int, inbox: list[UserFrame]) -> None:
+    def is_in_step(self, tick: int, incarnation: int) -> bool:
+        """Return whether only the present neighbour's message of the previous tick is buffered."""
+        if not incarnation:
+            return not self._waiting
+        return self.incarnation == incarnation and self._waiting.keys() == {(tick - 1, incarnation)}
+
+    def export_state(self) -> ReceiverState:
+        """Return the state between two ticks."""
+        return ReceiverState(self.link.in_burst, self.newest_tick, self.unheard_ticks)
+
+    def export_flights(self) -> Iterator[Flight]:
+        """Yield the frames that can still be consumed."""
+        for batch in self._held.values():
+            for index in range(len(batch.message.frames) if batch.on_bus else 0):
+                if batch.on_bus >> index & 1:
+                    yield None, batch, index
+        for due_tick, copies in self._late.items():
+            for batch, index in copies:
+                yield due_tick, batch, index
+
+    def import_state(self, state: ReceiverState, flights: Iterable[Flight], tick: int) -> None:
+        """Continue at the start of a tick, with no message buffered."""
+        self.link.in_burst = bool(state.in_burst)
+        self.newest_tick, self.unheard_ticks = state.newest_tick, state.unheard_ticks
+        self.rejected += {Reason.CORRUPT: state.corrupt, Reason.SIZE: state.overflowed}
+        self._consumed_tick = tick - 2
+        self._waiting.clear()
+        self._held.clear()
+        self._late.clear()
+        for due_tick, batch, index in flights:
+            if due_tick is None:
+                batch.on_bus |= 1 << index
+                self._held[batch.message.tick] = batch
+            else:
+                self._late.setdefault(due_tick, []).append((batch, index))
+
+    def import_message(self, message: UserFrames) -> None:
+        """Buffer the neighbour's message of the last tick, without validation."""
+        self._waiting[message.tick, message.incarnation] = message, b""
+
+    def _consume(self, batch: FrameBatch, index: int, inbox: list[UserFrame]) -> None:
         if frames := batch.message.frames:
             if len(inbox) == RECEIVED_MAX:
                 self.rejected[Reason.SIZE] += 1

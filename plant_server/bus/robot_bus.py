@@ -88,7 +88,7 @@ class LinkTally:
             self.gap_ticks = 0
 
 
-_tally_values = attrgetter(*(field.name for field in fields(LinkTally)))
+tally_values = attrgetter(*(field.name for field in fields(LinkTally)))
 
 
 class BusRules(NamedTuple):
@@ -196,7 +196,7 @@ class RobotBus:
         links = []
         for (link, tally), arbiter in zip(self.tallies.items(), owners, strict=True):
             places = self._link_indices[link], self._link_indices[link[1], link[0]]
-            state = *self._ends[link], self._masks[link], *_tally_values(tally)
+            state = *self._ends[link], self._masks[link], *tally_values(tally)
             links.append(LinkState(*link, *places, arbiter, *state))
         return BusState(links, queues, arbiters, [*map(LineState, self._busy_ns, self._free_ns)])
 
@@ -208,7 +208,7 @@ class RobotBus:
             link = row.sender, row.receiver
             self._ends[link] = row.sender_incarnation, row.receiver_incarnation
             self._masks[link] = row.mask
-            self.tallies[link] = LinkTally(*_tally_values(row))
+            self.tallies[link] = LinkTally(*tally_values(row))
         self._busy_ns = [line.busy_ns for line in state.lines]
         self._free_ns = [line.free_ns for line in state.lines]
 

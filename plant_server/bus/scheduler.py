@@ -113,6 +113,10 @@ class ArbiterState(NamedTuple):
     ending_arrived_ns: int = 0
 
 
+UserLineFrames = list[tuple[BusFrame, bool]]
+"""The user frames that have not arrived, each with whether it is on the line."""
+
+
 class BusScheduler:
     """A bus with its queues. `links` gives each link's largest frame, highest priority first."""
 
@@ -164,6 +168,18 @@ class BusScheduler:
         """Continue from an exported state that the native tick loop has advanced."""
         for line, state in zip(self._lines, arbiters, strict=True):
             line.import_state(state, queues)
+
+    def export_user_state(self) -> tuple[ArbiterState, UserLineFrames]:
+        """Return the times and frames of the only line of a bus that arbitrates by identifier."""
+        (line,) = self._lines
+        assert isinstance(line, _IdentifierArbiter)
+        return line.export_user_state()
+
+    def import_user_state(self, state: ArbiterState, frames: UserLineFrames) -> None:
+        """Continue from a result of `export_user_state` that the native tick loop has advanced."""
+        (line,) = self._lines
+        assert isinstance(line, _IdentifierArbiter)
+        line.import_user_state(state, frames)
 
 
 def schedule(
@@ -363,6 +379,27 @@ class _Arbiter:
 
 class _IdentifierArbiter(_Arbiter):
     """Boards whose user frames compete by identifier, and then by age."""
+
+    def export_user_state(self) -> tuple[ArbiterState, UserLineFrames]:
+        frames = [(frame, False) for queue in self.queues.values() for frame in queue]
+        if self._ending is not None:
+            frames.append((self._ending.frame, True))
+        background = self._background or PeriodicInterval(0, 0, 0)
+        period_ns = min(background.period_ns, EXPORTED_NEVER_NS)
+        times = self._now_ns, self._free_ns, min(self._background_ns, EXPORTED_NEVER_NS)
+        return ArbiterState(0, 0, 0, period_ns, background.length_ns, 0, 0, 0, *times), frames
+
+    def import_user_state(self, state: ArbiterState, frames: UserLineFrames) -> None:
+        self._now_ns, self._free_ns = state.now_ns, state.free_ns
+        self._background_ns, self._ending = state.background_ns, None
+        for queue in self.queues.values():
+            queue.clear()
+        for frame, is_ending in frames:
+            if is_ending:
+                self._ending = Delivery(frame, self._free_ns)
+            else:
+                self.queues[frame.sender, BROADCAST].append(frame)
+        self._queued = sum(map(len, self.queues.values()))
 
     def _winner(self) -> tuple[Link, int]:
         best = None

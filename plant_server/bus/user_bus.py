@@ -10,13 +10,14 @@ Rule 3: a frame counts for the link to each neighbour that is present from its q
 from collections.abc import Sequence
 from dataclasses import dataclass
 from operator import attrgetter
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from plant_server.bus.broadcast import Arrival
 from plant_server.bus.links import BusLayout
-from plant_server.bus.robot_bus import BusStatus, BusTick, LinkTally, RobotBus
-from plant_server.bus.scheduler import BROADCAST, BusFrame, BusScheduler, Link
+from plant_server.bus.robot_bus import BusStatus, BusTick, LineState, LinkTally, RobotBus
+from plant_server.bus.scheduler import BROADCAST, ArbiterState, BusFrame, BusScheduler, Link
 from protocol.robot.bus import AGE_TICKS_MAX, FrameOrder
 from protocol.wire.frames import TorqueFrame
 from protocol.wire.user_frames import SENT_MAX, USER_DATA_BYTES_MAX, UserFrame, frame_limits
@@ -28,6 +29,23 @@ _ready_ns = attrgetter("ready_ns")
 def bus_of(layout: BusLayout, *, first_tick: int = 0) -> RobotBus:
     """Return an idle bus for the kind of frames that a robot sends."""
     return (UserBus if layout.user_frames else RobotBus)(layout, first_tick=first_tick)
+
+
+PendingFrame = tuple[BusFrame, int, bool, bool]
+"""A frame that has not arrived, a mask of the neighbours that it counts for, whether another frame
+of its tick was dropped, and whether it is on the line."""
+
+
+class UserBusState(NamedTuple):
+    """A `UserBus` between two ticks, for the native tick loop."""
+
+    senders: dict[int, LinkTally]
+    tallies: dict[Link, LinkTally]
+    arbiter: ArbiterState
+    lines: list[LineState]
+    pending: list[PendingFrame]
+    delivered: list[bytes]
+    """The entries of each board's next `FrameOrder`."""
 
 
 @dataclass(slots=True)
@@ -83,6 +101,38 @@ class UserBus(RobotBus):
         """Return the order that lists the frames which a board consumes in the next tick."""
         return FrameOrder(self._delivered[board], command)
 
+    def knows_boards(self, incarnations: Sequence[int]) -> bool:
+        """Return whether the last tick had these boards."""
+        return self._incarnations == incarnations
+
+    def place_of(self, link: Link) -> int:
+        """Return the receiver's place among the sender's neighbours."""
+        return self._link_indices[link]
+
+    def export_user_state(self) -> UserBusState:
+        """Return the state, which is valid until the next tick."""
+        arbiter, frames = self._scheduler.export_user_state()
+        pending = []
+        for frame, is_ending in frames:
+            batch = self._batches[frame.sender][frame.ready_ns // self.tick_ns]
+            mask = sum(1 << self._link_indices[route.link] for route in batch.routes)
+            pending.append((frame, mask, batch.status is BusStatus.DROPPED, is_ending))
+        lines = [*map(LineState, self._busy_ns, self._free_ns)]
+        return UserBusState(self.senders, self.tallies, arbiter, lines, pending, self._delivered)
+
+    def import_user_state(self, state: UserBusState, ticks: int) -> None:
+        """Continue from an exported state that the native tick loop has advanced by `ticks`."""
+        self.ticks += ticks
+        self.senders.update(state.senders)
+        for route in self._routes:
+            route.tally = self.tallies[route.link] = state.tallies[route.link]
+        self._busy_ns = [line.busy_ns for line in state.lines]
+        self._free_ns = [line.free_ns for line in state.lines]
+        self._delivered = state.delivered
+        frames = [(frame, is_ending) for frame, _, _, is_ending in state.pending]
+        self._scheduler.import_user_state(state.arbiter, frames)
+        self._import_batches(state.pending)
+
     def step(self, tick: int, answers: Sequence[TorqueFrame | None]) -> BusTick:
         """Queue a tick's frames and advance to its end. Raises ValueError if one is invalid."""
         settled: Settled = {}
@@ -115,6 +165,18 @@ class UserBus(RobotBus):
             waits = self._batches[sender] and self._incarnations[receiver]
             route.tally.count_gap(is_gap=route.arrival_tick != tick and bool(waits))
         return self._finish(settled, transmissions, end_ns)
+
+    def _import_batches(self, pending: Sequence[PendingFrame]) -> None:
+        for batches in self._batches:
+            batches.clear()
+        for frame, mask, dropped, _ in pending:
+            batches, tick = self._batches[frame.sender], frame.ready_ns // self.tick_ns
+            if tick not in batches:
+                routes = self._open_routes[frame.sender]
+                routes = [route for route in routes if mask >> self._link_indices[route.link] & 1]
+                status = BusStatus.DROPPED if dropped else BusStatus.DELIVERED
+                batches[tick] = _Batch(routes, 0, status)
+            batches[tick].unsettled += 1
 
     def _replace(self, board: int, incarnation: int, settled: Settled) -> None:
         """Abandon the frames from and to a board that has left, joined or was replaced."""

@@ -40,16 +40,16 @@ class LinkModel:
         self.sender = sender
         self.receiver = receiver
         self.parameters = initial_faults
-        self._in_burst = False
+        self.in_burst = False
 
     def change(self, parameters: LinkParameters) -> None:
         """Replace the fault parameters and end any current loss burst."""
         self.parameters = parameters
-        self._in_burst = False
+        self.in_burst = False
 
     def restart(self) -> None:
         """End any current loss burst, because the sender has a new incarnation."""
-        self._in_burst = False
+        self.in_burst = False
 
     def delivery(self, sent_tick: int) -> FrameDelivery:
         """Draw the delivery of the frame sent in `sent_tick`. Ticks must be ascending."""
@@ -80,14 +80,14 @@ class LinkModel:
     def _switch_burst(self, tick: int) -> None:
         faults = self.parameters
         if faults.burst_start > 0.0:
-            switch_probability = faults.burst_end if self._in_burst else faults.burst_start
-            self._in_burst ^= self._occurs(switch_probability, tick, BURST)
+            switch_probability = faults.burst_end if self.in_burst else faults.burst_start
+            self.in_burst ^= self._occurs(switch_probability, tick, BURST)
 
     def _frame_delivery(self, tick: int, offset: int) -> FrameDelivery:
         faults = self.parameters
         if faults.cut or self._occurs(faults.loss, tick, offset + LOSS):
             return LOST
-        if self._in_burst and self._occurs(faults.burst_loss, tick, offset + BURST_LOSS):
+        if self.in_burst and self._occurs(faults.burst_loss, tick, offset + BURST_LOSS):
             return LOST
         if self._occurs(faults.corrupt, tick, offset + CORRUPT):
             return FrameDelivery((), self._draw(tick, offset + BIT))

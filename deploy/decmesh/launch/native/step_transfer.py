@@ -13,12 +13,12 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from decmesh.launch.native import step_bus, step_links
-from decmesh.launch.native.step_links import FLIGHT_ROW, LinkRow
+from decmesh.launch.native.step_links import FLIGHT_ROW
 from decmesh.launch.native.user_frames import sent_frames
 from module_agent.firmware.firmware import Firmware
 from module_agent.step.board import StepBoard
 from module_agent.step.host_library import CONFIG_BYTES, HostLibrary
-from module_agent.step.receiver import UserFrameReceiver
+from module_agent.step.receiver import ReceiverState, UserFrameReceiver
 from plant_server.body.table import pack, unpack
 from plant_server.bus.user_bus import UserBus
 from plant_server.session.plant import Plant
@@ -103,11 +103,11 @@ class StepTransfer:
         if not all(map(self._can_step, self._boards)):
             return 0
         for _, receiver in self._receivers():
-            if not step_links.is_in_step(receiver, tick, incarnations[receiver.link.sender]):
+            if not receiver.is_in_step(tick, incarnations[receiver.link.sender]):
                 return 0
         if self._bus is not None and tick <= 0:
             return -tick
-        if self._bus is not None and not step_bus.knows_boards(self._bus, incarnations):
+        if self._bus is not None and not self._bus.knows_boards(incarnations):
             return 0
         return self._plant.config.run.ticks - tick
 
@@ -120,16 +120,19 @@ class StepTransfer:
         frames = limits.identifier_max, limits.bytes_max, self._ready_ns
         rules = StepRules(plant.run_id, KINDS[UserFrames], *frames, bus is not None, NO_ESTIMATE)
         places = plant.size * NEIGHBOURS_MAX
-        links, parameters, flights = [LinkRow()] * places, [PERFECT] * places, bytearray()
+        links, parameters, flights = [ReceiverState()] * places, [PERFECT] * places, bytearray()
         for link, receiver in self._receivers():
-            links[link], parameters[link] = step_links.link_row(receiver), receiver.link.parameters
+            links[link], parameters[link] = receiver.export_state(), receiver.link.parameters
             flights += b"".join(step_links.flight_rows(receiver, link))
         self._expect_tick(plant.config.run.ticks + 1)
         counters = range(len(COUNTERS))
+        queued, deliveries, *bus_tables = (
+            (bytearray(), bytearray()) if bus is None else step_bus.export_user_bus(bus)
+        )
         tables = StepTables(
             flights,
-            bytearray() if bus is None else step_bus.export_queued(bus),
-            bytearray() if bus is None else step_bus.export_deliveries(bus),
+            queued,
+            deliveries,
             sent_frames(plant.latest),
             [],
             pack(StepRules, [rules]),
@@ -137,10 +140,10 @@ class StepTransfer:
             pack(BoardRow, map(_board_row, self._boards)),
             bytearray().join(map(_packed_config, self._boards)),
             array("q", [one._count(i) if one else 0 for one in self._boards for i in counters]),
-            pack(LinkRow, links),
+            pack(ReceiverState, links),
             array("d", [value for faults in parameters for value in faults]),
         )
-        return (*tables, *(() if bus is None else step_bus.export_user_bus(bus)))
+        return (*tables, *bus_tables)
 
     def store(self, exported: tuple[Any, ...], ticks: int) -> None:
         """Update the boards and the bus after some ticks. The plant must be up to date."""
@@ -152,8 +155,8 @@ class StepTransfer:
         if ticks:
             self._store_boards(tables, ticks)
         if ticks and self._bus is not None and self._plant.tick > 0:
-            step_bus.import_user_bus(self._bus, step_bus.UserBusTables(*exported[count:]), ticks)
-            step_bus.import_frames(self._bus, tables.queued, tables.deliveries)
+            fixed = step_bus.UserBusTables(*exported[count:])
+            step_bus.import_user_bus(self._bus, fixed, tables.queued, tables.deliveries, ticks)
         self._expect_tick(self._plant.tick)
 
     def _expect_tick(self, tick: int) -> None:
@@ -176,20 +179,20 @@ class StepTransfer:
         self._resume_tick = self._plant.tick + is_undone * max(1, self._pause_ticks)
 
     def _store_links(self, tables: StepTables) -> None:
-        plant, rows = self._plant, unpack(LinkRow, tables.links)
+        plant, rows = self._plant, unpack(ReceiverState, tables.links)
         flights = defaultdict(list)
         for flight in FLIGHT_ROW.iter_unpack(tables.flights):
             flights[flight[0]].append(flight)
         for link, receiver in self._receivers():
             sender = receiver.link.sender
-            step_links.import_link(receiver, rows[link], plant.tick)
-            step_links.import_flights(receiver, flights[link], self._ready_ns)
+            frames = step_links.flights_of(receiver, flights[link], self._ready_ns)
+            receiver.import_state(rows[link], frames, plant.tick)
             if (sent := plant.latest[sender]) is not None:
                 back = sender * NEIGHBOURS_MAX + self._adjacency[sender].index(
                     receiver.link.receiver
                 )
                 head = sent.run_id, sent.incarnation, sent.tick, rows[back].newest_tick
-                step_links.import_message(receiver, UserFrames(*head, sent.frames))
+                receiver.import_message(UserFrames(*head, sent.frames))
 
     def _receivers(self) -> Iterator[tuple[int, UserFrameReceiver]]:
         """Yield the receivers of the present boards, each with its row in the tables of links."""

@@ -126,9 +126,7 @@ def test_a_link_is_good_at_first_and_after_each_change_and_admission() -> None:
         for link in links:
             for tick in range(6, 60):
                 link.delivery(tick)
-        assert sum(link._in_burst for link in links) > 1900, (
-            "most links are now in an endless burst"
-        )
+        assert sum(link.in_burst for link in links) > 1900, "most links are now in an endless burst"
 
 
 @pytest.mark.parametrize(("delay", "jitter"), [(0, 0), (3, 0), (0, 4), (2, 5), (31, 31)])

@@ -28,7 +28,7 @@ typedef struct { /* `BoardRow` */
   int64_t state, elects;
 } step_board_t;
 
-typedef struct { /* `LinkRow` */
+typedef struct { /* `ReceiverState` */
   int64_t in_burst, newest_tick, unheard_ticks, corrupt, overflowed;
 } step_link_t;
 
