@@ -10,11 +10,10 @@ from msgspec import Struct
 from decmesh.live.server import Request, Routes
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
-from decmesh.metrics.judging.kinds import VerdictKind
-from decmesh.metrics.judging.requirements import violation_count_text
-from decmesh.metrics.judging.verdicts import POSTURE_KINDS, divergence_fix, warning_lines
+from decmesh.metrics.judging.judgement import Status
+from decmesh.metrics.judging.verdict_text import verdict_text, warning_lines
+from decmesh.metrics.judging.verdicts import divergence_fix
 from decmesh.recording.as_scenario import saved_scenario
-from decmesh.report.opening import FOOT_FAILURES
 from plant_server.session.record import COMPLETE, CUT_OFF, DIVERGED, FELL, STOPPED
 
 HEADLINES = {
@@ -25,7 +24,12 @@ HEADLINES = {
     CUT_OFF: "The recording breaks off at {}",
 }
 COLLAPSED = "The body fell: it collapsed at {}"
-IN_HEADLINE = (VerdictKind.FALL, VerdictKind.DIVERGENCE)
+Severity = Literal["good", "warned", "bad"]
+SEVERITIES: dict[Status, Severity] = {
+    Status.PASS: "good",
+    Status.INCONCLUSIVE: "warned",
+    Status.FAIL: "bad",
+}
 
 
 class RequirementView(Struct, frozen=True):
@@ -33,15 +37,19 @@ class RequirementView(Struct, frozen=True):
 
     message: str
     met: bool
+    status: Status
 
 
 class OutcomeView(Struct, frozen=True):
     """The outcome of a run."""
 
+    verdict: str
+    """The status and its main reason, as in the terminal."""
     headline: str
+    """How and when the run ended."""
     cause: str
     """The cause of a fall; empty without a fall, or if no fault preceded it."""
-    severity: Literal["good", "warned", "bad"]
+    severity: Severity
     warnings: list[str]
     can_save: bool
     can_repeat: bool
@@ -49,28 +57,23 @@ class OutcomeView(Struct, frozen=True):
 
 
 def outcome_view(analysis: RunAnalysis, *, can_repeat: bool = False) -> OutcomeView:
-    """Describe the end of a run, with the same warnings and requirements as its summary."""
-    run, run_verdicts = analysis.trajectory, analysis.verdicts
-    warnings = list(
-        warning_lines(verdict for verdict in run_verdicts if verdict.kind not in IN_HEADLINE)
-    )
+    """Describe the end of a run, with the verdict, warnings and requirements of its summary."""
+    run, reasons = analysis.trajectory, analysis.judgement.counted(analysis.gate)
     headline = HEADLINES.get(run.ending, "The recording ends at {}")
     tick, cause = run.end_tick, fall_cause(run)
     if collapse := analysis.collapse:
         headline, tick, cause = COLLAPSED, collapse.tick, collapse_cause(run, collapse)
-    failures = *IN_HEADLINE, *POSTURE_KINDS, *(FOOT_FAILURES if analysis.legs else ())
-    failed = run.ending == CUT_OFF or any(verdict.kind in failures for verdict in run_verdicts)
-    if violated := violation_count_text(analysis.requirements):
-        headline, failed = f"{headline}; {violated}", True
     return OutcomeView(
+        verdict=verdict_text(reasons, analysis.verdicts, len(analysis.requirements)),
         headline=headline.format(f"{tick * run.tick_s:.3f} s", fix=divergence_fix(run)),
         cause=cause,
-        severity="bad" if failed else "warned" if warnings else "good",
-        warnings=warnings,
+        severity=SEVERITIES[analysis.status],
+        warnings=list(warning_lines(analysis.verdicts)),
         can_save=run.scenario.realtime is None,
         can_repeat=can_repeat,
         requirements=[
-            RequirementView(result.message, result.met) for result in analysis.requirements
+            RequirementView(result.message, result.met, result.status)
+            for result in analysis.requirements
         ],
     )
 

@@ -13,7 +13,7 @@ from typing import Literal
 
 from jinja2 import Environment, StrictUndefined
 
-from decmesh.metrics.judging.requirements import RequirementResult
+from decmesh.metrics.judging.requirement_result import RequirementResult
 
 SVG_BYTES_MAX = 300_000
 """A larger SVG is embedded as PNG instead, if the PNG is smaller."""
@@ -149,6 +149,8 @@ class Opening:
     origin: str
     warnings: Sequence[str]
     headlines: Sequence[Headline]
+    reason: str = ""
+    """The main reason for the verdict."""
     requirements: Sequence[RequirementResult] = ()
     faults: str = ""
     """The faults and disturbances of the run; empty if it had none."""

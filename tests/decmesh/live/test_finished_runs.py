@@ -9,7 +9,9 @@ from decmesh.live.finished_runs import HEADLINES, FinishedRuns, outcome_view
 from decmesh.live.recorded_run import RecordedRun
 from decmesh.live.server import Request
 from decmesh.metrics.analysis import RunAnalysis
+from plant_server.session.record import CUT_OFF
 from plant_server.session.termination import RUN_ENDS
+from protocol.robot.events import Departure
 from tests.decmesh.recordings import recording, run
 
 
@@ -19,15 +21,30 @@ def short():
 
 
 @pytest.mark.parametrize(
-    ("ending", "severity"),
-    [("complete", "good"), ("stopped", "good"), ("fell", "bad"), ("diverged", "bad")],
+    ("ending", "severity", "status", "kinds"),
+    [
+        ("complete", "good", "PASS", []),
+        ("stopped", "warned", "INCONCLUSIVE", []),
+        (CUT_OFF, "warned", "INCONCLUSIVE", []),
+        ("fell", "bad", "FAIL", ["[fall]"]),
+        ("diverged", "bad", "FAIL", ["[divergence]"]),
+    ],
 )
-def test_the_outcome_gives_the_time_and_does_not_repeat_the_ending(short, ending, severity):
+def test_the_outcome_gives_the_verdict_and_the_time(short, ending, severity, status, kinds):
     view = outcome_view(
         RunAnalysis(replace(short, trajectory=replace(short.trajectory, ending=ending)))
     )
     assert "0.050 s" in view.headline
-    assert (view.severity, view.warnings) == (severity, [])
+    assert (view.severity, view.verdict.partition(":")[0]) == (severity, status)
+    assert [line.split()[-1] for line in view.warnings] == kinds
+
+
+def test_a_dead_board_fails_the_run_and_leaves_a_met_requirement_inconclusive():
+    healthy = run("paper", "run.duration_s=0.05", 'require=["fell == 0"]')
+    died = replace(healthy, events=[(5, Departure(1, "died"))])
+    view = outcome_view(RunAnalysis(recording(died)))
+    assert view.severity == "bad"
+    assert [(line.met, line.status) for line in view.requirements] == [(True, "inconclusive")]
 
 
 def test_every_ending_has_a_headline():

@@ -36,7 +36,7 @@ def values(trajectory):
         (FALLS, {}, "failure"),
     ],
 )
-def test_only_a_complete_run_without_warnings_is_good(scenario, changes, severity):
+def test_the_colour_shows_the_status(scenario, changes, severity):
     result = opening(reported(replace(run(*scenario), **changes)), several=False)
     assert result.severity == severity
     assert scenario[0] in result.origin
@@ -93,22 +93,22 @@ def test_captions_explain_the_abbreviations():
 
 
 @pytest.mark.parametrize(
-    ("scenario", "changes", "verdict"),
+    ("scenario", "changes", "verdict", "reason"),
     [
-        (("paper", SHORT), {}, "Stood for 1 s, no warnings"),
-        (("paper", SHORT, 'require=["fell == 0"]'), {}, "Stood for 1 s, no warnings, 1 req"),
-        (("paper", SHORT, 'require=["fell == 1"]'), {}, "Requirement fell == 1 violated; no fall"),
-        (("paper", SHORT, 'require=["fell == 1", "fell > 0"]'), {}, "2 of 2 requirements violated"),
-        (("lossy", SHORT, "link.0.loss=0.6"), {}, "1 warning (failed-elections); no fall in 1 s"),
-        (("paper", SHORT), {"ending": "stopped"}, "Ended early at 1 s (stopped)"),
-        (("paper", SHORT), {"ending": EXCERPT}, "Excerpt only, no fall from 0 s to 1 s"),
-        (FALLS, {}, "Fell"),
+        (("paper", SHORT), {}, "PASS", "stood"),
+        (("paper", SHORT, 'require=["fell == 0"]'), {}, "PASS", "1 requirement"),
+        (("paper", SHORT, 'require=["fell == 1"]'), {}, "FAIL", "fell == 1"),
+        (("paper", SHORT, 'require=["fell == 1", "fell > 0"]'), {}, "FAIL", "1 more"),
+        (("lossy", SHORT, "link.0.loss=0.6"), {}, "INCONCLUSIVE", "--strict"),  # No follow-up.
+        (("paper", SHORT), {"ending": "stopped"}, "INCONCLUSIVE", "stopped"),
+        (("paper", SHORT), {"ending": EXCERPT}, "INCONCLUSIVE", "time range"),
+        (FALLS, {}, "FAIL", "[fall]"),
     ],
 )
-def test_the_verdict_starts_with_the_worst_result(scenario, changes, verdict):
+def test_the_verdict_has_the_status_and_the_main_reason(scenario, changes, verdict, reason):
     result = opening(reported(replace(run(*scenario), **changes)), several=False)
-    assert result.verdict.startswith(verdict)
-    assert ("Stood" in result.verdict) == (result.severity == "good")
+    assert result.verdict == verdict
+    assert reason in result.reason
 
 
 def test_an_incomplete_recording_is_not_good():

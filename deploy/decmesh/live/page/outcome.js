@@ -1,4 +1,6 @@
-// The bar above a finished run: why it ended, and the actions on its recording.
+// The bar above a finished run: its verdict, why it ended, and the actions on its recording.
+
+const REQUIREMENT_MARKS = { pass: ["✓", "met"], inconclusive: ["?", "inconclusive"], fail: ["✕", "violated"] };
 
 function download(name, text) {
   const href = URL.createObjectURL(new Blob([text], { type: "application/toml" }));
@@ -14,13 +16,14 @@ async function request(route, options) {
   return answer;
 }
 
-function requirementLine({ message, met }) {
-  const textContent = `${met ? "✓" : "✕"} Requirement ${message}`;
-  return Object.assign(document.createElement("p"), { className: met ? "met" : "violated", textContent });
+function requirementLine({ message, status }) {
+  const [mark, className] = REQUIREMENT_MARKS[status];
+  return Object.assign(document.createElement("p"), { className, textContent: `${mark} Requirement ${message}` });
 }
 
 function describe(robot, outcome) {
   robot.find(".outcome").classList.add(outcome.severity);
+  robot.find(".outcome .verdict").textContent = outcome.verdict;
   robot.find(".headline").textContent = `${outcome.headline}${outcome.cause ? ";" : "."}`;
   if (outcome.cause) robot.find(".cause").textContent = `${outcome.cause}.`;
   const count = outcome.warnings.length;

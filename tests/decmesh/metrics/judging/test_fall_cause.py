@@ -38,7 +38,7 @@ def test_terminal_banner_and_report_name_the_same_cause(tmp_path):
     assert cause in result.stderr
     assert cause in " ".join(result.stdout.split())
     assert outcome_view(RunAnalysis(recording)).cause == cause
-    assert opening(analyse_recording(recording, "r"), several=False).warnings[0].endswith(cause)
+    assert cause in opening(analyse_recording(recording, "r"), several=False).warnings[0]
 
 
 def test_a_fall_names_the_latest_faults_but_no_old_ones_or_commands():
