@@ -47,7 +47,7 @@ class ExitCode(IntEnum):
 
     `summary.json` lists the warnings in `verdicts`."""
     VIOLATED = 24
-    """A requirement is violated, and no other code but 23 applies.
+    """A requirement is violated or unconfirmed, and no other code but 23 applies.
 
     `summary.json` lists the values and limits in `requirements`."""
     STOPPED = 130

@@ -17,13 +17,13 @@ from decmesh.launch.processes import SCENARIO
 from decmesh.launch.run import SUMMARY
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.lost_events import event_name, pending_events
+from decmesh.metrics.judging.follow_up import FollowUpPolicy, is_built_in
+from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.kinds import RunVerdict
+from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import (
-    RequirementResult,
     checked_requirement,
-    requirement_results,
     violation_count_text,
-    violations,
 )
 from decmesh.metrics.network.election_latency import ElectionLatency
 from decmesh.metrics.network.time_to_leader import TimeToLeader
@@ -41,6 +41,7 @@ from decmesh.recording.source import RecordSource
 from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 from decmesh.recording.trajectory import Trajectory
 from decmesh.scenario.requirements import requirement_notes
+from module_agent.assembly import CustomParts
 from plant_server.session.record import COMPLETE
 from plant_server.spool.spool import Spool, joined
 from protocol.robot.event_text import EventFormatter
@@ -100,8 +101,9 @@ class Result:
 
     Returned by `decmesh.run`, `decmesh.load` and `Robot.result`.
 
+        result.status           the verdict: "pass", "fail" or "inconclusive"
         result.verdicts         warnings, e.g. a fall or growing sway; empty for a healthy run
-        result.requirements     the scenario's requirements, each with `value` and `met`
+        result.requirements     the scenario's requirements, each with `value`, `met` and `status`
         result.measures         the values that requirements see, by name, e.g. `leader_p99_ms`
         result.ticks            arrays per tick: `angles_rad`, `torques_nm`, `enabled`, …
         result.epochs           arrays per election: `w_rad`, `rounds_to_agreement`, `enabled`, …
@@ -118,12 +120,19 @@ class Result:
     """
 
     def __init__(
-        self, origin: InProcessRun | Spool | Path, time_range: TimeRange = WHOLE_RUN
+        self,
+        origin: InProcessRun | Spool | Path,
+        time_range: TimeRange = WHOLE_RUN,
+        *,
+        custom: CustomParts | None = None,
     ) -> None:
         self._origin, self._is_whole_run = origin, time_range == WHOLE_RUN
         self._time_range = time_range
         self._mcap_bytes: bytes | None = None
+        self._policy = FollowUpPolicy.NEVER if isinstance(origin, Path) else FollowUpPolicy.BUILT_IN
         if not isinstance(origin, Path):
+            if custom is not None and not is_built_in(self.scenario):
+                self._follow_up_now(origin, custom)
             return
         with tick_progress("reading", self.scenario) as on_tick:
             self._recording = collect(self._source, time_range, on_tick)
@@ -135,6 +144,14 @@ class Result:
                 self._source = RecordSource(
                     joined(chunk.records for chunk in self._source.chunks())
                 )
+
+    def _follow_up_now(self, origin: InProcessRun | Spool, custom: CustomParts) -> None:
+        """Simulate the follow-up of custom code, before the script can change that code."""
+        spool = origin.without_ticks if isinstance(origin, InProcessRun) else origin
+        if spool.outcome is not None and spool.outcome.ending == COMPLETE:
+            self._motion.follow_up = RunAnalysis(
+                self.ticks, follow_up=FollowUpPolicy.GATE, custom=custom, facts=spool.facts
+            ).follow_up
 
     @property
     def scenario(self) -> Scenario:
@@ -160,14 +177,19 @@ class Result:
         return self._motion.fell
 
     @property
+    def status(self) -> str:
+        """The verdict: `pass`, `fail` or `inconclusive`. `summary["reasons"]` explains it."""
+        return (self._judged if self.scenario.requirements else self._motion).status.value
+
+    @property
     def verdicts(self) -> list[RunVerdict]:
         """All warnings, each with `kind`, `message` and `joint`; empty for a healthy run."""
         return list(self._motion.verdicts)
 
     @property
     def requirements(self) -> list[RequirementResult]:
-        """The scenario's requirements, each with `value`, `limit`, `met` and `message`."""
-        return list(self._analysis.requirements) if self.scenario.requirements else []
+        """The scenario's requirements, each with `value`, `limit`, `met`, `status`, `message`."""
+        return list(self._judged.requirements) if self.scenario.requirements else []
 
     @cached_property
     def measures(self) -> Mapping[str, float | None]:
@@ -181,14 +203,17 @@ class Result:
     def require(self, *requirements: str | Sequence[str]) -> None:
         """Assert that the run meets requirements, e.g. `result.require("leader_p99_ms <= 5")`.
 
+        Issues a warning for a requirement that is met only so far: the run is unfinished, or the
+        body falls in the follow-up.
+
         Args:
             *requirements: Each is a measure, an operator and a number, or a list of such texts.
                 Default: the scenario's.
 
         Raises:
-            AssertionError: A requirement is violated; the message has a line for each. The
-                scenario's own also fail if the run has stopped before one of its events, or
-                before the start of one from `Robot.do`.
+            AssertionError: A requirement is violated or unconfirmed, e.g. because a board
+                crashed; the message has a line for each. The scenario's own also fail if the run
+                has stopped before one of its events, or before the start of one from `Robot.do`.
             TypeError: A requirement is not text.
             ValueError: A requirement is invalid, or there is none to check.
 
@@ -199,14 +224,16 @@ class Result:
             checked_requirement(text, self.scenario, recorded=True)
         for note in requirement_notes(texts or self.scenario.requirements):
             warnings.warn(note, stacklevel=2)
-        results = requirement_results(self._analysis, texts) or self.requirements
+        results = self._judged.requirement_results(texts) if texts else self.requirements
         if not results:
             raise ValueError("the scenario has no requirements; pass one, e.g. 'fell == 0'")
-        if violated := violations(results):
-            lines = [f"requirement {result.message}" for result in violated]
+        if lines := [f"requirement {result.message}" for result in results if result.fails_gate]:
             raise AssertionError("\n".join([*lines, f"in {self!r}"]))
         if not texts:
             self._assert_events_executed()
+        for result in results:
+            if result.status is Status.INCONCLUSIVE:
+                warnings.warn(f"requirement {result.message}", stacklevel=2)
 
     def _assert_events_executed(self) -> None:
         __tracebackhide__ = True
@@ -297,7 +324,7 @@ class Result:
     @property
     def summary(self) -> Summary:
         """The contents of `summary.json`; the manual's page on recordings lists the keys."""
-        return self._analysis.summary
+        return self._judged.summary
 
     def save(self, folder: str | PathLike[str]) -> Path:
         """Write a run folder for `decmesh report`, `decmesh replay` and `decmesh.load`.
@@ -327,7 +354,7 @@ class Result:
             with atomic_file(target / MCAP) as file:
                 file.write(self._mcap_bytes)
             return target
-        finished = FinishedRun(self._source, self._recording, self.summary)
+        finished = FinishedRun(self._source, self._judged.judged_recording, self.summary)
         for _ in write(finished, target, lambda _tick: None):
             pass
         return target
@@ -371,8 +398,20 @@ class Result:
     @cached_property
     def _motion(self) -> RunAnalysis:
         """The analysis for results that need only the trajectory, and so no tick records."""
-        run = self._origin.trajectory if isinstance(self._origin, InProcessRun) else None
-        return RunAnalysis(run) if run is not None and run.ticks else self._analysis
+        origin = self._origin
+        if (
+            isinstance(origin, InProcessRun)
+            and (run := origin.trajectory) is not None
+            and run.ticks
+        ):
+            return RunAnalysis(run, follow_up=self._policy, facts=origin.without_ticks.facts)
+        return self._analysis
+
+    @cached_property
+    def _judged(self) -> RunAnalysis:
+        """The full analysis with the follow-up of `_motion`, so that it is simulated only once."""
+        self._analysis.follow_up = self._motion.follow_up
+        return self._analysis
 
     @cached_property
     def _recording(self) -> Recording:
@@ -382,4 +421,4 @@ class Result:
     def _analysis(self) -> RunAnalysis:
         if not self._recording.trajectory.ticks:
             raise ValueError("the run has no ticks after warm-up; with a Robot, call step() first")
-        return RunAnalysis(self._recording)
+        return RunAnalysis(self._recording, follow_up=self._policy)

@@ -29,6 +29,7 @@ from module_agent.assembly import build_board
 from plant_server.body.stance import Stance
 from plant_server.session.control import schedule
 from plant_server.session.record import STOPPED, TickRecord
+from plant_server.session.remaining_commands import remaining_facts
 from plant_server.session.status import ABSENT
 from plant_server.session.watch import PlantWatch
 from plant_server.spool.facts import facts
@@ -318,6 +319,8 @@ class Robot:
             for after_ticks, command in steps:
                 if after_ticks == start_ticks or after_ticks < remaining_ticks:
                     schedule(self._plant, self._watch, command, self.tick + after_ticks)
+                else:  # Only the follow-up reaches it.
+                    self._plant.command_queue.add(self.tick + after_ticks, command)
         self._scheduled += (
             ScenarioEvent(self.tick + after_ticks, command)
             for after_ticks, command in steps
@@ -330,18 +333,26 @@ class Robot:
         unstarted = (event for event in self._scheduled if id(event.command) in queued)
         return sorted(unstarted, key=lambda event: event.tick)
 
-    def result(self) -> Result:
-        """Return the result so far. Its data is available only after the first `step`."""
+    def result(self, *, follow_up: bool = False) -> Result:
+        """Return the result so far. Its data is available only after the first `step`.
+
+        Args:
+            follow_up: As in `decmesh.run`. Only a complete run gets a follow-up.
+
+        """
         self._collect_reports(final=True)
         self._custom.check_large_values()
-        return self._result()
+        if not (self.over and (follow_up or self.scenario.requirements)):
+            return self._result()
+        with self._custom.running():
+            return self._result(self._custom)
 
-    def _result(self) -> Result:
+    def _result(self, custom: ScriptParts | None = None) -> Result:
         """Return the result without flushing the boards' reports, which changes the recording."""
         outcome = self._plant.outcome(self._elapsed_s, None if self.over else STOPPED)
         spool = Spool(
             self.scenario,
-            self._facts | assigned_facts(self._custom.values),
+            self._facts | assigned_facts(self._custom.values) | remaining_facts(self._plant),
             [],
             [],
             list(self._reports),
@@ -352,7 +363,8 @@ class Robot:
         trajectory = None
         if self._columns is not None:
             trajectory = block_trajectory(self.scenario, self._columns, outcome, copy=not self.over)
-        return Result(InProcessRun(spool, tuple(self._parts), trajectory, self._unstarted_events()))
+        run = InProcessRun(spool, tuple(self._parts), trajectory, self._unstarted_events())
+        return Result(run, custom=custom)
 
     @property
     def _event_context(self) -> EventContext:

@@ -17,6 +17,8 @@ from decmesh.recording.time_range import TimeRange
 from decmesh.scenario.assigned.capture import AssignedValues
 from decmesh.scenario.assigned.children import passed_to_children
 from decmesh.scenario.user_code.class_objects import require_importable
+from module_agent.assembly import SANDBOXED
+from module_agent.custom.assignments import applied
 from plant_server.spool.spool import read_spool
 from protocol.process import priority
 from protocol.process.exit_codes import ExitCode
@@ -32,6 +34,7 @@ def run(
     seed: int | None = None,
     processes: bool = False,
     realtime_priority: bool = False,
+    follow_up: bool = False,
 ) -> Result:
     """Run a scenario to its end.
 
@@ -45,6 +48,9 @@ def run(
         processes: Run each board as a separate process over Zenoh instead of in-process.
             In lockstep the motion is bit-identical. Required for realtime mode.
         realtime_priority: In realtime mode, run the processes with `SCHED_FIFO`.
+        follow_up: If the run ends before the outcome of a fault is known, simulate further even
+            with custom code or emulated chips, which then run again. Built-in boards, and a
+            scenario with requirements, always get this follow-up.
 
     Returns:
         The result, even if the body fell (see `Result.ending`). Use `Result.save` to store it.
@@ -59,14 +65,15 @@ def run(
         require_importable(classes, "used with processes=True")
         if realtime_priority:
             priority.check_priority(in_realtime=resolved.realtime is not None)
-        return _run_in_processes(resolved, [priority.FLAG] if realtime_priority else [])
+        options = [priority.FLAG] if realtime_priority else []
+        return _run_in_processes(resolved, options, follow_up=follow_up)
     if realtime_priority:
         raise ScenarioError("realtime_priority needs realtime mode and processes=True")
     robot = Robot(scenario, set=set, seed=seed)
     with tick_progress(robot.scenario.name, robot.scenario) as on_tick:
         while robot.step(PROGRESS_INTERVAL_TICKS):
             on_tick(robot.tick)
-    return robot.result()
+    return robot.result(follow_up=follow_up)
 
 
 def load(
@@ -89,7 +96,7 @@ def load(
     return Result(Path(folder), TimeRange(start_s, end_s))
 
 
-def _run_in_processes(scenario: Scenario, plant_options: list[str]) -> Result:
+def _run_in_processes(scenario: Scenario, plant_options: list[str], *, follow_up: bool) -> Result:
     """Run the scenario with one process per board. All processes have exited on return."""
     check_emulation(scenario)
     values = warn_about(AssignedValues(scenario.rig.sources))
@@ -103,11 +110,12 @@ def _run_in_processes(scenario: Scenario, plant_options: list[str]) -> Result:
         code = launch(scenario, folder, twin=False, watch=watch, plant_options=plant_options)
         try:
             spool = read_spool(folder / SPOOL)
-            facts = spool.facts | assigned_facts(values)
-            return Result(spool._replace(scenario=scenario, facts=facts))
         except (OSError, ValueError) as error:
             failure_code = code if code > ExitCode.OK else ExitCode.PEER_LOST
             raise RunFailedError(
                 failure_code,
                 "the run ended before anything was recorded; see standard error for the cause",
             ) from error
+    spool = spool._replace(scenario=scenario, facts=spool.facts | assigned_facts(values))
+    with applied(values.assignments):
+        return Result(spool, custom=SANDBOXED if follow_up or scenario.requirements else None)

@@ -7,11 +7,11 @@ from typing import Annotated
 import typer
 
 from decmesh.cli.options.requirements import required
-from decmesh.cli.options.strict import AllowOption, StrictOption
+from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import RunOutcome, run_and_record
 from decmesh.cli.run import TwinOption
 from decmesh.cli.run_printing import print_losses, print_stopped
-from decmesh.cli.run_verdict import exit_code
+from decmesh.cli.run_verdict import exit_code, verdict_line
 from decmesh.cli.terminal import (
     JsonOption,
     OutOption,
@@ -61,13 +61,16 @@ def paper(
     folder = new_folder(out_folder, scenarios[0].name)
     run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
     runs: list[RunOutcome] = []
+    gate = GateOptions(strict, allow or ())
     try:
         for resolved, run_folder in zip(scenarios, run_folders, strict=True):
-            runs.append(run_and_record(resolved, run_folder, twin=twin, label=run_folder.name))
+            runs.append(
+                run_and_record(resolved, run_folder, twin=twin, label=run_folder.name, gate=gate)
+            )
             if runs[-1].stop is not None:
                 raise runs[-1].stop
     except StoppedError:
-        print_stopped(runs, partial(_print_unfinished_paper, runs, as_json=as_json))
+        print_stopped(runs, partial(_print_unfinished_paper, runs, gate, as_json=as_json))
         raise
     original, distributed = runs
     from decmesh.plots import figures
@@ -82,11 +85,15 @@ def paper(
         from decmesh.text.run_output import paper_output
 
         out.print(paper_output(first.summary, second.summary))
+        out.line()
+        out.print(verdict_line(runs, gate))
         print_files(files)
-    raise typer.Exit(exit_code(runs, strict=strict, allow=allow))
+    raise typer.Exit(exit_code(runs, gate))
 
 
-def _print_unfinished_paper(runs: Sequence[RunOutcome], *, as_json: bool) -> None:
+def _print_unfinished_paper(
+    runs: Sequence[RunOutcome], gate: GateOptions, *, as_json: bool
+) -> None:
     """Print the runs so far. Table II and the figures need both runs in full."""
     summaries = {
         name: outcome.finished.summary for name, outcome in zip(CONTROLLERS, runs, strict=False)
@@ -100,3 +107,5 @@ def _print_unfinished_paper(runs: Sequence[RunOutcome], *, as_json: bool) -> Non
 
         out.print(run_output(summary, name.capitalize()))
         out.line()
+    if runs:
+        out.print(verdict_line(runs, gate, stopped=True))

@@ -32,7 +32,7 @@ from decmesh.cli.options.run_shortcuts import (
     parse_shortcuts,
     with_shortcuts,
 )
-from decmesh.cli.options.strict import AllowOption, StrictOption
+from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import run_and_record
 from decmesh.cli.run import ReportOption, zenoh_options
 from decmesh.cli.run_printing import run_and_print
@@ -127,6 +127,7 @@ def plant(
     is_test, settings = bool(strict or require or junit), settings or []
     loaded = load_with_shortcuts(_load, source, shortcuts, settings, is_test=is_test)
     resolved = required(loaded, require, recorded=True)
+    gate = GateOptions(strict, allow or (), junit)
     note_overridden_pace(pace, settings)
     options = program_options(pace=pace, patience=patience, plug_within=plug_within, hold=hold)
     options += program_options(zenoh_config=zenoh_config, realtime_priority=realtime_priority)
@@ -147,9 +148,9 @@ def plant(
         placement = Placement(spool, fixed_port=True)
         launch = partial(run_and_record, resolved, twin=False, by_hand=True, label=resolved.name)
         launch = partial(launch, plant_options=options, placement=placement)
-        launch = partial(with_junit, launch, junit, (allow or []) if strict else None)
-        outcome = run_and_print(launch, folder, as_json=as_json, report=report)
-        raise typer.Exit(exit_code([outcome], strict=strict, allow=allow))
+        launch = partial(with_junit, partial(launch, gate=gate), gate)
+        outcome = run_and_print(launch, folder, gate=gate, as_json=as_json, report=report)
+        raise typer.Exit(exit_code([outcome], gate))
 
 
 def _source(name: Text, scenario: Text) -> str:

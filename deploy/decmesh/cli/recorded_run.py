@@ -2,14 +2,14 @@
 
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from decmesh.cli.options.latest_run import remember_run
-from decmesh.cli.terminal import (
-    log,
-)
+from decmesh.cli.options.strict import GateOptions
+from decmesh.cli.terminal import log
 from decmesh.failure import FailedError
 from decmesh.launch.allocator import retain_freed_memory
 from decmesh.launch.cable_loss import CableLoss
@@ -17,7 +17,7 @@ from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.disk_space import expected_size, size_notes, space_warnings
 from decmesh.launch.folders import release_claims
 from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
-from decmesh.launch.run import ANYWHERE, Placement
+from decmesh.launch.run import ANYWHERE, SUMMARY, Placement
 from decmesh.launch.run import run as run_scenario
 from decmesh.progress import abandon_display, tick_progress
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
@@ -37,6 +37,10 @@ if TYPE_CHECKING:
 
 END_OF_RUN_CODES = {row.code for row in RUN_ENDS}
 """Exit codes with which a plant reports that its run has ended."""
+COMMAND_ERRORS: dict[int, str] = {
+    ExitCode.NO_OUTPUT: "not all results could be written",
+    ExitCode.STOPPED: "the command was stopped",
+}
 SLOW_TO_SAVE_TICKS = 10_000
 RECOVER_HINT = (
     "run decmesh recover {} to build run.mcap from the recorded data (--out selects another folder)"
@@ -56,6 +60,21 @@ class RunOutcome(NamedTuple):
     stop: StoppedError | None = None
     """The stop that ended the run, to be raised once the result is printed."""
 
+    def with_code(self, code: int) -> "RunOutcome":
+        """Set the exit code. An error withdraws a pass, also in `summary.json` if possible."""
+        from decmesh.metrics.judging.judgement import Reason
+        from decmesh.metrics.judging.kinds import Category
+        from decmesh.metrics.summary import with_reasons, write_summary
+
+        if code == ExitCode.OK or self.finished.summary["reasons"]:
+            return self._replace(code=code)
+        message = COMMAND_ERRORS.get(code, f"the command failed with exit code {code:d}")
+        summary = with_reasons(self.finished.summary, [Reason(Category.UNFINISHED, message)])
+        for path in (path for path in self.files if path.name == SUMMARY):
+            with suppress(OSError):  # The disk may be the cause of the error.
+                write_summary(path, summary)
+        return self._replace(code=code, finished=self.finished._replace(summary=summary))
+
 
 def run_and_record(
     scenario: Scenario,
@@ -66,6 +85,7 @@ def run_and_record(
     namespaces: bool = False,
     cable_losses: Sequence[CableLoss] = (),
     label: str,
+    gate: GateOptions,
     plant_options: Sequence[str] = (),
     gdb: GdbTarget | None = None,
     placement: Placement = ANYWHERE,
@@ -98,11 +118,12 @@ def run_and_record(
             _abandon_on_signal(folder)
     if code == ExitCode.STOPPED and bar.tick >= SLOW_TO_SAVE_TICKS:
         log("stopping; saving the run so far (press Ctrl-C to skip this)")
-    finished, files = _write_results(folder, bar.tick)
+    finished, files = _write_results(folder, bar.tick, gate)
     if code == ExitCode.STOPPED:
         if finished is None:
             raise StoppedError
-        return RunOutcome(code, finished, files, stop_type() if files else StoppedError())
+        stop = stop_type() if files else StoppedError()
+        return RunOutcome(code, finished, files, stop).with_code(code)
     died = code < 0
     code = ExitCode.PEER_LOST if died else code
     ended = not died and code in END_OF_RUN_CODES
@@ -116,7 +137,7 @@ def run_and_record(
     if died and not finished.recording.complete:
         process, ticks = "in-process run" if twin else "plant", finished.trajectory.ticks
         log(f"the {process} died; {ticks:,} {'tick was' if ticks == 1 else 'ticks were'} recorded")
-    return RunOutcome(code, finished, files)
+    return RunOutcome(code, finished, files).with_code(code)
 
 
 def _print_notes(scenario: Scenario, folder: Path, *, twin: bool) -> None:
@@ -137,7 +158,9 @@ def _preload_analysis() -> None:
         import decmesh.text.run_output  # noqa: F401 - loaded ahead of their use
 
 
-def _write_results(folder: Path, reached_tick: int) -> "tuple[FinishedRun | None, list[Path]]":
+def _write_results(
+    folder: Path, reached_tick: int, gate: GateOptions
+) -> "tuple[FinishedRun | None, list[Path]]":
     """Analyse a run and write its files. A write failure is reported but not raised.
 
     The analysis is None if there is nothing to summarise.
@@ -156,7 +179,13 @@ def _write_results(folder: Path, reached_tick: int) -> "tuple[FinishedRun | None
                 return None, []
             with results.background_replay(source) as replayed:
                 with tick_progress("summary", source.scenario, reached_tick) as on_tick:
-                    finished = results.summarise_run(source, collect(source, on_tick=on_tick))
+                    finished = results.summarise_run(
+                        source,
+                        collect(source, on_tick=on_tick),
+                        strict=gate.strict,
+                        allow=gate.allow,
+                        is_gate=bool(gate.strict or gate.junit or source.scenario.requirements),
+                    )
                 if finished is not None:
                     ticks = finished.trajectory.ticks
                     with tick_progress("run.mcap", source.scenario, ticks) as on_tick:

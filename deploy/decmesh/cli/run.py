@@ -21,7 +21,7 @@ from decmesh.cli.options.run_shortcuts import (
     parse_shortcuts,
     seed_settings,
 )
-from decmesh.cli.options.strict import AllowOption, StrictOption
+from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import RunOutcome, StopCommandError, run_and_record
 from decmesh.cli.run_page import run_page
 from decmesh.cli.run_printing import run_and_print
@@ -160,8 +160,8 @@ def run(
     """Run a scenario, as separate processes over Zenoh or in a single process.
 
     Starts the plant and one board per joint, in lockstep by default. Prints how
-    the run ended, warnings, and consensus rounds and latency. Writes the
-    recording to run.mcap and all performance indices to summary.json.
+    the run ended, warnings, consensus rounds and latency, and the verdict. Writes
+    the recording to run.mcap and all performance indices to summary.json.
 
     Example: decmesh run paper --duration 2 --loss 20% --out short
     """
@@ -171,6 +171,7 @@ def run(
     is_test = bool(strict or require or junit)
     loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
     resolved = required(loaded, require, recorded=True, twin=twin)
+    gate = GateOptions(strict, allow or (), junit)
     note_overridden_pace(pace, settings)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(
@@ -185,10 +186,10 @@ def run(
     launch = partial(run_and_record, resolved, label=resolved.name)
     launch = partial(launch, twin=twin, by_hand=by_hand, namespaces=namespaces)
     launch = partial(launch, cable_losses=losses, plant_options=options, gdb=target)
-    launch = partial(with_junit, launch, junit, (allow or []) if strict else None)
-    run_once = partial(run_and_print, launch, as_json=as_json, report=report)
+    launch = partial(with_junit, partial(launch, gate=gate), gate)
+    run_once = partial(run_and_print, launch, gate=gate, as_json=as_json, report=report)
     outcome = _run_with_page(run_once, folder) if live else run_once(folder)
-    raise typer.Exit(exit_code([outcome], strict=strict, allow=allow))
+    raise typer.Exit(exit_code([outcome], gate))
 
 
 def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: bool) -> Scenario:

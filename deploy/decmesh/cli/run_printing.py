@@ -7,14 +7,16 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from decmesh.cli.options.strict import GateOptions
 from decmesh.cli.recorded_run import RunOutcome
+from decmesh.cli.run_verdict import verdict_line
 from decmesh.cli.terminal import (
     log,
     out,
-    print_dim,
     print_files,
     print_json,
 )
+from decmesh.failure import FailedError
 from decmesh.recording.files import MCAP
 from protocol.process.streams import OutputError
 
@@ -23,29 +25,41 @@ if TYPE_CHECKING:
 
 
 def run_and_print(
-    launch: Callable[[Path], RunOutcome], folder: Path, *, as_json: bool, report: bool
+    launch: Callable[[Path], RunOutcome],
+    folder: Path,
+    *,
+    gate: GateOptions,
+    as_json: bool,
+    report: bool,
 ) -> RunOutcome:
     """Run, print the result and optionally write the report. Raises `StoppedError`."""
     outcome = launch(folder)
     report = report and folder / MCAP in outcome.files
-    if report and outcome.stop is not None:
-        log(f"a stopped run gets no report; write it with decmesh report {folder}")
-    _print_result(outcome, as_json=as_json)
-    if report:
-        from decmesh.cli.report import write_report
-
-        (log if as_json else print_dim)(str(write_report(folder)))
+    if outcome.stop is not None:
+        if report:
+            log(f"a stopped run gets no report; write it with decmesh report {folder}")
+        print_stopped([outcome], partial(_print_result, outcome, gate, as_json=as_json))
+        raise outcome.stop
+    _print_figures(outcome, as_json=as_json)
+    if report:  # It precedes the verdict, because a failure changes the exit code.
+        outcome = _with_report(outcome, folder, as_json=as_json)
+    _print_verdict(outcome, gate, as_json=as_json)
+    if not as_json:
+        print_files(outcome.files)
     return outcome
 
 
-def _print_result(outcome: RunOutcome, *, as_json: bool) -> None:
-    """Print the result and the files. Raises `StoppedError` afterwards if the run was stopped."""
-    if outcome.stop is not None:
-        print_stopped([outcome], partial(_print_summary, outcome, as_json=as_json))
-        raise outcome.stop
-    _print_summary(outcome, as_json=as_json)
-    if not as_json:
-        print_files(outcome.files)
+def _with_report(outcome: RunOutcome, folder: Path, *, as_json: bool) -> RunOutcome:
+    from decmesh.cli.report import write_report
+
+    try:
+        page = write_report(folder)
+    except FailedError as error:
+        log(str(error))
+        return outcome.with_code(error.code)
+    if as_json:
+        log(str(page))
+    return outcome._replace(files=[*outcome.files, page])
 
 
 def print_stopped(runs: Sequence[RunOutcome], print_results: Callable[[], None]) -> None:
@@ -58,14 +72,25 @@ def print_stopped(runs: Sequence[RunOutcome], print_results: Callable[[], None])
             log(str(path) if outcome.stop is None else f"{path}: partial run saved")
 
 
-def _print_summary(outcome: RunOutcome, *, as_json: bool) -> None:
+def _print_result(outcome: RunOutcome, gate: GateOptions, *, as_json: bool) -> None:
+    _print_figures(outcome, as_json=as_json)
+    _print_verdict(outcome, gate, as_json=as_json)
+
+
+def _print_figures(outcome: RunOutcome, *, as_json: bool) -> None:
     if as_json:
         print_losses(outcome.finished)
-        print_json(outcome.finished.summary)
         return
     from decmesh.text.run_output import run_output
 
     out.print(run_output(outcome.finished.summary))
+
+
+def _print_verdict(outcome: RunOutcome, gate: GateOptions, *, as_json: bool) -> None:
+    if as_json:
+        print_json(outcome.finished.summary)
+    else:
+        out.print(verdict_line([outcome], gate))
 
 
 def print_losses(*runs: "FinishedRun") -> None:
@@ -74,5 +99,5 @@ def print_losses(*runs: "FinishedRun") -> None:
         for line in finished.trajectory.lost.lines(finished.trajectory.tick_s):
             log(line)
         for entry in finished.summary["requirements"]:
-            if not entry["met"]:
+            if entry["status"] != "pass":
                 log(f"requirement {entry['message']}")

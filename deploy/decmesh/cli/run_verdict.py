@@ -1,62 +1,114 @@
-"""The verdict on finished runs, as an exit code and as JUnit XML."""
+"""The verdict on finished runs, as an exit code, a line of text and JUnit XML.
+
+The analysis is imported on use, so that the processes of a run start without waiting for it.
+"""
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from decmesh.cli.options.requirements import write_junit
-from decmesh.cli.options.strict import strict_code
+from decmesh.cli.options.strict import GateOptions, strict_code
 from decmesh.cli.recorded_run import RunOutcome
-from decmesh.cli.terminal import (
-    log,
-)
+from decmesh.cli.terminal import log
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 
+if TYPE_CHECKING:
+    from rich.table import Table
 
-def exit_code(runs: Sequence[RunOutcome], *, strict: bool, allow: Sequence[str] | None) -> int:
+    from decmesh.metrics.judging.judgement import Judgement, Reason
+    from decmesh.tabular.junit import JunitCase
+
+
+def exit_code(runs: Sequence[RunOutcome], options: GateOptions) -> int:
     """Return the exit code of a command from its runs, their requirements and their warnings."""
-    results = [entry for run in runs for entry in run.finished.summary["requirements"]]
+    judgement = _judgement(runs)
     return strict_code(
         max(run.code for run in runs),
-        strict=strict,
-        warned=any(_warnings(run, allow or ()) for run in runs),
-        violated=not all(entry["met"] for entry in results),
+        strict=options.strict,
+        warned=bool(_strict_warnings(judgement, options.allow)),
+        violated=bool(_failed_requirements(judgement)),
     )
 
 
+def verdict_line(
+    runs: Sequence[RunOutcome], options: GateOptions, *, stopped: bool = False
+) -> "Table":
+    """Render the one verdict on the runs of a command. A `stopped` command may lack a run."""
+    from decmesh.metrics.judging.judgement import judge
+    from decmesh.text.run_output import verdict_output
+    from plant_server.session.record import STOPPED
+
+    judgement = _judgement(runs)
+    if stopped and not judgement.reasons:
+        judgement = judge(STOPPED, ())
+    needs_hint = judgement.reasons and not stopped and exit_code(runs, options) == ExitCode.OK
+    hint = _gate_hint(judgement, options) if needs_hint else ""
+    return verdict_output([run.finished.summary for run in runs], judgement.reasons, hint)
+
+
 def with_junit(
-    launch: Callable[[Path], RunOutcome],
-    path: Path | None,
-    allowed: Sequence[str] | None,
-    folder: Path,
+    launch: Callable[[Path], RunOutcome], options: GateOptions, folder: Path
 ) -> RunOutcome:
-    """Run, then write JUnit XML to `path`, if any. `allowed` is None if warnings are not tested."""
-    outcome = launch(folder)
+    """Run, then write the file of `--junit`, if any."""
+    outcome, path = launch(folder), options.junit
     if path is None:
         return outcome
-    from decmesh.metrics.judging.requirements import RequirementResult, junit_cases
+    name = outcome.finished.summary["scenario"]
+    try:
+        write_junit(_junit_cases(outcome, options), path, name=f"decmesh run {name}")
+    except FailedError as error:  # The result is still printed.
+        log(str(error))
+        return outcome.with_code(outcome.code or error.code)
+    return outcome._replace(files=[*outcome.files, path]) if outcome.stop is None else outcome
+
+
+def _junit_cases(outcome: RunOutcome, options: GateOptions) -> "list[JunitCase]":
+    from decmesh.metrics.judging.requirements import junit_cases
+    from decmesh.metrics.summary import requirements_in
     from decmesh.tabular.junit import checked_case
 
     summary, code = outcome.finished.summary, outcome.code
     name = summary["scenario"]
-    warnings = _warnings(outcome, ())
+    warnings = [f"{entry['kind']}: {entry['message']}" for entry in summary["verdicts"]]
     problems = [f"exit code {code:d}, ending {summary['ending']}", *warnings]
     output = [f"Warning: {warning}" for warning in warnings]
     cases = [checked_case(name, "complete", "; ".join(problems) if code else "", output)]
-    results = (RequirementResult(**entry) for entry in summary["requirements"])
-    cases += junit_cases(name, results)
-    if allowed is not None:
-        cases.append(checked_case(name, "no warnings", "; ".join(_warnings(outcome, allowed))))
-    try:
-        write_junit(cases, path, name=f"decmesh run {name}")
-    except FailedError as error:  # The result is still printed.
-        log(str(error))
-        return outcome._replace(code=code or ExitCode.NO_OUTPUT)
-    return outcome._replace(files=[*outcome.files, path]) if outcome.stop is None else outcome
+    cases += junit_cases(name, requirements_in(summary))
+    if options.strict:
+        counted = _strict_warnings(_judgement([outcome]), options.allow)
+        lines = (f"{reason.kind}: {reason.message}" for reason in counted)
+        cases.append(checked_case(name, "no warnings", "; ".join(lines)))
+    return cases
 
 
-def _warnings(outcome: RunOutcome, allowed: Sequence[str]) -> list[str]:
-    verdicts = outcome.finished.summary["verdicts"]
-    return [
-        f"{entry['kind']}: {entry['message']}" for entry in verdicts if entry["kind"] not in allowed
-    ]
+def _judgement(runs: Sequence[RunOutcome]) -> "Judgement":
+    """Join the reasons of the verdicts, which include all that can give an exit code."""
+    from decmesh.metrics.judging.judgement import Judgement
+    from decmesh.metrics.summary import reasons_in
+
+    return Judgement.of(reason for run in runs for reason in reasons_in(run.finished.summary))
+
+
+def _strict_warnings(judgement: "Judgement", allow: Sequence[str]) -> "list[Reason]":
+    from decmesh.metrics.judging.gates import STRICT_STUDY
+
+    return [reason for reason in judgement.counted(STRICT_STUDY.allowing(allow)) if reason.kind]
+
+
+def _failed_requirements(judgement: "Judgement") -> "list[Reason]":
+    """Return the reasons for exit code 24. The plant gives the codes of the fatal warnings."""
+    from decmesh.metrics.judging.gates import EXIT_CODE
+
+    return [reason for reason in judgement.counted(EXIT_CODE) if not reason.kind]
+
+
+def _gate_hint(judgement: "Judgement", options: GateOptions) -> str:
+    """Return the change that makes the exit code depend on a verdict."""
+    if _strict_warnings(judgement, options.allow):
+        return "add --strict to make this a gate"
+    main = judgement.reasons[0]
+    if main.kind in options.allow:
+        return f"use --strict without --allow {main.kind} to make this a gate"
+    return "" if "--strict" in main.message else "for a gate, check status in summary.json"

@@ -112,7 +112,7 @@ def summary(
     metrics: RunMetrics,
     verdicts: Iterable[RunVerdict],
     requirements: Iterable[RequirementResult],
-    reasons: Sequence[Reason] = (),
+    reasons: Sequence[Reason],
 ) -> Summary:
     """Convert the results of a run to JSON values; see `SummaryKeys`.
 
@@ -169,6 +169,18 @@ def reasons_in(values: Summary) -> list[Reason]:
     return [
         Reason(**entry | {"category": Category(entry["category"])}) for entry in values["reasons"]
     ]
+
+
+def requirements_in(values: Summary) -> list[RequirementResult]:
+    """Return the requirements of a summary."""
+    unconfirmed = {
+        reason.subject for reason in reasons_in(values) if reason.category is Category.UNCONFIRMED
+    }
+    results = [RequirementResult(**entry) for entry in values["requirements"]]
+    for result in results:
+        if result.requirement in unconfirmed:
+            result.doubt = Category.UNCONFIRMED
+    return results
 
 
 def with_reasons(values: Summary, reasons: Sequence[Reason]) -> Summary:

@@ -8,7 +8,9 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.metrics.failsafe import failsafe_of, fallback_lines, state_lines
+from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.kinds import RunVerdict
+from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.verdict_text import warning_lines
 from decmesh.metrics.network.bus import bus_lines
 from decmesh.metrics.network.consensus_summary import LeaderSummary, Percentiles
@@ -22,19 +24,27 @@ from plant_server.session.record import FELL
 from protocol.counts import counted
 
 MODES = {"twin": "in-process", "processes": "separate processes"}
+COLOURS = {Status.PASS: "green", Status.INCONCLUSIVE: "yellow", Status.FAIL: "red"}
+
+
+def labelled_grid() -> Table:
+    """Return an empty table with a column of labels and a column of text."""
+    grid = Table.grid(padding=(0, 2, 0, 0))
+    grid.add_column(no_wrap=True, style="bold", min_width=len("Distributed"))
+    grid.add_column()
+    return grid
 
 
 def overview(run: Summary, title: str = "Result") -> Table:
     """Lay out the result in two columns; `title` labels the first row."""
-    grid = Table.grid(padding=(0, 2, 0, 0))
-    grid.add_column(no_wrap=True, style="bold", min_width=len("Distributed"))
-    grid.add_column()
+    grid = labelled_grid()
     tick_s = run["simulated_s"] / max(run["ticks"], 1)
     grid.add_row(title, Text(_ending_text(run, tick_s)))
     for warning in warning_lines(RunVerdict(**entry) for entry in run["verdicts"]):
         grid.add_row("Warning", Text(warning), style="yellow")
-    for entry in run.get("requirements", []):
-        grid.add_row("Requirement", Text(entry["message"]), style=None if entry["met"] else "red")
+    for result in (RequirementResult(**entry) for entry in run.get("requirements", [])):
+        style = None if result.status is Status.PASS else COLOURS[result.status]
+        grid.add_row("Requirement", Text(result.message), style=style)
     for label, line in _failsafe_rows(run):
         grid.add_row(label, Text(line))
     legs = run.get("legs", {})

@@ -1,9 +1,16 @@
 """The closing output of `decmesh run` and `decmesh paper`."""
 
-from rich.console import Group
+from collections.abc import Sequence
 
+from rich.console import Group
+from rich.table import Table
+from rich.text import Text
+
+from decmesh.metrics.judging.judgement import Reason, worst
+from decmesh.metrics.judging.kinds import RunVerdict
+from decmesh.metrics.judging.verdict_text import verdict_text
 from decmesh.metrics.summary import Summary
-from decmesh.text.overview import overview
+from decmesh.text.overview import COLOURS, labelled_grid, overview
 from decmesh.text.realtime_table import realtime_table
 from decmesh.text.table_ii import report
 
@@ -13,6 +20,15 @@ def run_output(run: Summary, title: str = "Result") -> Group:
     if run["realtime"] is None:
         return Group(overview(run, title))
     return Group(overview(run, title), "", realtime_table(run["realtime"]))
+
+
+def verdict_output(runs: Sequence[Summary], reasons: Sequence[Reason], hint: str = "") -> Table:
+    """Render the line `Verdict` for the runs of one scenario, from the reasons that count."""
+    warnings = (RunVerdict(**entry) for run in runs for entry in run["verdicts"])
+    text = verdict_text(reasons, warnings, len(runs[0]["requirements"]))
+    grid, colour = labelled_grid(), COLOURS[worst(reason.status for reason in reasons)]
+    grid.add_row("Verdict", Text(f"{text}; {hint}" if hint else text), style=colour)
+    return grid
 
 
 def paper_output(original: Summary, distributed: Summary) -> Group:

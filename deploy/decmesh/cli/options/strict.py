@@ -1,6 +1,8 @@
 """`--strict` and `--allow`: warnings become an exit code, for continuous integration."""
 
-from typing import Annotated
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated, NamedTuple
 
 import typer
 
@@ -34,6 +36,14 @@ AllowOption = Annotated[
         help="Do not count warnings of this kind as a failure, e.g. chatter. Repeatable.",
     ),
 ]
+
+
+class GateOptions(NamedTuple):
+    """The options by which `run`, `plant` and `paper` judge a run."""
+
+    strict: bool = False
+    allow: Sequence[str] = ()
+    junit: Path | None = None
 
 
 def strict_code(code: int, *, strict: bool, warned: bool, violated: bool = False) -> int:

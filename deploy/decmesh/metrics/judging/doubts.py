@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
-from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from plant_server.session.record import NATURAL_ENDINGS
 
@@ -22,10 +21,13 @@ class Doubt(NamedTuple):
     measure: str | None = None
 
 
+NO_OUTAGE = "a requested outage never happened"
 DOUBTS = {
     "board-death": Doubt(Category.UNCONFIRMED, "a board died"),
     "controller-fault": Doubt(Category.UNCONFIRMED, "a board's code failed"),
-    "no-outage": Doubt(Category.UNCONFIRMED, "a requested outage never happened", "recovery_ms"),
+    "no-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, "recovery_ms"),
+    "no-left-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, "left_recovery_ms"),
+    "no-right-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, "right_recovery_ms"),
     "no-end": Doubt(Category.UNFINISHED, "the run did not reach its end"),
     "no-start": Doubt(Category.UNFINISHED, "the time range omits the start of the run"),
     "later-fall": Doubt(Category.LATER_FAILURE, "the body falls after the end of the run", "fell"),
@@ -41,6 +43,8 @@ def run_doubts(
     applies = {
         "board-death": VerdictKind.BOARD_DEATH in kinds,
         "controller-fault": VerdictKind.CONTROLLER_FAULT in kinds,
+        "no-outage": bool(run.ledger.missed_outages),
+        **{f"no-{side}-outage": bool(leg.ledger.missed_outages) for side, leg in run.legs.items()},
         "no-end": run.trajectory.ending not in NATURAL_ENDINGS,
         "no-start": run.trajectory.start_tick > 0,
         "later-fall": falls_later,
@@ -53,6 +57,6 @@ def with_doubts(result: RequirementResult, names: Collection[str]) -> Requiremen
     for name, (category, objection, measure) in DOUBTS.items():
         # The rest of an unfinished run could also have undone a violation.
         is_open = result.met or category is Category.UNFINISHED
-        if name in names and is_open and measure in (None, split_side(result.measure)[1]):
+        if name in names and is_open and measure in (None, result.measure):
             return result.doubted(category, objection)
     return result

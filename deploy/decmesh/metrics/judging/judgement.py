@@ -10,10 +10,12 @@ from enum import StrEnum
 from typing import NamedTuple, Self
 
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
+from decmesh.recording.time_range import EXCERPT
 from plant_server.session.record import CUT_OFF, NATURAL_ENDINGS, STOPPED
 
 UNFINISHED_ENDINGS = {
     STOPPED: "the run was stopped before its end",
+    EXCERPT: "the time range omits the end of the run",
     CUT_OFF: "the recording does not reach the end of the run",
 }
 
@@ -76,6 +78,12 @@ class Judgement(NamedTuple):
 
     reasons: tuple[Reason, ...]
 
+    @classmethod
+    def of(cls, reasons: Iterable[Reason]) -> Self:
+        """Sort reasons by their category."""
+        order = list(Category)
+        return cls(tuple(sorted(reasons, key=lambda reason: order.index(reason.category))))
+
     def counted(self, gate: Gate) -> list[Reason]:
         """Return the reasons that a gate counts. The first is the main reason."""
         return [reason for reason in self.reasons if gate.counts(reason)]
@@ -91,5 +99,4 @@ def judge(ending: str, reasons: Iterable[Reason]) -> Judgement:
     if ending not in NATURAL_ENDINGS:
         message = UNFINISHED_ENDINGS.get(ending, f"the run ended early ({ending})")
         found.append(Reason(Category.UNFINISHED, message))
-    order = list(Category)
-    return Judgement(tuple(sorted(found, key=lambda reason: order.index(reason.category))))
+    return Judgement.of(found)

@@ -21,7 +21,7 @@ class VerdictKind(StrEnum):
     none of its sensors had a fault, no link was cut and no board was missing."""
     OFF_REFERENCE = "off-reference"
     """A controlled variable stayed more than 15° from its reference for 2 s, swung freely
-    through it, or had collapsed or was giving way when the run ended. A board that holds is judged
+    through it, or had collapsed when the run ended. A board that holds is judged
     against its held value, unless its motor is off, stuck or jammed, or a sensor's offset or drift
     misleads it by more than 15°. The limit for a holder of a roll or yaw joint is 5°."""
     SATURATION = "saturation"
@@ -80,9 +80,9 @@ class VerdictKind(StrEnum):
     its module started, a sensor fault that was never sampled, and a link fault that met no
     frame."""
     LATE_FAULT = "late-fault"
-    """The run completed too soon to show the outcome of a fault or disturbance. It began in the
-    last 1 s, or in the last 3 s if it lasts to the end; in a run under 10 s, in the last 10 % or
-    30 %. Or it left a load-bearing joint without drive for the last 3 s or less."""
+    """The robot failed in the follow-up, after the end of the run. Without a follow-up: a fault or
+    disturbance began in the last 1 s, or in the last 3 s if it lasts to the end. In a run under
+    10 s these are the last 10 % and 30 %, unless a load-bearing joint ends without drive."""
 
 
 class RunVerdict(NamedTuple):

@@ -6,6 +6,7 @@ from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.run_metrics import RunMetrics
+from plant_server.session.record import COMPLETE
 
 
 def run_reasons(
@@ -20,6 +21,8 @@ def run_reasons(
     yield from requirement_reasons(requirements)
     if run.trajectory.start_tick:
         yield Reason(Category.UNFINISHED, "the time range omits the start of the run")
+    if run.ending == COMPLETE and run.recording is not None and not run.recording.complete:
+        yield Reason(Category.UNFINISHED, "the recording is incomplete")
 
 
 def requirement_reasons(results: Iterable[RequirementResult]) -> Iterator[Reason]:

@@ -14,7 +14,7 @@ from math import inf, isinf
 
 import numpy as np
 
-from decmesh.metrics.injected.event_timeline import SpanKind, commanded_spans
+from decmesh.metrics.injected.ledger import FaultKind
 from decmesh.metrics.judging.doubts import run_doubts, with_doubts
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.lasting_faults import electing_outages, has_lasting_fault
@@ -173,12 +173,6 @@ def judged(requirement: Requirement, value: float | None) -> RequirementResult:
     return RequirementResult(str(requirement), *requirement, value, infinite, met, message)
 
 
-def violated_requirement(message: str) -> str | None:
-    """Return the requirement that a message of `judged` reports as violated; else None."""
-    requirement, found, _ = message.partition(" is violated: the value is ")
-    return requirement if found else None
-
-
 def value_text(requirement: Requirement, value: float | None) -> str:
     """Format a value, with all its digits if rounding would move it to or across the limit."""
     if value is None or isinf(value):
@@ -242,7 +236,7 @@ def _recovery_ms(run: RunMetrics) -> float | None:
 
 def _lacks_repair(run: RunMetrics) -> bool:
     """Return whether a run has a cut or an outage, but no repair from which to measure."""
-    cuts = (span.kind is SpanKind.CUT for span in commanded_spans(run.trajectory))
+    cuts = (fault.kind is FaultKind.CUT for fault in run.ledger.applied)
     return _has_no_repair(run) and (any(cuts) or any(electing_outages(run.trajectory)))
 
 
