@@ -50,7 +50,7 @@ class MotorFaults:
 
     def update(self, tick: int) -> None:
         """Select the faults that apply in a tick."""
-        self.applying = {joint: faults[-1] for joint, faults in self._stack.active(tick).items()}
+        self.applying = self._stack.applying(tick)
         self.next_change_tick = self._stack.next_end()
 
     @property

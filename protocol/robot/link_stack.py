@@ -9,6 +9,7 @@ The stack turns each action into the plain commands that give the links their ne
 are executed and recorded, so boards, replay and analysis need no stack.
 """
 
+from collections import OrderedDict
 from collections.abc import Iterable, Mapping
 from typing import Annotated, NamedTuple
 
@@ -65,7 +66,6 @@ def timed_fault(
 class _Layer(NamedTuple):
     number: int
     value: float
-    protected: bool
 
 
 class LinkStack:
@@ -73,8 +73,9 @@ class LinkStack:
 
     def __init__(self, adjacency: Adjacency, initial: Iterable[LinkChange] = ()) -> None:
         self._pairs = tuple(all_pairs(adjacency))
-        self._layers: dict[tuple[Pair, str], list[_Layer]] = {}
-        """By link and parameter, the oldest first."""
+        self._plain: dict[tuple[Pair, str], OrderedDict[int, float]] = {}
+        """By link and parameter, the value of each unprotected fault's number, the oldest first."""
+        self._protected: dict[tuple[Pair, str], list[_Layer]] = {}
         self._latest_number = PERMANENT
         for change in initial:
             self._add(change)
@@ -132,27 +133,30 @@ class LinkStack:
             self._remove(pairs, change.changes, None)
         for pair in pairs:
             for name, value in change.changes.items():
-                layer = _Layer(number, float(value), protected)
-                self._layers.setdefault((pair, name), []).append(layer)
+                if protected:
+                    layer = _Layer(number, float(value))
+                    self._protected.setdefault((pair, name), []).append(layer)
+                else:
+                    self._plain.setdefault((pair, name), OrderedDict())[number] = float(value)
 
     def _remove(self, pairs: Iterable[Pair], names: Iterable[str], number: int | None) -> None:
         """Remove one fault or, without a number, all that are not protected."""
         for pair in pairs:
             for name in names:
-                if layers := self._layers.get((pair, name)):
-                    layers[:] = [
-                        layer
-                        for layer in layers
-                        if (layer.protected if number is None else layer.number != number)
-                    ]
+                if number is None:
+                    self._plain.pop((pair, name), None)
+                elif number in self._plain.get((pair, name), ()):
+                    del self._plain[pair, name][number]
+                elif layers := self._protected.get((pair, name)):
+                    layers[:] = [layer for layer in layers if layer.number != number]
 
     def _values(self, pairs: Iterable[Pair], names: Iterable[str]) -> Values:
         return {pair: {name: self._value(pair, name) for name in names} for pair in pairs}
 
     def _value(self, pair: Pair, name: str) -> float:
-        layers = self._layers.get((pair, name), ())
-        latest = [layer.value for layer in layers if not layer.protected][-1:]
-        values = [*latest, *(layer.value for layer in layers if layer.protected)]
+        plain = self._plain.get((pair, name))
+        latest = [next(reversed(plain.values()))] if plain else []
+        values = [*latest, *(layer.value for layer in self._protected.get((pair, name), ()))]
         most_severe = min if name == "burst_end" else max
         return most_severe(values, default=getattr(PERFECT, name))
 

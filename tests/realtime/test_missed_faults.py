@@ -3,7 +3,6 @@
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.injected.missed_faults import missed_fault_lines
 from decmesh.scenario.load import load
 from tests.decmesh.recordings import read_back
 from tests.realtime.robot import MS, Host, RealtimeRobot
@@ -33,8 +32,7 @@ def lost(run):
 
 
 def missed_ticks(run):
-    lines = (line for _, line in missed_fault_lines(run.trajectory, run.realtime))
-    return [round(1000 * float(line.split()[3])) for line in lines]
+    return [fault.requested.first_tick for fault in RunAnalysis(run).ledger.without_effect]
 
 
 def test_a_sensor_fault_between_two_samples_is_lost():

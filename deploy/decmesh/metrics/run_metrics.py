@@ -13,6 +13,7 @@ from typing import Literal, NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.injected.event_timeline import EventEntry, Span, event_entries, timeline
+from decmesh.metrics.injected.ledger import Ledger
 from decmesh.metrics.network.bus import BusSummary, bus_summary
 from decmesh.metrics.network.consensus_summary import (
     LatencySummary,
@@ -20,6 +21,7 @@ from decmesh.metrics.network.consensus_summary import (
     latency_summary,
     leader_summary,
 )
+from decmesh.metrics.network.election_faults import ElectionFailures, election_failures
 from decmesh.metrics.network.election_latency import ElectionLatency, election_latency
 from decmesh.metrics.network.heals import HealTiming, heal_timings, slower_heals
 from decmesh.metrics.network.latency import Distribution, decisions_ns, spread
@@ -257,6 +259,20 @@ class RunMetrics:
         return 0 if self.epochs is None else int(self.epochs.failed(election).sum())
 
     @cached_property
+    def election_failures(self) -> ElectionFailures | None:
+        """The causes of the failed elections; None if none failed."""
+        if self.epochs is None or not self.failed_elections:
+            return None
+        bus = (self.whole or self).bus
+        return election_failures(self.trajectory, self.epochs, bus, self.realtime_times)
+
+    @property
+    def has_unprovoked_election_failures(self) -> bool:
+        """Whether elections failed without a fault, for example for lack of rounds."""
+        failures = (part.election_failures for part in self.legs.values() or [self])
+        return any(each.is_unprovoked for each in failures if each)
+
+    @cached_property
     def rounds_to_agreement(self) -> Distribution | None:
         """The rounds of the elections that reached agreement; None if none did."""
         if self.epochs is None:
@@ -296,6 +312,11 @@ class RunMetrics:
     # Network and events
 
     @cached_property
+    def ledger(self) -> Ledger:
+        """The faults that were requested, and those that were applied."""
+        return Ledger(self.trajectory, self.realtime_times)
+
+    @cached_property
     def bus(self) -> BusSummary | None:
         """The statistics of the bus; None without one."""
         return bus_summary(self.trajectory)
@@ -317,7 +338,7 @@ class RunMetrics:
         """The recovery times after links were healed. The link between the ankles has none."""
         if self.legs:
             return slower_heals([leg.heals for leg in self.legs.values()])
-        return heal_timings(self.trajectory, self.epochs)
+        return heal_timings(self.trajectory, self.epochs, self.ledger.heals)
 
     @cached_property
     def spans(self) -> list[Span]:

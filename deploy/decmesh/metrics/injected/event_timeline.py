@@ -4,13 +4,13 @@ Link faults are derived from the recorded commands, and board states and absence
 torque frames. Only the initial conditions are taken from the scenario.
 """
 
-from collections import deque
 from collections.abc import Callable, Iterator
 from enum import StrEnum
-from functools import partial
+from itertools import groupby
 from math import ceil, degrees
 from typing import NamedTuple
 
+from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.motor_faults import motor_intervals
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
@@ -36,19 +36,15 @@ from protocol.robot.events import (
     Admission,
     BoardFault,
     Disturbance,
-    LinkCommand,
     LinkParameters,
     Push,
     ReferenceChange,
     SensorFault,
     Sides,
     SupportCommand,
-    applies_to,
-    parameters_after,
 )
 from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.scenario import Scenario
-from protocol.robot.sensor_stack import SensorStack
 from protocol.robot.sensors import ALL
 from protocol.robot.states import FAIL_OPERATIONAL, State
 from protocol.robot.structure import all_pairs
@@ -223,18 +219,12 @@ def link_faults(
     trajectory: Trajectory, pair: Pair, select: LinkFilter = lambda link: link
 ) -> Iterator[tuple[int, int, LinkParameters]]:
     """Yield the first tick, end tick and parameters of each faulty interval of a directed link."""
-    parameters = trajectory.scenario.initial_link_parameters(*pair)
-    current, since = select(parameters), 0
-    for tick, event in trajectory.events:
-        if not isinstance(event, LinkCommand) or not applies_to(event, *pair):
-            continue
-        parameters = parameters_after(event, parameters)
-        if (updated := select(parameters)) != current:
-            if current != PERFECT and tick > since:
-                yield since, tick, current
-            current, since = updated, max(tick, 0)
-    if current != PERFECT and trajectory.end_tick > since:
-        yield since, trajectory.end_tick, current
+    states = fault_history(trajectory).links.states(pair)
+    for parameters, group in groupby(states, key=lambda state: select(state[2])):
+        alike = list(group)
+        first, end = alike[0][0], min(alike[-1][1], trajectory.end_tick)
+        if parameters != PERFECT and first < end:
+            yield first, end, parameters
 
 
 def _board_spans(trajectory: Trajectory) -> Iterator[Span]:
@@ -269,40 +259,25 @@ def _state_looks(scenario: Scenario) -> dict[int, tuple[SpanKind, str]]:
 
 def sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
     """Yield the injected sensor faults, each for the times in which it applied."""
-    by_board: dict[int, list[tuple[int, SensorFault]]] = {}
-    for tick, event in trajectory.events:
-        if isinstance(event, SensorFault):
-            by_board.setdefault(event.board, []).append((tick, event))
-    spans = (span for commands in by_board.values() for span in _sensor_spans(trajectory, commands))
-    yield from sorted(spans, key=lambda span: span.first_tick)
+    spans = (
+        Span(
+            sensor_lane(board.joint),
+            first,
+            min(end, trajectory.end_tick),
+            SpanKind.FAULTS,
+            _sensor_label(fault.command, names, len(board.sensor_names)),
+        )
+        for board, sensors in zip(
+            trajectory.scenario.boards, fault_history(trajectory).sensors, strict=True
+        )
+        for fault in sensors.faults
+        for (first, end), names in fault.selections
+        if first < trajectory.end_tick
+    )
+    yield from sorted(spans, key=lambda span: (span.first_tick, span.end_tick))
 
 
-def _sensor_spans(
-    trajectory: Trajectory, commands: list[tuple[int, SensorFault]]
-) -> Iterator[Span]:
-    """Yield the spans of one board's commands."""
-    board = trajectory.scenario.boards[commands[0][1].board]
-    lane, stack = sensor_lane(board.joint), SensorStack[int](board.sensor_names)
-    ends = (tick + command.ticks for tick, command in commands)
-    changes = {tick for tick in (*dict(commands), *ends) if tick < trajectory.end_tick}
-    pending, since = deque(enumerate(commands)), dict[tuple[int, str], int]()
-    for tick in (*sorted(changes), trajectory.end_tick):
-        while pending and pending[0][1][0] <= tick:
-            index, (start_tick, command) = pending.popleft()
-            stack.apply(start_tick, command, partial(int, index))
-        applying: dict[int, list[str]] = {}
-        for sensor, indices in stack.active(tick).items() if tick < trajectory.end_tick else ():
-            applying.setdefault(indices[-1], []).append(sensor)
-        current = {
-            (index, _sensor_label(commands[index][1], sensors, len(board.sensor_names)))
-            for index, sensors in applying.items()
-        }
-        for key in sorted(since.keys() - current):
-            yield Span(lane, max(since.pop(key), 0), tick, SpanKind.FAULTS, key[1])
-        since |= dict.fromkeys(current - since.keys(), tick)
-
-
-def _sensor_label(command: SensorFault, sensors: list[str], count: int) -> str:
+def _sensor_label(command: SensorFault, sensors: tuple[str, ...], count: int) -> str:
     all_sensors = command.sensor == ALL and len(sensors) == count
     names = "all sensors" if all_sensors else ", ".join(sorted(sensors))
     return f"{names} {describe_sensor_fault(command)}"

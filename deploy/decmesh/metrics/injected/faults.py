@@ -13,8 +13,8 @@ from decmesh.metrics.injected.event_timeline import (
     motor_lane,
     sensor_lane,
 )
+from decmesh.metrics.injected.history import fault_history
 from decmesh.recording.trajectory import Trajectory
-from protocol.robot.events import Admission, Departure, MidwayDeparture
 
 CAUSES_MAX = 3
 DEPARTURES = {"unplugged": "unplugged", "died": "died", "silent": "timed out"}
@@ -81,13 +81,6 @@ def _name(span: Span) -> str:
 
 def outages(run: Trajectory) -> Iterator[Fault]:
     """Yield each interval without a board. Unplugging a socket only detaches its module."""
-    current: dict[int, Fault] = {}
-    for tick, event in run.events:
-        if isinstance(event, Departure | MidwayDeparture):
-            if event.why != "unplugged" or event.board not in run.scenario.sockets:
-                joint = run.joints[event.board]
-                name = f"{joint} {DEPARTURES[event.why]}"
-                current[event.board] = Fault(max(tick, 0), run.end_tick, name, joint)
-        elif isinstance(event, Admission) and event.board in current:
-            yield current.pop(event.board)._replace(end_tick=tick)
-    yield from current.values()
+    for first_tick, end_tick, board, why in fault_history(run).outages:
+        joint = run.joints[board]
+        yield Fault(first_tick, min(end_tick, run.end_tick), f"{joint} {DEPARTURES[why]}", joint)

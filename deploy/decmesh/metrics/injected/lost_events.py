@@ -9,6 +9,8 @@ from collections import defaultdict, deque
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from decmesh.metrics.injected.history import FaultHistory
+from decmesh.metrics.injected.obstacles import Effects, Obstacle, link_fault_name
 from decmesh.metrics.injected.unplugs import Timeline, abandoned_unplugs, unplug_ticks
 from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.event_text import EventFormatter
@@ -19,7 +21,6 @@ from protocol.robot.events import (
     LinkChange,
     MidwayDeparture,
     Plug,
-    Push,
     SensorFault,
     Unplug,
 )
@@ -32,8 +33,6 @@ QUEUED = (
 )
 TOO_LATE = "was not executed: it is not before the end of the run; increase run.duration_s"
 PREDICTED_MAX = 8
-PUSH_S_MIN = 1.0
-"""A push that outlasts the run counts as a constant load once it has acted for this long."""
 
 
 class LostEvent(NamedTuple):
@@ -55,7 +54,6 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
     abandoned = abandoned_unplugs(scenario, timeline) if complete else set()
     lost = list(_without_effect(scenario, timeline, executed, abandoned))
     if complete:
-        lost += _interrupted_pushes(scenario, timeline, executed)
         lost += _shortened_outages(scenario, timeline, executed)
     for event in pending if complete else ():
         if event.tick < ticks:
@@ -79,6 +77,13 @@ def event_warnings(scenario: Scenario) -> Iterator[str]:
         if tick < scenario.run.ticks:
             timeline += ((tick, effect) for effect in (command, *_expected_effects(command)))
     lines = list(lost_event_lines(scenario, timeline, complete=True))
+    formatter = EventFormatter.from_scenario(scenario)
+    effects = Effects(FaultHistory(scenario, timeline), scenario.run.ticks)
+    lines += (
+        f"{link_fault_name(formatter, fault)} had no effect: {effect}"
+        for fault, effect in effects.of_links().items()
+        if isinstance(effect, Obstacle)
+    )
     yield from (f"in a run, {line}" for line in lines[:PREDICTED_MAX])
     if len(lines) > PREDICTED_MAX:
         yield f"{len(lines) - PREDICTED_MAX:,} more events are lost"
@@ -158,21 +163,6 @@ def _without_effect(
             present.discard(event.board)
         if isinstance(event, Unplug | Admission):
             starting.discard(event.board)
-
-
-def _interrupted_pushes(
-    scenario: Scenario, timeline: Timeline, executed: dict[int, ScenarioEvent]
-) -> Iterator[LostEvent]:
-    """Yield the pushes that the end of the run interrupted before their effect could show."""
-    for position, scheduled in executed.items():
-        tick, event = timeline[position]
-        ticks = scenario.run.ticks - tick
-        acted_s = ticks * scenario.run.tick_s
-        if isinstance(event, Push) and ticks < event.ticks and acted_s < PUSH_S_MIN:
-            reason = (
-                f"acted for only {acted_s:.10g} s before the run ended; increase run.duration_s"
-            )
-            yield LostEvent(scheduled, reason)
 
 
 def _shortened_outages(

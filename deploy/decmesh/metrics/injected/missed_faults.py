@@ -8,30 +8,24 @@ Rule 2: a link fault acts on the frames that its receiver consumes. Each observa
 Rule 3: where a board's trace is missing, every period is assumed to have been executed.
 """
 
-from collections import defaultdict
 from collections.abc import Iterator
-from functools import partial
+from functools import cached_property
 from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.injected.intervals import NEVER, Interval
+from decmesh.metrics.injected.link_history import LinkFault
 from decmesh.recording.realtime_times import RealtimeBoardTimes, RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
+from plant_server.session.record import COMPLETE
 from protocol.robot.body_changes import Refit
-from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import (
-    PERFECT,
     LinkCommand,
-    LinkParameters,
     ReferenceChange,
-    SensorFault,
     applies_to,
-    parameters_after,
 )
-from protocol.robot.fault_stack import end_tick
-from protocol.robot.sensor_stack import SensorStack
-from protocol.robot.sensors import OK, SENSORS
 from protocol.robot.structure import all_pairs
 
 
@@ -43,26 +37,32 @@ class _LinkInterval(NamedTuple):
     ticks: range
 
 
-def missed_fault_lines(
-    run: Trajectory, times: RealtimeTimes | None
-) -> Iterator[tuple[str | None, str]]:
-    """Yield a warning for each missed fault, with its joint if it is that of a sensor."""
-    formatter = EventFormatter.from_scenario(run.scenario)
+class Sampling:
+    """The observations and frames that the boards used. Only a complete realtime run misses any."""
 
-    def line(position: int, reason: str) -> str:
-        tick, event = run.events[position]
-        name = f"the event at {tick * run.tick_s:.10g} s ({formatter.event(event)})"
-        return f"{name} had no effect: {reason}"
+    def __init__(self, run: Trajectory, times: RealtimeTimes | None) -> None:
+        self._run, self._times = run, times
+        self._can_miss = run.scenario.realtime is not None and run.ending == COMPLETE
 
-    for position, board, ticks in _sensor_intervals(run):
-        if reason := _why_unsampled(run, times, board, ticks):
-            yield run.joints[board], line(position, reason)
-    if times is None:
-        return
-    for position, intervals in _link_intervals(run).items():
-        if all(_met_no_frame(times, interval) for interval in intervals):
-            reason = "no frame was consumed on its links while it lasted; make it last longer"
-            yield None, line(position, reason)
+    def why_unsampled(self, board: int, ticks: Interval | None) -> str | None:
+        """Return why a board missed a sensor fault in some ticks; None if it did not."""
+        if not self._can_miss or ticks is None or ticks.end_tick > self._run.end_tick:
+            return None
+        return _why_unsampled(self._run, self._times, board, range(*ticks))
+
+    def why_no_frame(self, fault: LinkFault) -> str | None:
+        """Return why a link fault met no frame; None if it may have met one."""
+        if not self._can_miss or self._times is None or NEVER in fault.end_ticks.values():
+            return None
+        for (pair, _), end_tick in fault.end_ticks.items():
+            ticks = range(fault.tick, self._received_ticks[end_tick][pair[1]])
+            if not _met_no_frame(self._times, _LinkInterval(*pair, ticks)):
+                return None
+        return "no frame was consumed on its links while it lasted; make it last longer"
+
+    @cached_property
+    def _received_ticks(self) -> dict[int, dict[int, int]]:
+        return dict(_link_deliveries(self._run))
 
 
 def _why_unsampled(
@@ -102,59 +102,14 @@ def _iterations_within(board: RealtimeBoardTimes, ticks: range) -> slice | None:
     return slice(first, stop) if is_complete else None
 
 
-def _sensor_intervals(run: Trajectory) -> Iterator[tuple[int, int, range]]:
-    """Yield the position, board and ticks of each sensor fault that ended within the run."""
-    stacks = defaultdict[int, SensorStack[int]](lambda: SensorStack(SENSORS))
-    faults: dict[int, tuple[int, int, float]] = {}
-    for position, (tick, event) in enumerate(run.events):
-        if not isinstance(event, SensorFault):
-            continue
-        stack = stacks[event.board]
-        before = _active(stack, tick)
-        stack.apply(tick, event, partial(int, position))
-        for cleared in before - _active(stack, tick):
-            faults[cleared] = (*faults[cleared][:2], tick)
-        if event.fault != OK:
-            faults[position] = event.board, tick, end_tick(tick, event.ticks)
-    for position, (board, start, stop) in faults.items():
-        if stop <= run.end_tick:
-            yield position, board, range(start, int(stop))
-
-
-def _active(stack: SensorStack[int], tick: int) -> set[int]:
-    return {position for positions in stack.active(tick).values() for position in positions}
-
-
-def _link_intervals(run: Trajectory) -> dict[int, list[_LinkInterval]]:
-    """Return the intervals of each command that made links worse, by its position."""
-    scenario = run.scenario
-    links = {
-        pair: scenario.initial_link_parameters(*pair) for pair in all_pairs(scenario.adjacency)
-    }
-    intervals = defaultdict[int, list[_LinkInterval]](list)
-    lasting: dict[tuple[int, int], int] = {}
-    for position, command, received_ticks in _link_commands(run):
-        for pair, before in links.items():
-            if not applies_to(command, *pair):
-                continue
-            links[pair] = after = parameters_after(command, before)
-            if after != before and (start := lasting.pop(pair, None)) is not None:
-                ticks = range(run.events[start][0], received_ticks[pair[1]])
-                intervals[start].append(_LinkInterval(*pair, ticks))
-            if _is_worse(after, before):
-                lasting[pair] = position
-    unfinished = set(lasting.values())
-    return {start: found for start, found in intervals.items() if start not in unfinished}
-
-
-def _link_commands(run: Trajectory) -> Iterator[tuple[int, LinkCommand, dict[int, int]]]:
-    """Yield each link command with its position and the tick by which each receiver has it.
+def _link_deliveries(run: Trajectory) -> Iterator[tuple[int, dict[int, int]]]:
+    """Yield the tick of each link command, and the tick by which each receiver has it.
 
     The ticks are upper bounds: the plant may combine the orders for several links into one.
     """
     received_ticks: dict[int, int] = {}
     pairs = list(all_pairs(run.scenario.adjacency))
-    for position, (tick, event) in enumerate(run.events):
+    for tick, event in run.events:
         if isinstance(event, LinkCommand):
             receivers = [pair[1] for pair in pairs if applies_to(event, *pair)]
         elif isinstance(event, ReferenceChange | Refit):
@@ -165,14 +120,7 @@ def _link_commands(run: Trajectory) -> Iterator[tuple[int, LinkCommand, dict[int
             earliest = max(tick, received_ticks.get(board, tick - 1) + 1)
             received_ticks[board] = _next_sample(earliest, _period_ticks(run, board))
         if isinstance(event, LinkCommand):
-            yield position, event, dict(received_ticks)
-
-
-def _is_worse(after: LinkParameters, before: LinkParameters) -> bool:
-    return any(
-        abs(new - perfect) > abs(old - perfect)
-        for new, old, perfect in zip(after, before, PERFECT, strict=True)
-    )
+            yield tick, dict(received_ticks)
 
 
 def _period_ticks(run: Trajectory, board: int) -> int:
@@ -182,3 +130,9 @@ def _period_ticks(run: Trajectory, board: int) -> int:
 def _next_sample(tick: int, period: int) -> int:
     """Return the first tick from `tick` on in which a board gets an observation."""
     return tick + -tick % period
+
+
+def missed_fault_lines(run, times):  # TRANSITION
+    from decmesh.metrics.injected.ledger import Ledger
+
+    return [each for each in Ledger(run, times).lost_lines() if "make it last" in each[1]]

@@ -1,53 +1,37 @@
 """The injected motor faults of a run, each for the ticks in which it applied."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from typing import NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.injected.history import MotorInterval, fault_history
+from decmesh.metrics.injected.intervals import overlapping
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.column_statistics import parts
 from decmesh.tabular.columns import Flags, Floats, Integers
-from protocol.robot.body_changes import Refit
 from protocol.robot.events import Event, MotorFault, MotorFaultKind
 from protocol.robot.hardware import DEFAULT_TORQUE_LIMIT_NM
-from protocol.robot.modules import PLACEHOLDER, Attach, decode_module
-from protocol.robot.motor_stack import MotorStack
+from protocol.robot.modules import Attach, decode_module
 from protocol.robot.scenario import Scenario
-
-
-class MotorInterval(NamedTuple):
-    """The ticks from `first_tick` to before `end_tick`, in which a command's fault applied."""
-
-    first_tick: int
-    end_tick: int
-    command: MotorFault
 
 
 def motor_intervals(run: Trajectory, board: int) -> list[MotorInterval]:
     """Return the intervals of one motor in order, including those before the time range."""
-    intervals: list[MotorInterval] = []
-    previous = None
-    for tick, fault in _applying(run, board):
-        if fault == previous:
-            continue
-        if previous is not None:
-            intervals[-1] = intervals[-1]._replace(end_tick=max(tick, 0))
-        if fault is not None:
-            intervals.append(MotorInterval(max(tick, 0), run.end_tick, fault))
-        previous = fault
-    return [interval for interval in intervals if interval.first_tick < interval.end_tick]
+    return _intervals_within(run, board, 0, run.end_tick)
+
+
+def _intervals_within(run: Trajectory, board: int, first: int, end: int) -> list[MotorInterval]:
+    intervals = fault_history(run).motor_intervals[board]
+    found = intervals[overlapping(intervals, first, min(end, run.end_tick))]
+    if found and found[-1].end_tick > run.end_tick:
+        found[-1] = found[-1]._replace(end_tick=run.end_tick)
+    return found
 
 
 def faulty_motors(run: Trajectory) -> list[int]:
     """Return the joints whose motor had a fault within the time range."""
-    boards = {event.board for _, event in run.events if isinstance(event, MotorFault)}
-    return [
-        board
-        for board in sorted(boards)
-        if any(interval.end_tick > run.start_tick for interval in motor_intervals(run, board))
-    ]
+    boards = range(len(run.joints))
+    return [each for each in boards if _intervals_within(run, each, run.start_tick, run.end_tick)]
 
 
 def has_fault(run: Trajectory, board: int, rows: Integers, *kinds: MotorFaultKind) -> Flags:
@@ -91,10 +75,9 @@ def limit_key(scenario: Scenario, board: int) -> str:
     return f"board.{scenario.joints[board]}.servo.torque_limit_nm"
 
 
-def unreached_limit_lines(run: Trajectory) -> Iterator[tuple[str, str]]:
-    """Yield a joint and a line if its weak motor had no effect for lack of a real torque limit."""
+def unreached_limits(run: Trajectory) -> Iterator[tuple[int, str]]:
+    """Yield each board whose weak motor had no effect for lack of a real limit, with the reason."""
     for board in faulty_motors(run):
-        joint = run.joints[board]
         limit_nm = default_limit_nm(run.scenario, board, (event for _, event in run.events))
         weak = [each for each in motor_intervals(run, board) if each.command.fault == "weak"]
         if not weak or limit_nm is None:
@@ -103,10 +86,10 @@ def unreached_limit_lines(run: Trajectory) -> Iterator[tuple[str, str]]:
             continue  # Its effect may lie before the time range.
         if not any(_exceeds(run, each, each.command.share * limit_nm) for each in weak):
             line = (
-                f"the weak motor of {joint} had no effect: no command exceeded its share of the"
+                "no command exceeded its share of the"
                 f" default limit of {limit_nm:,g} N m; set {limit_key(run.scenario, board)}"
             )
-            yield joint, line
+            yield board, line
 
 
 def _exceeds(run: Trajectory, interval: MotorInterval, limit_nm: float) -> bool:
@@ -116,28 +99,14 @@ def _exceeds(run: Trajectory, interval: MotorInterval, limit_nm: float) -> bool:
 
 
 def _slices(run: Trajectory, board: int, rows: Integers) -> Iterator[tuple[slice, MotorFault]]:
-    for first_tick, end_tick, command in motor_intervals(run, board):
+    if not len(rows):
+        return
+    ticks = run.start_tick + int(rows[0]), run.start_tick + int(rows[-1]) + 1
+    for first_tick, end_tick, command in _intervals_within(run, board, *ticks):
         bounds = np.searchsorted(rows, [first_tick - run.start_tick, end_tick - run.start_tick])
         yield slice(*bounds), command
 
 
-def _applying(run: Trajectory, board: int) -> Iterator[tuple[int, MotorFault | None]]:
-    """Follow the plant: yield the fault that applies from each tick in which it may change."""
-    changes = defaultdict[int, list[MotorFault | Refit]](list)
-    for tick, event in run.events:
-        if isinstance(event, MotorFault) and event.board == board:
-            changes[tick].append(event)
-            changes.setdefault(tick + event.ticks, [])
-        elif isinstance(event, Refit) and event.link == board and board in run.scenario.sockets:
-            changes[tick].append(event)
-    stack, is_empty = MotorStack[MotorFault](), board in run.scenario.sockets
-    for tick in sorted(tick for tick in changes if tick < run.end_tick):
-        for change in changes[tick]:
-            if isinstance(change, Refit):
-                is_empty = change.spec == PLACEHOLDER
-            else:
-                stack.apply(tick, change, change)
-            if is_empty:
-                stack.replace_part(board)
-        faults = stack.active(tick).get(board)
-        yield tick, faults[-1] if faults else None
+def unreached_limit_lines(run):  # TRANSITION
+    for board, line in unreached_limits(run):
+        yield run.joints[board], f"the weak motor of {run.joints[board]} had no effect: {line}"

@@ -33,10 +33,12 @@ def safe_boards(run: Trajectory, boards: Sequence[int] | None = None) -> Iterato
     for board in range(len(run.joints)) if boards is None else boards:
         joint = run.joints[board]
         stays = matching_spans(run.state[:, board], State.SAFE)
-        faults = _fault_ticks(run, board) if stays else []
+        faults = sorted(_fault_ticks(run, board), reverse=True) if stays else []
+        explained = 0
         for first, end in ((run.start_tick + first, run.start_tick + end) for first, end in stays):
             is_final = end == run.end_tick
-            explained = max((stop for start, stop in faults if start < end), default=first)
+            while faults and faults[-1][0] < end:
+                explained = max(explained, faults.pop()[1])
             if (end - max(first, explained)) * run.tick_s >= (FINAL_SAFE_S if is_final else SAFE_S):
                 yield SafeBoard(joint, first * run.tick_s, None if is_final else end * run.tick_s)
                 break

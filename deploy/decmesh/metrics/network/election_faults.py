@@ -15,7 +15,7 @@ Each failed election is attributed to the faults of the first group that has one
 Pushes and duplicated frames are never named. Faults of one group can share an election.
 """
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 from math import inf, sqrt
 from operator import attrgetter
@@ -30,6 +30,7 @@ from decmesh.metrics.injected.event_timeline import (
     sensor_lane,
     sensor_spans,
 )
+from decmesh.metrics.injected.fault_free import without_faults
 from decmesh.metrics.injected.faults import CAUSES_MAX, Fault, fault_list, outages
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.network.bus import BusSummary
@@ -62,9 +63,21 @@ class _Suspect(NamedTuple):
     """For a random fault: the share of frames that it affects."""
 
 
-def explain_failed_elections(
+class ElectionFailures(NamedTuple):
+    """The causes of a run's failed elections."""
+
+    text: str
+    is_unprovoked: bool
+    """Whether some failed without an injected fault or a broken part, or would have."""
+
+
+def explain_failed_elections(run, epochs, bus, times=None):  # TRANSITION
+    return election_failures(run, epochs, bus, times).text
+
+
+def election_failures(
     run: Trajectory, epochs: Epochs, bus: BusSummary | None, times: RealtimeTimes | None = None
-) -> str:
+) -> ElectionFailures:
     """Name the faults that made elections fail, and the settings that `check` would change."""
     scenario, failed = run.scenario, _FailedElections(run, epochs)
     election = scenario.election
@@ -98,6 +111,9 @@ def explain_failed_elections(
     breakdowns = *silences, *rule_failures, *_crashes(run, absences)
     if not fix:
         failed.attribute(_Suspect(suspect.fault, election.period_ticks) for suspect in breakdowns)
+    is_unprovoked = bool(
+        failed.unexplained.any() or (fix and _settings_fix(without_faults(scenario)))
+    )
     if times is not None:
         misses = _Suspect(Fault(0, run.end_tick, "missed deadlines"))
         failed.attribute(
@@ -107,7 +123,8 @@ def explain_failed_elections(
     rest = int(failed.unexplained.sum())
     reported = [suspect.fault for suspect in breakdowns]
     unexplained = _unexplained_text(run, rest if failed.counts else None, reported) if rest else ""
-    return "; ".join(filter(None, [failed.cause_text(), fix or unexplained]))
+    text = "; ".join(filter(None, [failed.cause_text(), fix or unexplained]))
+    return ElectionFailures(text, is_unprovoked)
 
 
 class _FailedElections:
@@ -242,13 +259,16 @@ def _sensor_faults(run: Trajectory) -> Iterator[_Suspect]:
     """Yield the sensor faults that put their board into the safe state, until it left that."""
     spans = list(sensor_spans(run))
     for board, joint in enumerate(run.joints):
-        faults = [Fault.of(span) for span in spans if span.lane == sensor_lane(joint)]
+        faults = deque(Fault.of(span) for span in spans if span.lane == sensor_lane(joint))
+        begun: list[Fault] = []
         for first, end in matching_spans(run.state[:, board], State.SAFE) if faults else ():
             first_tick, end_tick = run.start_tick + first, run.start_tick + end
             delay_ticks = run.scenario.boards[board].lumped_delay_ticks
-            for fault in faults:
-                if fault.first_tick < end_tick and first_tick <= fault.end_tick + delay_ticks:
-                    yield _Suspect(fault, effect_ticks=max(end_tick - fault.end_tick, 0))
+            while faults and faults[0].first_tick < end_tick:
+                begun.append(faults.popleft())
+            begun = [fault for fault in begun if first_tick <= fault.end_tick + delay_ticks]
+            for fault in begun:
+                yield _Suspect(fault, effect_ticks=max(end_tick - fault.end_tick, 0))
 
 
 def _missed_deadlines(run: Trajectory, times: RealtimeTimes, first_tick: Integers) -> Flags:

@@ -9,18 +9,14 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.injected.history import fault_history
+from decmesh.metrics.injected.link_history import Heal
 from decmesh.metrics.network.election_latency import decision_tick
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.trajectory import Trajectory
-from decmesh.tabular.columns import Floats, blocks
+from decmesh.tabular.columns import blocks
 from protocol.robot.events import (
-    PERFECT,
     LinkCommand,
-    LinkParameters,
-    LinkRepair,
-    applies_to,
-    parameters_after,
-    with_changes,
 )
 
 SHOWN_MAX = 8
@@ -39,10 +35,10 @@ class HealTiming(NamedTuple):
     None if none was."""
 
 
-def heal_timings(run: Trajectory, epochs: Epochs | None) -> list[HealTiming]:
-    """Return the heals of a run in chronological order."""
+def heal_timings(run: Trajectory, epochs: Epochs | None, heals: list[Heal]) -> list[HealTiming]:
+    """Return the timing of the heals within the time range."""
     timings = []
-    for tick, event in heal_commands(run):
+    for tick, event, _ in heals:
         if tick >= run.start_tick:
             decided = correct_election_tick(run, epochs, range(tick, run.end_tick))
             time_s = None if decided is None else round((decided - tick) * run.tick_s, 9)
@@ -104,25 +100,5 @@ def delay_text(time_s: float | None, event_name: str = "correct election") -> st
 
 
 def heal_commands(run: Trajectory) -> Iterator[tuple[int, LinkCommand]]:
-    """Yield each heal command, and each change that makes some link better and none worse."""
-    adjacency = run.scenario.adjacency
-    links = {(other, board): PERFECT for board, others in enumerate(adjacency) for other in others}
-    for fault in run.scenario.link_faults:
-        links[fault.sender, fault.receiver] = with_changes(PERFECT, fault.changes)
-    for tick, event in run.events:
-        if isinstance(event, LinkCommand):
-            new = {
-                pair: parameters_after(event, links[pair])
-                for pair in links
-                if applies_to(event, *pair)
-            }
-            steps = np.array([_severity(new[pair]) - _severity(links[pair]) for pair in new])
-            links |= new
-            if isinstance(event, LinkRepair) or ((steps < 0).any() and not (steps > 0).any()):
-                yield tick, event
-
-
-def _severity(link: LinkParameters) -> Floats:
-    """Return numbers that grow as a link gets worse."""
-    bursts = link.burst_start * link.burst_loss / (link.burst_start + link.burst_end or 1.0)
-    return np.array(link._replace(burst_start=bursts, burst_end=0.0, burst_loss=0.0))
+    """Yield each command that makes some link better and none worse."""
+    return ((tick, command) for tick, command, _ in fault_history(run).links.heals)

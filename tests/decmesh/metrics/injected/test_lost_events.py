@@ -49,7 +49,7 @@ def messages(run, kind="lost-event"):
         ((knee("unplug", 0.05), knee("unplug", 0.1)), [("0.1 s", "knee", "not plugged in")]),
         ((cut(0.1),), []),
         ((push(0.1, for_s=0.1),), []),
-        ((push(0.15, for_s=0.1),), [("0.15 s", "acted for only 0.05 s")]),
+        ((push(0.15, for_s=0.1),), []),
     ],
 )
 def test_check_predicts_the_lost_events_of_the_run(events, expected):

@@ -1,8 +1,12 @@
 """Warnings about joints without drive that neither a fault nor a fall reveals."""
 
+from dataclasses import replace
+
 import pytest
 
 import decmesh
+from decmesh.metrics.judging.safe_state import safe_boards
+from protocol.robot.states import State
 
 WIDE_FOOT = {"board.0.foot.ahead_m": 0.5, "board.0.foot.behind_m": 0.5}
 
@@ -23,7 +27,8 @@ def test_a_board_that_rejects_a_working_sensor_is_reported():
 def test_the_safe_state_of_an_injected_fault_is_not_reported(duration):
     fault = {"at_s": 0.1, "do": "sensor", "joint": "hip", "sensor": "all", "fault": "off"}
     upright = {"board.*.initial_deg": 0.0}
-    assert verdicts(1.5, [fault | duration], **upright) <= {("failed-elections", None)}
+    found = verdicts(1.5, [fault | duration], **upright)
+    assert found - {("failed-elections", None)} == {("lost-event", "hip")}, "it rests exactly"
 
 
 @pytest.mark.slow
@@ -45,3 +50,19 @@ def test_a_run_may_end_while_a_board_recovers_from_a_fault(settings):
     fault = {"at_s": 0.1, "do": "sensor", "joint": "hip", "fault": "off", "duration_s": 0.1}
     found = verdicts(0.44, [fault], **{"board.*.initial_deg": 0.0, **settings})
     assert ("safe-state", "hip") not in found
+
+
+@pytest.mark.parametrize(
+    ("first", "end", "expected"),
+    [
+        (800, 1000, [("hip", 0.8, None)]),
+        (900, 1000, []),
+        (700, 900, []),
+        (200, 800, [("hip", 0.2, 0.8)]),
+    ],
+)
+def test_a_safe_state_in_which_the_run_ends_has_a_shorter_limit(first, end, expected):
+    run = decmesh.run("paper", set={"run.duration_s": 1.0}).ticks
+    state = run.state.copy()
+    state[first:end, 2] = State.SAFE
+    assert list(safe_boards(replace(run, state=state))) == expected

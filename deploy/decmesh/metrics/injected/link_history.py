@@ -1,0 +1,127 @@
+"""The replay of a run's link commands: the parameters of each link, its faults and its heals.
+
+Rule 1: a command starts a fault if it moves a parameter further from that of a perfect link.
+Rule 2: the fault ends when that parameter becomes milder. A remainder belongs to the oldest fault.
+Rule 3: a command is a heal if it makes some link better and none worse.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
+
+from decmesh.metrics.injected.intervals import NEVER
+from protocol.robot.event_text import Pair
+from protocol.robot.events import (
+    PERFECT,
+    LinkChange,
+    LinkCommand,
+    LinkParameters,
+    parameters_after,
+)
+from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
+
+Aspect = Literal["cut", "bursts", "other"]
+"""The groups of parameters that act independently of each other."""
+ASPECTS: dict[str, Aspect] = {
+    "cut": "cut",
+    "burst_start": "bursts",
+    "burst_end": "bursts",
+    "burst_loss": "bursts",
+}
+
+
+@dataclass(eq=False)
+class LinkFault:
+    """One aspect of a command, or of the initial conditions, that made links worse."""
+
+    tick: int
+    command: LinkChange
+    aspect: Aspect
+    is_initial: bool
+    end_ticks: dict[tuple[Pair, str], int] = field(default_factory=dict)
+    """By directed link and parameter."""
+
+
+class Heal(NamedTuple):
+    """A command, and the faults that it ended or reduced."""
+
+    tick: int
+    command: LinkCommand
+    faults: set[LinkFault]
+
+
+class LinkHistory:
+    """The links of a run after the commands that were applied so far."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self.faults: list[LinkFault] = []
+        self.heals: list[Heal] = []
+        self._steps = {pair: [(0, PERFECT)] for pair in all_pairs(scenario.adjacency)}
+        self._open = defaultdict[tuple[Pair, str], list[tuple[float, LinkFault]]](list)
+        """The lasting faults of each parameter, by ascending distance from its perfect value."""
+        alike = defaultdict[tuple[tuple[str, float], ...], list[Pair]](list)
+        for link in scenario.link_faults:
+            alike[tuple(link.changes.items())].append((link.sender, link.receiver))
+        for changes, pairs in alike.items():
+            if changes:
+                self._start_with(LinkChange(tuple(pairs), dict(changes)))
+
+    def _start_with(self, setting: LinkChange) -> None:
+        self.apply(0, setting, is_initial=True)
+        bursts = {
+            key: value for key, value in setting.changes.items() if ASPECTS.get(key) == "bursts"
+        }
+        if bursts == {"burst_loss": PERFECT.burst_loss}:  # A request, although it is the default.
+            end_ticks = {(pair, "burst_loss"): NEVER for pair in setting.pairs}
+            self.faults.append(
+                LinkFault(0, setting, "bursts", is_initial=True, end_ticks=end_ticks)
+            )
+
+    def apply(self, tick: int, command: LinkCommand, *, is_initial: bool = False) -> None:
+        """Follow a command."""
+        started: dict[Aspect, LinkFault] = {}
+        reduced, is_better, is_worse = set[LinkFault](), False, False
+        for pair in filter(self._steps.__contains__, command.pairs or self._steps):
+            before = self._steps[pair][-1][1]
+            if (after := parameters_after(command, before)) == before:
+                continue
+            self._steps[pair].append((max(tick, 0), after))
+            for old, new in zip(_severity(before), _severity(after), strict=True):
+                is_better, is_worse = is_better or new < old, is_worse or new > old
+            for name, perfect, old, new in zip(after._fields, PERFECT, before, after, strict=True):
+                key, distance = (pair, name), abs(new - perfect)
+                if distance < abs(old - perfect):
+                    reduced.update(self._reduce(tick, key, distance))
+                elif new != old and isinstance(command, LinkChange):
+                    aspect = ASPECTS.get(name, "other")
+                    fault = LinkFault(max(tick, 0), command, aspect, is_initial)
+                    started.setdefault(aspect, fault).end_ticks[key] = NEVER
+                    self._open[key].append((distance, started[aspect]))
+            if after.burst_loss < before.burst_loss:  # Its default is its worst value.
+                reduced.update(fault for _, fault in self._open[pair, "burst_start"][-1:])
+        self.faults += started.values()
+        if is_better and not is_worse:
+            self.heals.append(Heal(tick, command, reduced))
+
+    def states(self, pair: Pair) -> Iterator[tuple[int, int, LinkParameters]]:
+        """Yield the first tick, the end tick and the parameters of each state of a link."""
+        steps = self._steps[pair]
+        for (first, link), (end, _) in zip(steps, [*steps[1:], (NEVER, PERFECT)], strict=True):
+            if first < end:
+                yield first, end, link
+
+    def _reduce(self, tick: int, key: tuple[Pair, str], distance: float) -> list[LinkFault]:
+        lasting = self._open[key]
+        reduced = [lasting[-1][1]]
+        while len(lasting) > (1 if distance else 0) and lasting[-1][0] > distance:
+            reduced.append(lasting.pop()[1])
+            reduced[-1].end_ticks[key] = tick
+        return reduced
+
+
+def _severity(link: LinkParameters) -> LinkParameters:
+    """Return numbers that grow as a link gets worse."""
+    bursts = link.burst_start * link.burst_loss / (link.burst_start + link.burst_end or 1.0)
+    return link._replace(burst_start=bursts, burst_end=0.0, burst_loss=0.0)

@@ -1,0 +1,119 @@
+"""When a fault could act, or what prevented it, as far as the events alone determine that.
+
+A fault of size 0, such as a loss of 0, is the control of an experiment and has no obstacle. Nor has
+a random fault that happened to hit no frame.
+"""
+
+from collections.abc import Callable
+from enum import StrEnum
+from typing import Any
+
+from decmesh.metrics.injected.history import FaultHistory
+from decmesh.metrics.injected.intervals import Interval, hull, hull_within, intersection
+from decmesh.metrics.injected.link_history import LinkFault
+from decmesh.metrics.injected.part_history import PartFault
+from protocol.robot.event_text import EventFormatter, Pair
+from protocol.robot.events import LinkParameters
+
+
+class Obstacle(StrEnum):
+    """Why a fault could not act, and the fix."""
+
+    NO_BURST = "no burst can lose a frame; set both burst_start and burst_loss above 0"
+    EMPTY_SOCKET = "the socket was empty; plug in a module first"
+    NO_BOARD = "a board that it needs was absent throughout; move it out of that outage"
+    CUT = "its links were cut throughout; move it out of that cut"
+    OVERRIDDEN = "another fault of the same part overrode it throughout; separate the two"
+
+
+MASKS = (Obstacle.NO_BOARD, Obstacle.CUT, Obstacle.OVERRIDDEN)
+"""With these, another fault acted in its place."""
+CONDITIONS: dict[Obstacle, Callable[[LinkParameters], bool]] = {
+    Obstacle.NO_BURST: lambda link: link.burst_start * link.burst_loss > 0.0,
+    Obstacle.NO_BOARD: lambda _link: True,
+    Obstacle.CUT: lambda link: not link.cut,
+}
+"""The parameters with which a link is free of each obstacle."""
+LINK_OBSTACLES = {
+    "cut": (Obstacle.NO_BOARD,),
+    "bursts": (Obstacle.NO_BURST, Obstacle.NO_BOARD, Obstacle.CUT),
+    "other": (Obstacle.NO_BOARD, Obstacle.CUT),
+}
+
+
+class Effects:
+    """The ticks in which each fault of a history could act before `end_tick`."""
+
+    def __init__(self, history: FaultHistory, end_tick: int) -> None:
+        self._history, self._end_tick = history, end_tick
+        self._free: dict[tuple[Pair, tuple[Obstacle, ...]], list[Interval]] = {}
+
+    def of_links(self) -> dict[LinkFault, Interval | Obstacle]:
+        """Return the effect of each link fault that lasted at least one tick."""
+        effects = {
+            fault: self._of_link(fault)
+            for fault in self._history.links.faults
+            if fault.tick < min(self._end_tick, max(fault.end_ticks.values()))
+        }
+        return {
+            fault: effect
+            for fault, effect in effects.items()
+            if effect is not Obstacle.NO_BURST
+            or 0.0 not in map(fault.command.changes.get, ("burst_start", "burst_loss"))
+        }
+
+    def of_part(self, fault: PartFault[Any]) -> Interval | Obstacle:
+        """Return the effect of a motor or sensor fault. Only a jam acts without a board."""
+        board, whole = fault.command.board, [Interval(0, self._end_tick)]
+        selected = intersection((ticks for ticks, _ in fault.selections), whole)
+        present = self._history.presence[board]
+        needed = whole if fault.command.fault == "jammed" else present
+        if applied := hull(hull_within(needed, *ticks) for ticks in selected):
+            return applied
+        if selected:
+            return Obstacle.NO_BOARD
+        return Obstacle.EMPTY_SOCKET if self._is_empty(board, fault.tick) else Obstacle.OVERRIDDEN
+
+    def _of_link(self, fault: LinkFault) -> Interval | Obstacle:
+        obstacles = LINK_OBSTACLES[fault.aspect]
+        if applied := self._ticks_without(fault, obstacles):
+            return applied
+        first = next(
+            obstacle
+            for count, obstacle in enumerate(obstacles, 1)
+            if not self._ticks_without(fault, obstacles[:count])
+        )
+        are_empty = all(self._is_empty(max(pair), fault.tick) for pair, _ in fault.end_ticks)
+        return Obstacle.EMPTY_SOCKET if first is Obstacle.NO_BOARD and are_empty else first
+
+    def _ticks_without(self, fault: LinkFault, obstacles: tuple[Obstacle, ...]) -> Interval | None:
+        return hull(
+            hull_within(self._free_ticks(pair, obstacles), fault.tick, min(end, self._end_tick))
+            for (pair, _), end in fault.end_ticks.items()
+        )
+
+    def _free_ticks(self, pair: Pair, obstacles: tuple[Obstacle, ...]) -> list[Interval]:
+        if (pair, obstacles) not in self._free:
+            ticks = [
+                Interval(first, end)
+                for first, end, link in self._history.links.states(pair)
+                if all(CONDITIONS[obstacle](link) for obstacle in obstacles)
+            ]
+            for board in pair if Obstacle.NO_BOARD in obstacles else ():
+                ticks = intersection(ticks, self._history.presence[board])
+            self._free[pair, obstacles] = ticks
+        return self._free[pair, obstacles]
+
+    def _is_empty(self, board: int, tick: int) -> bool:
+        is_socket = board in self._history.scenario.sockets
+        return is_socket and not hull_within(self._history.presence[board], tick, tick + 1)
+
+
+def link_fault_name(formatter: EventFormatter, fault: LinkFault) -> str:
+    """Identify a link fault by its command, and by its parameters if that has others too."""
+    command, own = fault.command, dict.fromkeys(key for _, key in fault.end_ticks)
+    values = ", ".join(f"{key} = {command.changes[key]:.9g}" for key in own)
+    if fault.is_initial:
+        return f"the link setting {values} ({formatter.links(command.pairs)})"
+    name = f"the event at {fault.tick * formatter.tick_s:.10g} s ({formatter.event(command)})"
+    return name if own.keys() == command.changes.keys() else f"{values} in {name}"

@@ -1,0 +1,230 @@
+"""The ledger lists the faults that could not act, and no others."""
+
+import sys
+from random import Random
+
+import numpy as np
+import pytest
+
+import decmesh
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.injected.ledger import NOT_EXECUTED, RESTED, RESTED_SIDEWAYS, FaultKind
+from decmesh.metrics.injected.lost_events import event_warnings
+from decmesh.metrics.injected.obstacles import Obstacle
+
+CUT = {"do": "cut", "link": "knee-hip"}
+LOSS = {"do": "loss", "link": "knee-hip", "loss": 0.5}
+BURSTS = {"do": "faults", "burst_loss": 0.9}
+UNPLUG = {"do": "unplug", "joint": "hip"}
+MOTOR = {"do": "motor", "joint": "hip", "fault": "off"}
+JAM = MOTOR | {"fault": "jammed"}
+SENSOR = {"do": "sensor", "joint": "hip", "sensor": "imu", "fault": "stuck"}
+OFFSET = SENSOR | {"fault": "offset", "offset_deg": 1.0}
+PUSH = {"do": "push", "segment": "trunk", "force_n": 20.0}
+UPRIGHT = {"board.*.initial_deg": 0.0}
+
+
+def at(at_s, event, duration_s=None):
+    return event | {"at_s": at_s} | ({"duration_s": duration_s} if duration_s else {})
+
+
+def analysed(events, name="paper", **settings):
+    changes = {"run.duration_s": 0.6, "event": events, **settings}
+    return RunAnalysis(decmesh.run(name, set=changes).ticks)
+
+
+def reasons(run):
+    return [fault.without_effect for fault in run.ledger.without_effect]
+
+
+def warnings(run):
+    return [verdict.message for verdict in run.verdicts if verdict.kind == "lost-event"]
+
+
+def test_each_fault_has_its_requested_and_applied_ticks():
+    events = [at(0.1, UNPLUG, 0.1), at(0.15, MOTOR, 0.2), at(0.3, CUT, 0.1), at(0.5, SENSOR, 0.3)]
+    faults = analysed(events).ledger.faults
+    admitted = faults[0].applied.end_tick
+    assert 200 <= admitted < 300
+    assert [(fault.kind, fault.requested, fault.applied) for fault in faults] == [
+        (FaultKind.OUTAGE, (100, 200), (100, admitted)),
+        (FaultKind.MOTOR, (150, 350), (admitted, 350)),
+        (FaultKind.CUT, (300, 400), (300, 400)),
+        (FaultKind.SENSOR, (500, 800), (500, 600)),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("outer", "inner", "expected"),
+    [
+        *((UNPLUG, inner, [Obstacle.NO_BOARD]) for inner in (CUT, LOSS, MOTOR, SENSOR)),
+        (UNPLUG, JAM, []),
+        (UNPLUG, LOSS | {"link": "all"}, []),
+        (CUT, LOSS, [Obstacle.CUT]),
+        (CUT | {"one_way": True}, LOSS, []),
+        (LOSS, CUT, []),
+        (MOTOR | {"protected": True}, JAM, [Obstacle.OVERRIDDEN]),
+        (SENSOR | {"protected": True}, OFFSET, [Obstacle.OVERRIDDEN]),
+        (SENSOR, OFFSET, []),
+        (BURSTS, {"do": "faults", "burst_start": 0.1}, []),
+    ],
+)
+def test_a_fault_within_another_is_reported_if_that_hides_it(outer, inner, expected):
+    run = analysed([at(0.1, outer, 0.2), at(0.15, inner, 0.1)])
+    assert reasons(run) == expected
+    assert set(warnings(run)) == run.ledger.incidental_messages
+    assert len(warnings(run)) == len(expected)
+    assert run.ledger.missed_outages == []
+
+
+@pytest.mark.parametrize("is_initial", [True, False])
+@pytest.mark.parametrize(
+    ("parameters", "count"),
+    [
+        ({"burst_loss": 0.9}, 1),
+        ({"burst_end": 0.05}, 1),
+        ({"burst_loss": 0.9, "loss": 0.1}, 1),
+        ({"burst_loss": 0.9, "burst_start": 1e-9}, 0),
+        ({"burst_loss": 0.9, "burst_start": 0.0}, 0),
+        ({"loss": 0.0}, 0),
+    ],
+)
+def test_bursts_that_cannot_start_are_reported_and_predicted(parameters, count, is_initial):
+    event = at(0.1, {"do": "faults", **parameters}, 0.1)
+    run = analysed([], link=[parameters]) if is_initial else analysed([event])
+    assert reasons(run) == [Obstacle.NO_BURST] * count
+    predicted = list(event_warnings(run.trajectory.scenario))
+    assert predicted == [f"in a run, {line}" for line in warnings(run)]
+
+
+def test_a_burst_loss_of_1_needs_a_start_too():
+    assert reasons(analysed([], link=[{"burst_loss": 1.0}])) == [Obstacle.NO_BURST]
+
+
+def test_the_cut_of_an_empty_socket_has_no_recovery():
+    run = analysed([at(0.1, CUT | {"link": "hip-neck"}, 0.1)], "add-module")
+    assert reasons(run) == [Obstacle.EMPTY_SOCKET]
+    assert len(run.ledger.missed_outages) == 1
+    assert run.heals == []
+    assert reasons(analysed([at(0.1, CUT | {"link": "all"}, 0.1)], "add-module")) == []
+
+
+def test_an_unplug_that_stays_in_the_queue_is_a_missed_outage():
+    run = analysed([at(0.599, PUSH), at(0.599, UNPLUG)])
+    assert [fault.without_effect for fault in run.ledger.missed_outages] == [NOT_EXECUTED]
+    assert len(warnings(run)) == 1
+
+
+def test_only_a_heal_that_changes_a_link_is_a_repair():
+    run = analysed([at(0.1, CUT), at(0.2, {"do": "heal"}), at(0.59, {"do": "heal"})])
+    assert [heal.tick for heal in run.heals] == [200]
+    assert warnings(run) == []
+
+
+@pytest.mark.parametrize("fault", [CUT, UNPLUG, MOTOR, SENSOR])
+def test_a_fault_at_exact_rest_is_no_evidence(fault):
+    event = at(0.2, fault, 0.1)
+    run = analysed([event], **UPRIGHT)
+    assert reasons(run) == [RESTED]
+    assert run.ledger.missed_outages == []
+    assert reasons(analysed([at(0.1, PUSH), event], **UPRIGHT)) == []
+
+
+def test_a_later_push_does_not_make_a_fault_at_rest_count():
+    assert reasons(analysed([at(0.1, MOTOR, 0.1), at(0.4, PUSH)], **UPRIGHT)) == [RESTED]
+
+
+def test_constant_loss_and_a_fault_that_ends_the_rest_count():
+    assert reasons(analysed([], link=[{"loss": 0.2}], **UPRIGHT)) == []
+    assert reasons(analysed([at(0.2, OFFSET, 0.005)], **UPRIGHT)) == []
+
+
+@pytest.mark.slow
+def test_a_fault_of_a_holder_needs_sideways_motion():
+    pytest.importorskip("mujoco")
+    fault = at(0.2, MOTOR | {"joint": "left_hip_roll"}, 0.02)
+    still = {"body.initial_left_m_s": 0.0}
+    assert reasons(analysed([fault], "biped", **still)) == [RESTED_SIDEWAYS]
+    assert reasons(analysed([at(0.1, PUSH | {"left_n": 20.0}), fault], "biped", **still)) == []
+
+
+def random_plan(seed):
+    """Draw nested and overlapping faults. No two commands share a tick, so none delays another."""
+    random = Random(seed)
+    kinds = [CUT, LOSS, BURSTS, UNPLUG, MOTOR, JAM | {"protected": True}, SENSOR]
+    kinds = random.sample([*kinds, OFFSET | {"protected": True}], 4)
+    ticks = random.sample(range(20, 400, 5), 2 * len(kinds))
+    return {
+        min(pair): at(min(pair) / 1000, kind, (max(pair) - min(pair)) / 1000)
+        for kind, *pair in zip(kinds, ticks[::2], ticks[1::2], strict=True)
+    }
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("settings", [{}, UPRIGHT, {"failsafe.mode": "fail-operational"}])
+def test_removing_a_fault_without_effect_leaves_the_motion_unchanged(settings):
+    seen = set()
+    for seed in range(60):
+        plan = random_plan(seed)
+        run = analysed(list(plan.values()), **settings)
+        assert {fault.requested.first_tick for fault in run.ledger.faults} == set(plan)
+        for fault in run.ledger.without_effect:
+            others = [event for tick, event in plan.items() if tick != fault.requested.first_tick]
+            # A fault at rest is applied, so the boards may still be recovering when motion begins.
+            rows = slice(fault.applied.end_tick if fault.applied else None)
+            expected = analysed(others, **settings).trajectory.angles_rad[rows]
+            assert np.array_equal(run.trajectory.angles_rad[rows], expected), (seed, fault)
+            seen.add(fault.without_effect)
+    assert seen >= set(Obstacle) - {Obstacle.EMPTY_SOCKET}
+
+
+@pytest.mark.parametrize(
+    ("events", "settings", "expected"),
+    [
+        ([at(0.1, CUT, 0.3)], {}, False),
+        ([], {"link": [{"loss": 0.8}]}, False),
+        ([], {"election.rounds": 1}, True),
+        ([], {"election.rounds": 1, "link": [{"loss": 0.2}]}, True),
+    ],
+)
+def test_only_injected_faults_provoke_failed_elections(events, settings, expected):
+    run = analysed(events, **settings)
+    assert run.failed_elections
+    assert run.has_unprovoked_election_failures == expected
+
+
+STEPS = {
+    "motor": lambda share: MOTOR | {"fault": "weak", "share": 1.0 - share / 2},
+    "sensor": lambda share: OFFSET | {"offset_deg": share / 10},
+    "link": lambda share: LOSS | {"loss": share / 2},
+}
+
+
+def executed_lines(events):
+    """Count the lines of Python that a run and its warnings take, which no machine load affects."""
+    lines, previous = 0, sys.gettrace()
+
+    def count(*_):
+        nonlocal lines
+        lines += 1
+        return count
+
+    sys.settrace(count)
+    try:
+        warnings(analysed(events, **{"run.duration_s": 0.005 * len(events)}))
+    finally:
+        sys.settrace(previous)
+    return lines
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shape", ["permanent", "separate", "overlapping"])
+@pytest.mark.parametrize("kind", STEPS)
+def test_the_work_grows_linearly_with_the_events(kind, shape):
+    def work(steps):
+        duration_s = {"separate": 0.001, "overlapping": (2 * steps + 1) / 1000}.get(shape)
+        numbers = range(1, steps + 1)
+        return executed_lines([at(i / 500, STEPS[kind](i / steps), duration_s) for i in numbers])
+
+    work(10)  # Imports and caches.
+    assert work(600) < 4.3 * work(150)
