@@ -16,6 +16,7 @@ from pathlib import Path
 
 from deploy.codegen.commands import commands, options
 from deploy.codegen.contents import contents
+from deploy.codegen.gate_tables import gate_table, reason_categories
 from deploy.codegen.run_tables import channels, exit_codes, run_ends, scenarios
 from deploy.codegen.scenario_keys import command_placeholders, scenario_keys
 from deploy.codegen.study_measures import study_measures
@@ -29,6 +30,8 @@ TABLES: dict[str, Callable[[], str]] = {
     "command-places": command_placeholders,
     "commands": commands,
     "exit-codes": exit_codes,
+    "gates": gate_table,
+    "reason-categories": reason_categories,
     "run-ends": run_ends,
     "options-live": partial(options, "On a running robot"),
     "options-measure": partial(options, "Measure"),

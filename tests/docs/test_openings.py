@@ -12,7 +12,7 @@ from deploy.codegen.regions import REGION
 from tests.docs.documents import CHAPTERS, FENCE, Block, blocks, matches, session, text_of
 
 PAGES = sorted(CHAPTERS.glob("*.md"))
-REFERENCES = {"architecture", "commands", "compatibility", "formats", "semantics"}
+REFERENCES = {"README", "architecture", "commands", "compatibility", "formats", "semantics"}
 GUIDES = [page for page in PAGES if page.stem not in {*REFERENCES, "tutorial"}]
 """The tutorial opens with the installation. `test_blocks.py` compares all of its output."""
 INTRODUCTION_LINES_MAX = 12
@@ -65,10 +65,25 @@ def test_long_page_has_a_contents_list(page: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", QUICK)
 def test_opening_command_prints_the_documented_output(name: str, tmp_path: Path) -> None:
-    command, output = session(blocks(CHAPTERS / f"{name}.md")[0])
+    check_session(blocks(CHAPTERS / f"{name}.md")[0], tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("block", blocks(CHAPTERS / "verdict.md"))
+def test_verdict_examples_print_the_documented_output(block: Block, tmp_path: Path) -> None:
+    check_session(block, tmp_path)
+
+
+def test_the_index_links_every_page() -> None:
+    index = text_of(CHAPTERS / "README.md")
+    assert [page.name for page in PAGES if f"]({page.name})" not in index] == ["README.md"]
+
+
+def check_session(block: Block, folder: Path) -> None:
+    command, output = session(block)
     child = subprocess.run(
         [sys.executable, "-m", *shlex.split(command.text)],
-        cwd=tmp_path,
+        cwd=folder,
         capture_output=True,
         text=True,
         check=True,

@@ -1,0 +1,50 @@
+"""The tables of the categories of reasons, and of the gates that count them."""
+
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Gate, Reason
+from decmesh.metrics.judging.kinds import CATEGORIES, Category
+from deploy.codegen.markdown import attribute_docs, table
+
+GATES = {
+    "verdict": gates.DEFAULT,
+    "exit code of `run`": gates.EXIT_CODE,
+    "exit code of `study`": gates.STUDY_EXIT_CODE,
+    "exit code with `--strict`": gates.STRICT_EXIT_CODE,
+    "`--optimise`": gates.SOLUTION,
+    "a run of `stress`": gates.TRIAL,
+    "`new`, `import`, `tune`": gates.STANDING,
+}
+
+
+def reason_categories() -> str:
+    """Return the table of the categories, each with its status and its kinds of warnings."""
+    docs = attribute_docs(Category)
+    rows = [
+        (_name(category), Reason(category, "").status.name, docs[category.name], _kinds(category))
+        for category in Category
+    ]
+    return table(("category", "verdict", "meaning", "warnings"), rows)
+
+
+def gate_table() -> str:
+    """Return the table of the categories that each gate counts."""
+    rows = [
+        (_name(category), *(_cell(gate, category) for gate in GATES.values()))
+        for category in Category
+    ]
+    return table(("category", *GATES), rows)
+
+
+def _name(category: Category) -> str:
+    return category.replace("-", " ")
+
+
+def _kinds(category: Category, among: frozenset[str] = frozenset(CATEGORIES)) -> str:
+    return ", ".join(f"`{kind}`" for kind in sorted(among) if CATEGORIES[kind] is category)
+
+
+def _cell(gate: Gate, category: Category) -> str:
+    if category not in gate.categories:
+        return "no"
+    allowed = _kinds(category, among=gate.allowed)
+    return f"yes, except {allowed}" if allowed else "yes"
