@@ -117,6 +117,8 @@ class Category(StrEnum):
     """A requirement was met by a value that does not test it."""
     UNFINISHED = "unfinished"
     """The run was stopped, or only a part of it was read."""
+    AT_REST = "at-rest"
+    """A fault met a robot that rested exactly, which needs no control."""
     UNTESTED = "untested"
     """A fault could not act, or began too late to show its effect."""
     UNDECIDED = "undecided"
@@ -125,7 +127,13 @@ class Category(StrEnum):
     @property
     def is_inconclusive(self) -> bool:
         """Whether this is missing evidence, and not a failure."""
-        return self in (self.UNCONFIRMED, self.UNFINISHED, self.UNTESTED, self.UNDECIDED)
+        return self in (
+            self.UNCONFIRMED,
+            self.UNFINISHED,
+            self.AT_REST,
+            self.UNTESTED,
+            self.UNDECIDED,
+        )
 
 
 CATEGORIES: dict[str, Category] = {
@@ -156,4 +164,4 @@ CATEGORIES: dict[str, Category] = {
     VerdictKind.LOST_EVENT: Category.UNTESTED,
     VerdictKind.LATE_FAULT: Category.UNTESTED,
 }
-"""The category of each kind, unless the run shows a `LATER_FAILURE` or `FAULTY_ELECTIONS`."""
+"""The category of each kind, unless the run shows a more specific one, such as `AT_REST`."""

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
+from decmesh.metrics.injected.ledger import RESTED, RESTED_SIDEWAYS
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
@@ -13,9 +14,16 @@ def run_reasons(
     run: RunMetrics, warnings: Iterable[RunVerdict], requirements: Iterable[RequirementResult]
 ) -> Iterator[Reason]:
     """Yield the reasons of a run, except those of its follow-up and its ending."""
+    rested = {
+        fault.message
+        for fault in run.ledger.without_effect
+        if fault.without_effect in (RESTED, RESTED_SIDEWAYS)
+    }
     for reason in map(Reason.of, warnings):
         if reason.kind == VerdictKind.FAILED_ELECTIONS and run.has_unprovoked_election_failures:
             yield reason._replace(category=Category.FAULTY_ELECTIONS)
+        elif reason.message in rested:
+            yield reason._replace(category=Category.AT_REST)
         else:
             yield reason
     yield from requirement_reasons(requirements)
