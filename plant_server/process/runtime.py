@@ -25,6 +25,7 @@ from plant_server.session.plant import Plant
 from plant_server.session.plugs import Plugs
 from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import STOPPED, Outcome
+from plant_server.session.remaining_commands import remaining_facts
 from plant_server.session.termination import BoardLosses
 from plant_server.spool.recorder import Recorder
 from plant_server.spool.spool import SpoolWriter
@@ -151,6 +152,7 @@ class PlantRuntime:
             boards.announce_end(outcome.ending, STOP_TIMEOUT_S if stopped else SHUTDOWN_TIMEOUT_S)
         finally:
             if boards.recorder is not None:
+                boards.recorder.note(remaining_facts(self.plant))
                 boards.recorder.close(outcome, boards.network.reports())
 
 

@@ -16,15 +16,15 @@ REMAINING = "remaining_commands"
 
 
 def remaining_facts(plant: Plant) -> dict[str, Any]:
-    """Return the fact with a plant's queued commands; nothing if there are none or it runs on."""
-    if not plant.over:
+    """Return the fact with a plant's queued commands; nothing unless its run is complete."""
+    if plant.tick < plant.config.run.ticks or plant.command_queue.next_tick is None:
         return {}
     queue, tick, events = deepcopy(plant.command_queue), plant.tick, []
     while (due_tick := queue.next_tick) is not None:
         tick = max(tick, due_tick)
         if (command := queue.due(tick)) is not None and not isinstance(command, Ready):
             events.append(ScenarioEvent(tick, command))
-    return {REMAINING: msgspec.json.decode(msgspec.json.encode(events))} if events else {}
+    return {REMAINING: msgspec.json.decode(msgspec.json.encode(events))}
 
 
 def remaining_commands(facts: dict[str, Any]) -> list[ScenarioEvent] | None:

@@ -70,6 +70,11 @@ class Recorder:
         """Record a board's trace or forwarded frame, or the plant's lag if `board` is `PLANT`."""
         self._writer.add_realtime(board, payload)
 
+    def note(self, facts: dict[str, object]) -> None:
+        """Add facts to the recording, if there are any."""
+        if facts:
+            self._writer.note(facts)
+
     def close(self, outcome: Outcome, reports: Reports) -> None:
         """Write the remaining ticks, the boards' last reports and the outcome."""
         self.write(reports)

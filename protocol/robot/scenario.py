@@ -359,10 +359,7 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
     for i, link in enumerate(scenario.link_faults):
         pairs = ((link.sender, link.receiver),)
         yield from _command_conflicts(f"link.{i}", LinkRepair(pairs), joints, adjacency)
-    for i, event in enumerate(scenario.events):
-        yield from _command_conflicts(f"event.{i}", event.command, joints, adjacency)
-    for i, plug in enumerate(scenario.rig.late_plugs):
-        yield from _command_conflicts(f"rig.late_plugs.{i}", plug.command, joints, adjacency)
+    yield from _event_conflicts(scenario)
     for ankle in scenario.ankles if scenario.run.free_foot else ():
         if boards[ankle].foot is None:
             yield f'board.{ankle}.foot: required with run.engine = "mujoco"'
@@ -370,6 +367,13 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
     yield from _mcu_conflicts(scenario)
     yield from _bus_conflicts(scenario)
     yield from _compact_conflicts(scenario)
+
+
+def _event_conflicts(scenario: Scenario) -> Iterator[str]:
+    joints, adjacency = scenario.joints, scenario.adjacency
+    for key, events in (("event", scenario.events), ("rig.late_plugs", scenario.rig.late_plugs)):
+        for i, event in enumerate(events):
+            yield from _command_conflicts(f"{key}.{i}", event.command, joints, adjacency)
 
 
 def _biped_conflicts(scenario: Scenario) -> Iterator[str]:

@@ -31,6 +31,7 @@ from tests.bench import (
     security,
     startup,
     step_boards,
+    study_cpu,
     ticks,
     turning,
     twin,
@@ -67,12 +68,13 @@ GROUPS = {
     "reading": reading.group,
     "commands": commands.times,
     "batches": commands.batches,
+    "study": study_cpu.group,
     "search": fault_search.group,
     "peaks": commands.memory,
     "knobs": turning.decmesh_group,
     "knobs-bare": turning.bare_zenoh_group,
 }
-ON_REQUEST = {"batches", "peaks", "loss", "knobs", "knobs-bare"}
+ON_REQUEST = {"batches", "study", "peaks", "loss", "knobs", "knobs-bare"}
 """Groups that are measured only when they are named."""
 
 

@@ -14,6 +14,7 @@ from collections.abc import Callable
 from functools import partial
 from importlib import import_module
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 ROOT = Path(__file__).parents[2]
@@ -104,7 +105,22 @@ def _recorded_processes(warm_up: str, ticks: str) -> dict[str, float]:
     return module.lockstep(settings._replace(warm_up=int(warm_up), ticks=int(ticks)), recorded=True)
 
 
-JOBS = {"ticks": _ticks, "trajectory": _trajectory, "recorded-processes": _recorded_processes}
+def _study(name: str, variation: str, seeds: str, *settings: str) -> dict[str, float]:
+    """Measure a study without a gate, in one worker."""
+    with TemporaryDirectory() as folder:
+        command = [sys.executable, "-m", "decmesh", "study", name, "--vary", variation]
+        command += ["--seeds", seeds, "--workers", "1", "--out", f"{folder}/study"]
+        command += [f"--set={setting}" for setting in settings]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    return {"cpu_s": _children_cpu_s()}
+
+
+JOBS = {
+    "study": _study,
+    "ticks": _ticks,
+    "trajectory": _trajectory,
+    "recorded-processes": _recorded_processes,
+}
 
 if __name__ == "__main__":
     print(json.dumps(JOBS[sys.argv[1]](*sys.argv[2:])))

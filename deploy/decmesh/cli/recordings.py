@@ -147,11 +147,11 @@ def recover(
     source = RecordSource(file, whole=False)
     with tick_progress("reading", source.scenario) as on_tick:
         recorded = collect(source, on_tick=on_tick)
+    finished, summary = summarise_run(source, recorded), None
     ticks = recorded.trajectory.ticks
     with tick_progress("recover", source.scenario, ticks) as on_tick, writing(target):
         target.parent.mkdir(parents=True, exist_ok=True)
-        write_recording(source, recorded, target, on_tick)
-    finished, summary = summarise_run(source, recorded), None
+        write_recording(source, finished.recording if finished else recorded, target, on_tick)
     if finished is not None:
         summary = recovered_summary_path(target)
         with writing(summary):
@@ -171,7 +171,7 @@ def recover(
 def _print_warnings(summary: "Summary") -> None:
     """Print the warnings and violated requirements of a run on standard error."""
     from decmesh.metrics.judging.kinds import RunVerdict
-    from decmesh.metrics.judging.verdicts import warning_lines
+    from decmesh.metrics.judging.verdict_text import warning_lines
 
     for line in warning_lines(RunVerdict(**entry) for entry in summary["verdicts"]):
         log(f"warning: {one_line(line)}")

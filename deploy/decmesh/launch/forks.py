@@ -14,11 +14,12 @@ import struct
 from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from functools import partial
 from itertools import islice
-from multiprocessing import get_context
+from multiprocessing import current_process, get_context
 from multiprocessing.connection import Connection
+from pathlib import Path
 from typing import Any, TypeVar
 
 from decmesh.launch.workers import can_fork, interrupts_blocked
@@ -28,6 +29,8 @@ _NUMBER = struct.Struct("<I")
 BATCH_ITEMS, BATCHES_AHEAD_MAX = 1, 16
 MARSHAL_VERSION = 2
 """Later versions look for repeated objects, which is slow for many small ones."""
+POLL_S_MAX = 2e6
+"""The system call takes milliseconds in 31 bits."""
 TASKS_MAX = 4096
 """Slightly fewer than the task numbers that fit into a pipe's buffer."""
 
@@ -53,6 +56,29 @@ def map_in_forks(work: Callable[[int], Result], task_count: int, processes: int)
         for connection, process in started:
             _stop(connection, process)
     return [results[task] if task in results else work(task) for task in range(task_count)]
+
+
+def call_isolated(work: Callable[[], Result], timeout_s: float) -> Result | None:
+    """Call a function in a fork and discard its output; None if it fails, exits or times out.
+
+    It is never repeated. A process that cannot fork calls it directly, without a timeout.
+    """
+    if current_process().daemon or not can_fork():
+        return _silently(work)
+    connection, process = _start(partial(_silently, work, descriptors=(1, 2)))
+    try:
+        return connection.recv() if connection.poll(min(timeout_s, POLL_S_MAX)) else None
+    except EOFError:
+        return None
+    finally:
+        _stop(connection, process)
+
+
+def _silently(work: Callable[[], Result], descriptors: tuple[int, ...] = ()) -> Result:
+    with Path(os.devnull).open("w") as null, redirect_stdout(null), redirect_stderr(null):
+        for descriptor in descriptors:
+            os.dup2(null.fileno(), descriptor)
+        return work()
 
 
 @contextmanager

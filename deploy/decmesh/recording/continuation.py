@@ -29,7 +29,8 @@ def queued_at_end(scenario: Scenario, facts: dict[str, Any]) -> list[ScenarioEve
         return recorded
     queued, tick = [], -1
     for event in scenario.events:
-        if (tick := max(tick + 1, event.tick)) >= scenario.run.ticks:
+        tick = max(tick + 1, event.tick)
+        if tick >= scenario.run.ticks:
             queued.append(ScenarioEvent(tick, event.command))
     return queued
 

@@ -20,7 +20,6 @@ from decmesh.metrics.judging.requirements import (
     check_requirements,
     requirement_results,
 )
-from decmesh.metrics.judging.verdicts import OUTAGE_KINDS
 from decmesh.metrics.measures import measure_names
 from decmesh.recording.legs import sole_column
 from decmesh.recording.trajectory import Trajectory, simulated
@@ -286,7 +285,7 @@ def test_no_random_fault_plan_passes_falsely(seed: int) -> None:
     assert len(set(warnings) - {("failed-elections", None)}) == sum(
         kind != "failed-elections" for kind, _ in warnings
     )
-    assert not has_failed(run) or any(kind not in OUTAGE_KINDS for kind, _ in warnings)
+    assert not has_failed(run) or RunAnalysis(run).status == "fail"
 
 
 def test_a_robot_can_be_stepped_and_disturbed() -> None:

@@ -1,13 +1,15 @@
 """The simulation of a follow-up, and the failures that count in it."""
 
 from collections.abc import Iterable
+from functools import partial
 from math import radians
 from typing import Any
 
 import numpy as np
 from msgspec.structs import replace
 
-from decmesh.metrics.judging.follow_up import FollowUp
+from decmesh.launch.forks import call_isolated
+from decmesh.metrics.judging.follow_up import FollowUp, is_built_in
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
 from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.run_metrics import RunMetrics
@@ -18,6 +20,7 @@ from protocol.process.streams import one_line
 from protocol.robot.scenario import ConflictError, ScenarioError
 
 FAILURES = Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_LIMIT
+TIMEOUT_S_MIN, SLOWDOWN_MAX = 60.0, 10.0
 SAME_RAD = radians(0.1)
 """A repeat is exact, except that a command that arrived during warm-up comes a few ticks later."""
 
@@ -30,7 +33,24 @@ def simulate_follow_up(
     known: Iterable[RunVerdict],
     custom: CustomParts,
 ) -> FollowUp:
-    """Repeat a run that has the `known` warnings, and continue it to `ticks` in total."""
+    """Repeat a run that has the `known` warnings, and continue it to `ticks` in total.
+
+    Custom code runs in a fork, so that it can neither print, hang nor end this process.
+    """
+    work = partial(_simulate, run, facts, ticks, known, custom)
+    if is_built_in(run.scenario):
+        return work()
+    timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
+    return call_isolated(work, timeout_s) or FollowUp(0.0, obstacle="custom code hung or exited")
+
+
+def _simulate(
+    run: Trajectory,
+    facts: dict[str, Any],
+    ticks: int,
+    known: Iterable[RunVerdict],
+    custom: CustomParts,
+) -> FollowUp:
     try:
         scenario = continuation(run, facts, ticks)
         longer = RunMetrics(streamed(scenario, custom))

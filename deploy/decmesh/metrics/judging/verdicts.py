@@ -11,14 +11,11 @@ from math import ceil
 import numpy as np
 
 from decmesh.metrics.injected.faults import part_faults
-from decmesh.metrics.injected.lost_events import event_name, lost_event_lines, pending_events
-from decmesh.metrics.injected.missed_faults import missed_fault_lines
-from decmesh.metrics.injected.motor_faults import unreached_limit_lines
+from decmesh.metrics.injected.lost_events import event_name, pending_events
 from decmesh.metrics.injected.silent_boards import silent_boards
 from decmesh.metrics.judging.fall_cause import collapse_cause, fall_cause
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.judging.safe_state import safe_boards
-from decmesh.metrics.network.election_faults import explain_failed_elections
 from decmesh.metrics.network.plugs import early_fault_lines, late_plug_lines
 from decmesh.metrics.network.wrong_winners import wrong_winner_line
 from decmesh.metrics.posture.chatter import chatter_line
@@ -41,43 +38,15 @@ from protocol.robot.scenario import SUBSTEPS_MAX
 from protocol.robot.sole import plausible_sole
 from protocol.robot.states import FaultCode
 
-SHOWN_PER_KIND = 8
 EDGE_M = 1e-5
 """Numerical error of a centre of pressure at an edge of the sole."""
 SLIP_MAX = 0.02
 """Fraction of the sole's length. Soft contacts let a foot creep by less."""
 
 
-POSTURE_KINDS = (
-    VerdictKind.OFF_REFERENCE,
-    VerdictKind.SATURATION,
-    VerdictKind.END_STOP,
-    VerdictKind.STARVED_JOINT,
-)
-"""A robot with one of these warnings does not stand, even if it did not fall."""
-OUTAGE_KINDS = (
-    VerdictKind.FAILED_ELECTIONS,
-    VerdictKind.UNDRIVEN_HOLDER,
-    VerdictKind.ANKLE_LINK,
-    VerdictKind.LATE_FAULT,
-)
-"""These warnings follow from an injected fault alone, even if the robot tolerates it."""
-
-
 def verdicts(metrics: RunMetrics) -> list[RunVerdict]:
     """Return the warnings about a run's own ticks, in the order of `CHECKS`."""
     return [verdict for check in CHECKS for verdict in check(metrics)]
-
-
-def warning_lines(run_verdicts: Iterable[RunVerdict]) -> Iterator[str]:
-    """Yield the messages of the verdicts, at most `SHOWN_PER_KIND` of each kind."""
-    messages: dict[str, list[str]] = {}
-    for verdict in run_verdicts:
-        messages.setdefault(verdict.kind, []).append(verdict.message)
-    for kind, lines in messages.items():
-        yield from lines[:SHOWN_PER_KIND]
-        if len(lines) > SHOWN_PER_KIND:
-            yield f"{len(lines) - SHOWN_PER_KIND} more of the kind {kind}; see summary.json"
 
 
 def _ending(metrics: RunMetrics) -> Iterator[RunVerdict]:
@@ -111,20 +80,16 @@ def _not_reached(run: Trajectory) -> str:
 
 def _lost_events(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
-    for line in lost_event_lines(run.scenario, run.events, complete=run.ending == COMPLETE):
-        yield RunVerdict(VerdictKind.LOST_EVENT.value, line)
+    for joint, line in metrics.ledger.lost_lines():
+        yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
     if run.scenario.realtime is not None and run.ending == COMPLETE:
         late_plugs = late_plug_lines(metrics.plugs, run.tick_s)
         for joint, line in chain(late_plugs, early_fault_lines(run, metrics.plugs)):
             yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
-        for sensor_joint, line in missed_fault_lines(run, metrics.realtime_times):
-            yield RunVerdict(VerdictKind.LOST_EVENT.value, line, sensor_joint)
-    for joint, line in unreached_limit_lines(run):
-        yield RunVerdict(VerdictKind.LOST_EVENT.value, line, joint)
 
 
 def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
-    """Yield the warnings of `POSTURE_KINDS`, unless a fall or a divergence ended the run."""
+    """Yield the warnings about lost postures, unless a fall or a divergence ended the run."""
     run = metrics.trajectory
     if run.ending in (FELL, DIVERGED):
         return
@@ -391,16 +356,14 @@ def _elections(metrics: RunMetrics) -> Iterator[RunVerdict]:
             yield verdict._replace(message=f"{side} leg: {verdict.message}")
     if (epochs := metrics.epochs) is None:
         return
-    if failed := metrics.failed_elections:
+    if failures := metrics.election_failures:
+        failed = metrics.failed_elections
         causes = epochs.failure_causes(metrics.trajectory.scenario.election)
         counts = ", ".join(
             f"{rows.sum():,} {cause}" for cause, rows in causes.items() if rows.any()
         )
         message = f"{failed:,} of {len(epochs.number):,} elections failed: {counts}"
-        explanation = explain_failed_elections(
-            metrics.trajectory, epochs, (metrics.whole or metrics).bus, metrics.realtime_times
-        )
-        yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, f"{message}; {explanation}")
+        yield RunVerdict(VerdictKind.FAILED_ELECTIONS.value, f"{message}; {failures.text}")
     if line := wrong_winner_line(metrics.trajectory, epochs):
         yield RunVerdict(VerdictKind.WRONG_WINNER.value, line)
 

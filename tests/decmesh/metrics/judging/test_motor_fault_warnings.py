@@ -5,7 +5,7 @@ import pytest
 
 import decmesh
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import POSTURE_KINDS
+from decmesh.metrics.judging.kinds import CATEGORIES, Category
 from decmesh.metrics.posture.foot_margin import cop_m
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
@@ -65,7 +65,7 @@ def test_a_large_offset_is_reported_by_the_true_angle(offset_deg):
 
 def test_a_small_offset_gives_no_posture_warning():
     found = warnings("at_s=0.0, do='sensor', joint='knee', fault='offset', offset_deg=2", 10.0)
-    assert not {kind for kind, _ in found} & set(POSTURE_KINDS)
+    assert Category.LOST_POSTURE not in {CATEGORIES[kind] for kind, _ in found}
 
 
 def test_a_module_is_not_judged_by_its_own_faulty_sensor():

@@ -96,7 +96,7 @@ def test_a_fall_is_at_the_top_of_the_report_and_has_no_settling_time():
     reported = analyse_recording(recordings.recording(recordings.run(*FALLS)), "limp")
     fall = reported.analysis.summary["verdicts"][0]
     assert fall["kind"] == "fall"
-    assert fall["message"] in compose([reported])[0].openings[0].warnings
+    assert f"{fall['message']} [fall]" in compose([reported])[0].openings[0].warnings
     for indices in reported.analysis.summary["indices"].values():
         assert (indices["settling_paper_s"], indices["settling_band_s"]) == (None, None)
 

@@ -164,7 +164,7 @@ def test_report_page_and_tuning_show_a_fall():
     run = recordings.run("paper", *LIMP_HIP)
     recording = recordings.recording(run)
     top = opening(analyse_recording(recording, "limp"), several=False)
-    assert (top.severity, top.verdict.startswith("Fell")) == ("failure", True)
+    assert (top.severity, top.verdict) == ("failure", "FAIL")
     playback = RecordedRun("limp", recording)
     outcome = outcome_view(playback.analysis)
     assert (outcome.severity, outcome.headline.startswith("The body fell")) == ("bad", True)

@@ -5,7 +5,8 @@ from random import Random
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.posture.loose_joints import folding_joints, swinging_joints
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.posture.loose_joints import swinging_joints
 from decmesh.metrics.posture.lost_posture import SampledJoints
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
@@ -21,6 +22,14 @@ def run(event, duration_s, *settings, name="paper"):
 def off_reference(trajectory):
     found = RunAnalysis(trajectory).verdicts
     return {each.joint: each.message for each in found if each.kind == "off-reference"}
+
+
+def failure(trajectory):
+    """Return the reasons for which a run fails. It must not pass without a follow-up either."""
+    analysis = RunAnalysis(trajectory, follow_up=FollowUpPolicy.BUILT_IN)
+    assert analysis.status == "fail"
+    assert RunAnalysis(trajectory).status != "pass"
+    return " ".join(reason.message for reason in analysis.judgement.counted(analysis.gate))
 
 
 def motor(at_s, joint, fault):
@@ -41,23 +50,24 @@ def motor(at_s, joint, fault):
     ],
 )
 def test_a_motor_that_loses_its_joint_at_the_end_is_named(at_s, joint, fault):
-    assert f"{joint} motor" in off_reference(run(motor(at_s, joint, fault), 4, LIMIT))[joint]
+    assert f"{joint} motor" in failure(run(motor(at_s, joint, fault), 4, LIMIT))
 
 
 def test_a_configured_limit_counts_like_a_weak_motor():
-    found = off_reference(run("", 0.4, "board.hip.servo.torque_limit_nm=30"))
+    found = failure(run("", 0.4, "board.hip.servo.torque_limit_nm=30"))
     assert "hip" in found
 
 
 @pytest.mark.parametrize("action", ["do='motor', fault='off'", "do='sensor', fault='off'"])
-def test_a_limp_joint_is_extrapolated_only_until_its_fault_ends(action):
+def test_a_limp_joint_falls_only_if_its_fault_lasts(action):
     event = f"{{at_s=3.7, joint='hip', {action}"
-    assert "still giving way" in off_reference(run(f"{event}}}", 4))["hip"]
-    assert not off_reference(run(f"{event}, duration_s=0.305}}", 4))
+    assert "the body fell" in failure(run(f"{event}}}", 4))
+    timed = RunAnalysis(run(f"{event}, duration_s=0.305}}", 4), follow_up=FollowUpPolicy.BUILT_IN)
+    assert not timed.follow_up.fell
 
 
-def test_an_unplugged_joint_is_judged_by_its_speed():
-    assert "hip" in off_reference(run("{at_s=3.7, do='unplug', joint='hip'}", 4))
+def test_an_unplugged_joint_fails():
+    assert "hip" in failure(run("{at_s=3.7, do='unplug', joint='hip'}", 4))
 
 
 @pytest.mark.parametrize("seed", range(6))
@@ -69,8 +79,7 @@ def test_no_run_passes_in_the_last_moments_before_a_fall(seed):
     whole = RunAnalysis(run(event, 8, LIMIT))
     assert whole.fell
     for early_s in (0.05, 0.15):
-        found = RunAnalysis(run(event, round(whole.ended_s - early_s, 3), LIMIT)).verdicts
-        assert {"fall", "off-reference"} & {each.kind for each in found}
+        assert "the body" in failure(run(event, round(whole.ended_s - early_s, 3), LIMIT))
 
 
 @pytest.mark.parametrize("fault", ["'off'", "'stuck'", "'weak', share=0.0"])
@@ -86,4 +95,4 @@ def test_a_healthy_robot_is_never_loose(name):
     for ticks in range(10, 2001, 70):
         part = RunAnalysis(whole.rows(slice(0, ticks)))
         joints = SampledJoints(part.trajectory, part.samples, part.variables)
-        assert not [*folding_joints(joints), *swinging_joints(joints)], ticks
+        assert not [*swinging_joints(joints)], ticks

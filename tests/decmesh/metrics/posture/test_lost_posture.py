@@ -8,7 +8,7 @@ import pytest
 
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import POSTURE_KINDS, posture_verdicts
+from decmesh.metrics.judging.verdicts import posture_verdicts
 from decmesh.metrics.posture import lost_posture
 from decmesh.report.opening import opening
 from decmesh.report.runs import analyse_recording
@@ -153,15 +153,15 @@ def test_no_tool_approves_a_collapsed_robot():
     run = recordings.run("paper", SHORT, *WEAK_HIP)
     recording = recordings.recording(run)
     top = opening(analyse_recording(recording, "weak"), several=False)
-    assert (top.severity, "Stood" in top.verdict) == ("failure", False)
+    assert (top.severity, top.verdict) == ("failure", "FAIL")
     assert outcome_view(RunAnalysis(recording)).severity == "bad"
     assert not verify_standing(load("paper", list(WEAK_HIP)), 3.0).stands
     assert run_cost(run) > PENALTY * 100.0
     assert {"off-reference", "saturation"} <= set(status_of(RunAnalysis(run)).kinds)
 
 
-@pytest.mark.parametrize("kind", POSTURE_KINDS)
+@pytest.mark.parametrize("kind", ["off-reference", "saturation", "end-stop", "starved-joint"])
 def test_an_optimisation_rejects_a_lost_posture(kind):
     row = {"ending": "complete", "chatter_nm": 0.0, "energy_j": 1.0}
     assert cost(row | {"verdicts": ""}, "energy_j") == 1.0
-    assert cost(row | {"verdicts": kind.value}, "energy_j") == NEVER
+    assert cost(row | {"verdicts": kind}, "energy_j") == NEVER

@@ -1,0 +1,117 @@
+"""A follow-up decides the faults that outlast a run, and its recording keeps the result."""
+
+import os
+import time
+from dataclasses import replace
+
+import pytest
+
+import decmesh
+from decmesh.launch.forks import call_isolated
+from decmesh.metrics import analysis as analysis_module
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.recording.continuation import streamed
+from decmesh.recording.reading import read_recording
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.lengthening import lengthened
+from decmesh.scenario.load import load
+from module_agent.assembly import SANDBOXED
+
+pytestmark = pytest.mark.slow
+UNPLUG = "at_s=2.99, do='unplug', joint='knee'"
+DRIFT = "at_s=0.5, do='sensor', joint='knee', sensor='encoder', fault='drift'"
+
+
+def scenario(event, *settings, duration_s=3):
+    return load("paper", [f"run.duration_s={duration_s}", f"event=[{{{event}}}]", *settings])
+
+
+def followed(run, **options):
+    return RunAnalysis(run, follow_up=FollowUpPolicy.BUILT_IN, **options)
+
+
+@pytest.mark.parametrize("duration_s", [0.005, 0.01, 0.5, 1.01, 2])
+@pytest.mark.parametrize("fault", [UNPLUG, "at_s=2.99, do='cut', link='knee-hip'"])
+def test_a_lengthened_scenario_equals_a_longer_one(fault, duration_s):
+    event = f"{fault}, duration_s={duration_s}"
+    assert lengthened(scenario(event), 4000) == scenario(event, duration_s=4)
+
+
+def test_a_late_plug_is_outside_the_digest():
+    assert scenario(f"{UNPLUG}, duration_s=1").digest == scenario(UNPLUG).digest
+
+
+def test_only_the_lasting_one_of_two_late_outages_fails():
+    timed = followed(simulated(scenario(f"{UNPLUG}, duration_s=0.02")))
+    assert (timed.status, timed.verdicts, timed.follow_up.simulated_s) == ("pass", [], 4.01)
+    lasting = followed(simulated(scenario(UNPLUG)), allow=["fall"])
+    assert (lasting.status, lasting.fell, lasting.follow_up.fell) == ("fail", False, True)
+    fall_s = RunAnalysis(simulated(scenario(UNPLUG, duration_s=9))).ended_s
+    assert 3 + lasting.follow_up.simulated_s == pytest.approx(fall_s)
+
+
+def test_an_early_timed_fault_needs_no_follow_up():
+    run = simulated(scenario("at_s=0.5, do='loss', loss=0.01, duration_s=0.5", duration_s=5))
+    assert (followed(run).follow_up, RunAnalysis(run).status) == (None, "pass")
+
+
+def test_an_allowed_kind_is_allowed_in_the_follow_up():
+    run = simulated(scenario(DRIFT, duration_s=1))
+    analysis = followed(run)
+    assert analysis.status == "fail"
+    for kinds in (["late-fault"], [problem.kind for problem in analysis.follow_up.problems]):
+        assert followed(run, allow=kinds).status == "pass"
+
+
+def test_a_run_without_its_follow_up_is_inconclusive():
+    analysis = RunAnalysis(simulated(scenario(DRIFT, duration_s=1)))
+    assert (analysis.status, analysis.verdicts) == ("inconclusive", [])
+
+
+def test_a_follow_up_with_another_motion_decides_nothing():
+    run = simulated(scenario(f"{UNPLUG}, duration_s=0.02"))
+    analysis = followed(replace(run, angles_rad=run.angles_rad + 0.005))
+    assert "did not repeat" in analysis.follow_up.obstacle
+    assert analysis.status == "inconclusive"
+
+
+@pytest.mark.parametrize(
+    ("what", "keys", "status"),
+    [
+        ("unplug", {"joint": "knee"}, "fail"),
+        ("unplug", {"joint": "knee", "duration_s": 0.02}, "pass"),
+        ("cut", {"link": "knee-hip", "duration_s": 0.02}, "pass"),
+    ],
+)
+def test_a_script_s_fault_is_followed_and_stored(what, keys, status, tmp_path, monkeypatch):
+    robot = decmesh.Robot("paper", set={"run.duration_s": 3})
+    robot.do(what, at_s=2.99, **keys)
+    robot.step(3000)
+    result = robot.result()
+    result.save(tmp_path / "run")
+    monkeypatch.delattr(analysis_module, "simulate_follow_up")
+    opened = followed(read_recording(tmp_path / "run"))
+    assert opened.status == result.status == status
+    assert opened.follow_up.fell or opened.follow_up.simulated_s == 4.01
+
+
+def test_custom_code_is_followed_only_for_a_gate():
+    run = simulated(scenario(UNPLUG, "election.rule=hysteresis:Hysteresis"))
+    assert (followed(run).follow_up, followed(run).status) == (None, "inconclusive")
+    assert RunAnalysis(run, follow_up=FollowUpPolicy.GATE).follow_up.fell
+
+
+def test_isolated_code_can_neither_print_exit_nor_hang(capfd, monkeypatch):
+    monkeypatch.setattr("decmesh.launch.forks.can_fork", lambda: True)
+    assert call_isolated(lambda: os.write(1, b"text"), 600.0) == 4
+    assert call_isolated(lambda: os._exit(1), 600.0) is None
+    assert call_isolated(lambda: time.sleep(600), 0.01) is None
+    assert not capfd.readouterr().out
+
+
+def test_the_python_loop_streams_the_same_run(monkeypatch):
+    drifting = scenario(DRIFT, duration_s=1.2)
+    expected = simulated(drifting).state_sha256
+    monkeypatch.setenv("DECMESH_LOOP", "python")
+    assert streamed(drifting, SANDBOXED).state_sha256 == expected
