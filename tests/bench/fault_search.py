@@ -15,7 +15,7 @@ from decmesh.tolerance.faults import Plan, outage_targets, push_target
 from decmesh.tolerance.plan_space import PlanSpace, Push
 from decmesh.tolerance.start_times import StartTimes
 from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Outcome, Trial, run_trial
+from decmesh.tolerance.trial import Trial, TrialResult, run_trial
 from tests.bench.registry import Contender, Figures, Group, Ratio, Settings
 
 SEEDS, RUNS_MAX = 20, 300
@@ -68,5 +68,5 @@ def _runs_to_failure(subject: Subject, space: PlanSpace, seed: int, *, guided: b
         plans = batches.send(outcomes)
 
 
-def _run(subject: Subject, plan: Plan) -> Outcome:
+def _run(subject: Subject, plan: Plan) -> TrialResult:
     return run_trial(Trial(subject.scenario_of(plan), plan)).without(())

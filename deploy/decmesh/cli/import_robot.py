@@ -106,7 +106,7 @@ def import_robot(
     else:
         _print_conversion(result, overlay)
         tuning.print_written(file, verdicts, was_tuned=False)
-    if verdicts.two_legs and not verdicts.written.stands:
+    if verdicts.two_legs and verdicts.written.fails_gate:
         raise typer.Exit(ExitCode.FELL)
 
 

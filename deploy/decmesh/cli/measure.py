@@ -72,6 +72,8 @@ def te(
         "measure-te",
         runs=len(points),
         summarise=True,
+        strict=strict,
+        allow=allow,
         scheduler=scheduler,
         workers=workers,
     ) as study:
@@ -86,7 +88,7 @@ def te(
         facts = {"complete": study.complete, "runs": te_runs(study.rows)}
         warnings = warnings_of(statuses_of(study))
         print_result(facts, [te_table(study.rows), *warnings], write, as_json=as_json)
-    close_study(study, strict=strict, allow=allow)
+    close_study(study)
 
 
 app.command()(posture)

@@ -119,5 +119,5 @@ def _create(
         if result is not None:
             tuning.print_tuning(result)
         tuning.print_written(file, verdicts, was_tuned=tune)
-    if (tune or others) and not verdicts.written.stands:
+    if (tune or others) and verdicts.written.fails_gate:
         raise typer.Exit(ExitCode.FELL)

@@ -94,6 +94,8 @@ def loss(
         runs=len(points),
         seeds=seeds,
         further=True,
+        strict=strict,
+        allow=allow,
         scheduler=scheduler,
         workers=workers,
     ) as study:
@@ -109,7 +111,7 @@ def loss(
         facts = {"complete": study.complete, "groups": groups, "means": means}
         tables = [loss_table(groups), *fall_tables(groups)]
         print_result(facts, [*tables, *warnings_of(statuses_of(study))], write, as_json=as_json)
-    close_study(study, strict=strict, allow=allow)
+    close_study(study)
 
 
 @app.command()

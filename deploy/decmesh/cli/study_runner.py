@@ -50,6 +50,9 @@ def open_study(
     summarise: bool = False,
     measured: Sequence[str] = (),
     optimising: bool = False,
+    strict: bool = False,
+    allow: Sequence[str] | None = None,
+    junit: bool = False,
     scheduler: str | None = None,
     workers: int | None = None,
 ) -> "Iterator[Study]":
@@ -60,6 +63,7 @@ def open_study(
     """
     from decmesh.scenario.load import load
     from decmesh.studies.study.run import SCENARIO_RUNS, Study
+    from decmesh.studies.study.task import GateOptions
 
     check_run_count(runs * seeds)
     load(source, list(settings))
@@ -76,6 +80,7 @@ def open_study(
             summarise=summarise,
             measured=measured,
             optimising=optimising,
+            options=GateOptions(strict, tuple(allow or ()), junit),
             on_row=lambda _row: advance(1),
             on_note=log,
         )
@@ -121,11 +126,10 @@ def warnings_of(runs: "Sequence[RunStatus]") -> list[str]:
     return list(verdict_counts(runs))
 
 
-def close_study(
-    study: "Study", *, strict: bool, allow: Sequence[str] | None = None, violated: bool = False
-) -> None:
+def close_study(study: "Study", *, violated: bool = False) -> None:
     """End the command of a study with rows; see `require_complete` and `close_runs`."""
     require_complete(study)
+    strict, allow, _ = study.options
     close_runs(statuses_of(study), strict=strict, allow=allow, violated=violated)
 
 
@@ -137,15 +141,16 @@ def close_runs(
     violated: bool = False,
 ) -> None:
     """Print the errors of a study's runs. Raises `typer.Exit` unless the study succeeded."""
+    from decmesh.metrics.judging import gates
     from decmesh.studies.run_status import FAILED, error_lines
 
-    errors = list(error_lines(runs))
-    for line in errors:
+    for line in error_lines(runs):
         log(line)
     code = ExitCode.OK
     if runs and all(run.ending == FAILED for run in runs):
         code = ExitCode.FAULTED if any(run.verdicts for run in runs) else ExitCode.BAD_INPUT
-    warned = bool(errors or warnings_of([run.without(allow or ()) for run in runs]))
+    gate = gates.STRICT_STUDY.allowing(allow or ())
+    warned = any(run.judgement.counted(gate) for run in runs)
     if exit_code := strict_code(code, strict=strict, warned=warned, violated=violated):
         raise typer.Exit(exit_code)
 

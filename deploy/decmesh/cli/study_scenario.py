@@ -30,6 +30,7 @@ from decmesh.launch.preload import preloading
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
+    from decmesh.metrics.judging.judgement import Gate
     from decmesh.studies.study.design import Point
     from decmesh.studies.study.request import StudyRequest
     from decmesh.studies.study.run import Study
@@ -119,6 +120,9 @@ def study(
             further=request.further,
             measured=request.measured,
             optimising=optimise is not None,
+            strict=strict,
+            allow=allow,
+            junit=junit is not None,
             scheduler=scheduler,
             workers=workers,
         ) as sweep,
@@ -134,7 +138,7 @@ def study(
         if junit is not None:
             cases = _junit_cases(request, sweep, best, (allow or []) if strict else None)
             write_junit(cases, junit, name=f"decmesh study {scenario}")
-    close_study(sweep, strict=strict, allow=allow, violated=_is_violated(request, sweep, best))
+    close_study(sweep, violated=_is_violated(request, sweep, best))
 
 
 def _variation(vary: list[str] | None, seeds: int | None) -> tuple[list[str], int]:
@@ -158,17 +162,26 @@ def _optimise(request: "StudyRequest", study: "Study", candidates: int) -> "tupl
         candidates=candidates,
         seed=1,
         constrained=bool(study.requirements),
+        gate=_solution_gate(study),
     )
+
+
+def _solution_gate(study: "Study") -> "Gate":
+    from decmesh.metrics.judging import gates
+
+    return gates.SOLUTION.allowing(study.options.allow)
 
 
 def _is_violated(
     request: "StudyRequest", study: "Study", best: "tuple[Point, float] | None"
 ) -> bool:
-    """Return whether a run violates a requirement, unless an optimisation found a solution."""
-    from decmesh.studies.study.requirements import violates
+    """Return whether a run fails a requirement, unless the best candidate meets them all."""
+    from decmesh.metrics.judging import gates
+    from decmesh.studies.study.row_judgement import row_judgement
 
-    solved = best is not None and _is_solution(request, study, best[0])
-    return not solved and any(map(violates, study.rows))
+    if best is not None and _is_solution(request, study, best[0], gates.FEASIBLE):
+        return False
+    return any(row_judgement(row).counted(gates.STUDY_EXIT_CODE) for row in study.rows)
 
 
 def _junit_cases(
@@ -236,14 +249,19 @@ def _rows_at(point: "Point", rows: "Sequence[Row]") -> "list[Row]":
     return list({row.get(SEED): row for row in matching}.values())
 
 
-def _is_solution(request: "StudyRequest", study: "Study", point: "Point") -> bool:
+def _is_solution(
+    request: "StudyRequest", study: "Study", point: "Point", gate: "Gate | None" = None
+) -> bool:
     """Return whether the runs of all seeds at a point are valid for the optimisation."""
     from decmesh.studies.study.optimise import NEVER, cost
 
-    return all(cost(row, request.measured[0]) < NEVER for row in _rows_at(point, study.rows))
+    gate = gate or _solution_gate(study)
+    return all(cost(row, request.measured[0], gate) < NEVER for row in _rows_at(point, study.rows))
 
 
-def _best_rows(rows: "Sequence[Row]", keys: Sequence[str], measure: str) -> "list[Row]":
+def _best_rows(
+    rows: "Sequence[Row]", keys: Sequence[str], measure: str, gate: "Gate"
+) -> "list[Row]":
     """Return the runs of the best candidates: all seeds of each, and each run once."""
     from decmesh.studies.study.optimise import cost
     from decmesh.studies.study.run import SEED
@@ -252,7 +270,8 @@ def _best_rows(rows: "Sequence[Row]", keys: Sequence[str], measure: str) -> "lis
     for row in rows:
         candidates.setdefault(tuple(row[key] for key in keys), {})[row.get(SEED)] = row
     ranked = sorted(
-        candidates.values(), key=lambda runs: fmean(cost(row, measure) for row in runs.values())
+        candidates.values(),
+        key=lambda runs: fmean(cost(row, measure, gate) for row in runs.values()),
     )
     return [row for runs in ranked[:BEST_CANDIDATES_SHOWN] for row in runs.values()]
 
@@ -260,9 +279,9 @@ def _best_rows(rows: "Sequence[Row]", keys: Sequence[str], measure: str) -> "lis
 def _best_line(measure: str, best: "tuple[Point, float] | None") -> str:
     if best is None:
         return (
-            "No solution: every candidate failed, fell, lost its posture, was unstable, violated a"
-            f" requirement or had no {measure}. Change the --vary ranges or increase"
-            " run.duration_s."
+            "No solution: every candidate failed, fell, had a warning, violated a requirement or"
+            f" had no {measure}. Change the --vary ranges, increase run.duration_s or --allow an"
+            " exceeded limit."
         )
     point, minimum = best
     setting = " ".join(f"{key}={value}" for key, value in point.items())
@@ -278,6 +297,7 @@ def _print_results(
     from decmesh.studies.study.files import write_rows, write_scenario
     from decmesh.studies.study.groups import grouped
     from decmesh.studies.study.requirements import tallies, tally_lines
+    from decmesh.studies.study.row_judgement import verdict_line
     from decmesh.studies.study.run import SEED
     from decmesh.studies.study.table import study_table, table_notes
 
@@ -290,7 +310,7 @@ def _print_results(
         )
     facts: dict[str, Any] = {"complete": study.complete, "runs": len(rows)}
     if best is not None:
-        rows = _best_rows(rows, request.keys, request.measured[0])
+        rows = _best_rows(rows, request.keys, request.measured[0], _solution_gate(study))
         title = f"The best of {title}"
         best = best if _is_solution(request, study, best[0]) else None
         notes = [_best_line(request.measured[0], best), ""]
@@ -309,6 +329,6 @@ def _print_results(
 
     renderables: list[Table | str] = [study_table(title, request.keys, request.measured, groups)]
     renderables += [*table_notes(groups), *notes, *warnings_of(statuses_of(study))]
-    renderables += tally_lines(judged)
+    renderables += [*tally_lines(judged), verdict_line(judged)]
     facts["requirements"] = tallies(judged)
     print_result({**facts, "groups": groups}, renderables, write, as_json=as_json)

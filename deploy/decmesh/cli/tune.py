@@ -73,7 +73,7 @@ def tune(
     else:
         tuning.print_tuning(result)
         tuning.print_written(file, tuning.tuned_verdicts(result), was_tuned=True)
-    if not result.standing.stands:
+    if result.standing.fails_gate:
         raise typer.Exit(ExitCode.FELL)
 
 

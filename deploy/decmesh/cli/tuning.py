@@ -184,7 +184,10 @@ def _verdict_lines(verdicts: Verdicts) -> Iterator[str]:
         if verdicts.two_legs:
             yield "It also withstands a modest push to each side."
     else:
-        yield "The robot does not stand safely with these gains:"
+        if written.status == "inconclusive":
+            yield "The simulation does not show whether the robot stands:"
+        else:
+            yield "The robot does not stand safely with these gains:"
         yield from (f"- {problem}" for problem in written.problems)
     for parts, verdict in verdicts.parts.items():
         yield f"With {parts} parts: {_outcome(verdict, two_legs=verdicts.two_legs)}."

@@ -13,6 +13,7 @@ from decmesh.metrics.posture.indices import Indices
 from decmesh.studies.election_period.run import PERIOD, variables
 from decmesh.studies.loss import LOSS, ROUNDS, SETTLING
 from decmesh.studies.run_status import FAILED
+from decmesh.studies.study.requirements import EVIDENCE
 from decmesh.studies.study.run import SEED
 from decmesh.studies.study.task import SUMMARY, Row
 from decmesh.tabular.csv_file import write_csv_records
@@ -24,7 +25,7 @@ _STATES = ("holding", "extrapolating", "reckoning")
 def te_runs(rows: Sequence[Row]) -> list[Row]:
     """Return each row with `period_s` and the keys of its run summary."""
     runs = [{"period_s": row.get(PERIOD), **row.get(SUMMARY, {}), **row} for row in rows]
-    return [{key: value for key, value in run.items() if key != SUMMARY} for run in runs]
+    return [{key: run[key] for key in run if key not in (SUMMARY, EVIDENCE)} for run in runs]
 
 
 def write_te_csv(rows: Sequence[Row], folder: Path) -> Path:

@@ -1,11 +1,13 @@
 """The status of a run in any study: its ending, its error and the kinds of its verdicts."""
 
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, judge
+from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from plant_server.session.record import COMPLETE
 from protocol.robot.scenario import Scenario
 
@@ -32,9 +34,23 @@ class RunStatus(NamedTuple):
         """The kinds of the verdicts."""
         return (self.verdicts or "").split()
 
-    def without(self, allowed: Container[str]) -> "RunStatus":
-        """Return the status without the verdicts of some kinds."""
-        kinds = joined_kinds(kind for kind in self.kinds if kind not in allowed)
+    @property
+    def judgement(self) -> Judgement:
+        """The judgement that these columns give, without requirements."""
+        reasons = self._warnings()
+        if self.ending == FAILED:
+            reasons.append(Reason(Category.FATAL, self.failure or FAILED))
+        elif self.verdicts is None:
+            is_complete = self.ending == COMPLETE
+            reasons.append(Reason(Category.UNTESTED if is_complete else Category.FATAL, "unknown"))
+        return judge(COMPLETE, reasons)
+
+    def _warnings(self) -> list[Reason]:
+        return [Reason.of(RunVerdict(kind, kind)) for kind in self.kinds]
+
+    def under(self, gate: Gate) -> "RunStatus":
+        """Return the status with only the verdicts that a gate counts."""
+        kinds = joined_kinds(reason.message for reason in self._warnings() if gate.counts(reason))
         return self if self.verdicts is None else self._replace(verdicts=kinds)
 
 
@@ -69,7 +85,7 @@ def stored_status(scenario: Scenario, entry: dict[str, Any]) -> RunStatus:
     if status.ending == COMPLETE and COLLAPSE_CHECKED not in entry:
         lean_deg2_s = (entry.get("lean_deg") or 0.0) ** 2 * entry.get("ended_s", 0.0)
         can_hit_stop = scenario.events and any(board.stops for board in scenario.boards)
-        lost_posture = {VerdictKind.OFF_REFERENCE, VerdictKind.END_STOP}.intersection(status.kinds)
+        lost_posture = gates.COLLAPSE_SIGNS.intersection(status.kinds)
         if lost_posture or can_hit_stop or lean_deg2_s > LEAN_MAX_DEG2_S:
             raise KeyError(COLLAPSE_CHECKED)
     return status

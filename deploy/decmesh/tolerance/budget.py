@@ -10,10 +10,10 @@ from contextlib import contextmanager, suppress
 from typing import TypeVar
 
 from decmesh.tolerance.faults import Plan
-from decmesh.tolerance.trial import Outcome
+from decmesh.tolerance.trial import TrialResult
 
 T = TypeVar("T")
-Search = Generator[list[Plan], list[Outcome], T]
+Search = Generator[list[Plan], list[TrialResult], T]
 
 
 class BudgetSpentError(Exception):
@@ -26,7 +26,7 @@ class Budget:
     def __init__(self, runs: int, permits: Callable[[Plan], bool] = lambda _plan: True) -> None:
         self.runs = runs
         self.left = runs
-        self.outcomes: dict[Plan, Outcome] = {}
+        self.outcomes: dict[Plan, TrialResult] = {}
         """In the order in which the plans were requested."""
         self.permits = permits
         self._reserve = 0
@@ -37,7 +37,7 @@ class Budget:
         return [plan for plan, outcome in self.outcomes.items() if outcome.failed]
 
     @property
-    def evidence(self) -> dict[Plan, Outcome]:
+    def evidence(self) -> dict[Plan, TrialResult]:
         """The outcomes, except for those that passed only in exact rest."""
         return {plan: outcome for plan, outcome in self.outcomes.items() if not outcome.rested}
 
@@ -89,7 +89,7 @@ def together(searches: Iterable[Search[None]]) -> Search[None]:
                 waiting.append((search, search.send(results)))
 
 
-def drive(search: Search[None], run: Callable[[list[Plan]], list[Outcome]]) -> None:
+def drive(search: Search[None], run: Callable[[list[Plan]], list[TrialResult]]) -> None:
     """Run a search to its end."""
     batch = next(search, None)
     while batch is not None:

@@ -19,9 +19,11 @@ def claim_result(claim: ClaimResult) -> str:
     text = f"no failure in {counted(claim.runs, 'run')}"
     if claim.impossible:
         return f"{text}, but the scenario leaves no time for {', '.join(claim.impossible)}"
-    if claim.status == "unconfirmed":
-        return f"{text}, but confirming it takes {claim.runs_to_confirm:,}"
-    if claim.unrecovered:
+    if claim.status == "unconfirmed" and claim.runs >= claim.runs_to_confirm:
+        text += ", but the robot later falls without added faults"
+    elif claim.status == "unconfirmed":
+        text += f", but confirming it takes {claim.runs_to_confirm:,}"
+    elif claim.unrecovered:
         text += f"; {claim.unrecovered:,} ended away from the fault-free motion"
     return text
 

@@ -21,19 +21,22 @@ from decmesh.tolerance.results import (
     ToleranceRow,
 )
 from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Outcome
+from decmesh.tolerance.trial import REQUIREMENT, TrialResult
 
 
 class Findings:
     """The findings of a stress test. Raises `FailedError` if writing fails."""
 
     def __init__(
-        self, subject: Subject, folder: FindingFolder, shown: Callable[[Plan, Outcome], Outcome]
+        self,
+        subject: Subject,
+        folder: FindingFolder,
+        shown: Callable[[Plan, TrialResult], TrialResult],
     ) -> None:
         """`shown` selects the run of a failing plan that its file is to reproduce."""
         self._subject, self._folder, self._shown = subject, folder, shown
 
-    def save(self, name: str, plan: Plan, outcome: Outcome) -> Finding:
+    def save(self, name: str, plan: Plan, outcome: TrialResult) -> Finding:
         """Write the scenario of a failing plan."""
         outcome = self._shown(plan, outcome)
         faults = describe_plan(plan, self._subject.tick_s)
@@ -42,7 +45,10 @@ class Findings:
         comment = f"# Added: {added}\n# Fails with: {', '.join(kinds)}\n"
         text = self._subject.file_text(plan._replace(length=outcome.length), self._folder.path)
         file = self._folder.write(name, comment + text)
-        return Finding(file, faults, kinds, [problem.message for problem in outcome.problems])
+        messages = [problem.message for problem in outcome.problems]
+        violated = (subject for kind, _, subject in outcome.problems if kind == REQUIREMENT)
+        requirements = list(dict.fromkeys(filter(None, violated)))
+        return Finding(file, faults, kinds, messages, requirements=requirements)
 
     def table(self, searches: list[OutageSearch]) -> list[ToleranceRow]:
         """Return the tolerance table, worst first."""
@@ -89,6 +95,7 @@ class Findings:
             sensor_fault=fault.value if isinstance(fault.value, str) else None,
             kinds=finding.kinds,
             messages=finding.messages,
+            requirements=finding.requirements,
             period_s=self._period_s(fault),
         )
 

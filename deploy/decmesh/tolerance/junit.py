@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from decmesh.tabular.junit import JunitCase, Outcome
+from decmesh.tabular.junit import CaseStatus, JunitCase
 from decmesh.tolerance import claim_text, result_text
 from decmesh.tolerance.results import ClaimResult, LossResult, SearchResult, StressResult
 
@@ -20,13 +20,18 @@ def junit_cases(result: StressResult, *, strict: bool) -> Iterator[JunitCase]:
         yield JunitCase("strict", "any fault was tested", "failure", result_text.NOTHING_TESTED)
 
 
-def _cases(result: StressResult, finding_status: Outcome) -> Iterator[JunitCase]:
+def _cases(result: StressResult, finding_status: CaseStatus) -> Iterator[JunitCase]:
     if (baseline := result.baseline) is not None:
         message = f"fails with {result_text.failure_kinds(baseline)}"
         details = _details(baseline.messages, baseline.scenario)
         yield JunitCase("baseline", "without added faults", "failure", message, details)
         return
-    yield JunitCase("baseline", "without added faults", "passed")
+    if (late := result.late_baseline) is not None:
+        message = "falls after the end of the scenario"
+        details = _details(late.messages, late.scenario)
+        yield JunitCase("baseline", "without added faults", finding_status, message, details)
+    else:
+        yield JunitCase("baseline", "without added faults", "passed")
     for row in result.tolerance:
         name, message = result_text.row_name(row), result_text.row_result(row, result.longest_s)
         if row.scenario is None:
@@ -47,11 +52,11 @@ def _cases(result: StressResult, finding_status: Outcome) -> Iterator[JunitCase]
 def _claim_case(claim: ClaimResult) -> JunitCase:
     message, finding = f"{claim.status}: {claim_text.claim_result(claim)}", claim.finding
     details = _details(finding.messages, finding.scenario) if finding else ""
-    status: Outcome = "passed" if claim.status == "holds" else "failure"
+    status: CaseStatus = "passed" if claim.status == "holds" else "failure"
     return JunitCase("tolerate", claim.claim, status, message, details)
 
 
-def _loss_case(loss: LossResult, finding_status: Outcome) -> JunitCase:
+def _loss_case(loss: LossResult, finding_status: CaseStatus) -> JunitCase:
     name, message = f"{result_text.loss_name(loss)} on every link", result_text.loss_result(loss)
     if (finding := loss.finding) is None:
         return JunitCase("loss", name, "skipped" if loss.tolerated is None else "passed", message)
@@ -62,7 +67,7 @@ def _loss_case(loss: LossResult, finding_status: Outcome) -> JunitCase:
 
 
 def _search_cases(
-    search: SearchResult, longest_s: float, finding_status: Outcome
+    search: SearchResult, longest_s: float, finding_status: CaseStatus
 ) -> Iterator[JunitCase]:
     name, message = result_text.search_space(search, longest_s), result_text.search_result(search)
     if not search.findings:

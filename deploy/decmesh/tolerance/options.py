@@ -34,7 +34,7 @@ class StressOptions(NamedTuple):
     runs: int | None = None
     """The budget of all parts together. Default: by the number of targets, or by the claims."""
     allow: frozenset[str] = frozenset()
-    """Kinds of warnings that do not fail a run, besides `OUTAGE_KINDS`."""
+    """Kinds of warnings that do not fail a run, besides those that `gates.TRIAL` ignores."""
     longest_s: float | None = None
     """The longest fault. Default: 1 s, or 0.3 s in a combination."""
     only: Part | None = None

@@ -9,7 +9,7 @@ from decmesh.progress import progress
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.results import StressResult
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trial import Outcome, Trial
+from decmesh.tolerance.trial import Trial, TrialResult
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import ScenarioError
 
@@ -29,7 +29,7 @@ def folder_name(test: StressTest) -> str:
     return f"stress-{test.scenario.name}"
 
 
-def run_with_progress(test: StressTest, sweep: Sweep[Trial, Outcome]) -> StressResult:
+def run_with_progress(test: StressTest, sweep: Sweep[Trial, TrialResult]) -> StressResult:
     """Run a test as `StressTest.run` does, with a progress bar.
 
     An earlier test's results are removed first, because the findings that they name are replaced.

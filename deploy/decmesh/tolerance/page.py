@@ -8,7 +8,6 @@ from typing import TypeVar
 from matplotlib import style
 from matplotlib.figure import Figure as Drawing
 
-from decmesh.metrics.judging.requirements import violated_requirement
 from decmesh.plots.figures import STYLE, encode_figure
 from decmesh.report.page import (
     SVG_BYTES_MAX,
@@ -68,13 +67,9 @@ def stress_page(result: StressResult) -> Page:
     )
 
 
-def _violated(failure: Finding | ToleranceRow) -> list[str]:
-    return [*dict.fromkeys(filter(None, map(violated_requirement, failure.messages)))]
-
-
 def _named(failure: Failure) -> Failure:
     """Replace the kind `requirement` by the requirements that were violated."""
-    names = [f"{REQUIREMENT} {text}" for text in _violated(failure)] or [REQUIREMENT]
+    names = [f"{REQUIREMENT} {text}" for text in failure.requirements] or [REQUIREMENT]
     kinds = [name for kind in failure.kinds for name in (names if kind == REQUIREMENT else [kind])]
     return failure._replace(kinds=kinds)
 
@@ -103,7 +98,7 @@ def _with_violations(opening: Opening, result: StressResult) -> Opening:
         *(result.search.findings if result.search else ()),
         *(claim.finding for claim in result.claims),
     ]
-    counts = Counter(text for failure in failures if failure for text in _violated(failure))
+    counts = Counter(text for failure in failures if failure for text in failure.requirements)
     lines = [
         f"Requirement {text} is violated in {counted(count, 'finding')}."
         for text, count in counts.most_common()
@@ -117,6 +112,9 @@ def _opening(result: StressResult) -> Opening:
         headlines = [Headline("Fails with", result_text.failure_kinds(baseline), "", alarming=True)]
         verdict, origin = "Fails without added faults", "No fault was tested."
         return Opening("", "failure", verdict, origin, baseline.messages, headlines)
+    if (late := result.late_baseline) is not None:
+        verdict, origin = "Falls without added faults", "after the end of the scenario"
+        return Opening("", "failure", verdict, origin, late.messages, headlines)
     if result.claims:
         severity: Severity = "caution" if result.notes else "good"
         verdict = claim_text.claims_summary(result)

@@ -11,7 +11,9 @@ from math import ceil, radians
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.recording.trajectory import Simulation, Trajectory
 from decmesh.tabular.columns import Floats
 from decmesh.tolerance.stance import STANCE_TOLERANCES, stance_states
@@ -27,13 +29,12 @@ ANGLE_RAD, RATE_RAD_S = radians(1.5), radians(15.0)
 """The largest differences that match. Another order of elections causes nearly as much."""
 REMAINING_RAD = radians(5.0)
 """The fault-free robot has done its task when no joint will move further than this."""
-FINAL_KINDS = (
-    VerdictKind.SOLE_EXCEEDED,
-    VerdictKind.FOOT_SLIP,
-    VerdictKind.FAILED_ELECTIONS,
-    VerdictKind.ANKLE_LINK,
-)
-"""Warnings that the rest of a run cannot take back. Any other makes the run continue."""
+
+
+def trial_warnings(analysis: RunAnalysis) -> list[RunVerdict]:
+    """Return the warnings of a run, except those about faults that the search placed in vain."""
+    incidental = analysis.ledger.incidental_messages
+    return [warning for warning in analysis.verdicts if warning.message not in incidental]
 
 
 def can_end_early(scenario: Scenario) -> bool:
@@ -117,4 +118,6 @@ def _is_settled(analysis: RunAnalysis) -> bool:
     """Return whether all boards run normally, since a balanced body stands briefly without one."""
     run = analysis.trajectory
     running = np.all(run.state[-1, run.scenario.built_in] == State.RUNNING)
-    return bool(running) and all(verdict.kind in FINAL_KINDS for verdict in analysis.verdicts)
+    return bool(running) and not any(
+        gates.RECOVERY.counts(Reason.of(warning)) for warning in trial_warnings(analysis)
+    )

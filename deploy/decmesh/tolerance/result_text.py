@@ -206,6 +206,7 @@ def first_finding(result: StressResult) -> Path | None:
     """Return the scenario file of the worst finding, if there is one."""
     findings = [
         result.baseline,
+        result.late_baseline,
         *result.tolerance,
         *(result.search.findings if result.search else ()),
         *(part.finding for part in (result.loss, result.bursts) if part),

@@ -24,6 +24,8 @@ class Finding(NamedTuple):
     """The message of each warning or violation."""
     minimal: bool | None = None
     """For a combination: whether no event can be dropped or shortened. False: the runs ran out."""
+    requirements: Sequence[str] = ()
+    """The requirements that it violates."""
 
 
 class Outage(NamedTuple):
@@ -69,6 +71,8 @@ class ToleranceRow(NamedTuple):
     """The runs that do not count, because the robot rested exactly."""
     holder: bool = False
     """Whether the target holds a roll or yaw joint. The JSON has this key only with two legs."""
+    requirements: Sequence[str] = ()
+    """As in `Finding`; empty without a failure."""
 
     @property
     def is_basic(self) -> bool:
@@ -106,7 +110,7 @@ class ClaimResult(NamedTuple):
     limit: float
     """Its limit in SI units with angles in degrees, or as a share from 0 to 1."""
     status: ClaimStatus
-    """`unconfirmed` if no run failed, but not all runs that confirm the claim count."""
+    """`unconfirmed` if no run failed, but too few runs count or the scenario itself falls later."""
     runs: int = 0
     """The number of runs within the claim."""
     runs_to_confirm: int = 0
@@ -184,12 +188,15 @@ class StressResult(NamedTuple):
     """The verdict on each claim of `tolerate`."""
     legs: int = 1
     """1: the verdicts assume that both legs fail alike. The JSON has this key only if it is 2."""
+    late_baseline: Finding | None = None
+    """A fall without added faults after the end of the scenario, in which case no claim holds."""
 
     @property
     def has_findings(self) -> bool:
         """Whether any run failed, with or without added faults, apart from `other_findings`."""
         return bool(
             self.baseline
+            or self.late_baseline
             or any(row.scenario for row in self.tolerance if row.is_basic)
             or (self.loss and self.loss.finding)
             or (self.search and self.search.findings)

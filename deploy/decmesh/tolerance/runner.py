@@ -12,18 +12,18 @@ A longer run is not blamed for a problem that the fault-free run of the same dur
 
 from collections.abc import Callable, Iterable, Iterator
 
+from decmesh.metrics.injected.rest import moves_at_once
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
 from decmesh.tolerance.rest import (
     has_rested,
     hits_only_holders,
-    moves_at_once,
     only_amplifies,
     without_initial_velocity,
 )
 from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Outcome, Trial
+from decmesh.tolerance.trial import Trial, TrialResult
 from protocol.counts import counted
 from protocol.process.stop_signals import StoppedError
 
@@ -34,22 +34,22 @@ class PlanRunner:
     def __init__(
         self,
         subject: Subject,
-        sweep: Sweep[Trial, Outcome],
+        sweep: Sweep[Trial, TrialResult],
         allowed: Iterable[str],
         on_run: Callable[[], object],
     ) -> None:
         """`on_run` is called for each finished run of the budget, which excludes longer runs."""
         self._subject, self._sweep, self._allowed, self._on_run = subject, sweep, allowed, on_run
-        self._fault_free: dict[Length, Outcome] = {}
+        self._fault_free: dict[Length, TrialResult] = {}
         self._unrecovered = 0
-        self._unperturbed = Outcome(complete=True, problems=())
+        self._unperturbed = TrialResult(complete=True, problems=())
         """The fault-free run without the initial sideways velocity."""
         self.plans: list[Plan] = []
         """The plans with faults that have been run, except for `rested_plans`."""
         self.rested_plans: list[Plan] = []
         """The plans that passed only in exact rest."""
 
-    def run_fault_free(self) -> Outcome:
+    def run_fault_free(self) -> TrialResult:
         """Return the outcome of the scenario itself, which later runs are compared with."""
         baseline, extended = self._run([Plan(), Plan(length="extended")], (), self._on_run)
         self._fault_free = {"own": baseline, "extended": extended}
@@ -58,7 +58,18 @@ class PlanRunner:
             self._unperturbed = self._without_velocity({Plan(): baseline})[Plan()]
         return baseline
 
-    def run(self, plans: list[Plan]) -> list[Outcome]:
+    def late_fall(self) -> TrialResult | None:
+        """Return the longer run without added faults in which the body falls, if there is one."""
+        if self._subject.extends:
+            self._without_faults("follow-up")
+        return next((run for run in self._fault_free.values() if not run.complete), None)
+
+    def _without_faults(self, length: Length) -> TrialResult:
+        if length not in self._fault_free:
+            (self._fault_free[length],) = self._run([Plan(length=length)], ())
+        return self._fault_free[length]
+
+    def run(self, plans: list[Plan]) -> list[TrialResult]:
         """Return the outcome of each plan."""
         expected = self._fault_free["extended" if self._subject.extends else "own"].checkpoints
         outcomes = dict(zip(plans, self._run(plans, expected, self._on_run), strict=True))
@@ -76,7 +87,7 @@ class PlanRunner:
             (self.rested_plans if outcomes[plan].rested else self.plans).append(plan)
         return [outcomes[plan] for plan in plans]
 
-    def _with_rest(self, outcomes: dict[Plan, Outcome]) -> dict[Plan, Outcome]:
+    def _with_rest(self, outcomes: dict[Plan, TrialResult]) -> dict[Plan, TrialResult]:
         scenario, tick_s = self._subject.scenario, self._subject.tick_s
         passed = {plan: outcome for plan, outcome in outcomes.items() if not outcome.failed}
         fault_free = {plan: self._moves_from(plan, self._unperturbed) for plan in passed}
@@ -94,11 +105,11 @@ class PlanRunner:
             passed[plan] = outcome._replace(rested=rested)
         return outcomes | passed
 
-    def _moves_from(self, plan: Plan, run: Outcome) -> int | None:
+    def _moves_from(self, plan: Plan, run: TrialResult) -> int | None:
         holders = hits_only_holders(plan, self._subject.scenario)
         return run.holders_move_from_tick if holders else run.moves_from_tick
 
-    def _without_velocity(self, outcomes: dict[Plan, Outcome]) -> dict[Plan, Outcome]:
+    def _without_velocity(self, outcomes: dict[Plan, TrialResult]) -> dict[Plan, TrialResult]:
         """Repeat runs without the initial sideways velocity, if the body has one."""
         subject = self._subject
         if not (outcomes and subject.scenario.body and subject.scenario.body.initial_left_m_s):
@@ -110,7 +121,7 @@ class PlanRunner:
         )
         return dict(zip(outcomes, self._outcomes(trials, lambda: None), strict=True))
 
-    def with_late_effects(self, plan: Plan, outcome: Outcome) -> Outcome:
+    def with_late_effects(self, plan: Plan, outcome: TrialResult) -> TrialResult:
         """Return the extended run of a late failure if it falls or shows the same problems.
 
         As a regression test, that run also reveals a repair that only postpones the failure.
@@ -161,7 +172,7 @@ class PlanRunner:
     def _until(self, tick: int | None) -> str:
         return "throughout" if tick is None else f"until {seconds(tick, self._subject.tick_s):g} s"
 
-    def _fault_free_note(self, length: Length, outcome: Outcome) -> str:
+    def _fault_free_note(self, length: Length, outcome: TrialResult) -> str:
         duration_s = seconds(self._subject.ticks_of(length), self._subject.tick_s)
         messages = "; ".join(problem.message for problem in outcome.problems)
         effect = (
@@ -175,14 +186,12 @@ class PlanRunner:
         )
 
     def _lengthened(
-        self, plans: list[Plan], length: Length, shorter: dict[Plan, Outcome]
-    ) -> dict[Plan, Outcome]:
+        self, plans: list[Plan], length: Length, shorter: dict[Plan, TrialResult]
+    ) -> dict[Plan, TrialResult]:
         """Return the outcomes of longer runs; none if the body falls by then without faults."""
         if not (plans and self._subject.extends):
             return {}
-        if length not in self._fault_free:
-            (self._fault_free[length],) = self._run([Plan(length=length)], ())
-        if not (fault_free := self._fault_free[length]).complete:
+        if not (fault_free := self._without_faults(length)).complete:
             return {}
         outcomes = self._run(
             [plan._replace(length=length) for plan in plans], fault_free.checkpoints
@@ -194,7 +203,7 @@ class PlanRunner:
 
     def _run(
         self, plans: list[Plan], expected: Checkpoints, on_run: Callable[[], object] = lambda: None
-    ) -> list[Outcome]:
+    ) -> list[TrialResult]:
         subject = self._subject
         trials = (
             Trial(
@@ -208,7 +217,7 @@ class PlanRunner:
         )
         return self._outcomes(trials, on_run)
 
-    def _outcomes(self, trials: Iterable[Trial], on_run: Callable[[], object]) -> list[Outcome]:
+    def _outcomes(self, trials: Iterable[Trial], on_run: Callable[[], object]) -> list[TrialResult]:
         outcomes = self._sweep.run(trials, lambda _trial, _outcome: on_run())
         if not self._sweep.complete:
             raise StoppedError

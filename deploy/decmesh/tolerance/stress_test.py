@@ -34,16 +34,16 @@ from decmesh.tolerance.options import (
 )
 from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.plan_space import PlanSpace, Push
-from decmesh.tolerance.results import ClaimResult, StressResult
+from decmesh.tolerance.results import ClaimResult, Finding, StressResult
 from decmesh.tolerance.row_selection import selected_rows
 from decmesh.tolerance.runner import PlanRunner
 from decmesh.tolerance.start_times import EARLY_RUNS, EARLY_S, StartTimes
 from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Outcome, Trial
+from decmesh.tolerance.trial import Trial, TrialResult
 from decmesh.tolerance.untested import LINKS, FaultType, plan_types, target_types, untested_faults
 from protocol.robot.scenario import ScenarioError, lockstep_overrides
 
-Runner = Callable[[list[Plan]], list[Outcome]]
+Runner = Callable[[list[Plan]], list[TrialResult]]
 
 
 class StressTest:
@@ -94,7 +94,7 @@ class StressTest:
         """Whether the selected rows include one that `--strict` judges."""
         return bool(self._targets)
 
-    def run(self, sweep: Sweep[Trial, Outcome], on_run: Callable[[], object]) -> StressResult:
+    def run(self, sweep: Sweep[Trial, TrialResult], on_run: Callable[[], object]) -> StressResult:
         """Run the test, and write its findings to the sweep's folder.
 
         Raises `StoppedError` if it is interrupted, or `FailedError` if a file cannot be written.
@@ -144,6 +144,8 @@ class StressTest:
                 loss=findings.loss(loss) if loss.budget.runs else None,
                 bursts=findings.loss(bursts) if bursts.budget.runs else None,
             )
+        if (fall := runner.late_fall()) is not None:
+            result = _with_late_baseline(result, findings.save("no-fault", Plan(), fall))
         return self._with_limitations(result, runner, folder)
 
     def _with_limitations(
@@ -253,6 +255,15 @@ class StressTest:
                 "The budget is too small to confirm every claim. Omit --runs, or use at least"
                 f" --runs {BASELINE_RUNS + runs_to_confirm(tests)}."
             )
+
+
+def _with_late_baseline(result: StressResult, fall: Finding) -> StressResult:
+    """Add a later fall of the scenario itself. It would hide one that an added fault causes."""
+    claims = [
+        claim._replace(status="unconfirmed") if claim.status == "holds" else claim
+        for claim in result.claims
+    ]
+    return result._replace(late_baseline=fall, claims=claims)
 
 
 def _budget_notes(result: StressResult, options: StressOptions) -> Iterator[str]:

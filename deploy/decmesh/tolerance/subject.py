@@ -10,6 +10,7 @@ from math import ceil
 from pathlib import Path
 from typing import Any
 
+from decmesh.metrics.judging.follow_up import FOLLOW_UP_S, TAIL_S, TWO_LEGS_S
 from decmesh.metrics.judging.requirements import is_recovery
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
@@ -19,14 +20,10 @@ from decmesh.scenario.writing import scenario_text
 from decmesh.tolerance.fault_tables import event_tables, link_tables
 from decmesh.tolerance.faults import Fault, Length, Plan, seconds
 from decmesh.tolerance.start_times import EARLY_S, StartTimes
-from protocol.robot.events import Plug, Unplug
+from protocol.robot.events import MotorFault, Plug, Unplug
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Scenario
 
-TAIL_S = 4.0
-"""A run continues for at least this long after its last fault, so that a late fall is seen."""
-FOLLOW_UP_S = 20.0
-"""The further time for a run that has neither failed nor recovered by its end."""
 QUEUE_TICKS = 4
 """Allowance for commands that share a tick, of which the plant executes one per tick."""
 
@@ -62,7 +59,7 @@ class Subject:
         return str(self._source.tree["board"][0]["joint"])
 
     def start_times(self, motion: Sequence[float]) -> StartTimes:
-        """Return the distribution of start times, given the fault-free `Outcome.motion`."""
+        """Return the distribution of start times, given the fault-free `TrialResult.motion`."""
         return StartTimes(self.ticks, motion, self._event_ticks, self.busy_ticks)
 
     def ticks_of(self, length: Length) -> int:
@@ -70,7 +67,14 @@ class Subject:
         if length == "own":
             return self.ticks
         extended_ticks = self.ticks + self.longest_ticks + self._tail_ticks
-        return extended_ticks + (ceil(FOLLOW_UP_S / self.tick_s) if length == "follow-up" else 0)
+        if length == "extended":
+            return extended_ticks
+        slow_falls = (
+            event.tick + ceil(TWO_LEGS_S / self.tick_s)
+            for event in self.scenario.events
+            if self.scenario.has_two_legs and isinstance(event.command, MotorFault | Unplug)
+        )
+        return max([extended_ticks + ceil(FOLLOW_UP_S / self.tick_s), *slow_falls])
 
     def is_late(self, plan: Plan) -> bool:
         """Return whether the scenario ends too soon after an outage or a lasting fault's onset."""

@@ -55,6 +55,9 @@ def _baseline(result: StressResult) -> Iterator[Part]:
             yield f"  {message}"
         yield f"Fails with: {result_text.failure_kinds(result.baseline)}"
         yield "Correct the scenario or its requirements. --allow KIND accepts a warning."
+    if result.late_baseline is not None:
+        yield _heading("Without added faults, the robot falls after the end of the scenario:")
+        yield from (f"  {message}" for message in result.late_baseline.messages)
 
 
 def _claims(result: StressResult) -> Iterator[Part]:

@@ -7,9 +7,12 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.kinds import VerdictKind
-from decmesh.metrics.judging.requirements import RequirementResult, awaits_repair, violations
-from decmesh.metrics.judging.verdicts import OUTAGE_KINDS
+from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion_tick
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Reason
+from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.judging.requirements import awaits_repair
 from decmesh.recording.trajectory import Trajectory, simulated
 from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment, journal_key
@@ -22,8 +25,8 @@ from decmesh.tolerance.recovery import (
     deviates,
     has_recovered,
     run_until_recovered,
+    trial_warnings,
 )
-from decmesh.tolerance.rest import first_holder_motion_tick, first_motion_tick
 from decmesh.tolerance.stance import stance_load
 from plant_server.session.record import COMPLETE, CUT_OFF, FELL
 from protocol.robot.scenario import Scenario
@@ -31,7 +34,7 @@ from protocol.robot.sole import plausible_sole
 
 REQUIREMENT, ERROR = "requirement", "error"
 """Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
-RULES = 4
+RULES = 5
 """Part of each journal key. Increase it when a stored outcome could differ from a new one."""
 MOTION_BINS = 200
 LOAD_MAX = 1e3
@@ -61,8 +64,16 @@ class Problem(NamedTuple):
     subject: str | None = None
     """The joint of a warning, or the text of a requirement."""
 
+    @property
+    def reason(self) -> Reason:
+        """The problem as a gate sees it."""
+        category = {REQUIREMENT: Category.VIOLATION, ERROR: Category.FATAL}.get(self.kind)
+        if category is None:
+            return Reason.of(RunVerdict(*self))
+        return Reason(category, self.message, subject=self.subject)
 
-class Outcome(NamedTuple):
+
+class TrialResult(NamedTuple):
     """The result of a trial."""
 
     complete: bool
@@ -103,9 +114,9 @@ class Outcome(NamedTuple):
         return self.deviates and not self.failed
 
     def without(self, allowed: Iterable[str]) -> Self:
-        """Drop the `OUTAGE_KINDS` and, if the run is complete, the allowed warnings."""
-        dropped = {*OUTAGE_KINDS, *(allowed if self.complete else ())}
-        problems = (problem for problem in self.problems if problem.kind not in dropped)
+        """Keep the problems that count. Only a complete run can have allowed warnings."""
+        gate = gates.TRIAL.allowing(allowed if self.complete else ())
+        problems = (problem for problem in self.problems if gate.counts(problem.reason))
         return self._replace(problems=tuple(problems))
 
     def beyond(self, other: Self) -> Self:
@@ -130,18 +141,19 @@ def _measurable_requirements(trial: Trial, analysis: RunAnalysis) -> list[Requir
     ]
 
 
-def run_trial(trial: Trial) -> Outcome:
+def run_trial(trial: Trial) -> TrialResult:
     """Run a scenario in-process and evaluate it."""
     plan = trial.plan
     try:
         analysis = _simulate(trial)
-        problems = [Problem(each.kind, each.message, each.joint) for each in analysis.verdicts]
+        problems = [Problem(*warning) for warning in trial_warnings(analysis)]
         requirements = _measurable_requirements(trial, analysis)
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
         return _crash(trial, f"{type(error).__name__}: {error}")
     problems += [
         Problem(REQUIREMENT, result.message, result.requirement)
-        for result in violations(requirements)
+        for result in requirements
+        if (result.fails_gate if plan.is_fault_free else not result.met)
     ]
     run, first_tick = analysis.trajectory, plan.first_tick or 0
     fell = any(problem.kind == VerdictKind.FALL for problem in problems)
@@ -154,7 +166,7 @@ def run_trial(trial: Trial) -> Outcome:
     ]
     overloads = (first_tick + np.flatnonzero(sole_load >= EDGE)[:1]).tolist()
     end_tick = _recovery_start(trial)
-    return Outcome(
+    return TrialResult(
         complete,
         tuple(problems),
         load=min(max([float(sole_load.max(initial=0.0)), *shares]), LOAD_MAX),
@@ -200,9 +212,9 @@ def _motion(run: Trajectory) -> tuple[float, ...]:
     return tuple(float(f"{part.mean():.3g}") for part in parts)
 
 
-def _crash(trial: Trial, text: str) -> Outcome:
+def _crash(trial: Trial, text: str) -> TrialResult:
     problem = Problem(ERROR, " ".join(text.split()))
-    return Outcome(complete=False, problems=(problem,), length=trial.plan.length)
+    return TrialResult(complete=False, problems=(problem,), length=trial.plan.length)
 
 
 def _key(trial: Trial) -> str:
@@ -212,7 +224,7 @@ def _key(trial: Trial) -> str:
     return journal_key(scenario, stress=[RULES, list(scenario.requirements), *comparison])
 
 
-def _encode(outcome: Outcome) -> Entry | None:
+def _encode(outcome: TrialResult) -> Entry | None:
     crashed = any(problem.kind == ERROR for problem in outcome.problems)
     entry = outcome._asdict()
     if outcome.holders_move_from_tick is None:
@@ -220,14 +232,14 @@ def _encode(outcome: Outcome) -> Entry | None:
     return None if crashed else entry
 
 
-def _decode(_trial: Trial, entry: Entry) -> Outcome:
-    stored = Outcome(**entry)
+def _decode(_trial: Trial, entry: Entry) -> TrialResult:
+    stored = TrialResult(**entry)
     problems = tuple(Problem(*problem) for problem in stored.problems)
     states = tuple(map(tuple, stored.checkpoints))
     return stored._replace(problems=problems, motion=tuple(stored.motion), checkpoints=states)
 
 
-TRIALS = Experiment[Trial, Outcome](
+TRIALS = Experiment[Trial, TrialResult](
     task=run_trial,
     scenario=attrgetter("scenario"),
     key=_key,

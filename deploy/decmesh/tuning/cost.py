@@ -15,11 +15,11 @@ from math import inf, isfinite, log1p
 from typing import NamedTuple
 
 import numpy as np
-from msgspec import structs
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.verdicts import posture_verdicts
 from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.scenario.lengthening import lengthened
 from decmesh.stability.closed_loop import ClosedLoop, unsupported
 from decmesh.stability.damping import growth_at_margin_per_s
 from module_agent.firmware.config import board_config, extra_features
@@ -98,8 +98,7 @@ def trial_s(scenario: Scenario) -> float:
 def simulate(scenario: Scenario, duration_s: float) -> Trajectory:
     """Run a scenario in-process for this long, whatever its own duration."""
     ticks = max(1, round(duration_s / scenario.run.tick_s))
-    timed = structs.replace(scenario, run=structs.replace(scenario.run, ticks=ticks))
-    return simulated(timed)
+    return simulated(lengthened(scenario, ticks))
 
 
 def tick_work(scenario: Scenario) -> int:

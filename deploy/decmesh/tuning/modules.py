@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
+from decmesh.scenario.lengthening import lengthened
 from plant_server.session.config import plant_config
 from plant_server.session.socket_rules import SocketPlan
 from protocol.robot.events import Command, Unplug, boards_of
@@ -65,11 +66,11 @@ def _plugging_run(scenario: Scenario, modules: Sequence[Attach]) -> Scenario:
         ScenarioEvent(number * interval_ticks, command)
         for number, command in enumerate(_plug_commands(modules), start=1)
     ]
+    scenario = lengthened(scenario, max(scenario.run.ticks, plugs[-1].tick + interval_ticks))
     others = [e for e in scenario.events if scenario.sockets.isdisjoint(boards_of(e.command))]
     return replace(
         scenario,
         events=tuple(sorted([*others, *plugs], key=lambda event: event.tick)),
-        run=replace(scenario.run, ticks=max(scenario.run.ticks, plugs[-1].tick + interval_ticks)),
     )
 
 

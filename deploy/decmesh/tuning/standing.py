@@ -1,4 +1,4 @@
-"""Verify that a robot stands: its run has no warnings, and it is not unstable with elections."""
+"""Verify that a robot stands: its run passes `gates.STANDING`, and its loop is not unstable."""
 
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from math import inf, radians
@@ -8,7 +8,10 @@ import numpy as np
 
 from decmesh.launch.forks import map_in_forks
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.judgement import Reason, Status, worst
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, driving_joint
@@ -28,13 +31,6 @@ from protocol.robot.scenario import Scenario
 AT_STOP_RAD = 1e-6
 LOST_RAD = radians(5.0)
 """A joint has left its reference when its error has grown by this much."""
-NOTED_KINDS = (
-    VerdictKind.FAILED_ELECTIONS,
-    VerdictKind.LOST_EVENT,
-    VerdictKind.LATE_FAULT,
-    VerdictKind.EARLY_FRAMES,
-)
-"""Warnings that no gain can remove."""
 Lines = tuple[str, ...]
 Result = TypeVar("Result")
 _Key = tuple[bytes, float]
@@ -52,6 +48,10 @@ class StandingVerdict(NamedTuple):
     stable_with_elections: bool | None
     """None if the analysis is undecided or does not apply."""
     stability_basis: str
+    status: Status = Status.PASS
+    """`inconclusive` if the only problem is that the simulation could not test a fault."""
+    fails_gate: bool = False
+    """Whether a problem lies within the simulation or its analysis, which sets the exit code."""
 
 
 class _Run(NamedTuple):
@@ -155,12 +155,13 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     Returns the verdict, and those of its problems that the simulation shows.
     """
     run = simulate(scenario, duration_s)
-    warnings = RunAnalysis(run).verdicts
-    if run.scenario.run.ticks < scenario.run.ticks:  # The scenario's own run reaches more events.
-        cut_off = VerdictKind.LOST_EVENT, VerdictKind.LATE_FAULT
-        warnings = [warning for warning in warnings if warning.kind not in cut_off]
-    problems = simulated_problems = tuple(_problems(run, warnings)) or _sideways_problems(scenario)
-    notes = [warning.message for warning in warnings if warning.kind in NOTED_KINDS]
+    is_shortened = run.scenario.run.ticks < scenario.run.ticks
+    policy = FollowUpPolicy.NEVER if is_shortened else FollowUpPolicy.BUILT_IN
+    judgement = RunAnalysis(run, follow_up=policy).judgement
+    failures = judgement.counted(gates.STANDING_EXIT_CODE)
+    objections = [each for each in judgement.counted(gates.STANDING) if each not in failures]
+    problems = simulated_problems = tuple(_problems(run, failures)) or _sideways_problems(scenario)
+    notes = list(_notes(judgement.reasons, is_shortened=is_shortened))
     notes += _limits_reached(run)
     robot, stability = min(
         ((robot, switched_stability(robot)) for robot in analysed_robots(scenario)),
@@ -175,14 +176,24 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     if run.ending == COMPLETE and run.ticks < scenario.run.ticks:
         notes.append(f"the scenario's run after {duration_s:g} s is not verified")
     verdict = StandingVerdict(
-        stands=not problems,
-        problems=problems,
+        stands=not (problems or objections),
+        problems=(*problems, *_problems(run, objections)),
         notes=tuple(notes),
         simulated_s=round(run.ticks * run.tick_s, 6),
         stable_with_elections=stability.stable,
         stability_basis=stability.basis,
+        status=Status.FAIL if problems else judgement.status(gates.STANDING),
+        fails_gate=bool(problems),
     )
     return verdict, simulated_problems
+
+
+def _notes(reasons: Sequence[Reason], *, is_shortened: bool) -> Iterator[str]:
+    """Yield the warnings that no gain can remove. A shortened run misses events on purpose."""
+    for reason in reasons:
+        is_expected = is_shortened and reason.category.is_inconclusive
+        if reason.kind and not (gates.STANDING.counts(reason) or is_expected):
+            yield reason.message
 
 
 def analysed_robots(scenario: Scenario) -> list[Scenario]:
@@ -192,7 +203,7 @@ def analysed_robots(scenario: Scenario) -> list[Scenario]:
 
 def run_problems(run: Trajectory) -> tuple[str, ...]:
     """Return the warnings of a run that show that the robot does not stand."""
-    return tuple(_problems(run, RunAnalysis(run).verdicts))
+    return tuple(_problems(run, RunAnalysis(run).judgement.counted(gates.STANDING_EXIT_CODE)))
 
 
 def combined(verdicts: Mapping[str, StandingVerdict]) -> StandingVerdict:
@@ -203,6 +214,8 @@ def combined(verdicts: Mapping[str, StandingVerdict]) -> StandingVerdict:
         stands=all(verdict.stands for verdict in cases),
         problems=_labelled({case: verdict.problems for case, verdict in verdicts.items()}),
         notes=_labelled({case: verdict.notes for case, verdict in verdicts.items()}),
+        status=worst(verdict.status for verdict in cases),
+        fails_gate=any(verdict.fails_gate for verdict in cases),
         simulated_s=min(verdict.simulated_s for verdict in cases),
     )
 
@@ -217,15 +230,16 @@ def _labelled(lines: Mapping[str, tuple[str, ...]]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(entries))
 
 
-def _problems(run: Trajectory, warnings: Sequence[RunVerdict]) -> Iterator[str]:
-    """Yield the warnings that depend on gains, and add a joint to those about the whole body."""
-    for kind, message, joint in warnings:
-        if kind in (VerdictKind.FALL, VerdictKind.GROWING_SWAY) and run.ticks and joint is None:
-            yield f"{message}; {_origin(run)}"
-        elif kind in (VerdictKind.SOLE_EXCEEDED, VerdictKind.FOOT_SLIP) and run.stance is None:
-            yield f"under {run.joints[0]}, {message}"
-        elif kind not in NOTED_KINDS:
-            yield message
+def _problems(run: Trajectory, reasons: Sequence[Reason]) -> Iterator[str]:
+    """Yield a line for each reason, and add a joint to those about the whole body."""
+    for _, message, kind, joint in reasons:
+        match kind:
+            case VerdictKind.FALL | VerdictKind.GROWING_SWAY if run.ticks and joint is None:
+                yield f"{message}; {_origin(run)}"
+            case VerdictKind.SOLE_EXCEEDED | VerdictKind.FOOT_SLIP if run.stance is None:
+                yield f"under {run.joints[0]}, {message}"
+            case _:
+                yield message
 
 
 def _origin(run: Trajectory) -> str:

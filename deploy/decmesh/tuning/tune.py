@@ -114,7 +114,7 @@ def tune_gains(
         search.run()
     verification = Verification(modules, VERIFY_MIN_S, VERIFY_MAX_S, processes=processes)
     best, verdict = _verify(search, resolve, verification)
-    faults = [] if verdict.stands else _fault_notes(resolve(best), verification)
+    faults = _fault_notes(resolve(best), verification) if verdict.status == "fail" else []
     untried = [
         f"{socket} was tuned as an empty socket only; add --module {socket}=FILE"
         for socket in unused_sockets(initial, modules)
@@ -194,4 +194,7 @@ def _verify(
         work += verdicts[values].simulated_s / scenario.run.tick_s * tick_work(scenario)
         if work > VERIFY_BUDGET:
             break
-    return max(verdicts.items(), key=lambda entry: (entry[1].stands, entry[1].simulated_s))
+    return max(
+        verdicts.items(),
+        key=lambda entry: (entry[1].stands, not entry[1].fails_gate, entry[1].simulated_s),
+    )

@@ -1,10 +1,10 @@
 """Run the searches on formulas in place of robots."""
 
 from decmesh.tolerance.budget import drive
-from decmesh.tolerance.trial import TRIALS, Outcome, Problem
+from decmesh.tolerance.trial import TRIALS, Problem, TrialResult
 
-PASSED = Outcome(complete=True, problems=())
-FAILED = Outcome(complete=False, problems=(Problem("fall", "the body fell"),))
+PASSED = TrialResult(complete=True, problems=())
+FAILED = TrialResult(complete=False, problems=(Problem("fall", "the body fell"),))
 
 
 class Pool:
@@ -43,7 +43,7 @@ def run_on(search, model):
     def run(plans):
         requested.extend(plans)
         results = map(model, plans)
-        return [r if isinstance(r, Outcome) else FAILED if r else PASSED for r in results]
+        return [r if isinstance(r, TrialResult) else FAILED if r else PASSED for r in results]
 
     drive(search, run)
     return requested

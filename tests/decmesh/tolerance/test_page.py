@@ -4,7 +4,7 @@ from html import unescape
 
 import pytest
 
-from decmesh.metrics.judging.requirements import judged, violated_requirement
+from decmesh.metrics.judging.requirements import judged
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.tolerance.page import stress_page
 from decmesh.tolerance.results import ClaimResult
@@ -20,15 +20,8 @@ from tests.decmesh.tolerance.examples import (
 
 TEXT = "leader_p99_ms <= 250"
 VIOLATION = judged(parse_requirement(TEXT), 302.0).message
-FAILURE = {"kinds": ["fall", "requirement"], "messages": [FELL, VIOLATION]}
+FAILURE = {"kinds": ["fall", "requirement"], "messages": [FELL, VIOLATION], "requirements": [TEXT]}
 FINDING = finding("found", "a cut")._replace(**FAILURE)
-
-
-@pytest.mark.parametrize(
-    ("value", "text"), [(302.0, TEXT), (None, TEXT), (float("inf"), TEXT), (2.0, None)]
-)
-def test_a_message_gives_its_violated_requirement(value: float | None, text: str | None) -> None:
-    assert violated_requirement(judged(parse_requirement(TEXT), value).message) == text
 
 
 @pytest.mark.slow

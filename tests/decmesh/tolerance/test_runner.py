@@ -7,7 +7,6 @@ import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.requirements import is_recovery
-from decmesh.metrics.judging.verdicts import OUTAGE_KINDS
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
@@ -41,7 +40,7 @@ def run_fails(subject, plan, folder):
     """
     (file := folder / "plan.toml").write_text(subject.file_text(plan, folder), encoding="utf-8")
     run = RunAnalysis(simulated(load(str(file))))
-    warned = any(verdict.kind not in OUTAGE_KINDS for verdict in run.verdicts)
+    warned = any(verdict.kind not in ("failed-elections", "late-fault") for verdict in run.verdicts)
     outlasts = any(fault.end_tick >= run.trajectory.end_tick for fault in plan.faults)
     return warned or not all(
         result.met or (outlasts and is_recovery(result.measure)) for result in run.requirements

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.verdicts import OUTAGE_KINDS
+from decmesh.metrics.injected.rest import first_holder_motion_tick
 from decmesh.recording.trajectory import simulated
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
@@ -22,7 +22,6 @@ from decmesh.tolerance.faults import (
 )
 from decmesh.tolerance.plan_space import PlanSpace, Push
 from decmesh.tolerance.recovery import checkpoints, deviates, run_until_recovered
-from decmesh.tolerance.rest import first_holder_motion_tick
 from decmesh.tolerance.runner import PlanRunner
 from decmesh.tolerance.stance import stance_load
 from decmesh.tolerance.start_times import StartTimes
@@ -86,7 +85,7 @@ def test_a_run_ends_early_only_if_the_rest_of_it_adds_nothing():
         if short.trajectory.ending == "cut off":
             full, early = RunAnalysis(simulated(scenario)), early + 1
             new = {each.kind for each in full.verdicts} - {each.kind for each in short.verdicts}
-            assert new <= set(OUTAGE_KINDS), plan
+            assert new <= {"failed-elections", "undriven-holder", "ankle-link", "late-fault"}, plan
             assert not deviates(full.trajectory, expected), plan
     assert 0 < early < 6
 

@@ -13,9 +13,10 @@ from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance import subject, trial
 from decmesh.tolerance.claims import parse_claim
+from decmesh.tolerance.junit import junit_cases
 from decmesh.tolerance.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
-from decmesh.tolerance.trial import TRIALS, Outcome, Problem
+from decmesh.tolerance.trial import TRIALS, Problem, TrialResult
 from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import FAULTS
@@ -139,7 +140,7 @@ def test_an_allowed_warning_fails_no_run(stress):
 
 
 def test_a_run_that_ends_early_fails_whatever_is_allowed():
-    outcome = Outcome(complete=False, problems=(Problem("fall", "the body fell"),))
+    outcome = TrialResult(complete=False, problems=(Problem("fall", "the body fell"),))
     assert outcome.without({"fall"}) == outcome
     assert outcome.failed
 
@@ -149,8 +150,20 @@ def test_a_violated_requirement_is_a_finding(stress):
     upright = "board.ankle.initial_deg=0"
     result = stress(upright, 'require=["lean_deg < 0.001"]', faults=0, push_n=20.0, runs=20)
     (finding,) = result.search.findings
-    assert finding.kinds == ["requirement"]
+    assert (finding.kinds, finding.requirements) == (["requirement"], ["lean_deg < 0.001"])
     assert load(str(finding.scenario)).requirements == ("lean_deg < 0.001",)
+
+
+@pytest.mark.slow
+def test_a_scenario_that_falls_in_its_follow_up_confirms_no_claim(stress, monkeypatch):
+    monkeypatch.setattr(subject, "FOLLOW_UP_S", 5.0)
+    claims, event = (parse_claim("unplug=5ms"),), 'at_s=0.25,do="motor",joint="ankle",fault="off"'
+    assert stress(claims=claims).claims_hold
+    result = stress(f"event=[{{{event}}}]", claims=claims)
+    assert (result.baseline, result.claims[0].status) == (None, "unconfirmed")
+    assert result.has_findings
+    assert simulated(load(str(result.late_baseline.scenario))).ending == "fell"
+    assert [case.outcome for case in junit_cases(result, strict=True)] == ["failure"] * 2
 
 
 @pytest.mark.slow

@@ -22,7 +22,7 @@ from decmesh.tolerance.plan_space import PlanSpace, Push
 from decmesh.tolerance.row_selection import selected_rows
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Outcome, Problem
+from decmesh.tolerance.trial import Problem, TrialResult
 from protocol.robot.events import boards_of
 from tests.decmesh.tolerance.examples import TABLE, failing_row, passing_row, result
 from tests.decmesh.tolerance.test_output import printed
@@ -112,7 +112,7 @@ def test_selected_rows_share_a_small_budget():
 
 def test_warnings_that_only_restate_an_outage_do_not_fail_a_run():
     kinds = "ankle-link", "undriven-holder", "foot-slip"
-    outcome = Outcome(True, tuple(Problem(kind, "") for kind in kinds))
+    outcome = TrialResult(True, tuple(Problem(kind, "") for kind in kinds))
     assert [problem.kind for problem in outcome.without(()).problems] == ["foot-slip"]
 
 

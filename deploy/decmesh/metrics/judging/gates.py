@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from decmesh.metrics.judging.judgement import Gate
-from decmesh.metrics.judging.kinds import Category
+from decmesh.metrics.judging.kinds import Category, VerdictKind
 
 STRICT = Gate(frozenset(Category))
 """The verdict with `--strict`: every warning counts."""
@@ -13,6 +13,48 @@ EXIT_CODE = Gate(frozenset({Category.FATAL, Category.VIOLATION, Category.UNCONFI
 """The reasons for which `run` exits with an error code."""
 STRICT_EXIT_CODE = Gate(STRICT.categories - {Category.UNDECIDED})
 """The same with `--strict`."""
+
+STUDY_EXIT_CODE = Gate(EXIT_CODE.categories - {Category.FATAL})
+"""The reasons for which a study exits with an error code. A fall is one of its measurements."""
+STRICT_STUDY = Gate(STRICT_EXIT_CODE.categories, binding=frozenset())
+"""The same with `--strict`, where a fall can be allowed."""
+PASSIVE_BODY = STRICT_STUDY.allowing({VerdictKind.SATURATION})
+"""The warnings about a body whose motors are limited to almost no torque on purpose."""
+COLLAPSE_SIGNS = frozenset({VerdictKind.OFF_REFERENCE, VerdictKind.END_STOP})
+"""The warnings that a collapse gave in the releases that did not count it as a fall."""
+
+SOLUTION = Gate(
+    DEFAULT.categories - {Category.FAULTY_ELECTIONS, Category.UNTESTED, Category.UNDECIDED}
+)
+"""The reasons for which `--optimise` rejects a candidate."""
+FEASIBLE = Gate(EXIT_CODE.categories | {Category.LOST_POSTURE}).allowing({VerdictKind.SAFE_STATE})
+"""If the best candidate passes this, the violations of the others do not affect the exit code."""
+
+TRIAL = Gate(
+    DEFAULT.categories - {Category.FAULTY_ELECTIONS, Category.UNFINISHED, Category.UNDECIDED},
+    allowed=frozenset({VerdictKind.LATE_FAULT}),
+    binding=frozenset(),
+)
+"""The reasons for which a run of `stress` fails. The search itself lengthens and ends its runs."""
+RECOVERY = STRICT.allowing(
+    {
+        VerdictKind.SOLE_EXCEEDED,
+        VerdictKind.FOOT_SLIP,
+        VerdictKind.FAILED_ELECTIONS,
+        VerdictKind.ANKLE_LINK,
+    }
+)
+"""The warnings that keep such a run from ending early. A longer run cannot undo the others."""
+
+STANDING = Gate(
+    STRICT.categories - {*STUDY_EXIT_CODE.categories, Category.UNTESTED, Category.UNDECIDED},
+    allowed=frozenset({VerdictKind.FAILED_ELECTIONS, VerdictKind.EARLY_FRAMES}),
+)
+"""The verification in `new`, `import` and `tune`. Warnings that no gain can remove are notes."""
+STANDING_EXIT_CODE = STANDING.allowing({VerdictKind.LATE_FAULT, VerdictKind.LOST_EVENT})
+"""The reasons for which these commands exit with an error code."""
+SERVO_CHOICE = STRICT_EXIT_CODE
+"""The reasons for which the servos of a new body are rejected."""
 
 
 def verdict_gate(*, strict: bool = False, allow: Iterable[str] = ()) -> Gate:

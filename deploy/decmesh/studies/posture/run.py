@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging import gates
 from decmesh.metrics.posture.indices import SAMPLES_PER_S
 from decmesh.recording.changing_body import measure_body
 from decmesh.recording.posture import com_m
@@ -157,7 +157,7 @@ def measure(case: PostureCase) -> PostureResult:
 def case_status(case: PostureCase, run: RunAnalysis) -> RunStatus:
     """Return a run's status. The passive body is saturated by design, having no usable torque."""
     status = status_of(run)
-    return status.without({VerdictKind.SATURATION}) if case.body == PASSIVE else status
+    return status.under(gates.PASSIVE_BODY) if case.body == PASSIVE else status
 
 
 def analyse_run(case: PostureCase, run: Trajectory) -> PostureResult:

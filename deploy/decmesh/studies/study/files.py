@@ -9,7 +9,8 @@ from decmesh.atomic_file import atomic_text
 from decmesh.recording.table_files import Column, sparse, write_tables
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.scenario.writing import scenario_text
-from decmesh.studies.study.requirements import requirement_columns
+from decmesh.studies.study.requirements import EVIDENCE, requirement_columns
+from decmesh.studies.study.row_judgement import STATUS
 from decmesh.studies.study.run import Study
 from decmesh.studies.study.task import SUMMARY, Row
 
@@ -37,8 +38,9 @@ def write_rows(study: Study) -> list[Path]:
 def row_columns(study_rows: Sequence[Row]) -> dict[str, Column]:
     """Return the columns of `runs.csv`."""
     rows = [row | requirement_columns(row) for row in study_rows]
-    names = dict.fromkeys(name for row in rows for name in row if name != SUMMARY)
-    return {name: _column([row.get(name) for row in rows]) for name in names}
+    names = dict.fromkeys(name for row in rows for name in row if name not in (SUMMARY, EVIDENCE))
+    ordered = sorted(names, key=lambda name: name == STATUS)  # The others keep their positions.
+    return {name: _column([row.get(name) for row in rows]) for name in ordered}
 
 
 def _column(values: list[Any]) -> Column:

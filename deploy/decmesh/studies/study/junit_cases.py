@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.requirements import junit_cases
 from decmesh.studies.run_status import RunStatus, status_in
 from decmesh.studies.study.requirements import results_in
@@ -21,7 +22,7 @@ def row_cases(
         yield from _outcome_cases(group, status)
         yield from junit_cases(group, results_in(row))
         if allowed is not None and status.failure is None:
-            kinds = status.without(allowed).verdicts
+            kinds = status.under(gates.STRICT_STUDY.allowing(allowed)).verdicts
             yield checked_case(group, "no warnings", "unknown" if kinds is None else kinds)
 
 

@@ -2,10 +2,10 @@
 
 The method needs no derivatives, evaluates a whole generation in parallel and tolerates falls.
 
-A run that fails, falls, loses its posture, chatters, has growing sway, lacks the measure or
-violates a requirement costs more than any other. A late fall costs less than an early one, and a
-failed run costs most. A violation costs more the further its value is from the limit, which guides
-the search to the region that meets the requirements.
+A run that does not pass `gates.SOLUTION`, chatters or lacks the measure costs more than any other.
+A late fall costs less than an early one, and a failed run costs most. A violation costs more the
+further its value is from the limit, which guides the search to the region that meets the
+requirements.
 
 The same seed requests the same runs, so an interrupted optimisation resumes from its journal.
 """
@@ -16,12 +16,15 @@ from typing import Any
 
 import scipy  # Submodules load on first use; most studies optimise nothing.
 
-from decmesh.metrics.judging.kinds import VerdictKind
-from decmesh.metrics.judging.requirements import RequirementResult, violations
-from decmesh.metrics.judging.verdicts import POSTURE_KINDS
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Gate
+from decmesh.metrics.judging.kinds import Category
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.judging.requirements import violations
 from decmesh.studies.run_status import status_in
 from decmesh.studies.study.design import Point, ValueRange
 from decmesh.studies.study.requirements import excess, results_in
+from decmesh.studies.study.row_judgement import row_judgement
 from decmesh.studies.study.task import Row
 from plant_server.session.record import COMPLETE
 
@@ -31,7 +34,6 @@ NEVER, FELL, FAILED = 1e6, 2e6, 3e6
 """The least cost of a disqualified run, and upper bounds for one that falls or fails."""
 VIOLATION_MAX = 5e5
 """The most that violated requirements add to `NEVER`."""
-DISQUALIFYING = frozenset({VerdictKind.GROWING_SWAY, *POSTURE_KINDS})
 
 RunAll = Callable[[list[Point]], list[Row]]
 """A function that runs points with all their seeds, and returns the rows in the same order."""
@@ -45,6 +47,7 @@ def minimise(
     candidates: int,
     seed: int,
     constrained: bool = False,
+    gate: Gate = gates.SOLUTION,
 ) -> tuple[Point, float]:
     """Return the point that minimises a measure, and its cost, using about `candidates` points.
 
@@ -67,7 +70,7 @@ def minimise(
         rows = run_all(generation)
         seeds = len(rows) // len(generation)
         return [
-            sum(cost(row, measure) for row in rows[i : i + seeds]) / seeds
+            sum(cost(row, measure, gate) for row in rows[i : i + seeds]) / seeds
             for i in range(0, len(rows), seeds)
         ]
 
@@ -86,18 +89,18 @@ def minimise(
     return points([result.x.tolist()])[0], float(result.fun)
 
 
-def cost(row: Row, measure: str) -> float:
+def cost(row: Row, measure: str, gate: Gate = gates.SOLUTION) -> float:
     """Return the measure of a run, or at least `NEVER` if the run is not a solution."""
     status = status_in(row)
     if status.ending == COMPLETE:
         value: float | None = row[measure]
-        disqualified = row["chatter_nm"] or DISQUALIFYING.intersection(status.kinds)
-        results = results_in(row)
-        if value is None or disqualified:
+        judgement, results = row_judgement(row), results_in(row)
+        infeasible = {reason.category for reason in judgement.counted(gates.FEASIBLE)}
+        if value is None or row["chatter_nm"] or infeasible - {Category.VIOLATION}:
             return NEVER + VIOLATION_MAX * bool(results)
         if violated := violations(results):
             return NEVER + VIOLATION_MAX * sum(map(_severity, violated)) / len(results)
-        return value
+        return NEVER if judgement.counted(gate) else value
     return FELL - row["ended_s"] if status.failure is None else FAILED
 
 

@@ -7,9 +7,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import inf, isinf
 from typing import Any, NamedTuple
 
+from decmesh.metrics.judging.doubts import with_doubts
+from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import (
     RANKED,
-    RequirementResult,
     is_recovery,
     judged,
     required_value,
@@ -26,6 +27,8 @@ REQUIREMENTS = "requirements"
 """Key of the list of `RequirementResult` in a row; absent without requirements."""
 RANKED_VALUES = "ranked"
 """Key of `ranked_values` in a journal entry."""
+EVIDENCE = "evidence"
+"""Key of `evidence_of` in a row and a journal entry. Earlier releases stored none."""
 LOWER_BOUNDS = "lower_bounds"
 """The column that lists, separated by spaces, the measures of a run that are only lower bounds."""
 PERCENTS = {"p50": 50, "p99": 99, "max": 100}
@@ -43,6 +46,8 @@ class RequirementTally(NamedTuple):
     """The value furthest on the wrong side of the limit; None if it is undefined in any run."""
     worst_text: str
     """That value for display, e.g. `4.2`, `infinite` or `undefined`."""
+    inconclusive: int = 0
+    """Runs that meet it without confirming it."""
 
 
 def ranked_values(run: RunMetrics, row: dict[str, Any]) -> dict[str, float | None]:
@@ -66,10 +71,12 @@ def row_results(texts: Iterable[str], row: dict[str, Any]) -> list[RequirementRe
     Raises KeyError if a row of an earlier release lacks a value.
     """
     valid = row["ending"] in (COMPLETE, FELL)
-    return [
+    results = (
         judged(requirement, _stored_value(row, requirement.measure) if valid else None)
         for requirement in map(parse_requirement, texts)
-    ]
+    )
+    doubts = row[EVIDENCE]["doubts"] if EVIDENCE in row else ()
+    return [with_doubts(result, doubts) for result in results]
 
 
 def results_in(row: dict[str, Any]) -> list[RequirementResult]:
@@ -78,17 +85,12 @@ def results_in(row: dict[str, Any]) -> list[RequirementResult]:
     return results
 
 
-def violates(row: dict[str, Any]) -> bool:
-    """Return whether a run violates a requirement."""
-    return not all(result.met for result in results_in(row))
-
-
 def requirement_columns(row: dict[str, Any]) -> dict[str, Any]:
     """Return a row's results as cells: whether all are met, their messages, and each value."""
     if not (results := results_in(row)):
         return {}
     return {
-        "requirements_met": int(not violates(row)),
+        "requirements_met": int(all(result.met for result in results)),
         REQUIREMENTS: "; ".join(result.message for result in results),
         **{result.requirement: result.value for result in results},
     }
@@ -115,9 +117,10 @@ def tally_lines(rows: Iterable[dict[str, Any]]) -> Iterator[str]:
     """Yield a closing line for each requirement."""
     for tally in tallies(rows):
         outcome = "violated" if tally.violated else "met"
+        doubt = f", but inconclusive in {tally.inconclusive:,}" if tally.inconclusive else ""
         yield (
             f"Requirement {tally.requirement} is {outcome} in {tally.violated or tally.runs:,} of"
-            f" {tally.runs:,} runs; the worst value is {tally.worst_text}"
+            f" {tally.runs:,} runs{doubt}; the worst value is {tally.worst_text}"
         )
 
 
@@ -130,6 +133,7 @@ def _tally(results: Sequence[RequirementResult]) -> RequirementTally:
         violated=sum(not result.met for result in results),
         worst=worst.value,
         worst_text=value_text(Requirement(worst.measure, worst.operator, worst.limit), worst.value),
+        inconclusive=sum(result.met and result.doubt is not None for result in results),
     )
 
 

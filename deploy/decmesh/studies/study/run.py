@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.injected.fault_free import first_baseline_differs
+from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.metrics.measures import (
     COVERED_BY,
@@ -30,12 +31,22 @@ from decmesh.studies.run_status import COLLAPSE_CHECKED, FAILED, stored_status
 from decmesh.studies.study.design import Point, cell_of
 from decmesh.studies.study.overlaps import SettingOrder
 from decmesh.studies.study.requirements import (
+    EVIDENCE,
     RANKED_VALUES,
     REQUIREMENTS,
     row_results,
 )
+from decmesh.studies.study.row_judgement import STATUS, can_judge, late_plugs, row_judgement
 from decmesh.studies.study.source import StudySource, load_source
-from decmesh.studies.study.task import FURTHER, Row, StudyTask, failure_row, run_task
+from decmesh.studies.study.task import (
+    FURTHER,
+    NO_GATE,
+    GateOptions,
+    Row,
+    StudyTask,
+    failure_row,
+    run_task,
+)
 from decmesh.sweep.journal import DIGEST, Entry
 from decmesh.sweep.runner import Experiment, Sweep, journal_key
 from module_agent.firmware.config import Source
@@ -64,6 +75,7 @@ class Study:
         summarise: bool = False,
         measured: Sequence[str] = (),
         optimising: bool = False,
+        options: GateOptions = NO_GATE,
         on_row: Callable[[Row], object] = lambda _row: None,
         on_note: Callable[[str], object] = lambda _line: None,
     ) -> None:
@@ -77,6 +89,8 @@ class Study:
         """All rows so far, in the order requested."""
         self.complete = True
         """Whether no run was interrupted."""
+        self.options = options
+        self._gate = gates.verdict_gate(strict=options.strict, allow=options.allow)
         self._source = source
         self._settings = list(settings)
         self._order = SettingOrder(source, settings)
@@ -87,6 +101,7 @@ class Study:
             summarise=summarise,
             measured=tuple(measured),
             optimising=optimising,
+            options=options,
         )
         self._seeds = seeds
         self._on_row = on_row
@@ -125,6 +140,7 @@ class Study:
             row = {**varied, **result, DIGEST: scenario and scenario.digest.hex()}
             if texts := scenario.requirements if scenario else self.requirements:
                 row[REQUIREMENTS] = row_results(texts, result)
+            row[STATUS] = row_judgement(row, scenario).status(self._gate).value
             row.pop(RANKED_VALUES, None)
             by_number[number] = row
             self._on_row(row)
@@ -183,6 +199,11 @@ class Study:
         return new
 
 
+def _key(task: StudyTask) -> str:
+    plugs = late_plugs(task.scenario) if task.is_gate else []
+    return journal_key(task.scenario, late_plugs=plugs or None)
+
+
 def _encode(row: Row) -> Entry | None:
     if row["ending"] == FAILED:
         return None
@@ -192,6 +213,8 @@ def _encode(row: Row) -> Entry | None:
 
 def _decode(task: StudyTask, entry: Entry) -> Row:
     status = stored_status(task.scenario, entry)
+    if not can_judge(entry, task.scenario, is_gate=task.is_gate, allow=task.options.allow):
+        raise KeyError(EVIDENCE)
     outdated = BASELINE not in entry and first_baseline_differs(task.scenario)
     dropped = (BASELINE, COLLAPSE_CHECKED, *(FURTHER if outdated else ()))
     entry = {name: value for name, value in entry.items() if name not in dropped}
@@ -205,13 +228,14 @@ def _decode(task: StudyTask, entry: Entry) -> Row:
         entry = entry | {name: None for name in entry if name.endswith(SETTLING_TIMES)}
     row = entry | {"fell": int(status.ending == FELL), "verdicts": status.verdicts}
     row_results(task.scenario.requirements, row)  # Raises KeyError if a value is missing.
+    row_judgement(row)  # Raises ValueError for a category of a later release.
     return row
 
 
 SCENARIO_RUNS = Experiment[StudyTask, Row](
     task=run_task,
     scenario=attrgetter("scenario"),
-    key=lambda task: journal_key(task.scenario),
+    key=_key,
     encode=_encode,
     decode=_decode,
     lost=lambda _task, error: failure_row(str(error)),

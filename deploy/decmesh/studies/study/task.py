@@ -3,6 +3,7 @@
 from typing import Any, NamedTuple
 
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.measures import (
     FURTHER_MEASURES,
     LATENCY_MEASURES,
@@ -16,10 +17,12 @@ from decmesh.recording.trajectory import simulated
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.run_status import FAILED, status_of
 from decmesh.studies.study.requirements import (
+    EVIDENCE,
     LOWER_BOUNDS,
     RANKED_VALUES,
     ranked_values,
 )
+from decmesh.studies.study.row_judgement import evidence_of
 from protocol.robot.scenario import Scenario
 
 SUMMARY = "summary"
@@ -27,6 +30,17 @@ SUMMARY = "summary"
 FURTHER = tuple(FURTHER_MEASURES)
 Row = dict[str, Any]
 """One run: its varied values by key, followed by its results under the names in `MEASURES`."""
+
+
+class GateOptions(NamedTuple):
+    """The options of a study that affect the judgement of its runs."""
+
+    strict: bool = False
+    allow: tuple[str, ...] = ()
+    junit: bool = False
+
+
+NO_GATE = GateOptions()
 
 
 class StudyTask(NamedTuple):
@@ -43,6 +57,13 @@ class StudyTask(NamedTuple):
     """The measures that the user asked for. A stored result without one is computed again."""
     optimising: bool = False
     """Whether the verdicts select a solution, so that those of earlier releases do not suffice."""
+    options: GateOptions = NO_GATE
+
+    @property
+    def is_gate(self) -> bool:
+        """Whether a decision depends on the judgement, so that the run gets its follow-up."""
+        strict, _, junit = self.options
+        return strict or junit or self.optimising or bool(self.scenario.requirements)
 
     @property
     def needs_further(self) -> bool:
@@ -53,8 +74,10 @@ class StudyTask(NamedTuple):
 
 def run_task(task: StudyTask) -> Row:
     """Run a scenario in-process and measure it."""
+    policy = FollowUpPolicy.GATE if task.is_gate else FollowUpPolicy.NEVER
     try:
-        return _row(task, RunAnalysis(simulated(task.scenario)))
+        run = RunAnalysis(simulated(task.scenario), follow_up=policy, allow=task.options.allow)
+        return _row(task, run)
     except Exception as error:  # noqa: BLE001 - one failed run must not stop the others
         return failure_row(f"{type(error).__name__}: {error}")
 
@@ -75,6 +98,7 @@ def _row(task: StudyTask, run: RunAnalysis) -> Row:
         "verdicts": status.verdicts,
     }
     row[RANKED_VALUES] = ranked_values(run, row)
+    row[EVIDENCE] = evidence_of(run)
     return row if status.failure is None else row | failure_row(status.failure)
 
 

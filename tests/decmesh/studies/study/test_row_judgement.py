@@ -1,0 +1,81 @@
+"""A study judges new and stored rows alike, and a gate never trusts a row without a follow-up."""
+
+import csv
+
+import pytest
+
+from decmesh.metrics.judging import gates
+from decmesh.scenario.load import load
+from decmesh.studies.study.optimise import NEVER, cost
+from decmesh.studies.study.requirements import EVIDENCE
+from decmesh.studies.study.row_judgement import row_judgement
+from decmesh.studies.study.run import SCENARIO_RUNS
+from decmesh.studies.study.task import GateOptions, StudyTask, run_task
+from tests.commands import decmesh
+
+pytestmark = pytest.mark.slow
+SHORT = "run.duration_s=3"
+LATE_UNPLUG = 'event=[{at_s=2.99,do="unplug",joint="knee"}]'
+LATE_OUTAGE = 'event=[{at_s=2.99,do="unplug",joint="knee",duration_s=0.01}]'
+IGNORED_PLUG = 'event=[{at_s=1,do="plug",joint="knee"}]'
+DEAD_AT_REST = "board.initial_deg=0", 'event=[{at_s=1,do="motor",joint="ankle",fault="off"}]'
+SMALL_SOLE = ("board.ankle.initial_deg=14",)
+
+
+def task_of(*settings, strict=False, allow=()):
+    scenario = load("paper", [SHORT, *settings])
+    return StudyTask(0, scenario, further=False, options=GateOptions(strict, allow))
+
+
+@pytest.mark.parametrize(
+    ("event", "code", "status"), [(LATE_UNPLUG, 23, "fail"), (LATE_OUTAGE, 0, "pass")]
+)
+def test_a_later_gate_decides_a_stored_run(tmp_path, event, code, status):
+    def study(*options):
+        settings = f"--set={SHORT}", f"--set={event}", f"--out={tmp_path / 'out'}"
+        result = decmesh("study", "paper", "--seeds=1", "--workers=1", *settings, *options)
+        (row,) = csv.DictReader((tmp_path / "out" / "runs.csv").read_text().splitlines())
+        assert f"Verdict: {row['status'].upper()}" in result.stdout
+        assert (row["fell"], EVIDENCE in row) == ("0", False)
+        return result.exit_code, row["status"]
+
+    assert study() == (0, "inconclusive")
+    assert study("--strict") == (code, status)
+    assert study("--require=fell == 0") == (0, status)
+    assert len((tmp_path / "out" / "runs.jsonl").read_text().splitlines()) == 2
+
+
+def test_a_row_of_an_earlier_release_passes_only_without_faults():
+    for settings, status in (((), "pass"), (("link.loss=0.001",), "inconclusive")):
+        entry = SCENARIO_RUNS.encode(run_task(task := task_of(*settings)))
+        del entry[EVIDENCE]
+        row = SCENARIO_RUNS.decode(task, entry)
+        assert row_judgement(row, task.scenario).status(gates.DEFAULT) == status
+    assert SCENARIO_RUNS.decode(task_of(strict=True), entry) == row
+    with pytest.raises(KeyError):
+        SCENARIO_RUNS.decode(task_of("link.loss=0.001", strict=True), entry)
+
+
+def test_runs_that_differ_only_after_their_end_share_no_follow_up():
+    outage, unplug = task_of(LATE_OUTAGE, strict=True), task_of(LATE_UNPLUG, strict=True)
+    assert outage.scenario.digest == unplug.scenario.digest
+    assert SCENARIO_RUNS.key(outage) != SCENARIO_RUNS.key(unplug)
+    with pytest.raises(KeyError):
+        SCENARIO_RUNS.decode(task_of(LATE_OUTAGE), SCENARIO_RUNS.encode(run_task(unplug)))
+
+
+@pytest.mark.parametrize(
+    ("settings", "is_solution"),
+    [
+        (("link.loss=0.2",), True),
+        ((LATE_OUTAGE,), True),
+        ((IGNORED_PLUG,), True),
+        ((LATE_UNPLUG,), False),
+        (DEAD_AT_REST, False),
+        (SMALL_SOLE, False),
+    ],
+)
+def test_the_optimiser_rejects_what_does_not_stand(settings, is_solution):
+    row = run_task(task_of(*settings)._replace(optimising=True))
+    assert (cost(row, "energy_j") < NEVER) == is_solution
+    assert cost(row, "energy_j", gates.FEASIBLE) == row["energy_j"]
