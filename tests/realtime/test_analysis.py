@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.network.election_faults import explain_failed_elections
+from decmesh.metrics.network.election_faults import election_failures
 from decmesh.metrics.network.election_latency import election_latency
 from decmesh.scenario.load import load
 from decmesh.stability.closed_loop import ClosedLoop
@@ -117,5 +117,5 @@ def test_only_deadlines_missed_during_an_election_are_its_cause():
         for board in times.boards
     ]
     times = replace(times, boards=between)
-    text = explain_failed_elections(recording.trajectory, recording.epochs, None, times)
+    text = election_failures(recording.trajectory, recording.epochs, None, times).text
     assert text.startswith("the cause is unknown")

@@ -10,10 +10,7 @@ from math import inf
 
 from msgspec import structs
 
-from decmesh.metrics.injected.rest import (  # noqa: F401 TRANSITION
-    first_holder_motion_tick,
-    first_motion_tick,
-    moves_at_once,
+from decmesh.metrics.injected.rest import (
     rests_through,
 )
 from decmesh.tolerance.faults import Plan

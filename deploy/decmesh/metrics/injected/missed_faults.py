@@ -130,9 +130,3 @@ def _period_ticks(run: Trajectory, board: int) -> int:
 def _next_sample(tick: int, period: int) -> int:
     """Return the first tick from `tick` on in which a board gets an observation."""
     return tick + -tick % period
-
-
-def missed_fault_lines(run, times):  # TRANSITION
-    from decmesh.metrics.injected.ledger import Ledger
-
-    return [each for each in Ledger(run, times).lost_lines() if "make it last" in each[1]]

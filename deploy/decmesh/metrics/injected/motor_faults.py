@@ -105,8 +105,3 @@ def _slices(run: Trajectory, board: int, rows: Integers) -> Iterator[tuple[slice
     for first_tick, end_tick, command in _intervals_within(run, board, *ticks):
         bounds = np.searchsorted(rows, [first_tick - run.start_tick, end_tick - run.start_tick])
         yield slice(*bounds), command
-
-
-def unreached_limit_lines(run):  # TRANSITION
-    for board, line in unreached_limits(run):
-        yield run.joints[board], f"the weak motor of {run.joints[board]} had no effect: {line}"

@@ -12,7 +12,7 @@ from decmesh.metrics.injected.history import FaultHistory
 from decmesh.metrics.injected.intervals import Interval, hull, hull_within, intersection
 from decmesh.metrics.injected.link_history import LinkFault
 from decmesh.metrics.injected.part_history import PartFault
-from protocol.robot.event_text import EventFormatter, Pair
+from protocol.robot.event_text import ALL_LINKS, EventFormatter, Pair, link_lanes
 from protocol.robot.events import LinkParameters
 
 
@@ -114,6 +114,10 @@ def link_fault_name(formatter: EventFormatter, fault: LinkFault) -> str:
     command, own = fault.command, dict.fromkeys(key for _, key in fault.end_ticks)
     values = ", ".join(f"{key} = {command.changes[key]:.9g}" for key in own)
     if fault.is_initial:
-        return f"the link setting {values} ({formatter.links(command.pairs)})"
+        is_everywhere = len(command.pairs) == len(formatter.links)
+        links = (
+            ALL_LINKS if is_everywhere else ", ".join(link_lanes(command.pairs, formatter.joints))
+        )
+        return f"the setting {values} of {links}"
     name = f"the event at {fault.tick * formatter.tick_s:.10g} s ({formatter.event(command)})"
     return name if own.keys() == command.changes.keys() else f"{values} in {name}"

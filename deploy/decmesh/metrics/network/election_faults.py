@@ -17,6 +17,7 @@ Pushes and duplicated frames are never named. Faults of one group can share an e
 
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator
+from itertools import groupby
 from math import inf, sqrt
 from operator import attrgetter
 from typing import NamedTuple
@@ -68,11 +69,7 @@ class ElectionFailures(NamedTuple):
 
     text: str
     is_unprovoked: bool
-    """Whether some failed without an injected fault or a broken part, or would have."""
-
-
-def explain_failed_elections(run, epochs, bus, times=None):  # TRANSITION
-    return election_failures(run, epochs, bus, times).text
+    """Whether some failed without an injected fault or another warning's cause, or would have."""
 
 
 def election_failures(
@@ -111,6 +108,7 @@ def election_failures(
     breakdowns = *silences, *rule_failures, *_crashes(run, absences)
     if not fix:
         failed.attribute(_Suspect(suspect.fault, election.period_ticks) for suspect in breakdowns)
+    failed.attribute(_listed_overruns(run.scenario))
     is_unprovoked = bool(
         failed.unexplained.any() or (fix and _settings_fix(without_faults(scenario)))
     )
@@ -269,6 +267,16 @@ def _sensor_faults(run: Trajectory) -> Iterator[_Suspect]:
             begun = [fault for fault in begun if first_tick <= fault.end_tick + delay_ticks]
             for fault in begun:
                 yield _Suspect(fault, effect_ticks=max(end_tick - fault.end_tick, 0))
+
+
+def _listed_overruns(scenario: Scenario) -> Iterator[_Suspect]:
+    """Yield each series of consecutive overruns that the scenario injects."""
+    for board in scenario.boards:
+        numbered = enumerate(sorted(set(board.clock.overrun_ticks)))
+        for _, series in groupby(numbered, key=lambda entry: entry[1] - entry[0]):
+            ticks = [tick for _, tick in series]
+            fault = Fault(ticks[0], ticks[-1] + 1, f"the overrun of {board.joint}")
+            yield _Suspect(fault, effect_ticks=1)
 
 
 def _missed_deadlines(run: Trajectory, times: RealtimeTimes, first_tick: Integers) -> Flags:

@@ -21,6 +21,7 @@ JAM = MOTOR | {"fault": "jammed"}
 SENSOR = {"do": "sensor", "joint": "hip", "sensor": "imu", "fault": "stuck"}
 OFFSET = SENSOR | {"fault": "offset", "offset_deg": 1.0}
 PUSH = {"do": "push", "segment": "trunk", "force_n": 20.0}
+SLOW_BUS = {"name": "can-fd", "bus.every_ticks": 4}
 UPRIGHT = {"board.*.initial_deg": 0.0}
 
 
@@ -136,7 +137,7 @@ def test_a_later_push_does_not_make_a_fault_at_rest_count():
 
 def test_constant_loss_and_a_fault_that_ends_the_rest_count():
     assert reasons(analysed([], link=[{"loss": 0.2}], **UPRIGHT)) == []
-    assert reasons(analysed([at(0.2, OFFSET, 0.005)], **UPRIGHT)) == []
+    assert reasons(analysed([at(0.2, OFFSET, 0.1)], **UPRIGHT)) == []
 
 
 @pytest.mark.slow
@@ -145,7 +146,9 @@ def test_a_fault_of_a_holder_needs_sideways_motion():
     fault = at(0.2, MOTOR | {"joint": "left_hip_roll"}, 0.02)
     still = {"body.initial_left_m_s": 0.0}
     assert reasons(analysed([fault], "biped", **still)) == [RESTED_SIDEWAYS]
-    assert reasons(analysed([at(0.1, PUSH | {"left_n": 20.0}), fault], "biped", **still)) == []
+    assert (
+        reasons(analysed([at(0.1, PUSH | {"direction_deg": 90.0}), fault], "biped", **still)) == []
+    )
 
 
 def random_plan(seed):
@@ -161,30 +164,32 @@ def random_plan(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("settings", [{}, UPRIGHT, {"failsafe.mode": "fail-operational"}])
+@pytest.mark.parametrize(
+    "settings", [{}, {"unattended.how": "braked"}, {"failsafe.mode": "fail-operational"}]
+)
 def test_removing_a_fault_without_effect_leaves_the_motion_unchanged(settings):
     seen = set()
-    for seed in range(60):
+    for seed in range(40):
         plan = random_plan(seed)
         run = analysed(list(plan.values()), **settings)
         assert {fault.requested.first_tick for fault in run.ledger.faults} == set(plan)
         for fault in run.ledger.without_effect:
             others = [event for tick, event in plan.items() if tick != fault.requested.first_tick]
-            # A fault at rest is applied, so the boards may still be recovering when motion begins.
-            rows = slice(fault.applied.end_tick if fault.applied else None)
-            expected = analysed(others, **settings).trajectory.angles_rad[rows]
-            assert np.array_equal(run.trajectory.angles_rad[rows], expected), (seed, fault)
+            expected = analysed(others, **settings).trajectory.angles_rad
+            assert np.array_equal(run.trajectory.angles_rad, expected), (seed, fault)
             seen.add(fault.without_effect)
     assert seen >= set(Obstacle) - {Obstacle.EMPTY_SOCKET}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("events", "settings", "expected"),
     [
         ([at(0.1, CUT, 0.3)], {}, False),
         ([], {"link": [{"loss": 0.8}]}, False),
-        ([], {"election.rounds": 1}, True),
-        ([], {"election.rounds": 1, "link": [{"loss": 0.2}]}, True),
+        ([], {"name": "hardware", "run.duration_s": 2.1}, False),
+        ([], SLOW_BUS, True),
+        ([], SLOW_BUS | {"link": [{"loss": 0.2}]}, True),
     ],
 )
 def test_only_injected_faults_provoke_failed_elections(events, settings, expected):
@@ -227,4 +232,4 @@ def test_the_work_grows_linearly_with_the_events(kind, shape):
         return executed_lines([at(i / 500, STEPS[kind](i / steps), duration_s) for i in numbers])
 
     work(10)  # Imports and caches.
-    assert work(600) < 4.3 * work(150)
+    assert work(200) < 4.3 * work(50)

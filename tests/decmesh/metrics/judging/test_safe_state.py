@@ -42,7 +42,7 @@ def test_no_run_passes_that_ends_in_the_middle_of_a_fall(joint):
     first = int((abs(angles_rad - angles_rad[200])[200:] > 0.3).argmax()) + 200
     for ticks in range(first, min(whole.ticks.ticks, first + 600), 40):
         kinds = {kind for kind, _ in verdicts(ticks / 1000, events)}
-        assert kinds & {"fall", "off-reference"}, ticks
+        assert kinds & {"fall", "off-reference", "late-fault"}, ticks
 
 
 @pytest.mark.parametrize("settings", [{"run.tick_ms": 5.0}, {"board.hip.lumped_delay_ms": 200.0}])

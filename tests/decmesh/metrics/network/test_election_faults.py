@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 import decmesh
-from decmesh.metrics.network.election_faults import explain_failed_elections
+from decmesh.metrics.network.election_faults import election_failures
 from decmesh.recording.realtime_times import SilentLink
 from decmesh.scenario.load import load
 from decmesh.stability.agreement import agreement
@@ -170,7 +170,7 @@ def test_a_silent_link_is_named_once_for_both_directions():
     ]
     punctual = SimpleNamespace(**dict.fromkeys(("due_s", "skipped", "late"), np.zeros(1, bool)))
     times = SimpleNamespace(silent_links=silent, boards=[punctual] * 3)
-    text = explain_failed_elections(unmodelled, result.epochs, None, times)
+    text = election_failures(unmodelled, result.epochs, None, times).text
     assert text == "caused by the silent link knee-hip (0.25 s to 0.85 s)"
 
 
