@@ -11,15 +11,18 @@ import tomllib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from hashlib import sha256
+from operator import itemgetter
 from pathlib import Path
 
 from msgspec.structs import replace
 
 from decmesh.failure import FailedError
 from decmesh.launch.twin import Twin
+from decmesh.recording.arrays import Recording
+from decmesh.recording.continuation import queued_at_end
 from decmesh.recording.reading import read_recording
 from decmesh.recording.replay.custom import named_controllers, shipped_files
-from decmesh.recording.schedule import schedule_of
+from decmesh.recording.schedule import Timed, schedule_of
 from decmesh.scenario.inverse_events import event_tables
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import resolved
@@ -27,7 +30,7 @@ from decmesh.scenario.reading import FILE_BYTES_MAX, WrittenScenario
 from decmesh.scenario.writing import EXTENDS, toml
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import build_board
-from plant_server.session.record import NATURAL_ENDINGS
+from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.event_text import EventFormatter
@@ -71,7 +74,9 @@ def saved_scenario(path: Path) -> SavedScenario:
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
     body = toml(tables)
-    for table, command in event_tables(schedule.commands, scenario):
+    for table, command in event_tables([*schedule.commands, *_late_ends(recording)], scenario):
+        if round(table["at_s"] / run.tick_s) >= scenario.run.ticks:
+            continue  # An end that no duration can express.
         comment = _comment(formatter.event(command)) if table["do"] == "command" else ""
         body += f"\n{comment}{toml({'event': [table]})}"
     deviations = [schedule.deviation] if schedule.deviation else []
@@ -88,6 +93,15 @@ def saved_scenario(path: Path) -> SavedScenario:
     origin = f"Saved from a run of {scenario.name}, which has the state_sha256 {run.state_sha256}."
     header = "".join(map(_comment, (origin, *deviations, *needs)))
     return SavedScenario(f"{header}\n{body}", run.state_sha256, deviations, needs, loaded)
+
+
+def _late_ends(recording: Recording) -> list[Timed]:
+    """Return the commands after a complete run, without which its timed faults would last."""
+    run = recording.trajectory
+    if run.ending != COMPLETE:
+        return []
+    queued = *queued_at_end(run.scenario, recording.facts), *run.scenario.rig.late_plugs
+    return sorted(((event.tick, event.command) for event in queued), key=itemgetter(0))
 
 
 def same_motion(saved: SavedScenario, on_tick: Callable[[int], None]) -> bool | None:

@@ -102,9 +102,9 @@ def is_built_in(scenario: Scenario) -> bool:
 
 
 def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
-    """Return the faults that need a follow-up; none if the run is unfinished or fell."""
+    """Return the faults that need a follow-up; none after a stop, fall or board's death."""
     run, scenario = metrics.trajectory, metrics.trajectory.scenario
-    if run.ending != COMPLETE or not run.ticks or metrics.collapse:
+    if run.ending != COMPLETE or not run.ticks or metrics.collapse or run.lost.deaths:
         return []
     tail_ticks, lasting_ticks, two_legs_ticks = (
         round(duration_s / run.tick_s) for duration_s in (TAIL_S, FOLLOW_UP_S, TWO_LEGS_S)

@@ -11,6 +11,7 @@ from decmesh.launch.forks import call_isolated
 from decmesh.metrics import analysis as analysis_module
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.continuation import streamed
 from decmesh.recording.reading import read_recording
 from decmesh.recording.trajectory import simulated
@@ -94,6 +95,9 @@ def test_a_script_s_fault_is_followed_and_stored(what, keys, status, tmp_path, m
     opened = followed(read_recording(tmp_path / "run"))
     assert opened.status == result.status == status
     assert opened.follow_up.fell or opened.follow_up.simulated_s == 4.01
+    monkeypatch.undo()
+    saved = saved_scenario(tmp_path / "run").simulable
+    assert followed(simulated(saved)).follow_up == opened.follow_up
 
 
 def test_custom_code_is_followed_only_for_a_gate():

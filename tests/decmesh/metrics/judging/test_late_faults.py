@@ -1,10 +1,11 @@
-"""A run that ends before a fault can show its effect does not pass."""
+"""Without a follow-up, a run that ends before a fault can show its effect does not pass."""
 
 from random import Random
 
 import pytest
 
 import decmesh
+from decmesh.metrics.analysis import RunAnalysis
 
 JOINTS = ("ankle", "knee", "hip")
 PUSH = {"do": "push", "segment": "trunk", "force_n": 1, "duration_s": 0.01}
@@ -14,7 +15,8 @@ UNPLUG = {"do": "unplug", "joint": "ankle"}
 
 def kinds(duration_s, *events, **settings):
     changes = {"run.duration_s": duration_s, "event": list(events), **settings}
-    return {verdict.kind for verdict in decmesh.run("paper", set=changes).verdicts}
+    run = decmesh.run("paper", set=changes).ticks
+    return {verdict.kind for verdict in RunAnalysis(run).verdicts}
 
 
 @pytest.mark.slow
