@@ -38,7 +38,7 @@ LIMIT_S = 300.0
 MARK = "@@ end of block"
 COPIED = ("Makefile", "pyproject.toml", "requirements.lock", "protocol", "module_agent",
           "plant_server", "deploy")  # fmt: skip
-TABLES = Path("deploy", "decmesh", "scenario", "tables.py")
+TABLES = Path("deploy", "decmesh", "scenario", "schema", "tables.py")
 DEFAULT = " = 17_700"
 """The text that sets the default base port in `TABLES`."""
 PORTS = 4 * rigs.PORT_STRIDE
