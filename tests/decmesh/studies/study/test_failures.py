@@ -10,6 +10,7 @@ from scipy.stats import binomtest
 
 from decmesh.cli.study_scenario import _best_rows
 from decmesh.metrics.injected.fault_free import without_faults
+from decmesh.metrics.judging import gates
 from decmesh.scenario.load import load
 from decmesh.studies import loss
 from decmesh.studies.fall_rate import clopper_pearson, fall_rate, rate_text
@@ -126,7 +127,7 @@ def test_the_best_candidates_keep_their_seeds_that_fell() -> None:
         for x in range(12)
         for seed, ending in enumerate(("complete", "fell"))
     ]
-    groups = grouped(_best_rows(rows * 2, ["x"], "m"), ["x"], ["m"])
+    groups = grouped(_best_rows(rows * 2, ["x"], "m", gates.SOLUTION), ["x"], ["m"])
     assert [(group.runs, group.fell) for group in groups] == [(2, 1)] * 10
 
 

@@ -18,7 +18,7 @@ SHORT = "run.duration_s=3"
 LATE_UNPLUG = 'event=[{at_s=2.99,do="unplug",joint="knee"}]'
 LATE_OUTAGE = 'event=[{at_s=2.99,do="unplug",joint="knee",duration_s=0.01}]'
 IGNORED_PLUG = 'event=[{at_s=1,do="plug",joint="knee"}]'
-DEAD_AT_REST = "board.initial_deg=0", 'event=[{at_s=1,do="motor",joint="ankle",fault="off"}]'
+DEAD_AT_REST = "board.*.initial_deg=0", 'event=[{at_s=1,do="motor",joint="ankle",fault="off"}]'
 SMALL_SOLE = ("board.ankle.initial_deg=14",)
 
 
@@ -37,7 +37,7 @@ def test_a_later_gate_decides_a_stored_run(tmp_path, event, code, status):
         (row,) = csv.DictReader((tmp_path / "out" / "runs.csv").read_text().splitlines())
         assert f"Verdict: {row['status'].upper()}" in result.stdout
         assert (row["fell"], EVIDENCE in row) == ("0", False)
-        return result.exit_code, row["status"]
+        return result.returncode, row["status"]
 
     assert study() == (0, "inconclusive")
     assert study("--strict") == (code, status)
