@@ -10,9 +10,7 @@ from math import inf
 
 from msgspec import structs
 
-from decmesh.metrics.injected.rest import (
-    rests_through,
-)
+from decmesh.metrics.injected.rest import rests_through
 from decmesh.tolerance.faults import Plan
 from protocol.robot.scenario import Scenario
 

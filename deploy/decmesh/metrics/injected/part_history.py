@@ -62,7 +62,8 @@ class PartHistory(Generic[Command]):
         parts: dict[PartFault[Command], tuple[str, ...]] = {}
         for part, fault in self._stack.applying(tick).items():
             parts[fault] = (*parts.get(fault, ()), str(part))
-        for (fault, names), since in self._since.items():
-            if parts.get(fault) != names and since < tick:
-                fault.selections.append(Selection(Interval(since, tick), names))
+        for key, since in self._since.items():
+            previous: PartFault[Command] = key[0]
+            if parts.get(previous) != key[1] and since < tick:
+                previous.selections.append(Selection(Interval(since, tick), key[1]))
         self._since = {key: self._since.get(key, max(tick, 0)) for key in parts.items()}
