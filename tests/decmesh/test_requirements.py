@@ -173,11 +173,13 @@ def test_a_scenarios_requirements_need_its_events():
     robot = api.Robot(api.Scenario("paper", changes))
     for ticks in (50, 70):
         robot.step(ticks)
-        robot.result().require("fell == 0")
+        with pytest.warns(UserWarning, match="did not reach its end"):
+            robot.result().require("fell == 0")
         with pytest.raises(AssertionError, match="was not executed"):
             robot.result().require()
     robot.step(80)
-    robot.result().require()
+    with pytest.warns(UserWarning, match="did not reach its end"):
+        robot.result().require()
 
 
 def test_result_require_explains_each_violation():

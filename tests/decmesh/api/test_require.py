@@ -22,8 +22,10 @@ def test_requirements_are_untested_until_an_event_has_started(what, keys):
     robot.step(40)
     early = robot.result()
     robot.step()
-    robot.result().require()
-    early.require("fell == 0")
+    with pytest.warns(UserWarning, match="did not reach its end"):
+        robot.result().require()
+    with pytest.warns(UserWarning, match="did not reach its end"):
+        early.require("fell == 0")
     with pytest.raises(AssertionError, match=r"untested: the event at 0\.07 s"):
         early.require()
 

@@ -1,11 +1,16 @@
 """A JUnit file shows every fall and every warning, also without `--strict`."""
 
 import json
+from dataclasses import replace
 from xml.etree import ElementTree as ET
 
 import pytest
 
+from decmesh.metrics.judging.doubts import run_doubts, with_doubts
 from decmesh.metrics.judging.requirements import judged, junit_cases
+from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.studies.study.junit_cases import row_cases
 from tests.commands import decmesh
@@ -36,7 +41,9 @@ def test_only_a_complete_run_of_a_study_passes(row, failed, allowed):
 )
 def test_no_requirement_passes_in_an_interrupted_run(ending, outcome):
     results = [judged(parse_requirement("lean_deg < 5"), value) for value in (1.0, 9.0)]
-    assert [case.outcome for case in junit_cases("paper", results, ending)] == [outcome, "failure"]
+    run = RunMetrics(replace(simulated(load("paper", ["run.duration_s=0.01"])), ending=ending))
+    results = [with_doubts(result, run_doubts(run, [])) for result in results]
+    assert [case.outcome for case in junit_cases("paper", results)] == [outcome, "failure"]
 
 
 @pytest.mark.slow

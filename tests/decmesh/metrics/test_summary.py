@@ -15,6 +15,7 @@ from tests.decmesh import recordings
 
 KEYS = {
     "scenario", "papers", "seed", "mode", "controller", "ending", "ticks", "simulated_s", "wall_s",
+    "status", "reasons",
     "ticks_per_s", "state_sha256", "logical_sha256", "indices", "energy_j", "com_path",
     "consensus", "realtime", "deaths", "faults", "degraded", "foot", "chatter", "versions",
     "sole_needed", "verdicts", "requirements", "plugs", "heals", "mcu", "bus", "failsafe",

@@ -84,4 +84,4 @@ def test_warnings_precede_the_consensus_and_are_limited_per_kind(run):
     table = rows(run, verdicts=[*deaths, {"kind": "chatter", "message": "[bold]99"}])
     assert [label for label, _ in table[1:12]] == ["Warning"] * 10 + ["Consensus"]
     assert [numbers(line) for _, line in table[8:11]] == [[7], [12], [99]]
-    assert table[10][1] == "[bold]99"
+    assert table[10][1] == "[bold]99 [chatter]"

@@ -81,8 +81,7 @@ class VerdictKind(StrEnum):
     frame."""
     LATE_FAULT = "late-fault"
     """The robot failed in the follow-up, after the end of the run. Without a follow-up: a fault or
-    disturbance began in the last 1 s, or in the last 3 s if it lasts to the end. In a run under
-    10 s these are the last 10 % and 30 %, unless a load-bearing joint ends without drive."""
+    disturbance began [too late](#follow-up) to show its effect."""
 
 
 class RunVerdict(NamedTuple):

@@ -1,0 +1,60 @@
+"""Categories, gates, and the status of a requirement."""
+
+import copy
+
+import pytest
+
+from decmesh.metrics.judging.doubts import with_doubts
+from decmesh.metrics.judging.gates import verdict_gate
+from decmesh.metrics.judging.judgement import Reason, judge
+from decmesh.metrics.judging.kinds import CATEGORIES, RunVerdict, VerdictKind
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.judging.requirements import judged
+from decmesh.metrics.judging.verdict_text import verdict_text
+from decmesh.scenario.requirements import parse_requirement
+
+
+def test_every_kind_has_a_category():
+    assert CATEGORIES.keys() == set(VerdictKind)
+
+
+@pytest.mark.parametrize(
+    ("kinds", "options", "text"),
+    [
+        (["failed-elections"], {}, "PASS: the robot stood (not counted: failed-elections)"),
+        (["failed-elections"], {"strict": True}, "FAIL: problem [failed-elections]"),
+        (["lost-event", "chatter"], {}, "FAIL: problem [chatter] (and 1 more reason)"),
+        (["lost-event", "chatter"], {"allow": ["chatter"]}, "INCONCLUSIVE: problem [lost-event]"),
+        (["fall"], {"allow": ["fall"]}, "FAIL: problem [fall]"),
+    ],
+)
+def test_the_verdict_names_the_worst_reason_that_counts(kinds, options, text):
+    warnings = [RunVerdict(kind, "problem; fix") for kind in kinds]
+    reasons = judge("complete", map(Reason.of, warnings)).counted(verdict_gate(**options))
+    assert verdict_text(reasons, warnings) == text
+
+
+@pytest.mark.parametrize(
+    ("text", "doubts", "status", "fails_gate"),
+    [
+        ("fell == 0", ["no-outage"], "pass", False),
+        ("recovery_ms < 1", ["no-outage"], "inconclusive", True),
+        ("left_recovery_ms < 1", ["no-outage", "no-left-outage"], "inconclusive", True),
+        ("right_recovery_ms < 1", ["no-outage", "no-left-outage"], "pass", False),
+        ("fell == 0", ["later-fall"], "inconclusive", False),
+        ("lean_deg < 1", ["later-fall"], "pass", False),
+        ("lean_deg < 1", ["no-end", "board-death"], "inconclusive", True),
+        ("lean_deg > 1", ["no-end"], "fail", True),
+    ],
+)
+def test_a_doubt_concerns_only_its_measures(text, doubts, status, fails_gate):
+    result = with_doubts(judged(parse_requirement(text), 0.0), doubts)
+    assert (result.status, result.fails_gate, result.met) == (status, fails_gate, status != "fail")
+
+
+def test_a_result_stays_a_tuple_of_eight_fields():
+    result = with_doubts(judged(parse_requirement("fell == 0"), 0.0), ["no-end"])
+    assert len(result) == 8
+    assert RequirementResult(*result) == result
+    for restored in (RequirementResult(**result.as_json()), copy.deepcopy(result)):
+        assert (restored, restored.status) == (result, "inconclusive")

@@ -1,0 +1,183 @@
+"""Sixteen typical runs get the same verdict from every front end."""
+
+import json
+import re
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import pytest
+
+import decmesh
+from decmesh.live.finished_runs import outcome_view
+from decmesh.metrics.judging.gates import DEFAULT
+from decmesh.recording.time_range import WHOLE_RUN, TimeRange
+from decmesh.report.opening import opening
+from decmesh.report.runs import read_runs
+from decmesh.scenario.load import load
+from decmesh.studies.study.optimise import NEVER, cost
+from decmesh.studies.study.requirements import REQUIREMENTS, row_results
+from decmesh.studies.study.row_judgement import row_judgement
+from decmesh.studies.study.task import StudyTask, run_task
+from decmesh.tuning.standing import Verification
+from tests.commands import decmesh as command
+
+RULES = '''
+import os, signal, decmesh
+
+class Crash:
+    """Max-consensus, until the knee's 61st vote."""
+
+    def __init__(self, config):
+        self.board, self.calls = config.index, 0
+
+    def vote(self, now):
+        self.calls += 1
+        if self.board == 1 and self.calls == 61:
+            self.fail()
+        if now.number == 0:
+            self.best = decmesh.Candidate(now.urgency, self.board)
+        self.best = max([self.best, *now.heard])
+        return decmesh.Vote(self.best, self.best.board == self.board)
+
+    def fail(self):
+        raise RuntimeError("bug")
+
+class Kill(Crash):
+    def fail(self):
+        os.kill(os.getpid(), signal.SIGKILL)
+
+class Interrupt(Crash):
+    def fail(self):
+        os.kill(os.getpid(), signal.SIGINT)
+'''
+BRAKED = 'failsafe.mode = "fail-operational"\nunattended.how = "braked"\n'
+AT_REST = "".join(f"board.{joint}.initial_deg = 0\n" for joint in ("ankle", "knee", "hip"))
+FATAL = 'event = [{at_s = 0.2, do = "unplug", joint = "knee"}]'
+LATE = 'event = [{at_s = 2.9, do = "unplug", joint = "knee"}]'
+SCENARIOS = {
+    "healthy": "",
+    "fall": FATAL,
+    "collapse": "board.hip.servo.torque_limit_nm = 1",
+    "divergence": "board.hip.servo = {kd_nm_s_rad = 3000, torque_limit_nm = 1e9}",
+    "loss": "link = [{loss = 0.2}]",
+    "late-unplug": LATE,
+    "late-loss": 'event = [{at_s = 2.8, do = "loss", loss = 0.01, duration_s = 0.01}]',
+    "dead-motor": AT_REST + 'event = [{at_s = 1, do = "motor", joint = "ankle", fault = "off"}]',
+    "sole": 'event = [{at_s = 0, do = "sensor", joint = "hip", sensor = "imu", fault = "off",'
+    " duration_s = 0.015}]",
+    "ignored-plug": 'event = [{at_s = 1, do = "plug", joint = "knee"}]',
+    "crash": BRAKED + 'election.rule = "rules:Crash"',
+    "killed": BRAKED + 'election.rule = "rules:Kill"',
+    "useless-heal": 'event = [{at_s = 2.95, do = "heal"}]',
+    "interrupted": LATE + '\nelection.rule = "rules:Interrupt"',
+    "robot": FATAL,
+    "time-range": FATAL,
+}
+TABLE = """
+name         status       requirement  require run strict junit   study optimiser stress stands
+healthy      pass         pass         passes  0   0      passed  0     accepts   passes yes
+fall         fail         fail         raises  3   3      failure 24    rejects   fails  no
+collapse     fail         fail         raises  3   3      failure 24    rejects   fails  no
+divergence   fail         fail         raises  20  20     failure 24    rejects   fails  no
+loss         pass         pass         passes  0   23     passed  23    accepts   passes yes
+late-unplug  fail         inconclusive warns   0   23     skipped 23    rejects   fails  no
+late-loss    pass         pass         passes  0   0      passed  0     accepts   passes yes
+dead-motor   inconclusive pass         passes  0   23     passed  23    rejects   passes no
+sole         fail         pass         passes  0   23     passed  23    rejects   fails  no
+ignored-plug inconclusive pass         passes  0   23     passed  23    accepts   fails  yes
+crash        fail         inconclusive raises  21  21     failure 21    rejects   fails  no
+killed       fail         inconclusive raises  5   5      failure -     -         -      -
+useless-heal pass         pass         passes  0   0      passed  0     accepts   passes yes
+interrupted  inconclusive inconclusive raises  130 130    skipped -     -         -      -
+robot        inconclusive inconclusive warns   -   -      -       -     -         -      -
+time-range   inconclusive inconclusive warns   -   -      -       -     -         -      -
+"""
+"""A dash means that a front end cannot have such a run.
+
+`stress` is the baseline of a search. A robot at rest passes it, but then confirms no claim.
+"""
+HEADER, *ROWS = (line.split() for line in TABLE.strip().splitlines())
+COLOURS = {"good": "pass", "warned": "inconclusive", "bad": "fail"}
+FILE = "robot.toml"
+
+
+def from_run(*options):
+    plain = command("run", FILE, *options, "--out=run", "--junit=run.xml")
+    strict = command("run", FILE, *options, "--out=strict", "--strict")
+    yield "run", plain.returncode
+    yield "strict", strict.returncode
+    (word,) = re.findall(r"^Verdict +(\w+):", plain.stdout, re.MULTILINE)
+    yield "status", word.lower()
+    assert ("PASS" in strict.stdout) == (strict.returncode == 0)
+    has_hint = "add --strict" in " ".join(plain.stdout.split())
+    assert has_hint == (word != "PASS" and plain.returncode == 0)
+    summary = json.loads(Path("run/summary.json").read_bytes())
+    yield "status", summary["status"]
+    yield "requirement", summary["requirements"][0]["status"]
+    case = ET.parse("run.xml").find("testcase[@name='fell == 0']")  # noqa: S314 - written above
+    yield "junit", next((each.tag for each in case if each.tag != "system-out"), "passed")
+
+
+def from_result(result):
+    yield "status", result.status
+    yield "status", result.summary["status"]
+    yield "requirement", result.requirements[0].status
+    try:
+        result.require()
+    except AssertionError:
+        yield "require", "raises"
+    except UserWarning:
+        yield "require", "warns"
+    else:
+        yield "require", "passes"
+
+
+def from_pages(time_range):
+    (run,) = read_runs([Path("run")], time_range)
+    yield "status", opening(run, several=False).verdict.lower()
+    yield "status", COLOURS[outcome_view(run.analysis).severity]
+
+
+def from_sweeps():
+    options = "--seeds=1", "--measure=energy_j", "--strict"
+    yield "study", command("study", FILE, *options, "--workers=1").returncode
+    scenario = load(FILE)
+    row = run_task(StudyTask(0, scenario, further=False, optimising=True))
+    row[REQUIREMENTS] = row_results(scenario.requirements, row)
+    yield "status", row_judgement(row).status(DEFAULT)
+    yield "optimiser", "accepts" if cost(row, "energy_j") < NEVER else "rejects"
+    search = "--tolerate=cut=1ms", "--runs=8", "--workers=1", "--json"
+    stress = json.loads(command("stress", FILE, *search).stdout)
+    yield "stress", "fails" if stress["baseline"] or stress.get("late_baseline") else "passes"
+    yield "stands", "yes" if Verification().standing(scenario).stands else "no"
+
+
+@pytest.mark.slow
+@pytest.mark.processes
+@pytest.mark.parametrize("row", ROWS, ids=[row[0] for row in ROWS])
+def test_all_front_ends_agree(row, tmp_path, monkeypatch):
+    expected = {key: cell for key, cell in zip(HEADER, row, strict=True) if cell != "-"}
+    name = expected.pop("name")
+    monkeypatch.chdir(tmp_path)
+    require = ["fell == 0", *(["recovery_ms <= 200"] if name == "useless-heal" else [])]
+    head = f'extends = "paper"\nrun.duration_s = {0.7 if name == "collapse" else 3}'
+    Path(FILE).write_text(f"{head}\nrequire = {require}\n{SCENARIOS[name]}\n", encoding="utf-8")
+    Path("rules.py").write_text(RULES, encoding="utf-8")
+    found, time_range = [], WHOLE_RUN
+    if name == "robot":
+        robot = decmesh.Robot(FILE)
+        robot.step(210)
+        found += from_result(robot.result())
+        robot.result().save("run")
+    elif name == "time-range":
+        decmesh.run(FILE).save("run")
+        time_range = TimeRange(None, 0.21)
+    else:
+        found += from_run() if name == "killed" else from_run("--twin")
+    found += from_result(decmesh.load("run", end_s=time_range.end_s))
+    found += from_pages(time_range)
+    if "study" in expected:
+        found += from_result(decmesh.run(FILE))
+        found += from_sweeps()
+    assert [(key, str(value)) for key, value in found] == [(key, expected[key]) for key, _ in found]
+    assert {key for key, _ in found} == expected.keys()
