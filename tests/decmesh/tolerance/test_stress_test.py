@@ -6,6 +6,7 @@ import pytest
 
 from decmesh.failure import FailedError
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging import gates
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.scenario.reading import read_scenario, tree_of
@@ -99,8 +100,8 @@ def test_a_hidden_weakness_is_found_and_its_file_shows_it(stress):
     assert 0.205 <= worst.start_s <= 0.225
     assert [(row.fails_at_s, row.coverage) for row in others] == [(None, 1.0)] * 3
     assert result.runs <= 82
-    verdicts = RunAnalysis(simulated(load(str(worst.scenario)))).verdicts
-    assert [verdict.message for verdict in verdicts] == worst.messages
+    reasons = RunAnalysis(simulated(load(str(worst.scenario)))).judgement.counted(gates.TRIAL)
+    assert [reason.message for reason in reasons] == worst.messages
 
 
 @pytest.mark.slow
