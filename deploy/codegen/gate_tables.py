@@ -2,7 +2,7 @@
 
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Gate, Reason
-from decmesh.metrics.judging.kinds import CATEGORIES, Category
+from decmesh.metrics.judging.kinds import CATEGORIES, Category, VerdictKind
 from deploy.codegen.markdown import attribute_docs, table
 
 GATES = {
@@ -14,6 +14,12 @@ GATES = {
     "a run of `stress`": gates.TRIAL,
     "`new`, `import`, `tune`": gates.STANDING,
 }
+SPECIAL_CASES = {
+    Category.LATER_FAILURE: VerdictKind.LATE_FAULT,
+    Category.FAULTY_ELECTIONS: VerdictKind.FAILED_ELECTIONS,
+    Category.AT_REST: VerdictKind.LOST_EVENT,
+}
+"""The categories that are a special case of one kind of warning."""
 
 
 def reason_categories() -> str:
@@ -44,7 +50,7 @@ def _kinds(category: Category, among: frozenset[str] = frozenset(CATEGORIES)) ->
 
 
 def _cell(gate: Gate, category: Category) -> str:
-    if category not in gate.categories:
+    if not gate.counts(Reason(category, "", SPECIAL_CASES.get(category))):
         return "no"
     allowed = _kinds(category, among=gate.allowed)
     return f"yes, except {allowed}" if allowed else "yes"
