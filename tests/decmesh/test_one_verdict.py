@@ -51,14 +51,19 @@ class Interrupt(Crash):
         os.kill(os.getpid(), signal.SIGINT)
 '''
 BRAKED = 'failsafe.mode = "fail-operational"\nunattended.how = "braked"\n'
-AT_REST = "".join(f"board.{joint}.initial_deg = 0\n" for joint in ("ankle", "knee", "hip"))
+AT_REST = """board = [
+    {joint = "ankle", initial_deg = 0},
+    {joint = "knee", initial_deg = 0},
+    {joint = "hip", initial_deg = 0},
+]
+"""
 FATAL = 'event = [{at_s = 0.2, do = "unplug", joint = "knee"}]'
 LATE = 'event = [{at_s = 2.9, do = "unplug", joint = "knee"}]'
 SCENARIOS = {
     "healthy": "",
     "fall": FATAL,
-    "collapse": "board.hip.servo.torque_limit_nm = 1",
-    "divergence": "board.hip.servo = {kd_nm_s_rad = 3000, torque_limit_nm = 1e9}",
+    "collapse": 'board = [{joint = "hip", servo.torque_limit_nm = 1}]',
+    "divergence": 'board = [{joint = "hip", servo = {kd_nm_s_rad = 3000, torque_limit_nm = 1e9}}]',
     "loss": "link = [{loss = 0.2}]",
     "late-unplug": LATE,
     "late-loss": 'event = [{at_s = 2.8, do = "loss", loss = 0.01, duration_s = 0.01}]',
