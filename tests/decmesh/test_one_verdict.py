@@ -14,6 +14,7 @@ from decmesh.recording.time_range import WHOLE_RUN, TimeRange
 from decmesh.report.opening import opening
 from decmesh.report.runs import read_runs
 from decmesh.scenario.load import load
+from decmesh.studies.study.files import write_scenario
 from decmesh.studies.study.optimise import NEVER, cost
 from decmesh.studies.study.requirements import REQUIREMENTS, row_results
 from decmesh.studies.study.row_judgement import row_judgement
@@ -51,23 +52,22 @@ class Interrupt(Crash):
         os.kill(os.getpid(), signal.SIGINT)
 '''
 BRAKED = 'failsafe.mode = "fail-operational"\nunattended.how = "braked"\n'
-AT_REST = """board = [
-    {joint = "ankle", initial_deg = 0},
-    {joint = "knee", initial_deg = 0},
-    {joint = "hip", initial_deg = 0},
-]
-"""
+SETTINGS = {
+    "collapse": ["run.duration_s=0.7", "board.hip.servo.torque_limit_nm=1"],
+    "divergence": ["board.hip.servo.kd_nm_s_rad=3000", "board.hip.servo.torque_limit_nm=1e9"],
+    "dead-motor": ["board.*.initial_deg=0"],
+}
 FATAL = 'event = [{at_s = 0.2, do = "unplug", joint = "knee"}]'
 LATE = 'event = [{at_s = 2.9, do = "unplug", joint = "knee"}]'
 SCENARIOS = {
     "healthy": "",
     "fall": FATAL,
-    "collapse": 'board = [{joint = "hip", servo.torque_limit_nm = 1}]',
-    "divergence": 'board = [{joint = "hip", servo = {kd_nm_s_rad = 3000, torque_limit_nm = 1e9}}]',
+    "collapse": "",
+    "divergence": "",
     "loss": "link = [{loss = 0.2}]",
     "late-unplug": LATE,
     "late-loss": 'event = [{at_s = 2.8, do = "loss", loss = 0.01, duration_s = 0.01}]',
-    "dead-motor": AT_REST + 'event = [{at_s = 1, do = "motor", joint = "ankle", fault = "off"}]',
+    "dead-motor": 'event = [{at_s = 1, do = "motor", joint = "ankle", fault = "off"}]',
     "sole": 'event = [{at_s = 0, do = "sensor", joint = "hip", sensor = "imu", fault = "off",'
     " duration_s = 0.015}]",
     "ignored-plug": 'event = [{at_s = 1, do = "plug", joint = "knee"}]',
@@ -165,7 +165,8 @@ def test_all_front_ends_agree(row, tmp_path, monkeypatch):
     name = expected.pop("name")
     monkeypatch.chdir(tmp_path)
     require = ["fell == 0", *(["recovery_ms <= 200"] if name == "useless-heal" else [])]
-    head = f'extends = "paper"\nrun.duration_s = {0.7 if name == "collapse" else 3}'
+    write_scenario("paper", ["run.duration_s=3", *SETTINGS.get(name, [])], Path("base.toml"))
+    head = 'extends = "base.toml"'
     Path(FILE).write_text(f"{head}\nrequire = {require}\n{SCENARIOS[name]}\n", encoding="utf-8")
     Path("rules.py").write_text(RULES, encoding="utf-8")
     found, time_range = [], WHOLE_RUN
