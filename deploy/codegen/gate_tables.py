@@ -2,7 +2,8 @@
 
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Gate, Reason
-from decmesh.metrics.judging.kinds import CATEGORIES, Category, VerdictKind
+from decmesh.metrics.judging.kinds import CATEGORIES, Category
+from decmesh.metrics.judging.special_cases import SPECIAL_CASES
 from deploy.codegen.markdown import attribute_docs, table
 
 GATES = {
@@ -14,12 +15,6 @@ GATES = {
     "a run of `stress`": gates.TRIAL,
     "`new`, `import`, `tune`": gates.STANDING,
 }
-SPECIAL_CASES = {
-    Category.LATER_FAILURE: VerdictKind.LATE_FAULT,
-    Category.FAULTY_ELECTIONS: VerdictKind.FAILED_ELECTIONS,
-    Category.AT_REST: VerdictKind.LOST_EVENT,
-}
-"""The categories that are a special case of one kind of warning."""
 
 
 def reason_categories() -> str:
