@@ -116,10 +116,12 @@ def test_failed_elections_rank_as_infinite():
         assert required_value(run, f"{family}_p50_ms") == run.measure(f"{family}_p50_ms") == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["link.loss=0", "link.loss=0.2", "link.loss=0.5", LATE_CUT])
 def test_a_stored_run_gives_the_values_of_a_new_one_or_is_repeated(fault):
     scenario = load("paper", ["run.duration_s=1", fault])
-    run, row = RunAnalysis(simulated(scenario)), run_task(StudyTask(0, scenario, further=False))
+    gated = StudyTask(0, with_requirements(scenario, ["fell == 0"]), further=False)
+    run, row = RunAnalysis(simulated(scenario)), run_task(gated)
     entry = json.loads(json.dumps(SCENARIO_RUNS.encode(row), allow_nan=False))
     earlier = {key: value for key, value in entry.items() if key != RANKED_VALUES}
     for name in RANKED.keys() - WALL_MEASURES:
