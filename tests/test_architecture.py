@@ -270,6 +270,33 @@ def test_the_parts_of_decmesh_import_only_from_lower_layers() -> None:
     assert upward == set()
 
 
+def test_the_folders_of_metrics_import_only_from_lower_ones() -> None:
+    """What was injected is independent of what happened, and both of whether it passes."""
+    allowed = {"injected": set(), "network": {"injected"}, "posture": {"injected"}}
+    for folder, lower in allowed.items():
+        imported = {
+            target.split(".")[2]
+            for module, targets in _module_graph().items()
+            for target in targets
+            if module.startswith(f"decmesh.metrics.{folder}.")
+            and target.startswith("decmesh.metrics.")
+        }
+        assert imported - {folder} <= lower, folder
+
+
+def test_only_the_judging_package_groups_kinds_of_warnings() -> None:
+    """A list of kinds elsewhere would be a second rule for whether a run passes."""
+    groups = {
+        f"{_name(path)}:{node.lineno}"
+        for path in set(_files("deploy")) - set(_files("deploy/decmesh/metrics/judging"))
+        for node in _nodes(path)
+        if isinstance(node, ast.Tuple | ast.List | ast.Set | ast.Dict)
+        for item in ast.iter_child_nodes(node)
+        if isinstance(item, ast.Attribute) and ast.unparse(item).startswith("VerdictKind.")
+    }
+    assert groups == set()
+
+
 @pytest.mark.parametrize("graph", [_module_graph, _part_graph])
 def test_imports_form_no_cycle(graph) -> None:
     order = TopologicalSorter(graph())
