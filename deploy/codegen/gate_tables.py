@@ -2,8 +2,7 @@
 
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Gate, Reason
-from decmesh.metrics.judging.kinds import CATEGORIES, Category
-from decmesh.metrics.judging.special_cases import SPECIAL_CASES
+from decmesh.metrics.judging.kinds import CATEGORIES, SPECIAL_CASES, Category
 from deploy.codegen.markdown import attribute_docs, table
 
 GATES = {

@@ -92,9 +92,9 @@ def _judgement(runs: Sequence[RunOutcome]) -> "Judgement":
 
 
 def _strict_warnings(judgement: "Judgement", allow: Sequence[str]) -> "list[Reason]":
-    from decmesh.metrics.judging.gates import STRICT_STUDY
+    from decmesh.metrics.judging.gates import STRICT_WARNINGS
 
-    return [reason for reason in judgement.counted(STRICT_STUDY.allowing(allow)) if reason.kind]
+    return [reason for reason in judgement.counted(STRICT_WARNINGS.allowing(allow)) if reason.kind]
 
 
 def _failed_requirements(judgement: "Judgement") -> "list[Reason]":

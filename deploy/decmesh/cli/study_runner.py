@@ -63,7 +63,7 @@ def open_study(
     """
     from decmesh.scenario.load import load
     from decmesh.studies.study.run import SCENARIO_RUNS, Study
-    from decmesh.studies.study.task import GateOptions
+    from decmesh.studies.study.task import StudyGate
 
     check_run_count(runs * seeds)
     load(source, list(settings))
@@ -80,7 +80,7 @@ def open_study(
             summarise=summarise,
             measured=measured,
             optimising=optimising,
-            options=GateOptions(strict, tuple(allow or ()), junit),
+            options=StudyGate(strict, tuple(allow or ()), junit),
             on_row=lambda _row: advance(1),
             on_note=log,
         )
@@ -149,7 +149,7 @@ def close_runs(
     code = ExitCode.OK
     if runs and all(run.ending == FAILED for run in runs):
         code = ExitCode.FAULTED if any(run.verdicts for run in runs) else ExitCode.BAD_INPUT
-    gate = gates.STRICT_STUDY.allowing(allow or ())
+    gate = gates.STRICT_WARNINGS.allowing(allow or ())
     warned = any(run.judgement.counted(gate) for run in runs)
     if exit_code := strict_code(code, strict=strict, warned=warned, violated=violated):
         raise typer.Exit(exit_code)

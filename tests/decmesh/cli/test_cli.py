@@ -125,8 +125,8 @@ def test_every_non_interactive_command_has_json_output(argv: tuple[str, ...]) ->
         (["tilt", "prts", "cycle=3", "--by", "1deg"], "cycle: unknown key"),
         (["translate", "ramp", "--by", "5"], "'5' is not a valid length"),
         (["wrench", "prts"], "a wrench needs --forward, --up or --moment"),
-        (["loss", "2"], "0% to 100%; see decmesh loss --help"),
-        (["study", "loss", "--duration", "5"], "decmesh study loss: Invalid value: '5'"),
+        (["loss", "2"], "0.2 or 20%; see decmesh loss --help"),
+        (["study", "loss", "--duration", "5x"], "decmesh study loss: Invalid value: '5x'"),
     ],
 )
 def test_a_usage_error_prints_one_line_and_exits_with_code_2(

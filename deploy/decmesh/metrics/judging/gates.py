@@ -16,9 +16,9 @@ STRICT_EXIT_CODE = Gate(STRICT.categories - {Category.UNDECIDED})
 
 STUDY_EXIT_CODE = Gate(EXIT_CODE.categories - {Category.FATAL})
 """The reasons for which a study exits with an error code. A fall is one of its measurements."""
-STRICT_STUDY = Gate(STRICT_EXIT_CODE.categories, binding=frozenset())
-"""The same with `--strict`, where a fall can be allowed."""
-PASSIVE_BODY = STRICT_STUDY.allowing({VerdictKind.SATURATION})
+STRICT_WARNINGS = Gate(STRICT_EXIT_CODE.categories, binding=frozenset())
+"""The warnings that `--strict` counts. An allowed fall still gives `run` its own exit code."""
+PASSIVE_BODY = STRICT_WARNINGS.allowing({VerdictKind.SATURATION})
 """The warnings about a body whose motors are limited to almost no torque on purpose."""
 COLLAPSE_SIGNS = frozenset({VerdictKind.OFF_REFERENCE, VerdictKind.END_STOP})
 """The warnings that a collapse gave in the releases that did not count it as a fall."""

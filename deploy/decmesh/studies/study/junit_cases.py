@@ -22,7 +22,7 @@ def row_cases(
         yield from _outcome_cases(group, status)
         yield from junit_cases(group, results_in(row))
         if allowed is not None and status.failure is None:
-            kinds = status.under(gates.STRICT_STUDY.allowing(allowed)).verdicts
+            kinds = status.under(gates.STRICT_WARNINGS.allowing(allowed)).verdicts
             yield checked_case(group, "no warnings", "unknown" if kinds is None else kinds)
 
 

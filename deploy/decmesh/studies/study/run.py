@@ -41,8 +41,8 @@ from decmesh.studies.study.source import StudySource, load_source
 from decmesh.studies.study.task import (
     FURTHER,
     NO_GATE,
-    GateOptions,
     Row,
+    StudyGate,
     StudyTask,
     failure_row,
     run_task,
@@ -75,7 +75,7 @@ class Study:
         summarise: bool = False,
         measured: Sequence[str] = (),
         optimising: bool = False,
-        options: GateOptions = NO_GATE,
+        options: StudyGate = NO_GATE,
         on_row: Callable[[Row], object] = lambda _row: None,
         on_note: Callable[[str], object] = lambda _line: None,
     ) -> None:

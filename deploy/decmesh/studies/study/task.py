@@ -32,7 +32,7 @@ Row = dict[str, Any]
 """One run: its varied values by key, followed by its results under the names in `MEASURES`."""
 
 
-class GateOptions(NamedTuple):
+class StudyGate(NamedTuple):
     """The options of a study that affect the judgement of its runs."""
 
     strict: bool = False
@@ -40,7 +40,7 @@ class GateOptions(NamedTuple):
     junit: bool = False
 
 
-NO_GATE = GateOptions()
+NO_GATE = StudyGate()
 
 
 class StudyTask(NamedTuple):
@@ -57,7 +57,7 @@ class StudyTask(NamedTuple):
     """The measures that the user asked for. A stored result without one is computed again."""
     optimising: bool = False
     """Whether the verdicts select a solution, so that those of earlier releases do not suffice."""
-    options: GateOptions = NO_GATE
+    options: StudyGate = NO_GATE
 
     @property
     def is_gate(self) -> bool:

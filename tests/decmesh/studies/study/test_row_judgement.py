@@ -10,7 +10,7 @@ from decmesh.studies.study.optimise import NEVER, cost
 from decmesh.studies.study.requirements import EVIDENCE
 from decmesh.studies.study.row_judgement import row_judgement
 from decmesh.studies.study.run import SCENARIO_RUNS
-from decmesh.studies.study.task import GateOptions, StudyTask, run_task
+from decmesh.studies.study.task import StudyGate, StudyTask, run_task
 from tests.commands import decmesh
 
 pytestmark = pytest.mark.slow
@@ -24,7 +24,7 @@ SMALL_SOLE = ("board.ankle.initial_deg=14",)
 
 def task_of(*settings, strict=False, allow=()):
     scenario = load("paper", [SHORT, *settings])
-    return StudyTask(0, scenario, further=False, options=GateOptions(strict, allow))
+    return StudyTask(0, scenario, further=False, options=StudyGate(strict, allow))
 
 
 @pytest.mark.parametrize(
