@@ -27,6 +27,7 @@ from decmesh.cli.study_runner import (
 from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, print_result
 from decmesh.failure import FailedError
 from decmesh.launch.preload import preloading
+from protocol.counts import counted
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -301,7 +302,7 @@ def _print_results(
     from decmesh.studies.study.run import SEED
     from decmesh.studies.study.table import study_table, table_notes
 
-    rows, title, notes = study.rows, f"{len(study.rows):,} runs", list[str]()
+    rows, title, notes = study.rows, counted(len(study.rows), "run"), list[str]()
     if not rows:
         return
     if all(row["ending"] == FAILED and not row.get("verdicts") for row in rows):
@@ -329,6 +330,7 @@ def _print_results(
 
     renderables: list[Table | str] = [study_table(title, request.keys, request.measured, groups)]
     renderables += [*table_notes(groups), *notes, *warnings_of(statuses_of(study))]
-    renderables += [*tally_lines(judged), verdict_line(judged)]
+    is_gate = study.options.strict or _is_violated(request, study, best)
+    renderables += [*tally_lines(judged), verdict_line(judged, is_gate=is_gate)]
     facts["requirements"] = tallies(judged)
     print_result({**facts, "groups": groups}, renderables, write, as_json=as_json)

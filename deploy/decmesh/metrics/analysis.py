@@ -74,7 +74,7 @@ class RunAnalysis(RunMetrics):
             return None
         ticks = max(fault.decided_tick for fault in self._open_faults)
         return simulate_follow_up(
-            run, self._facts, ticks=ticks, known=self._own_verdicts, custom=self._custom
+            self, self._facts, ticks=ticks, known=self._observed_verdicts, custom=self._custom
         )
 
     @cached_property
@@ -87,8 +87,14 @@ class RunAnalysis(RunMetrics):
         return open_faults(self, self._facts)
 
     @cached_property
-    def _own_verdicts(self) -> list[RunVerdict]:
+    def _observed_verdicts(self) -> list[RunVerdict]:
         return verdicts(self)
+
+    @cached_property
+    def _own_verdicts(self) -> list[RunVerdict]:
+        """The warnings about the run itself that its follow-up leaves valid."""
+        withdrawn = set(self.follow_up.withdrawn if self.follow_up else ())
+        return [each for each in self._observed_verdicts if each.message not in withdrawn]
 
     @cached_property
     def verdicts(self) -> list[RunVerdict]:

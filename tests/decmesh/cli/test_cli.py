@@ -126,7 +126,7 @@ def test_every_non_interactive_command_has_json_output(argv: tuple[str, ...]) ->
         (["translate", "ramp", "--by", "5"], "'5' is not a valid length"),
         (["wrench", "prts"], "a wrench needs --forward, --up or --moment"),
         (["loss", "2"], "0.2 or 20%; see decmesh loss --help"),
-        (["study", "loss", "--duration", "5x"], "decmesh study loss: Invalid value: '5x'"),
+        (["study", "loss", "--duration", "5x"], "decmesh study loss: Invalid value: invalid time"),
     ],
 )
 def test_a_usage_error_prints_one_line_and_exits_with_code_2(

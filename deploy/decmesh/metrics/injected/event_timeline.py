@@ -5,6 +5,7 @@ torque frames. Only the initial conditions are taken from the scenario.
 """
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from enum import StrEnum
 from itertools import groupby
 from math import ceil, degrees
@@ -42,6 +43,8 @@ from protocol.robot.events import (
     SensorFault,
     Sides,
     SupportCommand,
+    Tilt,
+    Wrench,
 )
 from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.scenario import Scenario
@@ -52,6 +55,8 @@ from protocol.robot.structure import all_pairs
 PUSHED, SUPPORT, REFERENCE, MASS = "pushed", "support", "reference", "mass"
 LinkFilter = Callable[[LinkParameters], LinkParameters]
 """A function that keeps the parameters of interest, and resets the others."""
+HELD_MIN = 1e-9
+"""A stimulus that ends closer to zero has returned, apart from rounding errors."""
 
 
 class SpanKind(StrEnum):
@@ -301,6 +306,18 @@ def _side_spans(trajectory: Trajectory) -> Iterator[Span]:
         )
         split = tuple(side for in_leg in in_legs if len(in_leg) > 1 for side in in_leg)
         since, label = max(tick, 0), describe_sides(split, joints) if split else ""
+
+
+def lasting_change_spans(trajectory: Trajectory) -> Iterator[Span]:
+    """Yield the changes that stay: references, masses, and forces or tilts that are held."""
+    lasting = [(tick, event) for tick, event in trajectory.events if _is_lasting(event)]
+    return _moments_and_pushes(replace(trajectory, events=lasting))
+
+
+def _is_lasting(event: object) -> bool:
+    if isinstance(event, Wrench | Tilt):
+        return abs(event.stimulus.at(event.stimulus.duration_s + 1.0).value) > HELD_MIN
+    return isinstance(event, ReferenceChange | Refit)
 
 
 def _moments_and_pushes(trajectory: Trajectory) -> Iterator[Span]:

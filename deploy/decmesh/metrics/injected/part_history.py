@@ -60,10 +60,10 @@ class PartHistory(Generic[Command]):
 
     def _select(self, tick: int) -> None:
         parts: dict[PartFault[Command], tuple[str, ...]] = {}
+        fault: PartFault[Command]
         for part, fault in self._stack.applying(tick).items():
             parts[fault] = (*parts.get(fault, ()), str(part))
-        for key, since in self._since.items():
-            previous: PartFault[Command] = key[0]
-            if parts.get(previous) != key[1] and since < tick:
-                previous.selections.append(Selection(Interval(since, tick), key[1]))
+        for (previous, names), since in self._since.items():
+            if parts.get(previous) != names and since < tick:
+                previous.selections.append(Selection(Interval(since, tick), names))
         self._since = {key: self._since.get(key, max(tick, 0)) for key in parts.items()}

@@ -4,7 +4,7 @@ A run can end before the outcome of a fault is known. The follow-up repeats it i
 continues it. It changes no tick, measure or hash of the run.
 
 1. A timed fault or a disturbance is followed until `TAIL_S` after its end.
-2. A fault that lasts for good is followed for another `FOLLOW_UP_S`.
+2. A permanent fault, load, reference, force or tilt is followed for another `FOLLOW_UP_S`.
 3. With two legs, a motor or board that is lost for good is also followed until `TWO_LEGS_S` after
    its loss, because the other leg delays the fall.
 4. A load-bearing joint that ends at its torque limit is followed for `TAIL_S`.
@@ -17,7 +17,11 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct, ValidationError, convert
 
-from decmesh.metrics.injected.event_timeline import commanded_spans, motor_spans
+from decmesh.metrics.injected.event_timeline import (
+    commanded_spans,
+    lasting_change_spans,
+    motor_spans,
+)
 from decmesh.metrics.injected.faults import Fault, outages
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from decmesh.metrics.posture.loose_joints import joints_at_limit
@@ -58,6 +62,8 @@ class FollowUp(Struct, frozen=True):
     """Its failures, except those that the run itself or the robot without faults has too."""
     obstacle: str | None = None
     """The reason why it has decided nothing; None if it has."""
+    withdrawn: tuple[str, ...] = ()
+    """The warnings about faults that had no effect in the run, but acted after its end."""
 
     @property
     def fell(self) -> bool:
@@ -116,9 +122,13 @@ def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
     initial = set[Fault]()
     if not can_follow(scenario):  # Constant link conditions are then a property of the robot.
         initial.update(map(Fault.of, commanded_spans(replace(planned, events=[]))))
+    changes = {*map(Fault.of, lasting_change_spans(planned))} if can_follow(scenario) else set()
     found = []
     for fault in (*map(Fault.of, commanded_spans(planned)), *absences):
-        if fault.end_tick < horizon_tick:
+        if fault in changes:
+            held = fault._replace(end_tick=horizon_tick)
+            found.append(OpenFault(held, horizon_tick, is_lasting=True))
+        elif fault.end_tick < horizon_tick:
             found.append(OpenFault(fault, fault.end_tick + tail_ticks))
         elif fault not in initial:
             slow_tick = fault.first_tick + two_legs_ticks if fault in slow else 0

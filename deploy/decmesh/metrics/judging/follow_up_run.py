@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from functools import partial
 from math import radians
+from operator import attrgetter
 from typing import Any
 
 import numpy as np
@@ -26,7 +27,7 @@ SAME_RAD = radians(0.1)
 
 
 def simulate_follow_up(
-    run: Trajectory,
+    metrics: RunMetrics,
     facts: dict[str, Any],
     *,
     ticks: int,
@@ -37,7 +38,8 @@ def simulate_follow_up(
 
     Custom code runs in a fork, so that it can neither print, hang nor end this process.
     """
-    work = partial(_simulate, run, facts, ticks, known, custom)
+    run = metrics.trajectory
+    work = partial(_simulate, metrics, facts, ticks, known, custom)
     if is_built_in(run.scenario):
         return work()
     timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
@@ -45,12 +47,13 @@ def simulate_follow_up(
 
 
 def _simulate(
-    run: Trajectory,
+    metrics: RunMetrics,
     facts: dict[str, Any],
     ticks: int,
     known: Iterable[RunVerdict],
     custom: CustomParts,
 ) -> FollowUp:
+    run = metrics.trajectory
     try:
         scenario = continuation(run, facts, ticks)
         longer = RunMetrics(streamed(scenario, custom))
@@ -65,7 +68,19 @@ def _simulate(
     except (ConflictError, ScenarioError, OSError) as error:
         return FollowUp(0.0, obstacle=one_line(str(error)))
     end_tick = longer.collapse.tick if longer.collapse else longer.trajectory.end_tick
-    return FollowUp(round(max(end_tick - run.end_tick, 0) * run.tick_s, 9), tuple(problems))
+    simulated_s = round(max(end_tick - run.end_tick, 0) * run.tick_s, 9)
+    return FollowUp(simulated_s, tuple(problems), withdrawn=_withdrawn(metrics, longer))
+
+
+def _withdrawn(own: RunMetrics, longer: RunMetrics) -> tuple[str, ...]:
+    """Return the warnings about faults that outlast the run, and act only in the longer one."""
+    identity = attrgetter("kind", "board", "requested.first_tick")
+    acted = {*map(identity, longer.ledger.applied)} - {*map(identity, longer.ledger.without_effect)}
+    return tuple(
+        fault.message
+        for fault in own.ledger.without_effect
+        if identity(fault) in acted and fault.requested.end_tick >= own.trajectory.end_tick
+    )
 
 
 def _repeats(longer: Trajectory, run: Trajectory) -> bool:

@@ -35,7 +35,7 @@ def late_reason(
         return Reason(Category.UNTESTED, line, KIND)
     if KIND in allow:
         return None
-    if follow_up is not None:
+    if follow_up is not None and follow_up.obstacle:
         fix = f"the follow-up failed: {one_line(follow_up.obstacle)}"
     elif can_follow(run.scenario):
         fix = "run with --strict (in Python, follow_up=True) to simulate it"
@@ -59,6 +59,8 @@ def _later_failure(
     time = f"{follow_up.simulated_s:.3g} s"
     if first.kind == VerdictKind.FALL:
         cause = f", following {_names(run, faults)}" if faults else ""
+        if crash := next(counted, None):  # With a fall, only fatal warnings are stored.
+            cause = f", after {crash.message}"
         message = f"the body fell {time} after the end of the run{cause}"
     else:
         message = f"a run {time} longer gives {first.kind}: {first.message}"

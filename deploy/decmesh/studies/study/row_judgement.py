@@ -67,15 +67,16 @@ def row_judgement(row: dict[str, Any], scenario: Scenario | None = None) -> Judg
     return judge(COMPLETE, [*reasons, *requirement_reasons(results_in(row))])
 
 
-def verdict_line(rows: Sequence[dict[str, Any]]) -> str:
+def verdict_line(rows: Sequence[dict[str, Any]], *, is_gate: bool) -> str:
     """Count the runs of each status, e.g. `Verdict: FAIL (runs: 4 pass, 2 fail)`."""
     counts = Counter(Status(row[STATUS]) for row in rows)
     runs = ", ".join(f"{counts[status]:,} {status}" for status in Status if status in counts)
     line = f"Verdict: {worst(counts).upper()} (runs: {runs})"
     undecided = (row for row in rows if row[STATUS] == Status.INCONCLUSIVE)
     if any(EVIDENCE not in row or row[EVIDENCE]["lacks_follow_up"] for row in undecided):
-        return f"{line}; --strict follows faults beyond the end of each run"
-    return line
+        return f"{line}; --strict follows faults beyond the end of each run, and is a gate"
+    needs_hint = worst(counts) is not Status.PASS and not is_gate
+    return f"{line}; add --strict to make this a gate" if needs_hint else line
 
 
 def _has_faults(scenario: Scenario) -> bool:

@@ -119,3 +119,24 @@ def test_the_python_loop_streams_the_same_run(monkeypatch):
     expected = simulated(drifting).state_sha256
     monkeypatch.setenv("DECMESH_LOOP", "python")
     assert streamed(drifting, SANDBOXED).state_sha256 == expected
+
+
+@pytest.mark.parametrize(
+    ("event", "is_followed"),
+    [
+        ("do='wrench', segment='trunk', forward_n=5, stimulus={kind='ramp', out_s=0.2}", True),
+        ("do='load', segment='trunk', mass_kg=2", True),
+        ("do='reference', joint='hip', reference_deg=5", True),
+        ("do='push', segment='trunk', force_n=5", False),
+    ],
+)
+def test_a_change_that_stays_is_followed_like_a_permanent_fault(event, is_followed):
+    analysis = followed(simulated(scenario(f"at_s=0.5, {event}", duration_s=6)))
+    assert (analysis.follow_up and analysis.follow_up.simulated_s) == (20 if is_followed else None)
+
+
+@pytest.mark.parametrize(("loss_s", "status"), [(0.5, "pass"), (0.06, "inconclusive")])
+def test_a_fault_that_acts_only_after_the_end_is_not_lost(loss_s, status):
+    cut = {"at_s": 5.9, "do": "cut", "link": "knee-hip", "duration_s": 0.15}
+    loss = {"at_s": 5.95, "do": "loss", "link": "knee-hip", "loss": 0.1, "duration_s": loss_s}
+    assert decmesh.run("paper", set={"run.duration_s": 6, "event": [cut, loss]}).status == status

@@ -30,7 +30,7 @@ def random_fault(random, kind, duration_s, side):
     sensor = random.choice(["encoder", "imu"]) if joint.endswith("hip") else "encoder"
     part = {"do": "sensor", "joint": joint, "sensor": sensor}
     event = {"do": kind, "at_s": random.randrange(100 * duration_s - 1) / 100}
-    if kind != "push" and random.random() < 2 / 3:
+    if kind not in ("push", "dead-motor") and random.random() < 2 / 3:
         event["duration_s"] = round(10 ** random.uniform(-2, 0.3), 2)
     details = {
         "cut": {"link": f"{side}knee-{side}{random.choice(['ankle', 'hip'])}"},
@@ -38,6 +38,7 @@ def random_fault(random, kind, duration_s, side):
         "delay": {"delay_ms": random.randint(1, 25)},
         "unplug": {"joint": joint},
         "motor": {"joint": joint, "fault": random.choice(["off", "stuck", "jammed"])},
+        "dead-motor": {"do": "motor", "joint": joint, "fault": "off"},
         "sensor": part | {"fault": random.choice(["off", "stuck", "slow", "intermittent"])},
         "offset": part | {"fault": "offset", "offset_deg": random.uniform(-3, 3)},
         "drift": part | {"fault": "drift", "drift_deg_s": random.uniform(-0.5, 0.5)},
@@ -63,7 +64,7 @@ def typical_body(folder):
         pytest.param("paper", MIXED, 30, 20, id="paper"),
         pytest.param("paper", ("drift",), 12, 20, id="drift"),
         pytest.param("typical", (*MIXED, "drift"), 20, 20, id="typical-parts"),
-        pytest.param("biped", (*MIXED, "motor", "unplug"), 4, 30, id="two-legs"),
+        pytest.param("biped", (*MIXED, *["dead-motor"] * len(MIXED)), 6, 30, id="two-legs"),
     ],
 )
 def test_the_verdict_agrees_with_a_longer_run(robot, kinds, plans, longer_s, tmp_path):
