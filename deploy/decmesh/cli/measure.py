@@ -26,15 +26,17 @@ app = typer.Typer(
 
 app.command()(consensus)
 
+PeriodsOption = Annotated[
+    str,
+    typer.Option(
+        metavar="S:S or S,S,…", help="Election periods T_e in seconds: a range or a list."
+    ),
+]
+
 
 @app.command()
 def te(
-    values: Annotated[
-        str,
-        typer.Option(
-            metavar="S:S or S,S,…", help="Election periods T_e in seconds: a range or a list."
-        ),
-    ] = "0.02:1",
+    values: PeriodsOption = "0.02:1",
     workers: WorkersOption = None,
     scheduler: SchedulerOption = None,
     settings: SetOption = None,

@@ -124,6 +124,13 @@ def run_and_record(
             raise StoppedError
         stop = stop_type() if files else StoppedError()
         return RunOutcome(code, finished, files, stop).with_code(code)
+    return _outcome(code, finished, files, twin=twin)
+
+
+def _outcome(
+    code: int, finished: "FinishedRun | None", files: list[Path], *, twin: bool
+) -> RunOutcome:
+    """Combine the plant's exit code with the analysis of a run that was not stopped."""
     died = code < 0
     code = ExitCode.PEER_LOST if died else code
     ended = not died and code in END_OF_RUN_CODES

@@ -133,12 +133,25 @@ def study(
             sweep.run(request.points)
         else:
             best = _optimise(request, sweep, runs)
+    _finish(request, sweep, best, junit, as_json=as_json)
+
+
+def _finish(
+    request: "StudyRequest",
+    sweep: "Study",
+    best: "tuple[Point, float] | None",
+    junit: Path | None,
+    *,
+    as_json: bool,
+) -> None:
+    """Print and write the results. Raises `typer.Exit` unless the study succeeded."""
+    strict, allow, _ = sweep.options
     try:
         _print_results(request, sweep, best, as_json=as_json)
     finally:
         if junit is not None:
-            cases = _junit_cases(request, sweep, best, (allow or []) if strict else None)
-            write_junit(cases, junit, name=f"decmesh study {scenario}")
+            cases = _junit_cases(request, sweep, best, [*allow] if strict else None)
+            write_junit(cases, junit, name=f"decmesh study {request.scenario}")
     close_study(sweep, violated=_is_violated(request, sweep, best))
 
 

@@ -298,23 +298,7 @@ def _resolve(
         name=name,
         description=table.description,
         run=_run(table.run),
-        rig=RigSettings(
-            name=table.rig.name,
-            host=table.rig.host,
-            base_port=table.rig.base_port,
-            listen=table.rig.listen,
-            addresses=board_addresses(table.rig.board_host, table.board),
-            security=Security(table.rig.security),
-            keys=table.rig.keys,
-            transport=table.rig.transport,
-            requirements=tuple(table.require),
-            sources=_module_paths(sources),
-            commands={board.joint: tuple(board.command) for board in table.board if board.command},
-            firmware={board.joint: path for board in table.board if (path := firmware_path(board))},
-            serial=serial_ports(table.board),
-            link_schedule=link_schedule,
-            late_plugs=late_plugs,
-        ),
+        rig=replace(_rig(table, sources), link_schedule=link_schedule, late_plugs=late_plugs),
         election=_election(table, sources, realtime.ticks_per_round if realtime else 1),
         link_faults=link_faults,
         events=events,
@@ -342,6 +326,24 @@ def _with_substeps(path: Path, table: ScenarioTable, resolved: Scenario) -> Scen
             key = key.removeprefix(f"board.{number}.")  # The top-level table applies.
         raise ScenarioError(f"{path}: {key}{colon}{rest}") from error
     return resolved
+
+
+def _rig(table: ScenarioTable, sources: dict[str, Source]) -> RigSettings:
+    return RigSettings(
+        name=table.rig.name,
+        host=table.rig.host,
+        base_port=table.rig.base_port,
+        listen=table.rig.listen,
+        addresses=board_addresses(table.rig.board_host, table.board),
+        security=Security(table.rig.security),
+        keys=table.rig.keys,
+        transport=table.rig.transport,
+        requirements=tuple(table.require),
+        sources=_module_paths(sources),
+        commands={board.joint: tuple(board.command) for board in table.board if board.command},
+        firmware={board.joint: path for board in table.board if (path := firmware_path(board))},
+        serial=serial_ports(table.board),
+    )
 
 
 def _run(run: RunTable) -> RunSettings:

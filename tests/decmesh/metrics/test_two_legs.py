@@ -181,9 +181,13 @@ def test_a_lifted_foot_fails_but_an_unloaded_one_does_not() -> None:
     assert found(with_foot(1, slice(None), force_n=0.0)) == []
 
 
-def test_a_foot_that_is_rolling_over_at_the_end_fails() -> None:
-    run = with_foot(0, slice(-100, None), roll_rad=np.linspace(0.0, radians(2.0), 100))
-    assert found(run) == [("sole-exceeded", "left_ankle")]
+@pytest.mark.slow
+def test_a_foot_that_rolls_over_after_the_end_fails() -> None:
+    push = {"at_s": 0.3, "do": "push", "segment": "trunk", "force_n": 140, "direction_deg": 90}
+    result = decmesh.run("biped", set={"run.duration_s": 0.42, "event": [push]})
+    assert result.measures["foot_tilt_deg"] < 5.0
+    assert result.status == "fail"
+    assert [verdict.kind for verdict in result.verdicts] == ["late-fault"]
 
 
 @pytest.mark.parametrize(("sign", "side"), [(1.0, "left"), (-1.0, "right")])

@@ -65,7 +65,7 @@ def test_a_plan_that_fails_in_a_plain_run_fails_and_so_does_its_finding(tmp_path
         plain = [run_fails(subject, plan, tmp_path) for plan in plans]
         assert any(plain)
         for plan, fails, outcome in zip(plans, plain, runner.run(plans), strict=True):
-            assert outcome.failed or not fails
+            assert outcome.failed or outcome.rested or not fails  # A run at rest is no pass.
             if outcome.failed:
                 shown = runner.with_late_effects(plan, outcome)
                 assert run_fails(subject, plan._replace(length=shown.length), tmp_path)

@@ -108,9 +108,10 @@ def is_built_in(scenario: Scenario) -> bool:
 
 
 def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
-    """Return the faults that need a follow-up; none after a stop, fall or board's death."""
+    """Return the faults that need a follow-up; none after a stop, a fall or a crash."""
     run, scenario = metrics.trajectory, metrics.trajectory.scenario
-    if run.ending != COMPLETE or not run.ticks or metrics.collapse or run.lost.deaths:
+    has_crashed = run.lost.deaths or run.lost.faults
+    if run.ending != COMPLETE or not run.ticks or metrics.collapse or has_crashed:
         return []
     tail_ticks, lasting_ticks, two_legs_ticks = (
         round(duration_s / run.tick_s) for duration_s in (TAIL_S, FOLLOW_UP_S, TWO_LEGS_S)

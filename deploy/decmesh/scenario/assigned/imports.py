@@ -42,14 +42,15 @@ def script_modules(sources: Sources, further: Iterable[str] = ()) -> dict[str, M
     while todo:
         for name in set(accumulate(todo.pop().split("."), "{}.{}".format)) - seen:
             seen.add(name)
-            if name == _COMPUTED:
-                todo += _modules_in(roots)
             loaded = _file_of(name)
             file = sources.get(name) or loaded or _find(name, folders)
             if file and (name in sources or is_user_code(name, [file], packages)):
                 package = name if Path(file).stem == "__init__" else name.rpartition(".")[0]
                 with suppress(OSError, SyntaxError, ValueError):  # The board reports it.
-                    todo += _imported_names(Path(file).read_bytes(), package)
+                    names = _imported_names(Path(file).read_bytes(), package)
+                    todo += names
+                    if _COMPUTED in names:
+                        todo += _modules_near(Path(file), in_subfolders=name in sources)
                     if loaded and Path(loaded).samefile(file):
                         found[name] = sys.modules[name]
     return {name: module for name, module in found.items() if module.__spec__}
@@ -65,12 +66,14 @@ def _find(name: str, folders: list[Path]) -> str | None:
     return next((str(file) for file in files if file.is_file()), None)
 
 
-def _modules_in(roots: list[Path]) -> Iterator[str]:
-    """Yield the imported modules of a project, except those that are calling decmesh."""
+def _modules_near(importer: Path, *, in_subfolders: bool) -> Iterator[str]:
+    """Yield the modules that a computed import may mean. Tests and callers of decmesh are none."""
     callers = {frame.f_globals.get("__name__") for frame, _ in walk_stack(None)}
     for name in sys.modules.keys() - callers:
-        if (file := _file_of(name)) and any(map(Path(file).is_relative_to, roots)):
-            yield name
+        if (file := _file_of(name)) and not Path(file).name.startswith(("test_", "conftest")):
+            folders = Path(file).parents
+            if importer.parent in (folders if in_subfolders else folders[:1]):
+                yield name
 
 
 @lru_cache(maxsize=256)

@@ -48,7 +48,9 @@ def test_a_fault_keeps_its_exit_code_and_is_printed_once(tmp_path):
     options = ("--twin", "--strict", *SHORT, "--set", f"{KD}=5")
     process = decmesh("run", raising_scenario(tmp_path), *options, cwd=tmp_path)
     assert process.returncode == ExitCode.FAULTED
-    assert (process.stdout + process.stderr).count("hip failed at") == 1
+    figures, _, verdict = process.stdout.partition("Verdict")
+    assert (figures + process.stderr).count("hip failed at") == 1
+    assert "FAIL: hip failed at" in verdict
 
 
 def test_a_study_marks_a_controller_fault_and_excludes_it(tmp_path):
