@@ -49,7 +49,9 @@ class ExitCode(IntEnum):
     VIOLATED = 24
     """A requirement is violated or unconfirmed, and no other code but 23 applies.
 
-    `summary.json` lists the values and limits in `requirements`."""
+    `summary.json` lists the values and limits in `requirements`. For `decmesh test`: FAIL."""
+    INCONCLUSIVE = 25
+    """For `decmesh test`: no check failed, but one lacks evidence or did not finish in time."""
     STOPPED = 130
     """Interrupted by Ctrl-C, SIGTERM, a closed terminal or the exit of the parent process."""
 

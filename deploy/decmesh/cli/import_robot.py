@@ -19,6 +19,7 @@ from decmesh.cli.options.quantities import parse_time
 from decmesh.cli.terminal import JsonOption, out, print_json, print_table
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError, writing
+from decmesh.scenario.specification import COMMENTED_CLAIMS
 from protocol.process.exit_codes import ExitCode
 
 if TYPE_CHECKING:
@@ -99,7 +100,7 @@ def import_robot(
     verdicts = tuning.verify(result.text, file)
     if overlay is not None:
         _write_overlay(robot_model, result, overlay)
-    tuning.write_new(file, result.text)
+    tuning.write_new(file, result.text + COMMENTED_CLAIMS)
     if as_json:
         facts = {"scenario": file, "overlay": overlay, **_json_fields(result), **verdicts.facts()}
         print_json(facts | {"warnings": [*result.warnings, *verdicts.warnings]})

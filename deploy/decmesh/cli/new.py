@@ -10,6 +10,7 @@ from decmesh.cli.options.legs_option import LegsOption, OthersName, OthersOption
 from decmesh.cli.options.parts_option import PartsName, PartsOption
 from decmesh.cli.terminal import JsonOption, print_json
 from decmesh.failure import FailedError
+from decmesh.scenario.specification import COMMENTED_CLAIMS
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.biped import PITCH_JOINTS
 
@@ -110,7 +111,7 @@ def _create(
         gains = {board["joint"]: board["servo"] for board in result.tree["board"]}
         text = f"{tuning.tuning_comment(result)}\n{render(gains=gains)}{body}"
     verdicts = tuning.verify(text, file) if result is None else tuning.tuned_verdicts(result)
-    tuning.write_new(file, text)
+    tuning.write_new(file, text + COMMENTED_CLAIMS)
     if as_json:
         facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}
         tuning_json = None if result is None else tuning.tuning_facts(result)

@@ -173,6 +173,7 @@ def run(
     resolved = required(loaded, require, recorded=True, twin=twin)
     gate = GateOptions(strict, allow or (), junit)
     note_overridden_pace(pace, settings)
+    _note_specification(source, settings or [])
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
@@ -201,6 +202,17 @@ def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: boo
         raise typer.BadParameter("--twin has no wall clock and cannot be combined with --rate")
     check_rate_settings(overrides)
     return load_at_rate(source, overrides, rate_hz)
+
+
+def _note_specification(source: str, settings: Sequence[str]) -> None:
+    from decmesh.scenario.reading import tree_of
+    from decmesh.scenario.specification import ALLOW, TOLERATE, specification_notes
+    from protocol.process.scenario_loader import is_resolved
+
+    if not is_resolved(source):
+        own = [each for each in settings if ALLOW in each or TOLERATE in each]
+        for note in specification_notes(tree_of(source, own)):
+            log(note)
 
 
 def _priority_options(scenario: Scenario) -> list[str]:

@@ -38,6 +38,7 @@ from decmesh.scenario.schema.segment_tables import BodyLinkTable
 from decmesh.scenario.schema.serial_table import SerialTable
 from decmesh.scenario.schema.strict_table import StrictTable
 from decmesh.scenario.settings import NUMBER
+from decmesh.scenario.specification import ENTRIES_MAX, checked_claims
 from decmesh.scenario.user_code.controllers import (
     ControllerReferences,
     ProtocolOrReference,
@@ -342,6 +343,13 @@ class ScenarioTable(StrictTable):
     require: Requirements = []
     """[Requirements](stress.md#requirements) on the measures of a run, e.g. `"fell == 0"`. They
     are not part of the scenario digest."""
+    allow: Annotated[list[str], Field(max_length=ENTRIES_MAX)] = []
+    """Kinds of warnings that do not fail `decmesh test`, e.g. `"chatter"`. They are not part of
+    the scenario digest."""
+    tolerate: Annotated[dict[str, str], BeforeValidator(checked_claims)] = {}
+    """Claims that `decmesh test` verifies, as a limit per kind of fault, e.g. `cut = "100ms"`.
+    `false` drops an inherited claim, or the whole table. They are not part of the scenario digest.
+    """
     run: RunTable = RunTable()
     body: BodyTable = BodyTable()
     rig: RigTable = RigTable()

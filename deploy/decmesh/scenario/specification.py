@@ -1,0 +1,60 @@
+"""The keys `allow` and `[tolerate]`, which only `decmesh test` applies.
+
+They are not part of the resolved scenario, so they change neither a digest nor a recording. This
+module checks their form; `decmesh.acceptance` knows the kinds of warnings and faults.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+ALLOW, TOLERATE = "allow", "tolerate"
+ENTRIES_MAX, LENGTH_MAX = 100, 60
+COMMENTED_CLAIMS = """
+# The faults that this robot must tolerate. Uncomment the table, then run decmesh test on this file.
+# [tolerate]
+# loss = "20%"    # random loss on every link
+# cut = "100ms"   # a cut of any one link, at any time
+"""
+"""The end of a generated scenario file."""
+
+
+def checked_claims(table: object) -> dict[str, str]:
+    """Return the limits of a `[tolerate]` table, as text by kind. Raises ValueError."""
+    if table is False:
+        return {}
+    if not isinstance(table, dict):
+        line = f'{table!r:.60} is not a table; write e.g. cut = "100ms" below [tolerate]'
+        raise ValueError(line)  # noqa: TRY004 - pydantic reports only ValueError
+    if len(table) > ENTRIES_MAX:
+        raise ValueError(f"{len(table)} claims exceed the limit of {ENTRIES_MAX}")
+    for kind, limit in table.items():
+        if kind in (ALLOW, "require", "extends", "description"):
+            raise ValueError(f"{kind} is a top-level key; move it above the first table")
+        is_scalar = isinstance(limit, str | int | float) and limit is not True
+        if not is_scalar or len(f"{kind}{limit}") > LENGTH_MAX:
+            raise ValueError(
+                f'{kind:.40} = {limit!r:.40} is not a valid claim; write e.g. cut = "100ms"'
+            )
+    return {kind: str(limit) for kind, limit in table.items() if limit is not False}
+
+
+def claims_in(tables: Mapping[str, Any]) -> dict[str, str]:
+    """Return the limits of the claims in valid tables, by kind."""
+    return checked_claims(tables.get(TOLERATE, False))
+
+
+def allowed_in(tables: Mapping[str, Any]) -> frozenset[str]:
+    """Return the kinds of warnings that valid tables allow."""
+    return frozenset(tables.get(ALLOW, ()))
+
+
+def without_claims(tables: Mapping[str, Any]) -> dict[str, Any]:
+    """Return tables whose file has no claims, even if it extends one that has."""
+    return {**tables, TOLERATE: False} if TOLERATE in tables else dict(tables)
+
+
+def specification_notes(tables: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a line for other commands, if valid tables have keys that only `test` applies."""
+    stated = {f"[{TOLERATE}]": claims_in(tables), ALLOW: allowed_in(tables)}
+    if keys := [key for key, value in stated.items() if value]:
+        yield f"only decmesh test applies the scenario's {' and '.join(keys)}"
