@@ -34,7 +34,7 @@ from protocol.robot.sole import plausible_sole
 
 REQUIREMENT, ERROR = "requirement", "error"
 """Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
-RULES = 5
+RULES = 6
 """Part of each journal key. Increase it when a stored outcome could differ from a new one."""
 MOTION_BINS = 200
 LOAD_MAX = 1e3
@@ -102,6 +102,9 @@ class TrialResult(NamedTuple):
     """Whether the run passed only in exact rest, where its faults could have no effect."""
     holders_move_from_tick: int | None = None
     """The same as `moves_from_tick` for the roll and yaw joints of two legs."""
+    elections: int = 0
+    """The number of elections in the run; with two legs, those of both."""
+    failed_elections: int = 0
 
     @property
     def failed(self) -> bool:
@@ -166,6 +169,7 @@ def run_trial(trial: Trial) -> TrialResult:
     ]
     overloads = (first_tick + np.flatnonzero(sole_load >= EDGE)[:1]).tolist()
     end_tick = _recovery_start(trial)
+    electing = analysis.legs.values() or [analysis]
     return TrialResult(
         complete,
         tuple(problems),
@@ -178,6 +182,8 @@ def run_trial(trial: Trial) -> TrialResult:
         length=plan.length,
         moves_from_tick=first_motion_tick(run),
         holders_move_from_tick=first_holder_motion_tick(run),
+        elections=sum(len(part.epochs.number) for part in electing if part.epochs),
+        failed_elections=sum(part.failed_elections for part in electing if part.epochs),
     )
 
 
