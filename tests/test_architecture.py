@@ -38,6 +38,7 @@ LAYERS = (
     ("cli",),
     ("live",),
     ("api",),
+    ("acceptance",),
     ("tolerance",),
     ("report", "studies", "tuning", "bodies"),
     ("text", "plots"),

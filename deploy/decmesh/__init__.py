@@ -6,6 +6,7 @@
     result.ticks.angles_rad, result.indices["TS"].overshoot_deg
 
     run, load     run a scenario; read a recording
+    test          check scenarios against their requirements and claims
     stress        search for the smallest faults that fail a scenario
     study         run a parameter sweep, and return a `Table`
     measure_consensus
@@ -41,11 +42,13 @@ if TYPE_CHECKING:
         ScenarioError,
         StressResult,
         Table,
+        TestResult,
         load,
         measure_consensus,
         run,
         stress,
         study,
+        test,
     )
     from decmesh.controller import (
         BoardConfig,
@@ -78,12 +81,14 @@ __all__ = [
     "State",
     "StressResult",
     "Table",
+    "TestResult",
     "Vote",
     "load",
     "measure_consensus",
     "run",
     "stress",
     "study",
+    "test",
 ]
 
 keep_sources()

@@ -1,5 +1,6 @@
 """The public names of the `decmesh` package."""
 
+from decmesh.acceptance.results import TestResult
 from decmesh.api.measure_consensus import measure_consensus
 from decmesh.api.result import Result
 from decmesh.api.robot import Robot
@@ -8,6 +9,7 @@ from decmesh.api.scenario import EditableScenario as Scenario
 from decmesh.api.stress import stress
 from decmesh.api.study import study
 from decmesh.api.table import Table
+from decmesh.api.test import test
 from decmesh.failure import FailedError
 from decmesh.tolerance.results import StressResult
 from protocol.robot.events import EventError
@@ -22,9 +24,11 @@ __all__ = [
     "ScenarioError",
     "StressResult",
     "Table",
+    "TestResult",
     "load",
     "measure_consensus",
     "run",
     "stress",
     "study",
+    "test",
 ]

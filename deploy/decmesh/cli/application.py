@@ -30,7 +30,6 @@ the same scenario and seed give bit-identical motion.
 OVERVIEW = """\
 Usage: decmesh COMMAND [OPTIONS]
 Emulate a robot with one controller board per joint.
-
 Run the boards as separate processes:
   decmesh run paper                      start the plant and all boards
   decmesh plant paper                    or start the plant yourself,
@@ -38,6 +37,7 @@ Run the boards as separate processes:
 Test link loss and hot-plug:
   decmesh run paper --loss 20%           lose frames on every link
   decmesh unplug hip; decmesh plug hip   replace a board of a running robot
+  decmesh test robot.toml                pass or fail, by the file's claims
 Measure consensus:
   decmesh measure consensus              rounds and latency of elections
 """

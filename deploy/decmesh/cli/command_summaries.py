@@ -4,6 +4,7 @@
 
 SUMMARIES = {
     "doctor": "Check that this machine can run decmesh, and suggest fixes.",
+    "test": "Test scenarios against the requirements and claims in their files.",
     "stress": "Search for the smallest faults that make a scenario fail.",
     "conform": "Test a board program against the wire specification.",
     "firmware": "Build Cortex-M firmware and print its sizes.",
@@ -25,6 +26,7 @@ SUMMARIES = {
     "export": "Export ticks, epochs and events as tables, or the CAN traffic.",
     "save": "Save a lockstep run, with all its commands, as a scenario file.",
     "report": "Write an HTML report of a run, or compare several runs.",
+    "explain": "Find the events that make a run fail.",
     "log": "Print the text output of the firmware in a recorded run.",
     "import": "Create a scenario from a URDF or MuJoCo file.",
     "cut": "Cut a link, so that it drops every frame.",

@@ -19,6 +19,7 @@ RUN, SCENARIOS, MEASURE = "Run", "Scenarios", "Measure"
 LIVE, RECORDINGS = "On a running robot", "Recordings"
 SECTIONS = (
     (RUN, "doctor_command", "doctor"),
+    (RUN, "test", "test"),
     (MEASURE, "stress", "stress"),
     (MEASURE, "conform", "conform"),
     (MEASURE, "firmware", "firmware"),
@@ -36,6 +37,7 @@ SECTIONS = (
     (SCENARIOS, "deploy", "deploy"),
     (RECORDINGS, "recordings", "replay recover export save"),
     (RECORDINGS, "report", "report"),
+    (RECORDINGS, "explain", "explain"),
     (RECORDINGS, "board_log", "log"),
     (SCENARIOS, "import_robot", "import"),
     (LIVE, "control.faults", "cut heal loss delay push reference sensor motor unplug plug status"),

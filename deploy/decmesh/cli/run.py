@@ -210,7 +210,7 @@ def _note_specification(source: str, settings: Sequence[str]) -> None:
     from protocol.process.scenario_loader import is_resolved
 
     if not is_resolved(source):
-        own = [each for each in settings if ALLOW in each or TOLERATE in each]
+        own = [each for each in settings if each.startswith((ALLOW, TOLERATE))]
         for note in specification_notes(tree_of(source, own)):
             log(note)
 

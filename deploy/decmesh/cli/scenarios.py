@@ -159,6 +159,7 @@ def check(
 
     try:
         loaded = required(load(scenario, settings or [], may_import), None, recorded=False)
+        _check_specification(scenario, settings or [])
         if not (resolved or no_import):
             check_emulation(loaded, print_notes=False)
             check_first_ticks(loaded)
@@ -178,6 +179,17 @@ def check(
         lambda overrides: load(scenario, [*(settings or []), *overrides], lambda _source: False),
     )
     _print_report(scenario, settings or [], loaded, analysis, imported, as_json=as_json)
+
+
+def _check_specification(name: str, settings: list[str]) -> None:
+    from decmesh.scenario.reading import tree_of
+    from decmesh.scenario.specification import ALLOW, TOLERATE
+
+    tables = {} if is_resolved(name) else tree_of(name, settings)
+    if ALLOW in tables or TOLERATE in tables:
+        from decmesh.acceptance.specification import parse_specification
+
+        parse_specification(name, tables)
 
 
 def _print_report(

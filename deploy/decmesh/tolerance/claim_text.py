@@ -1,16 +1,30 @@
 """The results of claims in words, shared by the terminal, the page and the JUnit file."""
 
 from decmesh.tolerance.claim_spaces import IMPAIRMENTS
+from decmesh.tolerance.claims import KINDS, Unit
 from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY
-from decmesh.tolerance.result_text import failure_kinds, percent
+from decmesh.tolerance.result_text import duration, failure_kinds, percent
 from decmesh.tolerance.results import ClaimResult, StressResult
 from protocol.counts import counted
+
+SYMBOLS: dict[Unit, str] = {
+    "angle": "deg",
+    "rate": "deg/s",
+    "acceleration": "deg/s2",
+    "torque": "N m",
+    "torque rate": "N m/s",
+    "length": "m",
+    "speed": "m/s",
+    "force": "N",
+}
 
 
 def claim_result(claim: ClaimResult) -> str:
     """Give the evidence for a claim's status."""
     if (finding := claim.finding) is not None:
         return f"{'; '.join(finding.faults)}: {failure_kinds(finding)}"
+    if not claim.complete:
+        return f"no failure in {counted(claim.runs, 'run')}, but the test was stopped"
     if not claim.runs_to_confirm and not claim.impossible:
         return "not tested, because the scenario fails without added faults"
     if claim.rested and claim.status == "unconfirmed":
@@ -23,9 +37,34 @@ def claim_result(claim: ClaimResult) -> str:
         text += ", but the robot later falls without added faults"
     elif claim.status == "unconfirmed":
         text += f", but confirming it takes {claim.runs_to_confirm:,}"
-    elif claim.unrecovered:
-        text += f"; {claim.unrecovered:,} ended away from the fault-free motion"
+    else:
+        text += _coverage(claim)
     return text
+
+
+def _coverage(claim: ClaimResult) -> str:
+    text = "" if claim.tested_limit is None else f" {_range(claim.kind, claim.tested_limit)}"
+    if claim.unrecovered:
+        text += f"; {claim.unrecovered:,} ended away from the fault-free motion"
+    elections = election_text(claim.failed_elections, claim.elections)
+    return f"{text}; {elections}" if elections else text
+
+
+def _range(kind: str, limit: float) -> str:
+    match unit := KINDS[kind]:
+        case "duration" | "time":
+            return f"up to {duration(limit)}"
+        case "probability":
+            return f"up to {100 * limit:.9g} %"
+        case "share":
+            return f"down to {100 * limit:.9g} %"
+    return f"up to {limit:g} {SYMBOLS[unit]}"
+
+
+def election_text(failed: int, elections: int) -> str:
+    """Give the share of failed elections; empty if there was no election."""
+    share = percent(failed / elections) if failed else "0"
+    return f"{share} of {counted(elections, 'election')} failed" if elections else ""
 
 
 def claims_summary(result: StressResult) -> str:

@@ -7,6 +7,7 @@ from math import degrees, isfinite
 from typing import Literal, NamedTuple
 
 from decmesh.failure import FailedError
+from decmesh.scenario.messages.pasted_text import plain_syntax
 from decmesh.scenario.settings import hint
 from protocol.process.durations import seconds
 from protocol.process.exit_codes import ExitCode
@@ -16,6 +17,13 @@ Unit = Literal[
     "duration", "time", "probability", "share", "force",
     "angle", "rate", "acceleration", "torque", "torque rate", "length", "speed",
 ]  # fmt: skip
+
+
+class ClaimError(FailedError):
+    """An invalid claim. Its parts allow a message that names a file instead of the option."""
+
+    claim: str
+    problem: str
 
 
 class Scale(NamedTuple):
@@ -103,7 +111,7 @@ class Claim(NamedTuple):
 
 def parse_claim(text: str) -> Claim:
     """Parse e.g. `cut=100ms`. Raises `FailedError`."""
-    name, equals, limit = (part.strip() for part in text.partition("="))
+    name, equals, limit = (part.strip() for part in plain_syntax(text).partition("="))
     if not equals:
         raise invalid_claim(text, "expected KIND=LIMIT, e.g. cut=100ms or loss=20%")
     if (kind := ALIASES.get(name, name)) not in KINDS:
@@ -130,6 +138,8 @@ def _kind_hint(name: str) -> str:
     return hint(name, list(KINDS))
 
 
-def invalid_claim(text: str, problem: str) -> FailedError:
+def invalid_claim(text: str, problem: str) -> ClaimError:
     """Return the error for a claim."""
-    return FailedError(ExitCode.BAD_INPUT, f"--tolerate {text!r}: {problem}")
+    error = ClaimError(ExitCode.BAD_INPUT, f"--tolerate {text!r}: {problem}")
+    error.claim, error.problem = text, problem
+    return error

@@ -7,10 +7,12 @@ checksums. Such files stay, and so do the scenario under test and all files that
 
 from collections.abc import Iterator
 from contextlib import suppress
+from copy import copy
 from hashlib import sha256
 from itertools import chain, count
 from os.path import lexists
 from pathlib import Path
+from typing import Self
 
 from decmesh.atomic_file import atomic_text
 from decmesh.failure import writing
@@ -25,22 +27,28 @@ NAMES_SHOWN = 3
 class FindingFolder:
     """The finding files of one output folder. Raises `FailedError` if writing fails."""
 
-    def __init__(self, out: Path, scenario_file: Path | None) -> None:
+    def __init__(self, out: Path, *scenario_files: Path | None) -> None:
         """Remove the unchanged findings of an earlier test, which may no longer hold."""
-        self.path = out / FOLDER
+        self.path, self.prefix = out / FOLDER, ""
         with writing(self.path):
             files = sorted(self.path.glob("*.toml"))
             roots = [file for file in files if not _is_unchanged(file)]
-            roots += [scenario_file] if scenario_file else []
+            roots += filter(None, scenario_files)
             needed = {file for root in roots for file in with_bases(root)}
             self._kept = [file for file in files if file.resolve() in needed]
             for file in set(files) - set(self._kept):
                 file.unlink()
 
+    def with_prefix(self, prefix: str) -> Self:
+        """Return the same folder for one of several scenarios, whose files get this prefix."""
+        folder = copy(self)
+        folder.prefix = prefix
+        return folder
+
     def write(self, name: str, text: str) -> Path:
         """Save a finding. If a kept file has its name, it gets a number, as in `loss.2.toml`."""
         names = chain([name], (f"{name}.{number}" for number in count(2)))
-        files = (self.path / f"{stem}.toml" for stem in names)
+        files = (self.path / f"{self.prefix}{stem}.toml" for stem in names)
         file = next(file for file in files if not lexists(file))
         with writing(file):
             self.path.mkdir(exist_ok=True)

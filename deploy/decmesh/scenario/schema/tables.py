@@ -341,15 +341,15 @@ class ScenarioTable(StrictTable):
     description: str = ""
     """One-line description, shown in reports. It is part of the scenario digest."""
     require: Requirements = []
-    """[Requirements](stress.md#requirements) on the measures of a run, e.g. `"fell == 0"`. They
+    """[Requirements](verdict.md#requirements) on the measures of a run, e.g. `"fell == 0"`. They
     are not part of the scenario digest."""
     allow: Annotated[list[str], Field(max_length=ENTRIES_MAX)] = []
     """Kinds of warnings that do not fail `decmesh test`, e.g. `"chatter"`. They are not part of
     the scenario digest."""
     tolerate: Annotated[dict[str, str], BeforeValidator(checked_claims)] = {}
-    """Claims that `decmesh test` verifies, as a limit per kind of fault, e.g. `cut = "100ms"`.
-    `false` drops an inherited claim, or the whole table. They are not part of the scenario digest.
-    """
+    """[Claims](stress.md#claims) that `decmesh test` verifies, as a limit per kind of fault, e.g.
+    `cut = "100ms"`. `false` drops an inherited claim, or the whole table. They are not part of the
+    scenario digest."""
     run: RunTable = RunTable()
     body: BodyTable = BodyTable()
     rig: RigTable = RigTable()

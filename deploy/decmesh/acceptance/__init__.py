@@ -1,0 +1,1 @@
+"""`decmesh test`: check scenarios against the requirements and claims in their files."""

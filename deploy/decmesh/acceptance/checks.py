@@ -1,0 +1,79 @@
+"""Judgements and the results of claims as checks, with the commands that show their failures."""
+
+import shlex
+from collections.abc import Iterator, Sequence
+
+from decmesh.acceptance.results import Check
+from decmesh.acceptance.runs import OwnResult
+from decmesh.acceptance.specification import Specification
+from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.judgement import Reason, Status, worst
+from decmesh.tolerance.claim_text import claim_result, election_text
+from decmesh.tolerance.faults import seconds
+from decmesh.tolerance.result_text import duration
+from decmesh.tolerance.results import ClaimResult, Finding
+from decmesh.tolerance.trial import Problem
+from protocol.counts import counted
+
+CLAIM_STATUS = {"holds": Status.PASS, "fails": Status.FAIL, "unconfirmed": Status.INCONCLUSIVE}
+
+
+def untested_checks(spec: Specification, why: str) -> Iterator[Check]:
+    """Yield all checks of a scenario, as they stand without any run."""
+    run = Check(spec.name, "run", "run", Status.INCONCLUSIVE, f"not tested, because {why}")
+    yield run
+    yield from (run._replace(kind="requirement", name=text) for text in spec.scenario.requirements)
+    yield from (run._replace(kind="claim", name=claim.text) for claim in spec.claims)
+
+
+def own_checks(spec: Specification, result: OwnResult, file: str) -> Iterator[Check]:
+    """Yield the checks of a scenario's own run, which `file` repeats."""
+    general = [reason for reason in result.reasons if reason.subject not in result.requirements]
+    lines = [f"{each.message} [{each.kind}]" if each.kind else each.message for each in general]
+    message, *further = lines or [_extent(spec, result)]
+    run = Check(spec.name, "run", "run", worst(each.status for each in general), message, further)
+    yield _with_commands(run, spec, file, general)
+    for text, (status, message) in result.requirements.items():
+        reasons = [reason for reason in result.reasons if reason.subject == text]
+        # The gate has accepted any doubt for which it counts no reason.
+        shown = status if reasons or general else Status.PASS
+        check = Check(spec.name, "requirement", text, shown, message)
+        yield _with_commands(check, spec, file, reasons)
+
+
+def claim_check(spec: Specification, claim: ClaimResult, obstacle: Finding | None = None) -> Check:
+    """Return the check of a claim. An `obstacle` is a failure without added faults."""
+    status, finding = CLAIM_STATUS[claim.status], claim.finding or obstacle
+    check = Check(spec.name, "claim", claim.claim, status, claim_result(claim), claim=claim)
+    if finding is None:
+        return check
+    reasons = [Problem(kind, "").reason for kind in finding.kinds]
+    check = check._replace(reasons=finding.messages)
+    return _with_commands(check, spec, str(finding.scenario), reasons)
+
+
+def _extent(spec: Specification, result: OwnResult) -> str:
+    run = spec.scenario.run
+    text = f"1 run of {duration(seconds(run.ticks, run.tick_s))}"
+    text += f" with {counted(result.faults, 'fault')}" if result.faults else ""
+    text += f", followed up for {duration(result.follow_up_s)}" if result.follow_up_s else ""
+    parts = (
+        text,
+        election_text(result.failed_elections, result.elections),
+        f"allowed: {', '.join(sorted(spec.allow))}" if spec.allow else "",
+        "" if result.faults or spec.claims else "no fault was tested",
+    )
+    return "; ".join(filter(None, parts))
+
+
+def _with_commands(
+    check: Check, spec: Specification, file: str, reasons: Sequence[Reason]
+) -> Check:
+    if not reasons:
+        return check
+    argument = f"./{file}" if file.startswith("-") else file
+    run = ["decmesh", "run", argument, "--twin"]
+    run += [] if any(map(gates.EXIT_CODE.counts, reasons)) else ["--strict"]
+    run += ["--allow", ",".join(sorted(spec.allow))] if spec.allow else []
+    explain = shlex.join(["decmesh", "explain", argument]) if check.status is Status.FAIL else None
+    return check._replace(file=file, reproduce=shlex.join(run), explain=explain)

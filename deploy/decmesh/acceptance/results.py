@@ -1,0 +1,109 @@
+"""The results of `decmesh test`. `as_json` gives the output of `--json`."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Literal, NamedTuple
+
+from decmesh.metrics.judging.judgement import Status, worst
+from decmesh.tabular.json_types import to_json_types
+from decmesh.tabular.junit import JunitCase
+from decmesh.tolerance.results import ClaimResult
+
+COUNTED = {Status.FAIL: "failed", Status.INCONCLUSIVE: "inconclusive", Status.PASS: "passed"}
+
+
+class Check(NamedTuple):
+    """The verdict on a scenario's own run, on one requirement in that run, or on one claim."""
+
+    scenario: str
+    """The name or file of the scenario, as it was given."""
+    kind: Literal["run", "requirement", "claim"]
+    """The subject of the check."""
+    name: str
+    """`run`, or the text of the requirement or claim."""
+    status: Status
+    """`pass`, `fail` or `inconclusive`."""
+    message: str
+    """The evidence in one line; the wording may change between releases."""
+    reasons: Sequence[str] = ()
+    """Further lines on why it does not pass."""
+    file: str | None = None
+    """The scenario that shows why it does not pass."""
+    reproduce: str | None = None
+    """The command that runs this scenario."""
+    explain: str | None = None
+    """For a failure, the command that finds its decisive events."""
+    claim: ClaimResult | None = None
+    """The figures of a claim whose search has started."""
+
+    @property
+    def line(self) -> str:
+        """The status, the subject and the evidence."""
+        label = "" if self.message.startswith(f"{self.kind} {self.name}") else f"{self.name}: "
+        return f"{self.status.upper()}  {self.scenario}  {label}{self.message}"
+
+    @property
+    def details(self) -> list[str]:
+        """The reasons and the commands, one line each."""
+        commands = {"reproduce:": self.reproduce, "explain:": self.explain}
+        return [*self.reasons, *(f"{label:11}{text}" for label, text in commands.items() if text)]
+
+
+@dataclass(frozen=True, repr=False)
+class TestResult:
+    """The result of `decmesh.test`. It is true only if the test passed, so it can be asserted."""
+
+    __test__ = False
+
+    checks: Sequence[Check]
+    """All checks, in the order of the scenarios and their keys."""
+    complete: bool
+    """False if the time limit or an interruption left a check unfinished."""
+    folder: Path
+    """The output folder."""
+    notes: Sequence[str]
+    """The scope and limitations of this test, one line each."""
+
+    @property
+    def status(self) -> str:
+        """The worst status of a check: `pass`, `inconclusive` or `fail`."""
+        best = Status.PASS if self.complete else Status.INCONCLUSIVE
+        return worst([best, *(check.status for check in self.checks)]).value
+
+    @property
+    def passed(self) -> bool:
+        """Whether every check passed."""
+        return self.status == Status.PASS
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the result as plain JSON values."""
+        return {"status": self.status, **to_json_types(vars(self))}
+
+    def __bool__(self) -> bool:
+        return self.passed
+
+    def __repr__(self) -> str:
+        lines = [total_line(self)]
+        for check in self.checks:
+            lines += [check.line, *(f"      {line}" for line in check.details)]
+        return "\n".join([*lines, *self.notes])
+
+
+def total_line(result: TestResult) -> str:
+    """Return the verdict and the counts, e.g. `FAIL: 1 failed, 2 passed`."""
+    counts = Counter(check.status for check in result.checks)
+    parts = (f"{counts[status]} {word}" for status, word in COUNTED.items() if counts[status])
+    unfinished = "" if result.complete else "; the test is unfinished"
+    return f"{result.status.upper()}: {', '.join(parts)}{unfinished}"
+
+
+def junit_cases(result: TestResult) -> Iterator[JunitCase]:
+    """Yield one case per check. An inconclusive one fails, as a skipped one would look fine."""
+    for check in result.checks:
+        if check.status is Status.PASS:
+            yield JunitCase(check.scenario, check.name, "passed", check.message)
+        else:
+            message, details = f"{check.status}: {check.message}", "\n".join(check.details)
+            yield JunitCase(check.scenario, check.name, "failure", message, details)

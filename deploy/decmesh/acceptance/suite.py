@@ -1,0 +1,133 @@
+"""The order of a test: first the own run of every scenario, which is cheap, then all claims."""
+
+import json
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any
+
+from decmesh.acceptance.checks import claim_check, own_checks, untested_checks
+from decmesh.acceptance.results import Check, TestResult
+from decmesh.acceptance.runs import OwnResult, OwnRun
+from decmesh.acceptance.specification import Specification
+from decmesh.atomic_file import atomic_text
+from decmesh.failure import writing
+from decmesh.metrics.judging.judgement import Status
+from decmesh.progress import progress
+from decmesh.scenario.writing import scenario_text
+from decmesh.sweep.runner import Sweep
+from decmesh.tolerance.claim_text import claims_meaning
+from decmesh.tolerance.finding_folder import FindingFolder
+from decmesh.tolerance.results import ClaimResult
+from protocol.process.stop_signals import StoppedError
+
+JSON = "test.json"
+
+
+class Suite:
+    """One test of several scenarios. Raises `FailedError` if a file cannot be written."""
+
+    def __init__(
+        self,
+        specs: Sequence[Specification],
+        sweep: Sweep[Any, Any],
+        on_check: Callable[[Check], object] = lambda _check: None,
+    ) -> None:
+        """Remove an earlier test's results. `on_check` receives each check when it is decided."""
+        self._specs, self._sweep, self._on_check = specs, sweep, on_check
+        with writing(sweep.folder / JSON):
+            (sweep.folder / JSON).unlink(missing_ok=True)
+        self._findings = FindingFolder(sweep.folder, *(spec.file for spec in specs))
+        self._checks: dict[tuple[Specification, str], Check] = {}
+        self._failed: set[Specification] = set()
+        self._notes = list(self._findings.notes())
+        self.interruption: BaseException | None = None
+        """The stop request that the caller raises after it has written the result."""
+
+    def run(self, deadline: float | None) -> TestResult:
+        """Run all checks, or those that start before a `deadline` of `time.monotonic`."""
+        self._sweep.deadline = deadline
+        try:
+            complete = self._run_scenarios() and all(map(self._test_claims, self._specs))
+        except (StoppedError, KeyboardInterrupt) as stop:
+            complete, self.interruption = False, stop
+        why = "the test was stopped" if self.interruption else "the time limit was reached"
+        checks = [check for spec in self._specs for check in self._conclude(spec, why)]
+        return TestResult(checks, complete, self._sweep.folder, self._notes)
+
+    def _run_scenarios(self) -> bool:
+        runs = [OwnRun(spec.scenario, spec.allow, i) for i, spec in enumerate(self._specs)]
+        with progress("scenarios", len(runs)) as advance:
+
+            def finish(run: OwnRun, result: OwnResult) -> None:
+                self._add_own_run(self._specs[run.number], result)
+                advance(1)
+
+            self._sweep.run(runs, finish)
+        if not (self._sweep.complete or self._sweep.timed_out):
+            raise StoppedError
+        return self._sweep.complete
+
+    def _add_own_run(self, spec: Specification, result: OwnResult) -> None:
+        file = spec.name
+        if result.reasons and spec.is_edited:
+            text = scenario_text(spec.tables, spec.file, self._findings.path)
+            file = str(self._findings_of(spec).write("run", text))
+        for check in own_checks(spec, result, file):
+            self._add(spec, check)
+        if any(reason.status is Status.FAIL for reason in result.reasons):
+            self._failed.add(spec)
+            self._conclude(spec, "the scenario's own run fails")
+
+    def _test_claims(self, spec: Specification) -> bool:
+        """Test the claims of a scenario, and return whether that has finished."""
+        if (search := spec.search) is None or spec in self._failed:
+            return True
+
+        def on_claim(claim: ClaimResult) -> None:
+            if claim.status != "unconfirmed":  # Only the whole result has the cause.
+                self._add(spec, claim_check(spec, claim))
+
+        with progress(spec.name, search.shares.total) as advance:
+            result = search.run(
+                self._sweep,
+                lambda: advance(1),
+                on_claim=on_claim,
+                deadline=self._sweep.deadline,
+                folder=self._findings_of(spec),
+            )
+        for claim in result.claims:
+            self._add(spec, claim_check(spec, claim, result.baseline or result.late_baseline))
+        notes = (*claims_meaning(result), *result.notes)
+        self._notes += [f"{spec.name}: {note}" for note in notes if note not in self._notes]
+        self.interruption = search.interruption
+        return result.complete
+
+    def _findings_of(self, spec: Specification) -> FindingFolder:
+        name = spec.scenario.name
+        namesakes = [other for other in self._specs if other.scenario.name == name]
+        number = f"{namesakes.index(spec) + 1}-" if len(namesakes) > 1 else ""
+        return self._findings.with_prefix(f"{name}-{number}")
+
+    def _conclude(self, spec: Specification, why: str) -> list[Check]:
+        """Return all checks of a scenario. Those that are still open become untested."""
+        return [self._add(spec, check) for check in untested_checks(spec, why)]
+
+    def _add(self, spec: Specification, check: Check) -> Check:
+        """Report a check unless it is decided already, and return the decision."""
+        if (spec, check.name) not in self._checks:
+            self._checks[spec, check.name] = check
+            self._on_check(check)
+        return self._checks[spec, check.name]
+
+
+def folder_name(specs: Sequence[Specification]) -> str:
+    """Return the name of a new output folder, without its time stamp."""
+    return f"test-{specs[0].scenario.name}" if len(specs) == 1 else "test"
+
+
+def write_result(result: TestResult) -> Path:
+    """Write the JSON file, and return its path. Raises `FailedError`."""
+    path = result.folder / JSON
+    with writing(path), atomic_text(path) as file:
+        file.write(json.dumps(result.as_json(), indent=2) + "\n")
+    return path

@@ -1,0 +1,75 @@
+"""`decmesh.test`: check scenarios against the requirements and claims in their files."""
+
+# ruff: noqa: PT028 - `test` is not a pytest function
+
+from collections.abc import Iterable
+from os import PathLike, fspath
+
+from decmesh.acceptance.results import TestResult
+from decmesh.acceptance.runs import TEST_RUNS
+from decmesh.acceptance.specification import Specification, reject_resolved
+from decmesh.acceptance.suite import Suite, folder_name, write_result
+from decmesh.api.argument_errors import naming_arguments
+from decmesh.api.scenario import Changes, EditableScenario, importable_tables
+from decmesh.api.sweeps import listed, open_sweep, reject
+from decmesh.scenario.key_units import in_key_unit
+from decmesh.tolerance.options import deadline_after
+
+Source = str | PathLike[str] | EditableScenario
+
+
+def test(
+    *scenarios: Source | Iterable[Source],
+    set: Changes | None = None,  # noqa: A002 - as on the command line
+    seed: int | None = None,
+    time_s: float | str | None = None,
+    out: str | PathLike[str] | None = None,
+    scheduler: str | None = None,
+    workers: int | None = None,
+) -> TestResult:
+    """Run each scenario and test the claims of its `[tolerate]` table, as `decmesh test` does.
+
+        assert decmesh.test("robot.toml")
+
+    Args:
+        *scenarios: Names of built-in scenarios, TOML files or `decmesh.Scenario` objects, or lists.
+        set: Overrides by key, as for `--set`. A class object must come from an importable module.
+        seed: Overrides `run.seed`, which also seeds the search.
+        time_s: Start no run after this wall-clock time. An unfinished test never passes.
+        out: The output folder; runs already in it are reused. Default: a new folder in `runs/`.
+        scheduler: The address of a Dask scheduler. Default: this machine.
+        workers: The number of worker processes. Default: one per core, within the CPU quota.
+
+    Returns:
+        The result, which is true only if every check passed.
+
+    Raises:
+        ScenarioError: A scenario is invalid or cannot run in-process. Nothing has run then.
+        FailedError: An option is invalid, or the folder is in use or cannot be written.
+
+    """
+    with naming_arguments():
+        deadline = deadline_after(in_key_unit("time_s", time_s))
+        specs = [_specification(each, set, seed) for group in scenarios for each in listed(group)]
+        if not specs:
+            reject("no scenario to test; pass at least one, e.g. decmesh.test('robot.toml')")
+        with open_sweep(TEST_RUNS, out, scheduler, workers, name=folder_name(specs)) as sweep:
+            suite = Suite(specs, sweep)
+            result = suite.run(deadline)
+            write_result(result)
+            if suite.interruption is not None:
+                raise suite.interruption
+    return result
+
+
+# Otherwise pytest would collect it from a module that imports it by name.
+test.__test__ = False  # type: ignore[attr-defined]
+
+
+def _specification(scenario: Source, changes: Changes | None, seed: int | None) -> Specification:
+    if isinstance(scenario, EditableScenario):
+        source = importable_tables(scenario, changes, seed, ())
+        return Specification(source.path.stem, source, is_edited=True)
+    reject_resolved(name := fspath(scenario))
+    source = importable_tables(name, changes, seed, ())
+    return Specification(name, source, is_edited=bool(changes) or seed is not None)

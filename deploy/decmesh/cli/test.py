@@ -1,0 +1,151 @@
+"""`decmesh test FILE...`: check scenarios against the requirements and claims in their files."""
+
+# ruff: noqa: PT028 - `test` is not a pytest function
+
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from shlex import quote
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from decmesh.cli.options.requirements import JunitOption, write_junit
+from decmesh.cli.options.run_shortcuts import note_overridden, seed_settings
+from decmesh.cli.run import SeedOption
+from decmesh.cli.stress import TimeOption
+from decmesh.cli.study_runner import SchedulerOption, WorkersOption, open_sweep
+from decmesh.cli.terminal import (
+    JsonOption,
+    OutOption,
+    SetOption,
+    log,
+    out,
+    print_dim,
+    print_files,
+    print_json,
+)
+from decmesh.progress import PlainConsole, err
+from protocol.process.exit_codes import ExitCode
+from protocol.process.streams import one_line
+from protocol.robot.scenario import ScenarioError
+
+if TYPE_CHECKING:
+    from decmesh.acceptance.results import Check, TestResult
+    from decmesh.acceptance.specification import Specification
+
+EXIT_CODES = {"pass": ExitCode.OK, "fail": ExitCode.VIOLATED, "inconclusive": ExitCode.INCONCLUSIVE}
+COLOURS = {"pass": "green", "fail": "red", "inconclusive": "yellow"}
+ScenariosArgument = Annotated[
+    list[str],
+    typer.Argument(metavar="FILE...", help="Scenario files, or names of built-in scenarios."),
+]
+
+
+def test(
+    scenarios: ScenariosArgument,
+    settings: SetOption = None,
+    seed: SeedOption = None,
+    time: TimeOption = None,
+    out_folder: OutOption = None,
+    junit: JunitOption = None,
+    as_json: JsonOption = False,
+    workers: WorkersOption = None,
+    scheduler: SchedulerOption = None,
+) -> None:
+    """Test scenarios against the requirements and claims in their files.
+
+    Runs each scenario in-process, checks its requirements, and then adds the
+    faults that its table "tolerate" lists. The exit code is 0 for PASS, 24 for
+    FAIL and 25 for INCONCLUSIVE. To resume, repeat the command with the same
+    --out.
+
+    Example: decmesh test paper --set tolerate.loss=20%
+    """
+    from decmesh.acceptance.runs import TEST_RUNS
+    from decmesh.acceptance.suite import Suite, folder_name
+    from decmesh.tolerance.options import deadline_after
+
+    deadline, overrides = deadline_after(time), [*(settings or []), *seed_settings(seed)]
+    note_overridden(overrides)
+    specs = _specifications(scenarios, overrides)
+    _protect_inputs(specs, junit)
+    with open_sweep(TEST_RUNS, out_folder, folder_name(specs), scheduler, workers) as sweep:
+        suite = Suite(specs, sweep, partial(_print_check, err if as_json else out))
+        result = suite.run(deadline)
+    if not result.complete:
+        log(f"to resume, repeat the command with --out {quote(str(result.folder))}")
+    _write_and_print(result, junit, as_json=as_json)
+    raise suite.interruption or typer.Exit(EXIT_CODES[result.status])
+
+
+def _specifications(names: Sequence[str], settings: Sequence[str]) -> "list[Specification]":
+    """Validate all scenarios. Raises one `ScenarioError` with the errors of all."""
+    specs, errors = [], []
+    for name in dict.fromkeys(names):
+        try:
+            specs.append(_specification(name, settings))
+        except ScenarioError as error:
+            errors.append(error)
+    if len(errors) > 1:
+        raise ScenarioError("\n".join(dict.fromkeys(map(str, errors))))
+    if errors:
+        raise errors[0]
+    return specs
+
+
+def _specification(name: str, settings: Sequence[str]) -> "Specification":
+    from decmesh.acceptance.specification import Specification, reject_resolved
+    from decmesh.scenario.load import load, resolved
+    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+    from decmesh.scenario.messages.stimulus_notes import stimulus_notes
+    from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.requirements import requirement_notes
+
+    reject_resolved(name)
+    scenario = load(name, list(settings), lambda _source: False)
+    notes = (*replaced_list_notes(name, settings), *stimulus_notes(scenario))
+    for note in (*notes, *requirement_notes(scenario.requirements)):
+        log(note)
+    source = read_scenario(name)
+    resolved(source, settings, lambda _source: False)  # Applies the settings to the tables.
+    return Specification(name, source, is_edited=bool(settings))
+
+
+def _protect_inputs(specs: "Sequence[Specification]", junit: Path | None) -> None:
+    """Also catches `--junit *.toml`, where the option takes the first scenario."""
+    from decmesh.tolerance.finding_folder import with_bases
+
+    inputs = (file for spec in specs if spec.file for file in with_bases(spec.file))
+    if junit and (junit.suffix.lower() == ".toml" or junit.resolve() in inputs):
+        line = f"{junit} is a scenario file; choose another file, e.g. junit.xml"
+        raise typer.BadParameter(line, param_hint="--junit")
+
+
+def _print_check(console: PlainConsole, check: "Check") -> None:
+    if console.file.isatty() and err.file.isatty():
+        console = err  # Only the console of the progress bar can print above it.
+    console.print_line(one_line(check.line), style=COLOURS[check.status])
+    for line in check.details:
+        console.print_line(f"      {one_line(line)}")
+
+
+def _write_and_print(result: "TestResult", junit: Path | None, *, as_json: bool) -> None:
+    from decmesh.acceptance.results import junit_cases, total_line
+    from decmesh.acceptance.suite import write_result
+
+    files: list[Path] = []
+    try:
+        files.append(write_result(result))
+        if junit is not None:
+            write_junit(list(junit_cases(result)), junit, name="decmesh test")
+            files.append(junit)
+    finally:  # A result that cannot be written is still printed.
+        if as_json:
+            print_json({**result.as_json(), "files": files})
+        else:
+            out.line()
+            for note in result.notes:
+                print_dim(one_line(note))
+            print_files(files)
+            out.print_line(total_line(result), style=f"bold {COLOURS[result.status]}")

@@ -1,0 +1,58 @@
+"""`decmesh test` and `decmesh.test` on short scenarios."""
+
+import json
+import shlex
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from decmesh import TestResult, test  # pytest must collect neither.
+from decmesh.scenario.reading import tree_of
+from decmesh.scenario.specification import claims_in
+from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
+
+pytestmark = pytest.mark.slow
+
+SHORT = 'extends = "paper"\nrun.duration_s = 0.3\n'
+
+
+def statuses(result: TestResult) -> list[str]:
+    return [check.status for check in result.checks]
+
+
+def test_failures_have_commands_that_reproduce_them(tmp_path: Path) -> None:
+    (tmp_path / "a b.toml").write_text(f'{SHORT}require = ["agreed == 1"]\ntolerate.loss = "90%"')
+    (tmp_path / "c.toml").write_text(f'{SHORT}election.rounds = 1\ntolerate.loss = "1%"')
+    options = "--json", "--junit", "junit.xml", "--workers", "1", "--seed", "3"
+    done = decmesh("test", "a b.toml", "c.toml", *options, cwd=tmp_path)
+    assert done.returncode == ExitCode.VIOLATED
+    checks = json.loads(done.stdout)["checks"]
+    assert [each["status"] for each in checks] == ["pass", "pass", "fail", "fail", "inconclusive"]
+    assert "agreed == 1" in checks[2]["message"]
+    assert len(ET.parse(tmp_path / "junit.xml").findall("*/failure")) == 3  # noqa: S314
+    for check, code in (checks[2], ExitCode.VIOLATED), (checks[3], ExitCode.WARNED):
+        assert not claims_in(tree_of(str(tmp_path / check["file"])))
+        assert decmesh(*shlex.split(check["reproduce"])[1:], cwd=tmp_path).returncode == code
+
+
+def test_an_unfinished_test_is_inconclusive(tmp_path: Path) -> None:
+    done = decmesh("test", "paper", "--time", "0.001ms", "--workers", "1", cwd=tmp_path)
+    assert done.returncode == ExitCode.INCONCLUSIVE
+    assert done.stdout.splitlines()[-1].startswith("INCONCLUSIVE")
+
+
+def test_a_resumed_test_reuses_only_matching_runs(tmp_path: Path) -> None:
+    file, out = tmp_path / "robot.toml", tmp_path / "out"
+    file.write_text(f"{SHORT}election.rounds = 1\n")
+    failed = test(file, out=out, workers=1)
+    journal = (out / "runs.jsonl").read_bytes()
+    assert not failed
+    assert test(file, out=out, workers=1) == failed
+    assert (out / "runs.jsonl").read_bytes() == journal
+
+    allowed = test(file, set={"allow": ["failed-elections"]}, out=out, workers=1)
+    assert allowed
+    assert statuses(allowed) == ["pass"]
+    assert "no fault was tested" in allowed.checks[0].message
