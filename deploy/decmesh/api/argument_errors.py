@@ -19,6 +19,7 @@ ARGUMENTS = {
     "delay": "delay_ms",
     "tick": "tick_ms",
     "longest": "longest_s",
+    "time": "time_s",
     "push": "push_n",
 }
 """The argument for each flag."""

@@ -12,7 +12,7 @@ from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.settings import hint
 from decmesh.tolerance.claims import Claim, parse_claim
-from decmesh.tolerance.options import StressOptions
+from decmesh.tolerance.options import StressOptions, deadline_after
 from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
 from decmesh.tolerance.results import StressResult
 from decmesh.tolerance.stress_test import StressTest
@@ -35,6 +35,7 @@ def stress(
     push_n: float | None = None,
     random: int | None = None,
     tolerate: str | Iterable[str] | Mapping[str, str | float] | None = None,
+    time_s: float | str | None = None,
     out: str | PathLike[str] | None = None,
     scheduler: str | None = None,
     workers: int | None = None,
@@ -58,6 +59,7 @@ def stress(
         random: Sample this many combinations, and estimate the share that fails.
         tolerate: Test only these claims, e.g. `["loss=20%", "cut=100ms"]` or `{"cut": "100ms"}`.
             `StressResult.claims_hold` is the verdict.
+        time_s: Start no run after this time. `StressResult.complete` is then false.
         out: The output folder; runs already in it are reused. Default: a new folder in `runs/`.
         scheduler: The address of a Dask scheduler. Default: this machine.
         workers: The number of worker processes. Default: one per core, within the CPU quota.
@@ -79,7 +81,7 @@ def stress(
         options = StressOptions(
             runs, _kinds(allow), longest, only, faults, push_n, random, claims, patterns
         )
-        return _run(StressTest(source, options), out, scheduler, workers)
+        return _run(StressTest(source, options), out, scheduler, workers, time_s)
 
 
 def _claims(tolerate: str | Iterable[str] | Mapping[str, str | float] | None) -> tuple[Claim, ...]:
@@ -106,10 +108,17 @@ def _kinds(allow: str | Iterable[str]) -> frozenset[str]:
 
 
 def _run(
-    test: StressTest, out: str | PathLike[str] | None, scheduler: str | None, workers: int | None
+    test: StressTest,
+    out: str | PathLike[str] | None,
+    scheduler: str | None,
+    workers: int | None,
+    time_s: float | str | None,
 ) -> StressResult:
+    deadline = deadline_after(in_key_unit("time_s", time_s))
     with open_sweep(TRIALS, out, scheduler, workers, name=folder_name(test)) as sweep:
-        result = run_with_progress(test, sweep)
+        result = run_with_progress(test, sweep, deadline=deadline)
         with writing(sweep.folder):
             write_results(result)
+        if test.interruption is not None:
+            raise test.interruption
     return result

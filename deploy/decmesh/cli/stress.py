@@ -4,7 +4,7 @@ from argparse import ArgumentTypeError
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal, NoReturn
 
 import typer
 from rich.table import Table
@@ -30,7 +30,6 @@ from decmesh.failure import writing
 from decmesh.launch.preload import preloading
 from protocol.process.durations import duration_s
 from protocol.process.exit_codes import ExitCode
-from protocol.process.stop_signals import StoppedError
 
 if TYPE_CHECKING:
     from decmesh.scenario.reading import WrittenScenario
@@ -73,6 +72,15 @@ LongestOption = Annotated[
         metavar="TIME",
         parser=_duration_s,
         help="Longest fault to test, e.g. 500ms. Default: 1s, or 300ms in a combination.",
+    ),
+]
+TimeOption = Annotated[
+    float | None,
+    typer.Option(
+        "--time",
+        metavar="TIME",
+        parser=_duration_s,
+        help="Stop after this time, e.g. 30s, and write what is known. Such a test never passes.",
     ),
 ]
 OnlyOption = Annotated[
@@ -153,19 +161,20 @@ def stress(
     junit: JunitOption = None,
     tolerate: TolerateOption = None,
     rows: RowsOption = None,
+    time_s: TimeOption = None,
 ) -> None:
     """Search for the smallest faults that make a scenario fail.
 
     Finds the shortest failing outage of each link, board, sensor and motor,
     and the tolerated loss rate. A run fails if it ends early, violates a
-    requirement or has a warning. Every finding is saved as a scenario file.
+    requirement or has a warning. The most severe faults run first, and each
+    failure is printed at once. Every finding is saved as a scenario file.
     To resume, repeat the command with the same --out.
 
     Example: decmesh stress paper --set run.engine=mujoco
     """
     from decmesh.tolerance.claims import parse_claim
-    from decmesh.tolerance.options import StressOptions
-    from decmesh.tolerance.result_text import NOTHING_TESTED, left_out
+    from decmesh.tolerance.options import StressOptions, deadline_after
     from decmesh.tolerance.stress_test import StressTest
 
     _check_strict(only, strict=strict)
@@ -177,22 +186,44 @@ def stress(
     test = StressTest(_edited_scenario(scenario, overrides, require), options)
     _check_strict_rows(test, strict=strict)
     _protect_input(test, junit)
-    result = _run(test, out_folder, scheduler, workers)
+    result = _run(test, out_folder, scheduler, workers, deadline_after(time_s))
     _write_and_print(result, junit, strict=strict, as_json=as_json)
+    if not result.complete:
+        _end_unfinished(test, result, strict=strict)
+    _end(result, strict=strict, as_json=as_json)
+
+
+def _end_unfinished(test: "StressTest", result: "StressResult", *, strict: bool) -> NoReturn:
+    """Print how to resume. After the time limit, only a known failure decides the exit code."""
+    from protocol.counts import counted
+
+    if test.interruption is not None:
+        stop_with_hint(counted(result.runs, "run"), result.folder)
+    log(f"the time limit was reached; to resume, repeat the command with --out {result.folder}")
+    violated = any(claim.finding for claim in result.claims)
+    code = strict_code(ExitCode.OK, strict=strict, warned=result.has_findings, violated=violated)
+    raise typer.Exit(code or ExitCode.INCONCLUSIVE)
+
+
+def _end(result: "StressResult", *, strict: bool, as_json: bool) -> NoReturn:
+    from decmesh.tolerance.result_text import NOTHING_TESTED, left_out
+
     if strict and result.other_findings:
         (log if as_json else out.print_line)(left_out(result))
     if strict and result.tested_nothing:
         (log if as_json else out.print_line)(NOTHING_TESTED)
     warned = result.has_findings or result.tested_nothing
-    violated = result.baseline is not None or (bool(claims) and not result.claims_hold)
+    violated = result.baseline is not None or (bool(result.claims) and not result.claims_hold)
     raise typer.Exit(strict_code(ExitCode.OK, strict=strict, warned=warned, violated=violated))
 
 
 def _write_and_print(
     result: "StressResult", junit: Path | None, *, strict: bool, as_json: bool
 ) -> None:
+    from decmesh.tabular.junit import JunitCase
     from decmesh.tolerance.junit import junit_cases
     from decmesh.tolerance.output import write_results
+    from decmesh.tolerance.result_text import UNFINISHED
 
     files: list[Path] = []
     try:
@@ -200,6 +231,8 @@ def _write_and_print(
             files += write_results(result)
         if junit is not None:
             cases = list(junit_cases(result, strict=strict))
+            if not result.complete:
+                cases.append(JunitCase("stress", "the test finished", "failure", UNFINISHED))
             write_junit(cases, junit, name=f"decmesh stress {result.scenario}")
             files.append(junit)
     finally:  # A result that cannot be written is still printed.
@@ -231,6 +264,7 @@ def _edited_scenario(
     from decmesh.scenario.messages.stimulus_notes import stimulus_notes
     from decmesh.scenario.reading import read_scenario
     from decmesh.scenario.requirements import requirement_notes
+    from decmesh.scenario.specification import specification_notes
     from decmesh.tolerance.output import require_tables
 
     require_tables(name)
@@ -238,7 +272,11 @@ def _edited_scenario(
     source = read_scenario(name)
     scenario = resolved(source, settings, lambda _source: False)
     notes = (*replaced_list_notes(name, settings), *stimulus_notes(scenario))
-    for note in (*notes, *requirement_notes(scenario.requirements)):
+    for note in (
+        *notes,
+        *requirement_notes(scenario.requirements),
+        *specification_notes(source.tree),
+    ):
         log(note)
     return source
 
@@ -252,21 +290,24 @@ def _protect_input(test: "StressTest", junit: Path | None) -> None:
 
 
 def _run(
-    test: "StressTest", out_folder: Path | None, scheduler: str | None, workers: int | None
+    test: "StressTest",
+    out_folder: Path | None,
+    scheduler: str | None,
+    workers: int | None,
+    deadline: float | None,
 ) -> "StressResult":
-    """Run or resume the test. Raises `StoppedError` after printing how to resume it."""
+    """Run or resume the test."""
     from decmesh.tolerance.output import folder_name, run_with_progress
+    from decmesh.tolerance.result_text import found_line
     from decmesh.tolerance.trial import TRIALS
-    from protocol.counts import counted
 
     with (
         open_sweep(TRIALS, out_folder, folder_name(test), scheduler, workers) as sweep,
         preloading(_import_page),
     ):
-        try:
-            return run_with_progress(test, sweep)
-        except StoppedError:
-            stop_with_hint(counted(test.runs, "run"), sweep.folder)
+        return run_with_progress(
+            test, sweep, on_failure=lambda failure: log(found_line(failure)), deadline=deadline
+        )
 
 
 def _import_page() -> None:

@@ -7,10 +7,11 @@ whose key is already there is not run again, unless an input of its custom code 
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from hashlib import sha256
-from importlib.metadata import version
+from importlib import metadata
 from pathlib import Path
+from time import monotonic
 from typing import Generic, TypeVar
 
 from decmesh.launch.emulation import built_in_firmware_hashes, reject_serial_chips
@@ -26,6 +27,7 @@ Result = TypeVar("Result")
 FinishedCase = tuple[int, Result, user_inputs.Inputs | None]
 """The number of a case, its result, and the inputs of its custom code if it has any."""
 INPUTS = "custom_inputs"
+version = cache(metadata.version)
 
 
 def journal_key(scenario: Scenario, **inputs: object) -> str:
@@ -126,6 +128,14 @@ class Sweep(Generic[Case, Result]):
         """Prepare a sweep. `on_change` is called once per changed input of stored results."""
         self.complete = False
         """Whether the last `run` finished without being interrupted."""
+        self.deadline: float | None = None
+        """The `time.monotonic` after which no case starts. Running cases still finish.
+
+        The time to look up stored results is added, so that a resumed sweep gets further.
+        """
+        self.timed_out = False
+        """Whether only the deadline kept the last `run` from finishing."""
+        self._is_stopped = False
         self._experiment = experiment
         self._journal = journal
         self._pool = pool
@@ -137,6 +147,10 @@ class Sweep(Generic[Case, Result]):
         """The output folder, which contains the journal."""
         return self._journal.folder
 
+    def stop(self) -> None:
+        """Return only stored results from now on, since an interrupted pool cannot be reused."""
+        self._is_stopped = True
+
     def run(
         self, cases: Iterable[Case], on_result: Callable[[Case, Result], object]
     ) -> list[Result]:
@@ -146,17 +160,25 @@ class Sweep(Generic[Case, Result]):
         """
         results: dict[int, Result] = {}
         running: dict[int, tuple[Case, str]] = {}
+        is_cut = False
 
         def pending() -> Iterator[tuple[int, Case]]:
+            nonlocal is_cut
+            since = monotonic()
             for number, case in enumerate(cases):
                 key = self._experiment.key(case)
-                stored = self._stored(case, key)
-                if stored is None:
-                    running[number] = case, key
-                    yield number, case
-                else:
+                if (stored := self._stored(case, key)) is not None:
                     results[number] = stored
                     on_result(case, stored)
+                    if self.deadline is not None and since < self.deadline:
+                        self.deadline += monotonic() - since
+                elif self.deadline is not None and monotonic() >= self.deadline:
+                    is_cut = True
+                    return
+                else:
+                    running[number] = case, key
+                    yield number, case
+                since = monotonic()
 
         def finish(done: FinishedCase[Result]) -> None:
             number, result, inputs = done
@@ -172,7 +194,11 @@ class Sweep(Generic[Case, Result]):
             number, case = numbered_case
             return number, self._experiment.lost(case, error), None
 
-        _, self.complete = self._pool.run_tasks(pending(), finish, lost)
+        if self._is_stopped:
+            drained = next(pending(), None) is None
+        else:
+            _, drained = self._pool.run_tasks(pending(), finish, lost)
+        self.complete, self.timed_out = drained and not is_cut, drained and is_cut
         return [results[number] for number in sorted(results)]
 
     def _stored(self, case: Case, key: str) -> Result | None:

@@ -6,7 +6,7 @@ search requests the same runs again, which the journal supplies.
 """
 
 from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from typing import TypeVar
 
 from decmesh.tolerance.faults import Plan
@@ -91,10 +91,11 @@ def together(searches: Iterable[Search[None]]) -> Search[None]:
 
 def drive(search: Search[None], run: Callable[[list[Plan]], list[TrialResult]]) -> None:
     """Run a search to its end."""
-    batch = next(search, None)
-    while batch is not None:
-        outcomes = run(batch)
-        try:
-            batch = search.send(outcomes)
-        except StopIteration:
-            batch = None
+    with closing(search):
+        batch = next(search, None)
+        while batch is not None:
+            outcomes = run(batch)
+            try:
+                batch = search.send(outcomes)
+            except StopIteration:
+                batch = None

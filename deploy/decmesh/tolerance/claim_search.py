@@ -1,17 +1,18 @@
-"""The test of claims: first the runs that confirm each, then random runs within them.
+"""The test of claims: a first pass over all, the runs that confirm each, then random runs.
 
 A claim holds only if all its required runs were possible, fitted the budget and passed, none of
 them only in exact rest. The first failure decides a claim, which then gets no more runs.
 """
 
-from collections.abc import Iterable
-from itertools import islice
+from collections.abc import Callable, Iterable
+from itertools import islice, zip_longest
 from random import Random
 
 from decmesh.tolerance.budget import Budget, Search
 from decmesh.tolerance.claim_spaces import ClaimSpace
 from decmesh.tolerance.claims import Claim
 from decmesh.tolerance.faults import Plan
+from decmesh.tolerance.first_pass import first_plans
 from decmesh.tolerance.results import ClaimStatus
 from decmesh.tolerance.start_times import StartTimes
 
@@ -34,6 +35,8 @@ class ClaimTest:
         self.failures: list[Plan] = []
         self.rested: set[Plan] = set()
         """The plans that passed only in exact rest."""
+        self.requested: list[Plan] = []
+        """The plans whose outcomes are still to be collected."""
 
     @property
     def status(self) -> ClaimStatus:
@@ -45,21 +48,36 @@ class ClaimTest:
 
     def confirm(self, budget: Budget) -> Search[None]:
         """Run the required plans, up to the first failure or the end of the budget."""
-        size = FIRST_BATCH
+        size, done = FIRST_BATCH, set(self.plans)
+        remaining = (plan for plan in self.required if plan not in done)
         with budget.until():
-            while not self.failures and (batch := self.required[len(self.plans) :][:size]):
-                yield from self.run(batch, budget)
+            while not self.failures and (batch := list(islice(remaining, size))):
+                yield from _run({self: batch}, budget)
                 size = min(2 * size, BATCH_MAX)
 
-    def run(self, plans: list[Plan], budget: Budget) -> Search[None]:
-        """Run plans. Raises `BudgetSpentError` after those that fit."""
-        try:
-            yield from budget.failing(plans)
-        finally:
-            done = [plan for plan in plans if plan in budget.outcomes]
-            self.plans += done
-            self.failures += [plan for plan in done if budget.outcomes[plan].failed]
-            self.rested.update(plan for plan in done if budget.outcomes[plan].rested)
+    def first_rounds(self, times: StartTimes) -> list[list[Plan]]:
+        """Return the batches of the first pass, each with at most one plan per target."""
+        chosen = first_plans(filter(self.space.is_at_limit, self.required), times)
+        return [list(filter(None, plans)) for plans in zip_longest(*chosen)]
+
+    def collect(self, budget: Budget) -> None:
+        """Record those of the requested plans that have an outcome."""
+        done = [plan for plan in self.requested if plan in budget.outcomes]
+        self.failures += [plan for plan in done if budget.outcomes[plan].failed]
+        self.rested.update(plan for plan in done if budget.outcomes[plan].rested)
+        self.requested = [plan for plan in self.requested if plan not in budget.outcomes]
+        self.plans += done
+
+
+def _run(batches: dict[ClaimTest, list[Plan]], budget: Budget) -> Search[None]:
+    """Run the plans of some claims together. Raises `BudgetSpentError` after those that fit."""
+    for test, plans in batches.items():
+        test.requested = plans
+    try:
+        yield from budget.failing(plan for plans in batches.values() for plan in plans)
+    finally:
+        for test in batches:
+            test.collect(budget)
 
 
 def runs_to_confirm(tests: Iterable[ClaimTest]) -> int:
@@ -68,11 +86,31 @@ def runs_to_confirm(tests: Iterable[ClaimTest]) -> int:
 
 
 def search_claims(
-    tests: list[ClaimTest], budget: Budget, times: StartTimes, seed: int, *, spend_all: bool
+    tests: list[ClaimTest],
+    budget: Budget,
+    times: StartTimes,
+    seed: int,
+    *,
+    spend_all: bool,
+    on_decided: Callable[[ClaimTest], object] = lambda _test: None,
 ) -> Search[None]:
-    """Test claims, the cheapest first, so that a small budget confirms as many as it can."""
-    for test in sorted(tests, key=lambda test: len(test.required)):
+    """Test claims, the cheapest first, so that a small budget confirms as many as it can.
+
+    `on_decided` receives a claim that gets no more runs while the search may go on.
+    """
+    ordered = sorted(tests, key=lambda test: len(test.required))
+    with budget.until():
+        for plans in zip_longest(*(test.first_rounds(times) for test in ordered)):
+            pairs = zip(ordered, plans, strict=True)
+            batches = {test: batch for test, batch in pairs if batch and not test.failures}
+            yield from _run(batches, budget)
+            for test in batches:
+                if test.failures:
+                    on_decided(test)
+    for test in [test for test in ordered if not test.failures]:
         yield from test.confirm(budget)
+        if test.failures or not spend_all:
+            on_decided(test)
     random = Random(seed)  # noqa: S311 - seeded search
     remaining = list(tests) if spend_all else []
     with budget.until():
@@ -80,7 +118,7 @@ def search_claims(
             size = min(max(budget.left // len(remaining), 1), BATCH_MAX)
             for test in list(remaining):
                 if plans := _new_plans(test.space, budget, times, random, size):
-                    yield from test.run(plans, budget)
+                    yield from _run({test: plans}, budget)
                 else:
                     remaining.remove(test)
 

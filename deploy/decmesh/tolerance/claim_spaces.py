@@ -78,6 +78,10 @@ class ImpairmentSpace:
         share = 1.0 if random.getrandbits(1) else 1.0 - random.random()
         return self._plan(share, random.randrange(1000, 2**31))
 
+    def is_at_limit(self, plan: Plan) -> bool:
+        """Return whether a plan of this space has the highest severity."""
+        return plan.impairments[0].level == self.limit
+
     def missing_targets(self, _plans: list[Plan]) -> list[str]:
         """Return no target, because such a fault is always possible."""
         return []
@@ -108,6 +112,12 @@ class TimedSpace:
         severity = random.choice((1.0, 1.0 - random.random(), (1.0 - random.random()) ** 3))
         start_tick = times.quantile(random.random())
         return self._plan(target, random.choice(_variants(target)), severity, random, start_tick)
+
+    def is_at_limit(self, plan: Plan) -> bool:
+        """Return whether a plan of this space has the highest severity."""
+        (fault,) = plan.faults
+        has_size = fault.lasting or fault.target.kind == "push"
+        return (abs(fault.amount) if has_size else fault.ticks) == self.limit
 
     def missing_targets(self, plans: list[Plan]) -> list[str]:
         """Return the targets for which none of the plans has a fault at the limit."""

@@ -5,7 +5,7 @@ with the least margin for as long as that reduces the margin. Random sampling dr
 uniformly instead, and so measures the share of plans that fail.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from itertools import filterfalse, islice
 from random import Random
@@ -14,6 +14,7 @@ from decmesh.tolerance.budget import Budget, BudgetSpentError, Search, together
 from decmesh.tolerance.faults import Plan, Target
 from decmesh.tolerance.plan_space import PlanSpace
 from decmesh.tolerance.shrinking import Shrinker
+from decmesh.tolerance.trial import TrialResult
 
 BATCH = 4
 """Plans per step. It is fixed, so that the result does not depend on the number of workers."""
@@ -65,6 +66,14 @@ class CombinationSearch:
         for first in range(0, len(failures), BATCH):
             yield from self._shrink(failures[first : first + BATCH])
 
+    def adopt(self, outcomes: Mapping[Plan, TrialResult]) -> None:
+        """After a stop, add the outcomes that the search has not received, without shrinking."""
+        self.budget.outcomes.update(outcomes)
+        self.plans = [plan for plan in self.plans if plan in self.budget.outcomes]
+        for plan in self.budget.failures:
+            if not self._is_known(plan):
+                self._shrinkers.append(Shrinker(plan, self.budget))
+
     def _climb(self) -> Search[None]:
         """Reduce the margin of extreme plans until one fails, or progress stops."""
         draw: Callable[[Random], Plan] = partial(self._space.draw, extreme=True)
@@ -105,8 +114,8 @@ class CombinationSearch:
             for plan in plans
             if self.budget.outcomes[plan].failed and not self._is_known(plan)
         ]
-        yield from together(shrinker.run() for shrinker in shrinkers)
         self._shrinkers += shrinkers
+        yield from together(shrinker.run() for shrinker in shrinkers)
 
     def _is_known(self, plan: Plan) -> bool:
         """Return whether a plan hits all targets of a finding."""

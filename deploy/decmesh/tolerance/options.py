@@ -1,7 +1,8 @@
 """The options of a stress test, and the division of its run budget."""
 
-from math import isfinite
+from math import inf, isfinite
 from numbers import Integral, Real
+from time import monotonic
 from typing import Literal, NamedTuple, get_args
 
 from decmesh.failure import FailedError
@@ -105,6 +106,15 @@ class StressOptions(NamedTuple):
             raise _invalid("--only cannot be combined with --faults, --push or --random; remove it")
         if self.faults == 0 and self.push_n is None:
             raise _invalid("--faults 0 leaves nothing to search; add --push, e.g. --push 30N")
+
+
+def deadline_after(time_s: float | None) -> float | None:
+    """Return the `Sweep.deadline` of a time limit that starts now. Raises `FailedError`."""
+    if time_s is None:
+        return None
+    if isinstance(time_s, bool) or not (isinstance(time_s, int | float) and 0 < time_s < inf):
+        raise _invalid(f"--time {time_s!r:.40} is invalid; use a duration above 0, e.g. 30s")
+    return monotonic() + time_s
 
 
 class Shares(NamedTuple):

@@ -80,7 +80,7 @@ class OutageSearch:
         """Search until the budget is spent or an outage of one tick has failed."""
         budget = self.budget
         with budget.until():
-            yield from self._failing(self._covering(ceil(budget.runs / 2)))
+            yield from budget.failing(self.covering())
             failures = sorted((plan.faults[0] for plan in budget.failures), key=self._lead_ticks)
             for fault in failures[:1]:
                 yield from self._narrow(fault)
@@ -119,8 +119,9 @@ class OutageSearch:
         plans = yield from self.budget.failing(Plan((fault,)) for fault in faults)
         return [plan.faults[0] for plan in plans]
 
-    def _covering(self, count_max: int) -> list[Fault]:
-        """Return the outages of stage 1. Too few runs leave evenly spread gaps."""
+    def covering(self) -> list[Plan]:
+        """Draw the possible outages of stage 1. Too few runs leave evenly spread gaps."""
+        count_max = ceil(self.budget.runs / 2)
         ticks, longest = self._times.ticks, self._longest_ticks
         tiles = min(ceil(ticks / ceil(longest * (1.0 - OVERLAP))), count_max)
         faults = [
@@ -134,7 +135,7 @@ class OutageSearch:
         ]
         for start, fault_type in zip(starts, cycle(self._types[1:] or self._types), strict=False):
             faults.append(Fault(self.target, start, longest, fault_type))
-        return faults[:count_max]
+        return list(filter(self.budget.permits, (Plan((f,)) for f in faults[:count_max])))
 
     def _compare(self, failures: list[Fault]) -> Search[None]:
         """Find out whether the time of another failure is more critical than the best so far."""

@@ -1,13 +1,14 @@
 """The steps that the command and `decmesh.stress` share: input check, progress and files."""
 
 import json
+from collections.abc import Callable
 from pathlib import Path
 
 from decmesh.atomic_file import atomic_text
 from decmesh.failure import writing
 from decmesh.progress import progress
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.results import StressResult
+from decmesh.tolerance.results import ClaimResult, Failure, StressResult
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trial import Trial, TrialResult
 from protocol.process.scenario_loader import is_resolved
@@ -29,7 +30,14 @@ def folder_name(test: StressTest) -> str:
     return f"stress-{test.scenario.name}"
 
 
-def run_with_progress(test: StressTest, sweep: Sweep[Trial, TrialResult]) -> StressResult:
+def run_with_progress(
+    test: StressTest,
+    sweep: Sweep[Trial, TrialResult],
+    *,
+    on_failure: Callable[[Failure], object] = lambda _failure: None,
+    on_claim: Callable[[ClaimResult], object] = lambda _claim: None,
+    deadline: float | None = None,
+) -> StressResult:
     """Run a test as `StressTest.run` does, with a progress bar.
 
     An earlier test's results are removed first, because the findings that they name are replaced.
@@ -38,7 +46,9 @@ def run_with_progress(test: StressTest, sweep: Sweep[Trial, TrialResult]) -> Str
         with writing(sweep.folder / name):
             (sweep.folder / name).unlink(missing_ok=True)
     with progress(folder_name(test), test.shares.total) as advance:
-        return test.run(sweep, lambda: advance(1))
+        return test.run(
+            sweep, lambda: advance(1), on_failure=on_failure, on_claim=on_claim, deadline=deadline
+        )
 
 
 def write_results(result: StressResult) -> list[Path]:

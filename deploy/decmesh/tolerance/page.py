@@ -1,9 +1,7 @@
 """The HTML page of a stress test."""
 
-from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import TypeVar
 
 from matplotlib import style
 from matplotlib.figure import Figure as Drawing
@@ -24,11 +22,9 @@ from decmesh.report.page import (
 )
 from decmesh.tolerance import charts, claim_text, result_text
 from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
-from decmesh.tolerance.trial import REQUIREMENT
 from protocol.counts import counted
 from protocol.version import RELEASE
 
-Failure = TypeVar("Failure", Finding, ToleranceRow)
 NO_BREAK = "\N{NO-BREAK SPACE}"
 TWO_LEGS = (
     "The robot has two legs, and a fault of a link, board, sensor or motor hits only that part."
@@ -37,7 +33,6 @@ TWO_LEGS = (
 
 def stress_page(result: StressResult) -> Page:
     """Compose the page and draw its figures."""
-    result = _with_named_requirements(result)
     with style.context(["default", STYLE]):
         sections = [
             Section(anchor, title, blocks)
@@ -67,43 +62,9 @@ def stress_page(result: StressResult) -> Page:
     )
 
 
-def _named(failure: Failure) -> Failure:
-    """Replace the kind `requirement` by the requirements that were violated."""
-    names = [f"{REQUIREMENT} {text}" for text in failure.requirements] or [REQUIREMENT]
-    kinds = [name for kind in failure.kinds for name in (names if kind == REQUIREMENT else [kind])]
-    return failure._replace(kinds=kinds)
-
-
-def _with_named_requirements(result: StressResult) -> StressResult:
-    loss, bursts = (
-        part and part._replace(finding=part.finding and _named(part.finding))
-        for part in (result.loss, result.bursts)
-    )
-    search = result.search
-    return result._replace(
-        baseline=result.baseline and _named(result.baseline),
-        tolerance=[_named(row) for row in result.tolerance],
-        loss=loss,
-        bursts=bursts,
-        search=search and search._replace(findings=[_named(one) for one in search.findings]),
-        claims=[one._replace(finding=one.finding and _named(one.finding)) for one in result.claims],
-    )
-
-
 def _with_violations(opening: Opening, result: StressResult) -> Opening:
     """Add a line for each requirement that added faults have violated."""
-    failures: list[Finding | ToleranceRow | None] = [
-        *result.tolerance,
-        *(part.finding for part in (result.loss, result.bursts) if part),
-        *(result.search.findings if result.search else ()),
-        *(claim.finding for claim in result.claims),
-    ]
-    counts = Counter(text for failure in failures if failure for text in failure.requirements)
-    lines = [
-        f"Requirement {text} is violated in {counted(count, 'finding')}."
-        for text, count in counts.most_common()
-    ]
-    return replace(opening, warnings=[*opening.warnings, *lines])
+    return replace(opening, warnings=[*opening.warnings, *result_text.violations(result)])
 
 
 def _opening(result: StressResult) -> Opening:
@@ -115,6 +76,10 @@ def _opening(result: StressResult) -> Opening:
     if (late := result.late_baseline) is not None:
         verdict, origin = "Falls without added faults", "after the end of the scenario"
         return Opening("", "failure", verdict, origin, late.messages, headlines)
+    if not result.complete:
+        found = result.has_findings or result.other_findings
+        verdict = "Unfinished, with failures" if found else "Unfinished"
+        return Opening("", "caution", verdict, f"after {runs}", [result_text.UNFINISHED], headlines)
     if result.claims:
         severity: Severity = "caution" if result.notes else "good"
         verdict = claim_text.claims_summary(result)
@@ -218,7 +183,7 @@ def _failing_cells(row: ToleranceRow) -> tuple[str, ...]:
         result_text.duration(row.fails_at_s),
         f"{row.start_s:.9g} s",
         result_text.row_type(row),
-        ", ".join(row.kinds),
+        result_text.named_kinds(row),
         f"{row.runs:,}",
         row.scenario.name,
     )

@@ -1,5 +1,6 @@
 """The results of a stress test in words, shared by the terminal, the page and the JUnit file."""
 
+from collections import Counter
 from collections.abc import Iterator
 from math import ceil, floor
 from pathlib import Path
@@ -7,7 +8,15 @@ from shlex import quote
 
 from decmesh.tolerance.faults import row_label
 from decmesh.tolerance.loss import CONFIDENCE, FAILURE_PROBABILITY, RATES, LossPoint
-from decmesh.tolerance.results import Finding, LossResult, SearchResult, StressResult, ToleranceRow
+from decmesh.tolerance.results import (
+    Failure,
+    Finding,
+    LossResult,
+    SearchResult,
+    StressResult,
+    ToleranceRow,
+)
+from decmesh.tolerance.trial import REQUIREMENT
 from protocol.counts import counted
 
 LOSS_HEADER = ("loss", "runs", "failed", "95 % interval")
@@ -25,6 +34,10 @@ NOTHING_TESTED = "--strict fails, because no run with a fault that it judges was
 ONE_LEG = (
     "These verdicts assume that both legs fail alike. To test faults in one leg, add"
     " --set body.legs=2, or import the robot with --legs 2."
+)
+UNFINISHED = (
+    "The test was stopped before its end. It can have missed failures and shorter outages, and"
+    " its shares of failing runs are provisional."
 )
 LIVE = "Add --live to watch it in a browser."
 
@@ -87,7 +100,7 @@ def table_notes(result: StressResult) -> Iterator[str]:
         fewest = "" if runs[0] == runs[-1] else f"{runs[0]:,} to "
         yield (
             f"Each failing row had {fewest}{counted(runs[-1], 'run')}."
-            " More --runs may find shorter outages."
+            f"{' More --runs may find shorter outages.' * result.complete}"
         )
     if any(row.fault == "one-way" for row in rows):
         yield ONE_WAY
@@ -95,10 +108,11 @@ def table_notes(result: StressResult) -> Iterator[str]:
         yield FLAP
     if partial := [row for row in rows if row.coverage < 1.0]:
         lowest = _coverage(min(partial, key=lambda row: row.coverage))
+        remedy = "More --runs raise" if result.complete else "Resuming the test raises"
         yield (
             "Coverage is the share of the scenario that lay within a tested outage. It is"
             f" incomplete for {len(partial)} of {counted(len(rows), 'row')} (lowest: {lowest})."
-            " More --runs raise it, unless a board is absent for part of the scenario"
+            f" {remedy} it, unless a board is absent for part of the scenario"
             f"{f' or {AT_REST}' * any(row.rested for row in partial)}."
         )
 
@@ -197,9 +211,35 @@ def search_margin(search: SearchResult, legs: int = 1) -> Iterator[str]:
         yield f"The closest plan used {used} of a limit: {limits}, or a requirement."
 
 
+def named_kinds(failure: Failure | Finding | ToleranceRow) -> str:
+    """List the kinds of a failure, with the text of each violated requirement."""
+    names = ", ".join(f"{REQUIREMENT} {text}" for text in failure.requirements) or REQUIREMENT
+    return ", ".join(names if kind == REQUIREMENT else kind for kind in failure.kinds)
+
+
 def failure_kinds(finding: Finding) -> str:
     """List the kinds of a finding's failure, and mark it if its shrinking was not finished."""
-    return ", ".join(finding.kinds) + (" (not fully shrunk)" if finding.minimal is False else "")
+    return named_kinds(finding) + (" (not fully shrunk)" if finding.minimal is False else "")
+
+
+def found_line(failure: Failure) -> str:
+    """Report a failure while the test goes on."""
+    return f"found: {'; '.join(failure.faults)}: {named_kinds(failure)}"
+
+
+def violations(result: StressResult) -> list[str]:
+    """Return a line for each requirement that added faults have violated."""
+    failures: list[Finding | ToleranceRow | None] = [
+        *result.tolerance,
+        *(part.finding for part in (result.loss, result.bursts) if part),
+        *(result.search.findings if result.search else ()),
+        *(claim.finding for claim in result.claims),
+    ]
+    counts = Counter(text for failure in failures if failure for text in failure.requirements)
+    return [
+        f"Requirement {text} is violated in {counted(count, 'finding')}."
+        for text, count in counts.most_common()
+    ]
 
 
 def first_finding(result: StressResult) -> Path | None:

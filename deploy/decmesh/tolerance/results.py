@@ -11,6 +11,14 @@ from decmesh.tolerance.loss import LossPoint
 ClaimStatus = Literal["holds", "fails", "unconfirmed"]
 
 
+class Failure(NamedTuple):
+    """A failing run of a test in progress, with the fields of `Finding`."""
+
+    faults: list[str]
+    kinds: list[str]
+    requirements: Sequence[str]
+
+
 class Finding(NamedTuple):
     """A failing run, saved as a scenario file."""
 
@@ -123,6 +131,14 @@ class ClaimResult(NamedTuple):
     """The targets that can never have a fault at the limit, e.g. because a board is absent."""
     rested: int = 0
     """The runs that do not count, because the robot rested exactly."""
+    tested_limit: float | None = None
+    """`limit`, with a time rounded down to whole ticks; None if no run at the limit counts."""
+    elections: int = 0
+    """The number of elections in all runs that count."""
+    failed_elections: int = 0
+    """The number of those that failed."""
+    complete: bool = True
+    """False if the test was stopped before this claim was decided."""
 
 
 class SearchResult(NamedTuple):
@@ -190,6 +206,8 @@ class StressResult(NamedTuple):
     """1: the verdicts assume that both legs fail alike. The JSON has this key only if it is 2."""
     late_baseline: Finding | None = None
     """A fall without added faults after the end of the scenario, in which case no claim holds."""
+    complete: bool = True
+    """False if the time limit or Ctrl-C stopped the test. The results are then provisional."""
 
     @property
     def has_findings(self) -> bool:
@@ -222,8 +240,8 @@ class StressResult(NamedTuple):
 
     @property
     def claims_hold(self) -> bool:
-        """Whether claims were given, and all of them were confirmed."""
-        return bool(self.claims) and all(claim.status == "holds" for claim in self.claims)
+        """Whether claims were given, and a finished test confirmed all of them."""
+        return self.complete and {claim.status for claim in self.claims} == {"holds"}
 
     def as_json(self) -> dict[str, Any]:
         """Return the result as plain JSON values."""

@@ -48,6 +48,7 @@ class StartTimes:
         self.ticks = ticks
         self.event_ticks = sorted({tick for tick in event_ticks if tick < ticks})
         speeds = np.array(motion or [0.0])
+        self._travelled = np.concatenate([[0.0], np.cumsum(speeds)])
         events = np.zeros(len(speeds))
         for tick in self.event_ticks:
             first = tick * len(speeds) // ticks
@@ -57,6 +58,12 @@ class StartTimes:
             if values.any():
                 weights += share * values / values.sum()
         self._cumulative = np.concatenate([[0.0], np.cumsum(weights) / weights.sum()])
+
+    def motion(self, start_tick: int, end_tick: int) -> float:
+        """Return how far the joints move between two ticks, in an arbitrary unit."""
+        edges = np.linspace(0, self.ticks, len(self._travelled))
+        before, after = np.interp([start_tick, end_tick], edges, self._travelled)
+        return round(float(after - before), 9)  # Rounding noise must not break ties.
 
     def quantile(self, fraction: float) -> int:
         """Return the tick before which this fraction of the start times lies."""

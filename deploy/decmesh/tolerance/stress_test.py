@@ -1,19 +1,21 @@
 """A stress test: check the scenario without faults, then run the requested searches."""
 
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.sweep.runner import Sweep
-from decmesh.tolerance.budget import Budget, drive, together
+from decmesh.tolerance.budget import Budget, drive
 from decmesh.tolerance.claim_search import ClaimTest, runs_to_confirm, search_claims
 from decmesh.tolerance.claim_spaces import claim_space
+from decmesh.tolerance.claim_verdicts import ClaimVerdicts
 from decmesh.tolerance.combinations import CombinationSearch
+from decmesh.tolerance.execution import Execution
 from decmesh.tolerance.faults import (
     BASIC_KINDS,
     Plan,
-    Target,
     further_targets,
     link_targets,
     outage_targets,
@@ -21,29 +23,24 @@ from decmesh.tolerance.faults import (
     push_ticks,
     seconds,
 )
-from decmesh.tolerance.finding_files import Findings
 from decmesh.tolerance.finding_folder import FindingFolder
-from decmesh.tolerance.loss import RATES, LossSearch
+from decmesh.tolerance.limit_search import LimitSearch
+from decmesh.tolerance.loss import RATES
 from decmesh.tolerance.options import (
     BASELINE_RUNS,
     EARLY_SHARE,
     Shares,
     StressOptions,
-    divide_rest,
     divide_runs,
 )
-from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.plan_space import PlanSpace, Push
-from decmesh.tolerance.results import ClaimResult, Finding, StressResult
+from decmesh.tolerance.results import ClaimResult, Failure, SearchResult, StressResult
 from decmesh.tolerance.row_selection import selected_rows
-from decmesh.tolerance.runner import PlanRunner
 from decmesh.tolerance.start_times import EARLY_RUNS, EARLY_S, StartTimes
 from decmesh.tolerance.subject import Subject
 from decmesh.tolerance.trial import Trial, TrialResult
 from decmesh.tolerance.untested import LINKS, FaultType, plan_types, target_types, untested_faults
 from protocol.robot.scenario import ScenarioError, lockstep_overrides
-
-Runner = Callable[[list[Plan]], list[TrialResult]]
 
 
 class StressTest:
@@ -85,36 +82,67 @@ class StressTest:
                 options, len(self._targets), rates, len(self._further), legs=len(scenario.legs)
             )
         check_emulation(scenario)
-        self.runs = 0
-        """The number of runs that have finished."""
         self._early_runs = EARLY_SHARE
+        self.interruption: BaseException | None = None
+        """The stop request that ended `run`. The caller raises it after writing the result."""
 
     @property
     def has_basic_rows(self) -> bool:
         """Whether the selected rows include one that `--strict` judges."""
         return bool(self._targets)
 
-    def run(self, sweep: Sweep[Trial, TrialResult], on_run: Callable[[], object]) -> StressResult:
-        """Run the test, and write its findings to the sweep's folder.
+    def run(
+        self,
+        sweep: Sweep[Trial, TrialResult],
+        on_run: Callable[[], object],
+        *,
+        on_failure: Callable[[Failure], object] = lambda _failure: None,
+        on_claim: Callable[[ClaimResult], object] = lambda _claim: None,
+        deadline: float | None = None,
+        folder: FindingFolder | None = None,
+    ) -> StressResult:
+        """Run the test, and write its findings to `folder`, by default in that of the sweep.
 
-        Raises `StoppedError` if it is interrupted, or `FailedError` if a file cannot be written.
+        `on_failure` receives the first failure of each target, and `on_claim` the result of each
+        claim, as soon as they are known. After the `deadline` (see `Sweep`) or an `interruption`,
+        the result is incomplete. Raises `FailedError` if a file cannot be written.
         """
+        if deadline is not None:
+            sweep.deadline = deadline
+        folder = folder or FindingFolder(sweep.folder, self.subject.file)
+        execution = Execution(self.subject, sweep, folder, self.options.allow, on_run, on_failure)
+        result, baseline = self._empty_result(sweep.folder), None
+        with execution.until_stopped():
+            baseline = execution.runner.run_fault_free()
+        if baseline is None or baseline.failed:
+            claims = [
+                ClaimResult(text, kind, limit, "unconfirmed", complete=baseline is not None)
+                for kind, limit, text in self.options.claims
+            ]
+            finding = baseline and execution.findings.save("no-fault", Plan(), baseline)
+            result = result._replace(baseline=finding, claims=claims)
+            for claim in claims:
+                on_claim(claim)
+        else:
+            times = self.subject.start_times(baseline.motion)
+            if self.options.claims:
+                result = result._replace(claims=self._test_claims(times, execution, on_claim))
+            elif self.options.combines:
+                result = result._replace(search=self._search_combinations(times, execution))
+            else:
+                result = self._with_limits(result, times, execution)
+            result = self._with_limitations(result, execution)
+        self.interruption = execution.interruption
+        return result._replace(runs=execution.runs, complete=not execution.is_stopped)
+
+    def _empty_result(self, folder: Path) -> StressResult:
         subject = self.subject
-
-        def count_run() -> None:
-            self.runs += 1
-            on_run()
-
-        runner = PlanRunner(subject, sweep, self.options.allow, count_run)
-        baseline = runner.run_fault_free()
-        folder = FindingFolder(sweep.folder, subject.file)
-        findings = Findings(subject, folder, runner.with_late_effects)
-        result = StressResult(
+        return StressResult(
             scenario=self.scenario.name,
-            folder=sweep.folder,
+            folder=folder,
             duration_s=seconds(subject.ticks, subject.tick_s),
             longest_s=seconds(subject.longest_ticks, subject.tick_s),
-            runs=self.runs,
+            runs=0,
             baseline=None,
             tolerance=[],
             loss=None,
@@ -123,80 +151,59 @@ class StressTest:
             untested=[],
             legs=len(self.scenario.legs),
         )
-        if baseline.failed:
-            return result._replace(
-                baseline=findings.save("no-fault", Plan(), baseline),
-                claims=[
-                    ClaimResult(text, kind, limit, "unconfirmed")
-                    for kind, limit, text in self.options.claims
-                ],
-            )
-        times = subject.start_times(baseline.motion)
-        if self.options.claims:
-            result = result._replace(claims=self._test_claims(times, runner.run, findings))
-        elif self.options.combines:
-            search = self._search_combinations(times, runner.run)
-            result = result._replace(search=findings.combinations(search, self.options))
-        else:
-            outages, loss, bursts = self._search_limits(times, runner.run)
-            result = result._replace(
-                tolerance=findings.table(outages),
-                loss=findings.loss(loss) if loss.budget.runs else None,
-                bursts=findings.loss(bursts) if bursts.budget.runs else None,
-            )
-        if (fall := runner.late_fall()) is not None:
-            result = _with_late_baseline(result, findings.save("no-fault", Plan(), fall))
-        return self._with_limitations(result, runner, folder)
 
-    def _with_limitations(
-        self, result: StressResult, runner: PlanRunner, folder: FindingFolder
-    ) -> StressResult:
-        budget_notes, searched = _budget_notes(result, self.options), self._searched_types()
+    def _with_limitations(self, result: StressResult, execution: Execution) -> StressResult:
+        runner, fall = execution.runner, None
+        with execution.until_stopped():
+            fall = runner.late_fall()
+        notes = list(runner.notes())
+        if not execution.is_stopped:  # Otherwise, a larger budget is the wrong advice.
+            notes += [*_budget_notes(result, self.options), *self._share_notes()]
+        counted = [plan for plan, outcome in execution.outcomes.items() if not outcome.rested]
+        searched = self._searched_types()
         return result._replace(
-            runs=self.runs,
-            notes=[*runner.notes(), *budget_notes, *self._share_notes(), *folder.notes()],
-            untested=untested_faults(self.scenario, searched, runner.plans, runner.rested_plans),
+            late_baseline=fall and execution.findings.save("no-fault", Plan(), fall),
+            notes=[*notes, *execution.folder.notes()],
+            untested=untested_faults(self.scenario, searched, counted, runner.rested_plans),
         )
 
-    def _search_limits(
-        self, times: StartTimes, run_plans: Runner
-    ) -> tuple[list[OutageSearch], LossSearch, LossSearch]:
-        subject, shares = self.subject, self.shares
-
-        def rows(targets: list[Target], budgets: tuple[int, ...]) -> list[OutageSearch]:
-            longest, seed = subject.longest_ticks, self.scenario.run.seed
-            return [
-                OutageSearch(target, times, longest, Budget(runs, subject.permits), seed)
-                for target, runs in zip(targets, budgets, strict=False)
-            ]
-
-        basic, loss = rows(self._targets, shares.targets), LossSearch(Budget(shares.loss))
-        drive(together([*(row.run() for row in basic), loss.run()]), run_plans)
-        rest = divide_rest(shares, shares.total - self.runs, len(self._further), len(RATES))
-        further = rows(self._further, rest.further)
-        bursts = LossSearch(Budget(rest.bursts), bursts=True)
-        drive(together([*(row.run() for row in further), bursts.run()]), run_plans)
-        outages, self._early_runs = [*basic, *further], rest.early
-        if rest.early:
-            early = (row.search_early_starts(subject.early_ticks, rest.early) for row in outages)
-            drive(together(early), run_plans)
-        return outages, loss, bursts
+    def _with_limits(
+        self, result: StressResult, times: StartTimes, execution: Execution
+    ) -> StressResult:
+        search = LimitSearch(self.subject, times, self.shares, self._targets, self._further)
+        with execution.until_stopped():
+            drive(search.run(), execution.run_once)
+        if execution.is_stopped:
+            search.adopt(execution.outcomes)
+        self._early_runs, findings = search.rest.early, execution.findings
+        return result._replace(
+            tolerance=findings.table(search.rows),
+            loss=findings.loss(search.loss) if search.loss.budget.runs else None,
+            bursts=findings.loss(search.bursts) if search.bursts.budget.runs else None,
+        )
 
     def _claim_tests(self) -> list[ClaimTest]:
         return [ClaimTest(claim, claim_space(claim, self.subject)) for claim in self.options.claims]
 
     def _test_claims(
-        self, times: StartTimes, run_plans: Runner, findings: Findings
+        self, times: StartTimes, execution: Execution, on_claim: Callable[[ClaimResult], object]
     ) -> list[ClaimResult]:
         if not self.subject.extends:  # Fewer faults are possible than the budget has assumed.
             self._claims = self._claim_tests()
         tests, given = self._claims, self.options.runs is not None
         runs = self.shares.total - BASELINE_RUNS if given else runs_to_confirm(tests)
         budget, seed = Budget(runs, self.subject.permits), self.scenario.run.seed
-        drive(search_claims(tests, budget, times, seed, spend_all=given), run_plans)
-        return [findings.claim(test, budget) for test in tests]
+        verdicts = ClaimVerdicts(budget, execution, self.subject.tick_s, on_claim)
+        decide = verdicts.decide
+        with execution.until_stopped():
+            search = search_claims(tests, budget, times, seed, spend_all=given, on_decided=decide)
+            drive(search, execution.run)
+        budget.outcomes.update(execution.outcomes)
+        for test in tests:
+            test.collect(budget)
+        return list(map(decide, tests))
 
-    def _search_combinations(self, times: StartTimes, run_plans: Runner) -> CombinationSearch:
+    def _search_combinations(self, times: StartTimes, execution: Execution) -> SearchResult | None:
         subject, options = self.subject, self.options
         space = PlanSpace(
             self._targets,
@@ -209,8 +216,14 @@ class StressTest:
         )
         budget = Budget(self.shares.search, subject.permits)
         search = CombinationSearch(space, budget, self.scenario.run.seed)
-        drive(search.sample(options.random) if options.random else search.guided(), run_plans)
-        return search
+        batches = search.sample(options.random) if options.random else search.guided()
+        with execution.until_stopped():
+            drive(batches, execution.run)
+        if execution.is_stopped:
+            search.adopt(execution.outcomes)
+            if not search.plans:
+                return None
+        return execution.findings.combinations(search, options)
 
     def _searched_types(self) -> Iterator[FaultType]:
         """Yield the fault types that the options include."""
@@ -255,15 +268,6 @@ class StressTest:
                 "The budget is too small to confirm every claim. Omit --runs, or use at least"
                 f" --runs {BASELINE_RUNS + runs_to_confirm(tests)}."
             )
-
-
-def _with_late_baseline(result: StressResult, fall: Finding) -> StressResult:
-    """Add a later fall of the scenario itself. It would hide one that an added fault causes."""
-    claims = [
-        claim._replace(status="unconfirmed") if claim.status == "holds" else claim
-        for claim in result.claims
-    ]
-    return result._replace(late_baseline=fall, claims=claims)
 
 
 def _budget_notes(result: StressResult, options: StressOptions) -> Iterator[str]:

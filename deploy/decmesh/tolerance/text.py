@@ -23,7 +23,9 @@ Part = Table | Text | str
 def stress_output(result: StressResult) -> Iterator[Part]:
     """Yield the whole output, with a blank line between its sections."""
     runs = counted(result.runs, "run")
-    yield _heading(f"Stress test of {result.scenario}: {runs}")
+    yield _heading(
+        f"Stress test of {result.scenario}: {runs}{', unfinished' * (not result.complete)}"
+    )
     sections = [
         _baseline(result),
         _claims(result),
@@ -33,10 +35,12 @@ def stress_output(result: StressResult) -> Iterator[Part]:
         _loss(result.loss) if result.loss else (),
         _loss(result.bursts) if result.bursts else (),
         _search(result.search, result) if result.search else (),
+        result_text.violations(result),
         _untested(result),
         (f"Note: {note}" for note in result.notes),
         [result_text.ONE_LEG] if result.legs == 1 and result.baseline is None else (),
         _command(result),
+        () if result.complete else [result_text.UNFINISHED],
     ]
     for section in sections:
         if parts := list(section):

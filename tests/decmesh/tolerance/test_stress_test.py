@@ -18,7 +18,6 @@ from decmesh.tolerance.junit import junit_cases
 from decmesh.tolerance.options import StressOptions
 from decmesh.tolerance.stress_test import StressTest
 from decmesh.tolerance.trial import TRIALS, Problem, TrialResult
-from protocol.process.stop_signals import StoppedError
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.sensors import FAULTS
 from tests.decmesh.tolerance.models import ModelPool, Pool
@@ -125,8 +124,7 @@ def test_runs_that_never_recover_are_counted(stress):
 @pytest.mark.slow
 def test_a_resumed_test_repeats_no_run_and_gives_the_same_result(stress):
     whole = stress(runs=14, out="whole", pool=(whole_pool := Pool()))
-    with pytest.raises(StoppedError):
-        stress(runs=14, pool=Pool(runs_max=9))
+    assert not stress(runs=14, pool=Pool(runs_max=9)).complete
     resumed = stress(runs=14, pool=(pool := Pool()))
     assert pool.runs == whole_pool.runs - 9
     assert [row.outages for row in resumed.tolerance] == [row.outages for row in whole.tolerance]

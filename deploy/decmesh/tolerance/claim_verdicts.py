@@ -1,0 +1,51 @@
+"""The result of each claim, which is saved and reported as soon as the claim is decided."""
+
+from collections.abc import Callable
+
+from decmesh.tolerance.budget import Budget
+from decmesh.tolerance.claim_search import ClaimTest
+from decmesh.tolerance.execution import Execution
+from decmesh.tolerance.faults import seconds
+from decmesh.tolerance.results import ClaimResult
+
+
+class ClaimVerdicts:
+    """The final results of claims. Each is passed to `on_claim` once."""
+
+    def __init__(
+        self,
+        budget: Budget,
+        execution: Execution,
+        tick_s: float,
+        on_claim: Callable[[ClaimResult], object],
+    ) -> None:
+        self._budget, self._execution = budget, execution
+        self._tick_s, self._on_claim = tick_s, on_claim
+        self._results: dict[ClaimTest, ClaimResult] = {}
+
+    def decide(self, test: ClaimTest) -> ClaimResult:
+        """Return the result of a claim that gets no more runs."""
+        if test not in self._results:
+            execution = self._execution
+            result = self._with_coverage(execution.findings.claim(test, self._budget), test)
+            with execution.until_stopped():
+                # A later fall of the scenario itself would hide one that an added fault causes.
+                if result.status == "holds" and execution.runner.late_fall() is not None:
+                    result = result._replace(status="unconfirmed")
+            if execution.is_stopped and not test.failures:
+                result = result._replace(status="unconfirmed", complete=False)
+            self._results[test] = result
+            self._on_claim(result)
+        return self._results[test]
+
+    def _with_coverage(self, result: ClaimResult, test: ClaimTest) -> ClaimResult:
+        plans = [plan for plan in test.plans if plan not in test.rested]
+        outcomes = [self._budget.outcomes[plan] for plan in plans]
+        limit = test.space.limit
+        if test.claim.unit in ("duration", "time"):
+            limit = seconds(limit, self._tick_s)
+        return result._replace(
+            tested_limit=limit if any(map(test.space.is_at_limit, plans)) else None,
+            elections=sum(outcome.elections for outcome in outcomes),
+            failed_elections=sum(outcome.failed_elections for outcome in outcomes),
+        )
