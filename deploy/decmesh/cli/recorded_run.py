@@ -1,7 +1,7 @@
 """One run of a command, from its launch to its `summary.json` and `run.mcap`."""
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -35,6 +35,7 @@ from protocol.robot.scenario import Scenario
 if TYPE_CHECKING:
     from decmesh.metrics.results import FinishedRun
 
+OnSummary = Callable[["FinishedRun"], None]
 END_OF_RUN_CODES = {row.code for row in RUN_ENDS}
 """Exit codes with which a plant reports that its run has ended."""
 COMMAND_ERRORS: dict[int, str] = {
@@ -89,9 +90,11 @@ def run_and_record(
     plant_options: Sequence[str] = (),
     gdb: GdbTarget | None = None,
     placement: Placement = ANYWHERE,
+    on_summary: OnSummary | None = None,
 ) -> RunOutcome:
     """Run with a progress bar, then write `summary.json` and `run.mcap` from the spool.
 
+    Unless the run was stopped, `on_summary` receives its analysis before the files are written.
     A stopped run gets these files too. Raises `StoppedError` if it recorded nothing to summarise.
     """
     remember_run(folder)
@@ -118,7 +121,8 @@ def run_and_record(
             _abandon_on_signal(folder)
     if code == ExitCode.STOPPED and bar.tick >= SLOW_TO_SAVE_TICKS:
         log("stopping; saving the run so far (press Ctrl-C to skip this)")
-    finished, files = _write_results(folder, bar.tick, gate)
+    on_summary = None if code == ExitCode.STOPPED else on_summary
+    finished, files = _write_results(folder, bar.tick, gate, on_summary)
     if code == ExitCode.STOPPED:
         if finished is None:
             raise StoppedError
@@ -166,7 +170,7 @@ def _preload_analysis() -> None:
 
 
 def _write_results(
-    folder: Path, reached_tick: int, gate: GateOptions
+    folder: Path, reached_tick: int, gate: GateOptions, on_summary: OnSummary | None
 ) -> "tuple[FinishedRun | None, list[Path]]":
     """Analyse a run and write its files. A write failure is reported but not raised.
 
@@ -194,6 +198,8 @@ def _write_results(
                         is_gate=bool(gate.strict or gate.junit or source.scenario.requirements),
                     )
                 if finished is not None:
+                    if on_summary is not None:
+                        on_summary(finished)
                     ticks = finished.trajectory.ticks
                     with tick_progress("run.mcap", source.scenario, ticks) as on_tick:
                         files.extend(results.write(finished, folder, on_tick, replayed))

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from decmesh.cli.options.strict import GateOptions
-from decmesh.cli.recorded_run import RunOutcome
+from decmesh.cli.recorded_run import OnSummary, RunOutcome
 from decmesh.cli.run_verdict import verdict_line
 from decmesh.cli.terminal import (
     log,
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def run_and_print(
-    launch: Callable[[Path], RunOutcome],
+    launch: Callable[[Path, OnSummary], RunOutcome],
     folder: Path,
     *,
     gate: GateOptions,
@@ -33,14 +33,24 @@ def run_and_print(
     report: bool,
 ) -> RunOutcome:
     """Run, print the result and optionally write the report. Raises `StoppedError`."""
-    outcome = launch(folder)
+    errors: list[OutputError] = []
+
+    def print_early(finished: "FinishedRun") -> None:
+        try:
+            _print_figures(finished, as_json=as_json)
+            sys.stdout.flush()
+        except OutputError as error:  # The recording is written first.
+            errors.append(error)
+
+    outcome = launch(folder, print_early)
+    if errors:
+        raise errors[0]
     report = report and folder / MCAP in outcome.files
     if outcome.stop is not None:
         if report:
             log(f"a stopped run gets no report; write it with decmesh report {folder}")
         print_stopped([outcome], partial(_print_result, outcome, gate, as_json=as_json))
         raise outcome.stop
-    _print_figures(outcome, as_json=as_json)
     if report:  # It precedes the verdict, because a failure changes the exit code.
         outcome = _with_report(outcome, folder, as_json=as_json)
     _print_verdict(outcome, gate, as_json=as_json)
@@ -73,17 +83,17 @@ def print_stopped(runs: Sequence[RunOutcome], print_results: Callable[[], None])
 
 
 def _print_result(outcome: RunOutcome, gate: GateOptions, *, as_json: bool) -> None:
-    _print_figures(outcome, as_json=as_json)
+    _print_figures(outcome.finished, as_json=as_json)
     _print_verdict(outcome, gate, as_json=as_json)
 
 
-def _print_figures(outcome: RunOutcome, *, as_json: bool) -> None:
+def _print_figures(finished: "FinishedRun", *, as_json: bool) -> None:
     if as_json:
-        print_losses(outcome.finished)
+        print_losses(finished)
         return
     from decmesh.text.run_output import run_output
 
-    out.print(run_output(outcome.finished.summary))
+    out.print(run_output(finished.summary))
 
 
 def _print_verdict(outcome: RunOutcome, gate: GateOptions, *, as_json: bool) -> None:

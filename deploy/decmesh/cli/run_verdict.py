@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from decmesh.cli.options.requirements import write_junit
 from decmesh.cli.options.strict import GateOptions, strict_code
-from decmesh.cli.recorded_run import RunOutcome
+from decmesh.cli.recorded_run import OnSummary, RunOutcome
 from decmesh.cli.terminal import log
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
@@ -49,10 +49,10 @@ def verdict_line(
 
 
 def with_junit(
-    launch: Callable[[Path], RunOutcome], options: GateOptions, folder: Path
+    launch: Callable[..., RunOutcome], options: GateOptions, folder: Path, on_summary: OnSummary
 ) -> RunOutcome:
     """Run, then write the file of `--junit`, if any."""
-    outcome, path = launch(folder), options.junit
+    outcome, path = launch(folder, on_summary=on_summary), options.junit
     if path is None:
         return outcome
     name = outcome.finished.summary["scenario"]
