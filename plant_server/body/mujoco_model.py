@@ -41,6 +41,7 @@ SUPPORT_HALF_SIZE_M = 1000.0
 NO_STOP_RAD = 1e9
 FORWARD, SIDEWAYS, UP = (1, 0, 0), (0, 1, 0), (0, 0, 1)
 HINGE, SLIDE = mujoco.mjtJoint.mjJNT_HINGE, mujoco.mjtJoint.mjJNT_SLIDE
+VELOCITY_STAGE, RUNGE_KUTTA_ORDER = int(mujoco.mjtStage.mjSTAGE_VEL), 4
 
 
 class CompiledModel(ABC):
@@ -65,6 +66,8 @@ class CompiledModel(ABC):
         self.positions, self._rests = data.qpos[extra:], model.qpos_spring[extra:]
         self.rates, self.accelerations = data.qvel, data.qacc
         self.forces, self.wrenches = data.qfrc_applied, data.xfrc_applied
+        self._evaluated_state: bytes | None = None
+        """The positions and rates of a reusable evaluation. Every edit of the model clears it."""
 
     @abstractmethod
     def evaluate(self) -> None:
@@ -74,12 +77,14 @@ class CompiledModel(ABC):
         """Keep the rate of a coordinate constant, or free it again."""
         armature = PRESCRIBED_ARMATURE if held else self._rotors[coordinate]
         self._model.dof_armature[coordinate] = armature
+        self._evaluated_state = None
 
     def set_spring(self, coordinate: int, rest: float, stiffness: float, damping: float) -> None:
         """Set the spring and the damper of a coordinate."""
         self._rests[coordinate] = rest
         self._model.jnt_stiffness[self._model.dof_jntid[coordinate]] = stiffness
         self._model.dof_damping[coordinate] = damping
+        self._evaluated_state = None
 
     def set_friction(self, coordinate: int, torque_nm: float) -> None:
         """Set the dry friction of a coordinate."""
@@ -87,6 +92,7 @@ class CompiledModel(ABC):
         model.dof_frictionloss[coordinate] = torque_nm
         model.dof_solref[coordinate], model.dof_solimp[coordinate] = self._response, IMPEDANCE
         model.dof_invweight0[coordinate] = FRICTION_SOFTNESS * self._mobility[coordinate]
+        self._evaluated_state = None
 
     def airborne_rate_per_s(self) -> float:
         """Return a bound on the eigenvalues that springs and dampers cause without contact."""
@@ -135,13 +141,26 @@ class MujocoModel(CompiledModel):
 
     def step(self, time_s: float, steps: int) -> None:
         """Integrate over a time in equal steps of the classical Runge-Kutta method."""
+        model, data = self._model, self._data
+        evaluated_state, self._evaluated_state = self._evaluated_state, None
         if (step_s := time_s / steps) != self._step_s:
-            self._model.opt.timestep = self._step_s = step_s
-        mujoco.mj_step(self._model, self._data, steps)
+            model.opt.timestep = self._step_s = step_s
+        elif evaluated_state == self._state():
+            # Only the forces have changed since `evaluate`, so this is bit-identical to `mj_step`.
+            mujoco.mj_forwardSkip(model, data, VELOCITY_STAGE, 1)
+            mujoco.mj_RungeKutta(model, data, RUNGE_KUTTA_ORDER)
+            steps -= 1
+        if steps:
+            mujoco.mj_step(model, data, steps)
 
     def evaluate(self) -> None:
         """Compute `accelerations` and `reactions` for the current state."""
         mujoco.mj_forward(self._model, self._data)
+        self._evaluated_state = self._state()
+
+    def _state(self) -> bytes:
+        state: bytes = self.positions.tobytes() + self.rates.tobytes()
+        return state
 
 
 def empty_spec(chain: Linkage, step_s: float) -> Any:

@@ -158,6 +158,10 @@ class Plant:
         self._tipping = False
         self._keep_final_state()
 
+    def lengthen(self, config: PlantConfig) -> None:
+        """Continue with a configuration that differs only in its longer duration."""
+        self.config, self._ticks = config, config.run.ticks
+
     @property
     def over(self) -> bool:
         """Whether all ticks have run, or the body has fallen or diverged."""

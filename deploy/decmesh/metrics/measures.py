@@ -28,7 +28,6 @@ from decmesh.metrics.posture.indices import (
     split_side,
     variables_of,
 )
-from decmesh.metrics.posture.lost_posture import SampledJoints
 from decmesh.metrics.posture.stance import sideways_cm, trunk_tilt_rad
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.mcu_load import McuLoad
@@ -506,11 +505,7 @@ STANCE_MEASURES = {
     ),
     "holder_error_deg": Measure(
         "Largest distance of a roll or yaw joint from its reference; 0 if they are rigid.",
-        lambda run: (
-            holder_error_deg(SampledJoints(run.trajectory, run.samples, run.variables))
-            if run.feet
-            else None
-        ),
+        lambda run: holder_error_deg(run.sampled_joints) if run.feet else None,
     ),
 }
 """Measures of a robot with two legs."""

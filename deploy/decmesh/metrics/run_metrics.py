@@ -147,7 +147,7 @@ class RunMetrics:
             return self.whole.collapse
         if run.ending in (FELL, DIVERGED) or not run.ticks:
             return None
-        return first_collapse(SampledJoints(run, self.samples, self.variables))
+        return first_collapse(self.sampled_joints)
 
     @property
     def fell(self) -> bool:
@@ -180,6 +180,11 @@ class RunMetrics:
         """The controlled variables in each of the `samples`, from the top down."""
         variables = controlled_variables(self.trajectory, self.samples)
         return variables if self.whole is None else leg_variables(self.trajectory, variables)
+
+    @cached_property
+    def sampled_joints(self) -> SampledJoints:
+        """The activity and the error of each joint in the `samples`."""
+        return SampledJoints(self.trajectory, self.samples, self.variables)
 
     @cached_property
     def indices(self) -> dict[str, Indices]:

@@ -50,7 +50,7 @@ class SummaryKeys(TypedDict):
     verdicts: list[dict[str, Any]]
     """All warnings about the run; empty if it is healthy."""
     requirements: list[dict[str, Any]]
-    """Each [requirement](stress.md#requirements) with its value, its limit and a `status`:
+    """Each [requirement](verdict.md#requirements) with its value, its limit and a `status`:
     `pass`, `fail`, or `inconclusive` if it is met but the run does not confirm it."""
     ticks: int
     """Ticks after the release of the body."""

@@ -5,31 +5,28 @@ and an event for each command that took effect. It is resolved again and compare
 recording. Custom code is named in the file, but never searched for or executed.
 """
 
-import struct
 import textwrap
 import tomllib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from hashlib import sha256
 from operator import itemgetter
 from pathlib import Path
 
 from msgspec.structs import replace
 
 from decmesh.failure import FailedError
-from decmesh.launch.twin import Twin
 from decmesh.recording.arrays import Recording
 from decmesh.recording.continuation import queued_at_end
 from decmesh.recording.reading import read_recording
 from decmesh.recording.replay.custom import named_controllers, shipped_files
 from decmesh.recording.schedule import Timed, schedule_of
+from decmesh.recording.trajectory import Simulation
 from decmesh.scenario.inverse_events import event_tables
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import FILE_BYTES_MAX, WrittenScenario
 from decmesh.scenario.writing import EXTENDS, toml
 from decmesh.upgrade.origin import Origin
-from module_agent.assembly import build_board
 from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
@@ -37,6 +34,7 @@ from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import Scenario, ScenarioError
 
 COMMENT_COLUMNS = 98
+PROGRESS_TICKS = 1000
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,21 +106,13 @@ def same_motion(saved: SavedScenario, on_tick: Callable[[int], None]) -> bool | 
     """Simulate the file and compare its motion; None if this machine cannot simulate it."""
     assert saved.simulable is not None
     try:
-        twin = Twin(saved.simulable, build_board)
+        simulation = Simulation(saved.simulable, counts_traffic=False)
     except ScenarioError:
         return None
-    digest = sha256()
-    for record in twin.run():
-        if record.tick >= 0:
-            digest.update(_packed(*record.angles_rad, *record.rates_rad_s, *record.torques_nm))
-            on_tick(record.tick)
-    last = twin.lockstep.plant.outcome(0.0)
-    digest.update(_packed(*last.angles_rad, *last.rates_rad_s))
-    return digest.hexdigest() == saved.state_sha256
-
-
-def _packed(*values: float) -> bytes:
-    return struct.pack(f"<{len(values)}d", *values)
+    while not simulation.plant.over:
+        simulation.run_until(max(simulation.plant.tick, 0) + PROGRESS_TICKS)
+        on_tick(simulation.plant.tick)
+    return simulation.finish().state_sha256 == saved.state_sha256
 
 
 def _comment(text: str) -> str:

@@ -59,6 +59,8 @@ class BlockColumns:
         self._traffic = (VoteTrafficBuilder if votes else ElectionTrafficBuilder)(
             scenario, ALL_TICKS
         )
+        self.counts_traffic = True
+        """Whether to fill `election_traffic` for the built-in election rules."""
         self._bus = None if plant.bus is None else BusColumns(plant.bus)
         self._pending: list[Block] = []
         self._pending_ticks = 0
@@ -131,7 +133,7 @@ class BlockColumns:
             self._support.put(rows, slice(None), joined("support"))
         if details is not None and isinstance(self._traffic, VoteTrafficBuilder):
             self._traffic.add_votes(first_tick, frames, details)
-        else:
+        elif self.counts_traffic:
             self._traffic.add_frames(first_tick, frames)
         if self._bus is not None:
             self._bus.add([block.bus for block in blocks if block.bus is not None])

@@ -31,6 +31,7 @@ from module_agent.assembly import SANDBOXED, CustomParts, build_board
 from module_agent.firmware.firmware import Firmware
 from plant_server.body.foot_state import FootState
 from plant_server.body.stance import FOOT_COLUMNS
+from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord, UndrivenJoint
 from plant_server.session.termination import BoardLosses, losses
@@ -392,12 +393,26 @@ def block_trajectory(
 class Simulation:
     """An in-process run without emulated boards, which keeps only its trajectory."""
 
-    def __init__(self, scenario: Scenario, custom: CustomParts = SANDBOXED) -> None:
+    def __init__(
+        self, scenario: Scenario, custom: CustomParts = SANDBOXED, *, counts_traffic: bool = True
+    ) -> None:
+        """Without `counts_traffic`, the trajectory may lack its `election_traffic`."""
+        self.scenario = scenario
         self._twin = Twin(scenario, build_board, custom=custom)
         self.plant = self._twin.lockstep.plant
         self._loop = NativeLoop(self._twin)
         self._records: list[TickRecord] = []
         self._columns = block_columns(scenario, self.plant, self._twin.boards)
+        if self._columns is not None:
+            self._columns.counts_traffic = counts_traffic
+
+    def lengthen(self, scenario: Scenario) -> None:
+        """Continue as a scenario that differs only in its longer duration.
+
+        The run keeps its identifier, so its frames and their sizes differ from a new run's.
+        """
+        self.scenario = scenario
+        self.plant.lengthen(plant_config(scenario))
 
     def run_until(self, stop_tick: int) -> None:
         """Run the ticks before `stop_tick`, or until the run is over."""
@@ -413,10 +428,16 @@ class Simulation:
 
     def trajectory(self, end: Outcome) -> Trajectory:
         """Return the run so far, given the plant's outcome. It is valid until the run continues."""
-        scenario = self._twin.scenario
         if self._columns is None:
-            return trajectory(scenario, self._records, end)
-        return block_trajectory(scenario, self._columns, end)
+            return trajectory(self.scenario, self._records, end)
+        return block_trajectory(self.scenario, self._columns, end)
+
+    def finish(self) -> Trajectory:
+        """Run the remaining ticks, and return the whole run."""
+        self.run_until(0)
+        released_s = time.perf_counter()
+        self.run_until(self.scenario.run.ticks)
+        return self.trajectory(self.plant.outcome(time.perf_counter() - released_s))
 
 
 def simulated(scenario: Scenario) -> Trajectory:
@@ -424,11 +445,7 @@ def simulated(scenario: Scenario) -> Trajectory:
     if scenario.emulated:
         reports: list[tuple[int, Report]] = []
         return trajectory(scenario, *run_twin(scenario, reports), reports)
-    simulation = Simulation(scenario)
-    simulation.run_until(0)
-    released_s = time.perf_counter()
-    simulation.run_until(scenario.run.ticks)
-    return simulation.trajectory(simulation.plant.outcome(time.perf_counter() - released_s))
+    return Simulation(scenario).finish()
 
 
 def spans(flags: NDArray[np.bool_]) -> Iterator[tuple[int, int]]:

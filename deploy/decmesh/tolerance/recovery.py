@@ -62,9 +62,12 @@ def has_recovered(analysis: RunAnalysis, end_tick: int, expected: Checkpoints) -
     return quiet and not deviates(run, expected) and _is_settled(analysis)
 
 
-def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints) -> RunAnalysis:
-    """Run a scenario whose added faults end at `end_tick`. An early end is `CUT_OFF`."""
-    simulation, interval = Simulation(scenario), _interval_ticks(scenario)
+def run_until_recovered(
+    simulation: Simulation, end_tick: int, expected: Checkpoints
+) -> RunAnalysis:
+    """Continue a run whose added faults end at `end_tick`. An early end is `CUT_OFF`."""
+    scenario = simulation.scenario
+    interval = _interval_ticks(scenario)
     plant = simulation.plant
     matches, joints = 0, slice(2 * len(scenario.boards))
     tolerances = _tolerances(scenario)[joints]
@@ -83,8 +86,7 @@ def run_until_recovered(scenario: Scenario, end_tick: int, expected: Checkpoints
                 matches = 0
             elif _is_settled(analysis):
                 return analysis
-    simulation.run_until(scenario.run.ticks)
-    return RunAnalysis(simulation.trajectory(plant.outcome(0.0)))
+    return RunAnalysis(simulation.finish())
 
 
 def _first_checkpoint(scenario: Scenario, end_tick: int, expected: Checkpoints) -> int:

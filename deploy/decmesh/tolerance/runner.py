@@ -8,6 +8,9 @@ A plan runs for up to three durations, and the first failure is its outcome:
    grow slowly.
 
 A longer run is not blamed for a problem that the fault-free run of the same duration has too.
+
+Where it can, the worker of the own run continues it and returns the next outcome as well. That
+outcome is used only for a trial with the same journal key.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -23,9 +26,15 @@ from decmesh.tolerance.rest import (
     without_initial_velocity,
 )
 from decmesh.tolerance.subject import Subject
-from decmesh.tolerance.trial import Trial, TrialResult
+from decmesh.tolerance.trial import TRIALS, Continuation, Trial, TrialResult
 from protocol.counts import counted
 from protocol.process.stop_signals import StoppedError
+
+OnOutcome = Callable[[Plan, TrialResult], object]
+
+
+def _ignore(_plan: Plan, _outcome: TrialResult) -> None:
+    pass
 
 
 class PlanRunner:
@@ -41,6 +50,8 @@ class PlanRunner:
         """`on_run` is called for each finished run of the budget, which excludes longer runs."""
         self._subject, self._sweep, self._allowed, self._on_run = subject, sweep, allowed, on_run
         self._fault_free: dict[Length, TrialResult] = {}
+        self._continued: dict[str, TrialResult] = {}
+        """The outcomes of the continued runs, by journal key."""
         self._unrecovered = 0
         self._unperturbed = TrialResult(complete=True, problems=())
         """The fault-free run without the initial sideways velocity."""
@@ -51,7 +62,8 @@ class PlanRunner:
 
     def run_fault_free(self) -> TrialResult:
         """Return the outcome of the scenario itself, which later runs are compared with."""
-        baseline, extended = self._run([Plan(), Plan(length="extended")], (), self._on_run)
+        plans = [Plan(), Plan(length="extended")]
+        baseline, extended = self._run(plans, (), lambda *_: self._on_run())
         self._fault_free = {"own": baseline, "extended": extended}
         self._subject.extends = extended.complete
         if not baseline.failed:
@@ -69,18 +81,24 @@ class PlanRunner:
             (self._fault_free[length],) = self._run([Plan(length=length)], ())
         return self._fault_free[length]
 
-    def run(self, plans: list[Plan]) -> list[TrialResult]:
-        """Return the outcome of each plan."""
+    def run(self, plans: list[Plan], on_failure: OnOutcome = _ignore) -> list[TrialResult]:
+        """Return the outcome of each plan. `on_failure` receives each failure when it is found."""
+
+        def finish(plan: Plan, outcome: TrialResult) -> None:
+            self._on_run()
+            if outcome.failed:
+                on_failure(plan, outcome)
+
         expected = self._fault_free["extended" if self._subject.extends else "own"].checkpoints
-        outcomes = dict(zip(plans, self._run(plans, expected, self._on_run), strict=True))
+        outcomes = dict(zip(plans, self._run(plans, expected, finish), strict=True))
         late = [
             plan
             for plan, outcome in outcomes.items()
-            if self._subject.is_late(plan) and not (outcome.failed or outcome.recovered)
+            if self._subject.is_late(plan) and outcome.needs("extended")
         ]
-        outcomes |= self._lengthened(late, "extended", outcomes)
-        undecided = [plan for plan in outcomes if outcomes[plan].undecided]
-        outcomes |= self._lengthened(undecided, "follow-up", outcomes)
+        outcomes |= self._lengthened(late, "extended", outcomes, on_failure)
+        undecided = [plan for plan in outcomes if outcomes[plan].needs("follow-up")]
+        outcomes |= self._lengthened(undecided, "follow-up", outcomes, on_failure)
         self._unrecovered += sum(outcomes[plan].undecided for plan in undecided)
         outcomes = self._with_rest(outcomes)
         for plan in plans:
@@ -119,7 +137,7 @@ class PlanRunner:
             Trial(without_initial_velocity(subject.scenario_of(plan)), plan, expected)
             for plan in outcomes
         )
-        return dict(zip(outcomes, self._outcomes(trials, lambda: None), strict=True))
+        return dict(zip(outcomes, self._outcomes(trials, _ignore), strict=True))
 
     def with_late_effects(self, plan: Plan, outcome: TrialResult) -> TrialResult:
         """Return the extended run of a late failure if it falls or shows the same problems.
@@ -186,39 +204,67 @@ class PlanRunner:
         )
 
     def _lengthened(
-        self, plans: list[Plan], length: Length, shorter: dict[Plan, TrialResult]
+        self,
+        plans: list[Plan],
+        length: Length,
+        shorter: dict[Plan, TrialResult],
+        on_failure: OnOutcome = _ignore,
     ) -> dict[Plan, TrialResult]:
         """Return the outcomes of longer runs; none if the body falls by then without faults."""
         if not (plans and self._subject.extends):
             return {}
         if not (fault_free := self._without_faults(length)).complete:
             return {}
-        outcomes = self._run(
-            [plan._replace(length=length) for plan in plans], fault_free.checkpoints
-        )
-        return {
-            plan: outcome.beyond(fault_free)._replace(load=max(outcome.load, shorter[plan].load))
-            for plan, outcome in zip(plans, outcomes, strict=True)
-        }
+        originals = {plan._replace(length=length): plan for plan in plans}
+        outcomes: dict[Plan, TrialResult] = {}
+
+        def finish(longer: Plan, outcome: TrialResult) -> None:
+            plan = originals[longer]
+            load = max(outcome.load, shorter[plan].load)
+            outcomes[plan] = outcome.beyond(fault_free)._replace(load=load)
+            if outcomes[plan].failed:
+                on_failure(plan, outcomes[plan])
+
+        def remaining() -> Iterator[Trial]:
+            for trial in (self._trial(plan, fault_free.checkpoints) for plan in originals):
+                if self._continued and (result := self._continued.pop(TRIALS.key(trial), None)):
+                    finish(trial.plan, self._counted(result))
+                else:
+                    yield trial
+
+        self._outcomes(remaining(), finish)
+        return outcomes
 
     def _run(
-        self, plans: list[Plan], expected: Checkpoints, on_run: Callable[[], object] = lambda: None
+        self, plans: list[Plan], expected: Checkpoints, on_outcome: OnOutcome = _ignore
     ) -> list[TrialResult]:
-        subject = self._subject
-        trials = (
-            Trial(
-                subject.scenario_of(plan),
-                plan,
-                expected,
-                None if plan.length == "own" else subject.ticks,
-                plan.length == "own" and subject.extends and subject.is_late(plan),
-            )
-            for plan in plans
-        )
-        return self._outcomes(trials, on_run)
+        return self._outcomes((self._trial(plan, expected) for plan in plans), on_outcome)
 
-    def _outcomes(self, trials: Iterable[Trial], on_run: Callable[[], object]) -> list[TrialResult]:
-        outcomes = self._sweep.run(trials, lambda _trial, _outcome: on_run())
+    def _trial(self, plan: Plan, expected: Checkpoints) -> Trial:
+        subject = self._subject
+        scenario = subject.scenario_of(plan)
+        if plan.length != "own":
+            return Trial(scenario, plan, expected, subject.ticks)
+        is_extended = subject.extends and subject.is_late(plan)
+        continuation = self._continuation("extended" if is_extended else "follow-up")
+        return Trial(scenario, plan, expected, None, is_extended, continuation)
+
+    def _continuation(self, length: Length) -> Continuation | None:
+        """Describe a longer run, once the robot is known to stand that long without faults."""
+        fault_free = self._fault_free.get(length)
+        if fault_free is None or not fault_free.complete:
+            return None
+        ticks = self._subject.ticks_of(length)
+        return Continuation(length, ticks, fault_free.checkpoints, tuple(self._allowed))
+
+    def _outcomes(self, trials: Iterable[Trial], on_outcome: OnOutcome) -> list[TrialResult]:
+        results = self._sweep.run(
+            trials, lambda trial, result: on_outcome(trial.plan, self._counted(result))
+        )
         if not self._sweep.complete:
             raise StoppedError
-        return [outcome.without(self._allowed) for outcome in outcomes]
+        self._continued.update(result.continued for result in results if result.continued)
+        return [self._counted(result) for result in results]
+
+    def _counted(self, result: TrialResult) -> TrialResult:
+        return result.without(self._allowed)._replace(continued=None)

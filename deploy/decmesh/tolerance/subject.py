@@ -16,6 +16,7 @@ from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.requirements import parse_requirement
 from decmesh.scenario.schema.tables import SEED_LIMIT
+from decmesh.scenario.specification import without_claims
 from decmesh.scenario.writing import scenario_text
 from decmesh.tolerance.fault_tables import event_tables, link_tables
 from decmesh.tolerance.faults import Fault, Length, Plan, seconds
@@ -100,7 +101,7 @@ class Subject:
 
     def file_text(self, plan: Plan, folder: Path) -> str:
         """Return the scenario file of a plan, to be saved in `folder`."""
-        return scenario_text(self._tables(plan), self.file, folder)
+        return scenario_text(without_claims(self._tables(plan)), self.file, folder)
 
     def _tables(self, plan: Plan) -> dict[str, Any]:
         tables = deepcopy(self._source.tree)

@@ -1,10 +1,12 @@
 """One run of a fault search, as a case of the sweep runner."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import cache, partial
 from operator import attrgetter
 from typing import NamedTuple, Self
 
 import numpy as np
+from msgspec import structs
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion_tick
@@ -13,7 +15,7 @@ from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import awaits_repair
-from decmesh.recording.trajectory import Trajectory, simulated
+from decmesh.recording.trajectory import Simulation, Trajectory, simulated
 from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment, journal_key
 from decmesh.tabular.columns import Floats
@@ -42,6 +44,16 @@ EDGE = 0.999
 """The load from which a tick is at the edge of the sole. A free foot tips instead of passing 1."""
 
 
+class Continuation(NamedTuple):
+    """The longer run that a plan needs next if its own run decides nothing."""
+
+    length: Length
+    ticks: int
+    expected: Checkpoints
+    allowed: tuple[str, ...]
+    """The kinds of warnings that do not fail the own run."""
+
+
 class Trial(NamedTuple):
     """A scenario to run."""
 
@@ -54,6 +66,8 @@ class Trial(NamedTuple):
     """For a lengthened run, the scenario's own duration. After it, a recovered run can end."""
     is_extended_later: bool = False
     """Whether the plan also gets the extended run, unless this one fails."""
+    continuation: Continuation | None = None
+    """Lets the worker continue this run, which saves repeating it. No outcome depends on this."""
 
 
 class Problem(NamedTuple):
@@ -105,6 +119,8 @@ class TrialResult(NamedTuple):
     elections: int = 0
     """The number of elections in the run; with two legs, those of both."""
     failed_elections: int = 0
+    continued: "tuple[str, TrialResult] | None" = None
+    """The journal key and result of the `Continuation`, if it was run."""
 
     @property
     def failed(self) -> bool:
@@ -115,6 +131,10 @@ class TrialResult(NamedTuple):
     def undecided(self) -> bool:
         """Whether the run has neither failed nor recovered."""
         return self.deviates and not self.failed
+
+    def needs(self, length: Length) -> bool:
+        """Return whether a longer run could add to this one."""
+        return self.undecided if length == "follow-up" else not (self.failed or self.recovered)
 
     def without(self, allowed: Iterable[str]) -> Self:
         """Keep the problems that count. Only a complete run can have allowed warnings."""
@@ -146,9 +166,43 @@ def _measurable_requirements(trial: Trial, analysis: RunAnalysis) -> list[Requir
 
 def run_trial(trial: Trial) -> TrialResult:
     """Run a scenario in-process and evaluate it."""
+    scenario = trial.scenario
+    if scenario.emulated:
+        return _evaluate(trial, lambda: RunAnalysis(simulated(scenario)))
+    # Only a requirement can read the traffic. A crash in the constructor is a finding too.
+    simulation = cache(partial(Simulation, scenario, counts_traffic=bool(scenario.requirements)))
+    result = _evaluate(trial, lambda: _simulate(trial, simulation()))
+    if (longer := _continued_trial(trial, result)) is None:
+        return result
+    simulation().lengthen(longer.scenario)
+    continued = _evaluate(longer, lambda: _simulate(longer, simulation()))
+    # The energy check at the end of the own run can make the later checks stricter.
+    if _encode(continued) is None or simulation().plant.body.diverged:
+        return result
+    return result._replace(continued=(_key(longer), continued))
+
+
+def _continued_trial(trial: Trial, result: TrialResult) -> Trial | None:
+    """Return the longer trial, if it is needed and continuing this run gives its outcome.
+
+    The end of a run must not have dropped a command. Nothing may depend on the run's identifier,
+    as the frames on a bus, the requirements on traffic and custom code can.
+    """
+    scenario, plan, wanted = trial.scenario, trial.plan, trial.continuation
+    if wanted is None or not result.without(wanted.allowed).needs(wanted.length):
+        return None
+    ticks = scenario.run.ticks
+    is_cut_short = scenario.rig.late_plugs or any(fault.end_tick >= ticks for fault in plan.faults)
+    if is_cut_short or scenario.bus is not None or not can_end_early(scenario):
+        return None
+    longer = structs.replace(scenario, run=structs.replace(scenario.run, ticks=wanted.ticks))
+    return Trial(longer, plan._replace(length=wanted.length), wanted.expected, ticks)
+
+
+def _evaluate(trial: Trial, simulate: Callable[[], RunAnalysis]) -> TrialResult:
     plan = trial.plan
     try:
-        analysis = _simulate(trial)
+        analysis = simulate()
         problems = [Problem(*warning) for warning in trial_warnings(analysis)]
         requirements = _measurable_requirements(trial, analysis)
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
@@ -183,7 +237,7 @@ def run_trial(trial: Trial) -> TrialResult:
         moves_from_tick=first_motion_tick(run),
         holders_move_from_tick=first_holder_motion_tick(run),
         elections=sum(len(part.epochs.number) for part in electing if part.epochs),
-        failed_elections=sum(part.failed_elections for part in electing if part.epochs),
+        failed_elections=analysis.failed_elections,
     )
 
 
@@ -195,10 +249,10 @@ def _recovery_start(trial: Trial) -> int | None:
     return None
 
 
-def _simulate(trial: Trial) -> RunAnalysis:
+def _simulate(trial: Trial, simulation: Simulation) -> RunAnalysis:
     if trial.own_ticks is None or (end_tick := _recovery_start(trial)) is None:
-        return RunAnalysis(simulated(trial.scenario))
-    return run_until_recovered(trial.scenario, max(end_tick, trial.own_ticks), trial.expected)
+        return RunAnalysis(simulation.finish())
+    return run_until_recovered(simulation, max(end_tick, trial.own_ticks), trial.expected)
 
 
 def _sole_load(analysis: RunAnalysis) -> Floats:
@@ -233,15 +287,22 @@ def _key(trial: Trial) -> str:
 def _encode(outcome: TrialResult) -> Entry | None:
     crashed = any(problem.kind == ERROR for problem in outcome.problems)
     entry = outcome._asdict()
-    if outcome.holders_move_from_tick is None:
-        del entry["holders_move_from_tick"]
+    for name in ("holders_move_from_tick", "continued"):
+        if entry[name] is None:
+            del entry[name]
+    if outcome.continued is not None:
+        key, longer = outcome.continued
+        entry["continued"] = key, _encode(longer)
     return None if crashed else entry
 
 
-def _decode(_trial: Trial, entry: Entry) -> TrialResult:
+def _decode(trial: Trial, entry: Entry) -> TrialResult:
     stored = TrialResult(**entry)
     problems = tuple(Problem(*problem) for problem in stored.problems)
     states = tuple(map(tuple, stored.checkpoints))
+    if stored.continued is not None:
+        key, longer = entry["continued"]
+        stored = stored._replace(continued=(key, _decode(trial, longer)))
     return stored._replace(problems=problems, motion=tuple(stored.motion), checkpoints=states)
 
 

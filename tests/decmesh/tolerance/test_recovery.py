@@ -4,7 +4,7 @@ from functools import cache
 
 import pytest
 
-from decmesh.recording.trajectory import simulated
+from decmesh.recording.trajectory import Simulation, simulated
 from decmesh.scenario.load import load
 from decmesh.tolerance.recovery import can_end_early, checkpoints, run_until_recovered
 
@@ -19,7 +19,7 @@ def fault_free():
 
 def run_with(*events):
     scenario = load("paper", [*UPRIGHT, f"event=[{', '.join(events)}]"])
-    return run_until_recovered(scenario, 200, fault_free()).trajectory
+    return run_until_recovered(Simulation(scenario), 200, fault_free()).trajectory
 
 
 @pytest.mark.slow
@@ -50,7 +50,10 @@ def test_a_run_that_stays_off_the_fault_free_motion_continues():
 def test_a_run_does_not_end_while_the_fault_free_robot_has_yet_to_move():
     scenario, expected = load("paper", [*UPRIGHT, f"event=[{CUT}]"]), fault_free()
     moved = tuple(value + 0.5 for value in expected[-1])
-    assert run_until_recovered(scenario, 200, (*expected[:-1], moved)).trajectory.ticks == 2500
+    assert (
+        run_until_recovered(Simulation(scenario), 200, (*expected[:-1], moved)).trajectory.ticks
+        == 2500
+    )
 
 
 def test_requirements_and_custom_code_need_whole_runs():

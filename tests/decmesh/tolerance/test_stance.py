@@ -9,7 +9,7 @@ import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.rest import first_holder_motion_tick
-from decmesh.recording.trajectory import simulated
+from decmesh.recording.trajectory import Simulation, simulated
 from decmesh.sweep.journal import Journal, study_folder
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.faults import (
@@ -81,7 +81,9 @@ def test_a_run_ends_early_only_if_the_rest_of_it_adds_nothing():
     space = PlanSpace(targets, StartTimes(200, (), ()), faults=1, longest_ticks=200, push=push)
     for plan in (space.draw(random) for _ in range(6)):
         scenario = subject.scenario_of(plan)
-        short = run_until_recovered(scenario, max(f.end_tick for f in plan.faults), expected)
+        short = run_until_recovered(
+            Simulation(scenario), max(f.end_tick for f in plan.faults), expected
+        )
         if short.trajectory.ending == "cut off":
             full, early = RunAnalysis(simulated(scenario)), early + 1
             new = {each.kind for each in full.verdicts} - {each.kind for each in short.verdicts}

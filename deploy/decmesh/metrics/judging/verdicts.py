@@ -23,7 +23,7 @@ from decmesh.metrics.posture.growing_sway import growing_sway
 from decmesh.metrics.posture.holders import dead_ankle_link, strayed_holders, undriven_holders
 from decmesh.metrics.posture.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.posture.loose_joints import swinging_joints
-from decmesh.metrics.posture.lost_posture import SampledJoints, lost_postures
+from decmesh.metrics.posture.lost_posture import lost_postures
 from decmesh.metrics.posture.stance import topple
 from decmesh.metrics.posture.starved_joints import starvation_line, starved_joints
 from decmesh.metrics.posture.toppling import toppling_capture_m
@@ -93,7 +93,7 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
     if run.ending in (FELL, DIVERGED):
         return
-    joints = SampledJoints(run, metrics.samples, metrics.variables)
+    joints = metrics.sampled_joints
     lost = list(lost_postures(joints))
     lost += [new for new in swinging_joints(joints) if all(new.joint != old.joint for old in lost)]
     lost += [new for new in strayed_holders(joints) if all(new.joint != old.joint for old in lost)]
@@ -115,9 +115,7 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
                 f"{part_faults(run, [stay.joint], stay.from_s, stay.until_s)}"
             )
             yield RunVerdict(kind.value, message, stay.joint)
-    legs = [
-        SampledJoints(leg.trajectory, leg.samples, leg.variables) for leg in metrics.legs.values()
-    ]
+    legs = [leg.sampled_joints for leg in metrics.legs.values()]
     for starved in chain.from_iterable(map(starved_joints, legs or [joints])):
         causes = part_faults(run, run.joints, starved.from_s, starved.until_s)
         message = starvation_line(starved) + causes

@@ -37,6 +37,8 @@ SUSTAINED_RATIO = 0.8
 """Minimum mean size of the second half of the swings, relative to the first half."""
 BLOCK_SWINGS = 4096
 """Swings examined at a time; each needs a window of `SWINGS` values."""
+GROUP_EXTREMES = 32
+"""Local extremes that are screened together. The result does not depend on it."""
 
 
 class Chatter(NamedTuple):
@@ -69,6 +71,8 @@ def chatter(trajectory: Trajectory) -> list[Chatter]:
 
 def _chatter(run: Trajectory, board: int, swing_nm: float) -> Chatter | None:
     turns, peaks_nm = turning_points(run.torques_nm[:, board], swing_nm)
+    if len(turns) < SWINGS:
+        return None
     sizes, first, last, total_ticks = ColumnBuffer(np.float64), run.ticks, 0, 0
     for swings in _regular_swings(turns, peaks_nm):
         first, last = min(first, turns[swings[0]]), turns[swings[-1] + 2]
@@ -112,14 +116,26 @@ def turning_points(values: Floats, swing: float) -> tuple[Integers, Floats]:
     return rows.finish(), peaks.finish()
 
 
-def _extremes(values: Floats) -> Iterator[tuple[int, float]]:
-    """Yield the row and value of both ends and of every local extreme."""
+def _extremes(values: Floats, swing: float) -> Iterator[tuple[int, float]]:
+    """Yield the row and value of both ends and of the local extremes that can be turning points."""
     yield 0, float(values[0])
     for block in blocks(len(values)):
         steps = np.sign(np.diff(values[block.start : block.stop + 2]))
         rows = block.start + 1 + np.flatnonzero(steps[1:] * steps[:-1] <= 0.0)
+        rows = rows[_can_turn(values[rows], swing)]
         yield from zip(rows.tolist(), values[rows].tolist(), strict=True)
     yield len(values) - 1, float(values[-1])
+
+
+def _can_turn(values: Floats, swing: float) -> NDArray[np.bool_]:
+    """Within a group that spans less than a swing, select only the first minimum and maximum."""
+    selected = np.ones(len(values), np.bool_)
+    end = len(values) - len(values) % GROUP_EXTREMES
+    groups, first = values[:end].reshape(-1, GROUP_EXTREMES), np.arange(0, end, GROUP_EXTREMES)
+    low, high = first + groups.argmin(axis=1), first + groups.argmax(axis=1)
+    selected[:end] = np.repeat(~(values[high] - values[low] < swing), GROUP_EXTREMES)
+    selected[low] = selected[high] = True
+    return selected
 
 
 def _turns(values: Floats, swing: float) -> Iterator[tuple[int, float]]:
@@ -128,7 +144,7 @@ def _turns(values: Floats, swing: float) -> Iterator[tuple[int, float]]:
     high_row = low_row = 0
     high = low = float(values[0])
     rising: bool | None = None
-    for row, value in _extremes(values):
+    for row, value in _extremes(values, swing):
         if value > high:
             high_row, high = row, value
         if value < low:

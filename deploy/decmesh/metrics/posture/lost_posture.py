@@ -40,6 +40,8 @@ FAR_RAD, SAGGED_RAD, COLLAPSED_RAD = radians(15.0), radians(30.0), radians(45.0)
 SUSTAINED_S = 2.0
 PROGRESS = 0.75
 """An error that falls to this fraction of its value at the start of the timer is progress."""
+KEPT_SAMPLES_MAX = 50_000
+"""Up to so many samples of all joints, about 3 MB, are computed once and shared by all checks."""
 _CONTROLS = tuple(Controls)
 
 
@@ -101,9 +103,17 @@ class SampledJoints:
         self.run = run
         self._samples = samples
         self._values_rad = [variable.values_rad for variable in reversed(variables)]
+        self._kept: dict[int, list[JointSamples]] = {}
 
     def blocks(self, board: int) -> Iterator[JointSamples]:
         """Iterate over the samples of one joint; there are none in a run without ticks."""
+        if len(self._samples.states) * len(self._values_rad) > KEPT_SAMPLES_MAX:
+            return self._computed_blocks(board)
+        if board not in self._kept:
+            self._kept[board] = list(self._computed_blocks(board))
+        return iter(self._kept[board])
+
+    def _computed_blocks(self, board: int) -> Iterator[JointSamples]:
         run, settings = self.run, self.run.scenario.boards[board]
         ticks, references_rad, limits_nm, controls = np.array(_setpoints(run, board)).T
         for block in blocks(len(self._samples.states) if run.ticks else 0):

@@ -74,15 +74,15 @@ def foot_motion(run: Trajectory, leg: int) -> FootMotion:
 def limit_shares(run: Trajectory, leg: int) -> Floats:
     """Return a foot's tilt and shift as shares of their limits, (2, T + 1)."""
     pitch, roll, yaw, forward_m, left_m, up_m = (
-        sole_column(run, leg, name)[:, None]
+        sole_column(run, leg, name).copy()
         for name in ("tilt_rad", "roll_rad", "yaw_rad", "forward_m", "left_m", "up_m")
     )
-    corners_m = _corners_m(run, leg)
+    corners_m = _corners_m(run, leg)[:, None]  # NumPy reduces long rows much faster than short.
     with np.errstate(invalid="ignore", over="ignore"):
-        tilt_rad = np.arccos(np.cos(pitch) * np.cos(roll))[:, 0]
+        tilt_rad = np.arccos(np.cos(pitch) * np.cos(roll))
         slid_m = np.abs(forward_m + 1j * left_m + corners_m * (np.exp(1j * yaw) - 1.0))
         heights_m = up_m - corners_m.real * np.sin(pitch) + corners_m.imag * np.sin(roll)
-        shift_m = np.hypot(slid_m.max(axis=1), np.maximum(heights_m.min(axis=1), 0.0))
+        shift_m = np.hypot(slid_m.max(axis=0), np.maximum(heights_m.min(axis=0), 0.0))
     return np.array([tilt_rad / TILT_MAX_RAD, shift_m / SHIFT_MAX_M])
 
 

@@ -98,6 +98,6 @@ def _ranks(seed: int, boards: int, epochs: range) -> Integers:
     all_boards = np.arange(boards)
     roots = link_roots(seed, all_boards, all_boards)
     ranks = np.empty((len(epochs), boards), dtype=np.int64)
-    for row, epoch in zip(ranks, epochs, strict=True):
-        row[np.argsort(uniform(roots, epoch, 0), kind="stable")] = all_boards
+    urgencies = uniform(roots, np.array(epochs)[:, None], 0)
+    np.put_along_axis(ranks, np.argsort(urgencies, kind="stable"), all_boards[None], axis=1)
     return ranks.ravel()
