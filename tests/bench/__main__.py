@@ -33,6 +33,7 @@ from tests.bench import (
     step_boards,
     study_cpu,
     ticks,
+    time_to_answer,
     turning,
     twin,
     watched,
@@ -69,12 +70,13 @@ GROUPS = {
     "commands": commands.times,
     "batches": commands.batches,
     "study": study_cpu.group,
+    "answer": time_to_answer.group,
     "search": fault_search.group,
     "peaks": commands.memory,
     "knobs": turning.decmesh_group,
     "knobs-bare": turning.bare_zenoh_group,
 }
-ON_REQUEST = {"batches", "study", "peaks", "loss", "knobs", "knobs-bare"}
+ON_REQUEST = {"batches", "study", "answer", "peaks", "loss", "knobs", "knobs-bare"}
 """Groups that are measured only when they are named."""
 
 

@@ -10,11 +10,14 @@ import resource
 import subprocess
 import sys
 import time
+import zlib
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
 from pathlib import Path
+from random import Random
 from tempfile import TemporaryDirectory
+from types import SimpleNamespace
 from typing import Any
 
 ROOT = Path(__file__).parents[2]
@@ -115,7 +118,48 @@ def _study(name: str, variation: str, seeds: str, *settings: str) -> dict[str, f
     return {"cpu_s": _children_cpu_s()}
 
 
+def _stress_sample(name: str, engine: str, count: str) -> dict[str, float]:
+    """Measure seeded outages of a stress test, with their longer runs, in this process."""
+    faults, runner, subjects, trial = (
+        import_module(f"decmesh.tolerance.{module}")
+        for module in ("faults", "runner", "subject", "trial")
+    )
+    import_module("decmesh.launch.allocator").retain_freed_memory()
+    source = import_module("decmesh.scenario.reading").read_scenario(name)
+    source.tree["run"].update({"engine": engine} if engine else {})
+    subject, random = subjects.Subject(source, 1.0), Random(1)
+
+    def run(trials: Any, on_result: Any) -> list[Any]:
+        results = []
+        for each in trials:
+            trial.TRIALS.key(each)
+            results.append(trial.run_trial(each))
+            on_result(each, results[-1])
+        return results
+
+    plan_runner = runner.PlanRunner(subject, SimpleNamespace(run=run, complete=True), (), int)
+    times = subject.start_times(plan_runner.run_fault_free().motion)
+    # A whole test makes the fault-free follow-up only once, so it is not timed.
+    follow_up = [faults.Plan(length="follow-up")]
+    (plan_runner._fault_free["follow-up"],) = plan_runner._run(follow_up, ())
+    targets = faults.outage_targets(subject.scenario)
+    targets += faults.motor_targets(subject.scenario, "motor-off")
+    plans = []
+    for target in random.choices(targets, k=int(count)):
+        span = times.quantile(random.random()), random.choice([10, 100, 1000])
+        plans.append(faults.Plan((faults.Fault(target, *span, *target.sensor_faults[:1]),)))
+    started_s = time.process_time()
+    outcomes = plan_runner.run(list(filter(subject.permits, plans)))
+    cpu_s = time.process_time() - started_s
+    compared = [
+        ([str(problem.kind) for problem in each.problems], each.load, each.onset_tick, each.length)
+        for each in outcomes
+    ]
+    return {"cpu_s": cpu_s, "outcomes_crc": zlib.crc32(repr(compared).encode())}
+
+
 JOBS = {
+    "stress-sample": _stress_sample,
     "study": _study,
     "ticks": _ticks,
     "trajectory": _trajectory,
