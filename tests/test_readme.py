@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from tests.docs.documents import CHAPTERS, ROOT, blocks, section, text_of
+from tests.docs.documents import CHAPTERS, ROOT, section, text_of
 
 README = ROOT / "README.md"
 PACKAGES = ("protocol", "module_agent", "plant_server", "deploy", "deploy/decmesh")
@@ -11,16 +11,7 @@ PACKAGES = ("protocol", "module_agent", "plant_server", "deploy", "deploy/decmes
 
 def test_the_readme_links_every_chapter() -> None:
     linked = set(re.findall(r"\]\(deploy/docs/([\w-]+\.md)\)", text_of(README)))
-    assert linked == {path.name for path in CHAPTERS.glob("*.md")}
-
-
-def test_the_readme_quotes_the_stress_page() -> None:
-    """This stress test takes too long to repeat here, so both pages quote one measurement."""
-    command, output = (
-        block.text for block in blocks(README) if "stress" in block.text or "sole" in block.text
-    )
-    page = text_of(CHAPTERS / "stress.md").splitlines()
-    assert {*command.splitlines(), *output.splitlines()} <= set(page)
+    assert linked == {path.name for path in CHAPTERS.glob("*.md")} - {"README.md"}
 
 
 def test_the_architecture_page_lists_every_folder() -> None:

@@ -6,12 +6,12 @@ from decmesh.metrics.judging.kinds import CATEGORIES, SPECIAL_CASES, Category
 from deploy.codegen.markdown import attribute_docs, table
 
 GATES = {
-    "verdict": gates.DEFAULT,
+    "verdict; own run in `test`": gates.DEFAULT,
     "exit code of `run`": gates.EXIT_CODE,
     "exit code of `study`": gates.STUDY_EXIT_CODE,
     "exit code with `--strict`": gates.STRICT_EXIT_CODE,
     "`--optimise`": gates.SOLUTION,
-    "a run of `stress`": gates.TRIAL,
+    "a run of `stress` or of a claim": gates.TRIAL,
     "`new`, `import`, `tune`": gates.STANDING,
 }
 

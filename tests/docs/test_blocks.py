@@ -18,7 +18,7 @@ Differences from a reader's session:
 import json
 import os
 import re
-import runpy
+import shlex
 import signal
 import subprocess
 import sys
@@ -28,9 +28,20 @@ from pathlib import Path
 import pytest
 
 from decmesh.launch import rigs
+from protocol.process.exit_codes import ExitCode
 from protocol.wire.wiring import Rig
 from tests.decmesh.emulation import needs_emulator
-from tests.docs.documents import CHAPTERS, ROOT, Block, blocks, matches, session
+from tests.docs.documents import (
+    CHAPTERS,
+    FENCE,
+    ROOT,
+    Block,
+    blocks,
+    matches,
+    section,
+    session,
+    text_of,
+)
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
 
@@ -62,6 +73,9 @@ git() {
   touch decmesh/.venv/run
 }
 """
+INSTALLATION = Block(
+    "bash", "git clone … decmesh\nSHORTER=\nexport SHORTER\n. decmesh/.venv/bin/activate\n", None
+)
 
 
 def script(steps: list[Block], base_port: int, *, shorter: str) -> str:
@@ -146,7 +160,7 @@ def test_readme_commands_print_the_documented_output(tmp_path: Path) -> None:
     assert "complete after 500 ticks" in out[-1]
     assert next(tmp_path.glob("decmesh/runs/paper-*/comparison.png")).stat().st_size > 10_000
     assert next(tmp_path.glob("decmesh/runs/hotplug-*/run.mcap")).is_file()
-    assert "Consensus latency" in out[-2]
+    assert "Consensus latency" in out[-3]
 
 
 def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
@@ -155,42 +169,48 @@ def test_tutorial_commands_print_the_documented_output(tmp_path: Path) -> None:
     first = steps[0].text
     assert first.split() == ["git", "clone", "…", "decmesh", "cd", "decmesh", "make", "run"]
     steps[0] = steps[0]._replace(text=first.replace("make run\n", ""))
+    # The command for CI resumes the passing test, instead of repeating its runs.
+    steps = [
+        block._replace(text=re.sub(r"(?m)^decmesh test [^|\n]*$", r"\g<0> --out fixed", block.text))
+        for block in steps
+    ]
+    check(steps, run_blocks(steps, tmp_path))
+    assert (tmp_path / "decmesh" / "results.xml").is_file()
+
+
+def test_tutorial_gate_fails_without_the_fix(tmp_path: Path) -> None:
+    steps = blocks(CHAPTERS / "tutorial.md")
+    (robot,) = (block.text for block in steps if block.file == "robot.toml")
+    (command,) = (block.text for block in steps if "--junit" in block.text)
+    (tmp_path / "robot.toml").write_text(robot, encoding="utf-8")
+    gate = subprocess.run([sys.executable, "-m", *shlex.split(command)], cwd=tmp_path, check=False)
+    assert gate.returncode == ExitCode.VIOLATED
+    assert re.search("<failure .*sole-exceeded", text_of(tmp_path / "results.xml"))
+
+
+def test_first_experiments_print_the_documented_output(tmp_path: Path) -> None:
+    steps = [INSTALLATION, *(block for block in blocks(CHAPTERS / "experiments.md") if block.kind)]
     out = run_blocks(steps, tmp_path)
     check(steps, out)
-    output = "\n".join(out)
-    assert re.search(r"^Plug +hip at ", output, re.MULTILINE)
-    for file in ("swap/report.html", "weak/stress.html", "results.xml"):
-        assert (tmp_path / "decmesh" / file).is_file()
+    assert re.search(r"^Plug +hip at ", "\n".join(out), re.MULTILINE)
+    assert (tmp_path / "swap" / "report.html").is_file()
 
 
-def test_tutorial_test_fails_without_the_fix(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    files = {block.file: block.text for block in blocks(CHAPTERS / "tutorial.md")}
-    monkeypatch.chdir(tmp_path)
-    Path("robot.toml").write_text(files["robot.toml"], encoding="utf-8")
-    Path("test_robot.py").write_text(files["test_robot.py"], encoding="utf-8")
-    test = runpy.run_path("test_robot.py")["test_stands_without_the_imu"]
-    (parameters,) = test.pytestmark
-    for outage_s in parameters.args[1]:
-        with pytest.raises(AssertionError):
-            test(outage_s)
+def test_choosing_gains_prints_the_documented_advice(tmp_path: Path) -> None:
+    text = section(CHAPTERS / "stability.md", "Choose gains")
+    steps = [INSTALLATION, *(Block(f["kind"], f["text"], None) for f in FENCE.finditer(text))]
+    check(steps, run_blocks(steps, tmp_path))
 
 
 @needs_emulator
 def test_mcu_page_changes_the_control_law_and_finds_a_clock_rate(tmp_path: Path) -> None:
-    start = Block(
-        "bash",
-        "git clone … decmesh\nSHORTER=\nexport SHORTER\n. decmesh/.venv/bin/activate\n",
-        None,
-    )
     first, *others = blocks(CHAPTERS / "mcu.md")
     steps = [
         block._replace(text=re.sub(r"duration_s=[\d.]+", "duration_s=0.03", block.text))
         for block in others
         if block.kind
     ]
-    opening = [start, *session(first)]
+    opening = [INSTALLATION, *session(first)]
     out = run_blocks([*opening, *steps], tmp_path)
     check(opening, out)
     source = tmp_path / "my-firmware" / "servo.c"

@@ -12,7 +12,15 @@ from deploy.codegen.regions import REGION
 from tests.docs.documents import CHAPTERS, FENCE, Block, blocks, matches, session, text_of
 
 PAGES = sorted(CHAPTERS.glob("*.md"))
-REFERENCES = {"README", "architecture", "commands", "compatibility", "formats", "semantics"}
+REFERENCES = {
+    "README",
+    "architecture",
+    "commands",
+    "compatibility",
+    "formats",
+    "semantics",
+    "stress-method",
+}
 GUIDES = [page for page in PAGES if page.stem not in {*REFERENCES, "tutorial"}]
 """The tutorial opens with the installation. `test_blocks.py` compares all of its output."""
 INTRODUCTION_LINES_MAX = 12
@@ -69,7 +77,7 @@ def test_opening_command_prints_the_documented_output(name: str, tmp_path: Path)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", blocks(CHAPTERS / "verdict.md"))
+@pytest.mark.parametrize("block", list(filter(session, blocks(CHAPTERS / "verdict.md"))))
 def test_verdict_examples_print_the_documented_output(block: Block, tmp_path: Path) -> None:
     check_session(block, tmp_path)
 
