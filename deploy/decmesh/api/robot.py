@@ -2,6 +2,7 @@
 
 import operator
 import time
+from collections.abc import Mapping
 from os import PathLike, fspath
 from typing import Any
 
@@ -40,6 +41,8 @@ from protocol.robot.states import State
 from protocol.wire.frames import Report, decode_report
 
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
+_Call = tuple[int, list[tuple[int, Command]]]
+"""The tick and commands of a call of `do`. A rejected call has none, but took a fault number."""
 NATIVE_TICKS_MIN = 6
 """For fewer ticks, the hand-over to the native loop takes longer than it saves."""
 
@@ -83,6 +86,11 @@ class Robot:
                 "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
             )
         check_emulation(self.scenario)
+        self._build(classes)
+
+    def _build(self, classes: Mapping[str, type]) -> None:
+        self._classes = classes
+        self._calls: list[_Call] = []
         self._custom = ScriptParts(self.scenario, classes)
         with self._custom.running():
             self._start()
@@ -296,7 +304,10 @@ class Robot:
             event_table = _EVENT_ADAPTER.validate_python({"do": what, "at_s": 0.0, **event})
             self._check_start(event_table.at_s)
             number = self._plant.link_stack.new_number()
-            self._schedule(commands(event_table, self._event_context, number))
+            self._calls.append((self.tick, []))
+            steps = commands(event_table, self._event_context, number)
+            self._schedule(steps)
+            self._calls[-1] = self.tick, steps
         except ValidationError as error:
             raise EventError("; ".join(error_lines(error, AnyEvent))) from None
         except ResolutionError as error:
@@ -332,6 +343,63 @@ class Robot:
         queued = set(map(id, self._plant.command_queue.due_by(self.scenario.run.ticks)))
         unstarted = (event for event in self._scheduled if id(event.command) in queued)
         return sorted(unstarted, key=lambda event: event.tick)
+
+    def fork(self, at_s: float | None = None) -> "Robot":
+        """Return an independent, bit-identical robot, by simulating this one again from its start.
+
+            other = robot.fork(at_s=1.0)
+            other.push(60.0)
+
+        A fork at the present has all events. An earlier one has those of the calls made before
+        `at_s`, even if they act later. Side effects of custom code happen again.
+
+        Args:
+            at_s: A whole number of ticks from 0 to `time_s`. Default: the present.
+
+        Raises:
+            ValueError: The time is invalid.
+            RuntimeError: The motion differs, e.g. because custom code is not deterministic.
+
+        """
+        tick = self.tick if at_s is None else self._past_tick(at_s)
+        other = Robot.__new__(Robot)
+        other.scenario = self.scenario
+        calls = [call for call in self._calls if call[0] < tick or tick == self.tick]
+        if other._repeat(self._classes, calls, tick) != self._motion(tick):  # noqa: SLF001 - a Robot
+            raise RuntimeError(
+                "the fork moves differently from the original; make custom code deterministic, and"
+                " do not change its values during the run"
+            )
+        return other
+
+    def _repeat(self, classes: Mapping[str, type], calls: list[_Call], tick: int) -> bytes:
+        """Build this robot, run it to a tick with the calls of another, and return its motion."""
+        self._build(classes)
+        self._calls = calls
+        for call_tick, steps in calls:
+            self.step(call_tick - self.tick)
+            self._plant.link_stack.new_number()
+            if steps and self.tick == call_tick:
+                self._schedule(steps)
+        self.step(tick - self.tick)
+        return self._motion(tick)
+
+    def _past_tick(self, at_s: float) -> int:
+        tick_s = self.scenario.run.tick_s
+        ticks = round(float(at_s) / tick_s, 6)
+        if not (0 <= ticks <= self.tick and ticks.is_integer()):
+            raise ValueError(
+                f"at_s: invalid time {at_s!r}; expected a multiple of {tick_s:g} s from 0 to"
+                f" {self.time_s:.10g} s"
+            )
+        return int(ticks)
+
+    def _motion(self, ticks: int) -> bytes:
+        """Return the joint angles and torques of the first ticks."""
+        if not ticks:
+            return b""
+        run = self._result().ticks
+        return run.angles_rad[: ticks + 1].tobytes() + run.torques_nm[:ticks].tobytes()
 
     def result(self, *, follow_up: bool = False) -> Result:
         """Return the result so far. Its data is available only after the first `step`.

@@ -3,14 +3,44 @@
 Failure is not monotonic, so every reduction is run, and passes repeat until one changes nothing.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from functools import partial
+from typing import Generic, TypeVar
 
 from decmesh.tolerance.budget import Budget, BudgetSpentError, Search
 from decmesh.tolerance.faults import Fault, Plan
 
 FORCE_STEPS_MAX = 64
 """A push is weakened in steps of no less than this fraction of its first force, and 0.1 N."""
+Event = TypeVar("Event")
+Candidates = Generator[tuple[Event, ...], bool, None]
+"""Yields sets of events, and is sent whether each fails."""
+
+
+class Reduction(Generic[Event]):
+    """Failing events of any type, and the steps that reduce them."""
+
+    def __init__(self, events: tuple[Event, ...]) -> None:
+        self.events = events
+
+    def drop(self, count: int = 1) -> Candidates[Event]:
+        """Leave out each group of `count` events, from the last. At least one event remains."""
+        for index in reversed(range(0, len(self.events), count)):
+            if (rest := self.events[:index] + self.events[index + count :]) and (yield rest):
+                self.events = rest
+
+    def reduce(
+        self, index: int, size: int, reduced: Callable[[Event, int], Event]
+    ) -> Candidates[Event]:
+        """Reduce an event by a half of its `size`, a quarter, and so on down to one step."""
+        for steps in _halves(size):
+            yield from self.replace(index, reduced(self.events[index], steps))
+
+    def replace(self, index: int, event: Event) -> Candidates[Event]:
+        """Replace an event if the failure remains."""
+        events = (*self.events[:index], event, *self.events[index + 1 :])
+        if (yield events):
+            self.events = events
 
 
 class Shrinker:
@@ -26,47 +56,35 @@ class Shrinker:
 
     def run(self) -> Search[None]:
         """Shrink the plan."""
+        candidates = self._candidates(Reduction(self.plan.faults))
         try:
-            previous = None
-            while self.plan != previous:
-                previous = self.plan
-                yield from self._drop_events()
-                for index in range(len(self.plan.faults)):
-                    yield from self._reduce_event(index)
+            plan = Plan(next(candidates))
+            while True:
+                if fails := bool((yield from self._budget.failing([plan]))):
+                    self.plan = plan
+                plan = Plan(candidates.send(fails))
+        except StopIteration:
+            self.minimal = True
         except BudgetSpentError:
             return
-        self.minimal = True
 
-    def _drop_events(self) -> Search[None]:
-        for index in reversed(range(len(self.plan.faults))):
-            if rest := self.plan.faults[:index] + self.plan.faults[index + 1 :]:
-                yield from self._adopt(Plan(rest))
+    def _candidates(self, faults: Reduction[Fault]) -> Candidates[Fault]:
+        previous = None
+        while faults.events != previous:
+            previous = faults.events
+            yield from faults.drop()
+            for index in range(len(faults.events)):
+                yield from self._reduce_event(faults, index)
 
-    def _reduce_event(self, index: int) -> Search[None]:
-        force_steps = round(abs(_force_n(self.plan.faults[index])) / self._force_step_n)
-        yield from self._reduce(index, force_steps, partial(_weakened, self._force_step_n))
-        yield from self._reduce(index, self.plan.faults[index].ticks, _ended_earlier)
+    def _reduce_event(self, faults: Reduction[Fault], index: int) -> Candidates[Fault]:
+        force_steps = round(abs(_force_n(faults.events[index])) / self._force_step_n)
+        yield from faults.reduce(index, force_steps, partial(_weakened, self._force_step_n))
+        yield from faults.reduce(index, faults.events[index].ticks, _ended_earlier)
         # Most events need their start, which one run shows.
-        if self.plan.faults[index].ticks > 1 and (yield from self._try(index, _started_later, 1)):
-            yield from self._reduce(index, self.plan.faults[index].ticks, _started_later)
-
-    def _reduce(
-        self, index: int, size: int, reduced: Callable[[Fault, int], Fault]
-    ) -> Search[None]:
-        """Reduce an event by a half of its `size`, a quarter, and so on down to one step."""
-        for steps in _halves(size):
-            yield from self._try(index, reduced, steps)
-
-    def _try(self, index: int, reduced: Callable[[Fault, int], Fault], steps: int) -> Search[bool]:
-        faults = list(self.plan.faults)
-        faults[index] = reduced(faults[index], steps)
-        return (yield from self._adopt(Plan(tuple(faults))))
-
-    def _adopt(self, plan: Plan) -> Search[bool]:
-        fails = bool((yield from self._budget.failing([plan])))
-        if fails:
-            self.plan = plan
-        return fails
+        if (fault := faults.events[index]).ticks > 1:
+            yield from faults.replace(index, _started_later(fault, 1))
+        if faults.events[index] != fault:
+            yield from faults.reduce(index, faults.events[index].ticks, _started_later)
 
 
 def _halves(size: int) -> Iterator[int]:

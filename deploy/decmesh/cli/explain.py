@@ -1,0 +1,166 @@
+"""`decmesh explain`: the events that make a run fail."""
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from decmesh.atomic_file import atomic_new, atomic_path
+from decmesh.cli.options.latest_run import latest_run
+from decmesh.cli.recordings import ControllersOption
+from decmesh.cli.terminal import JsonOption, log, print_json
+from decmesh.failure import FailedError, writing
+from decmesh.launch.allocator import retain_freed_memory
+from decmesh.launch.folders import RUNS
+from decmesh.progress import progress
+from protocol.process.exit_codes import ExitCode
+from protocol.process.streams import one_line
+
+if TYPE_CHECKING:
+    from decmesh.tolerance.explanation.factors import Selection
+    from decmesh.tolerance.explanation.failed_run import FailedRun
+    from decmesh.tolerance.explanation.outcome import Outcome
+    from decmesh.tolerance.explanation.search import CauseSearch
+
+FILE_NAME = "explained.toml"
+RunArgument = Annotated[
+    Path | None,
+    typer.Argument(
+        metavar="RUN", help="Run folder, its run.mcap, or a scenario. Default: the latest run."
+    ),
+]
+OutOption = Annotated[
+    Path | None,
+    typer.Option(
+        "--out",
+        metavar="FILE",
+        help=f"New file for the smallest scenario. Default: {FILE_NAME} in the run folder.",
+    ),
+]
+
+
+def explain(
+    run: RunArgument = None,
+    controllers: ControllersOption = None,
+    runs: Annotated[int, typer.Option(min=2, metavar="N", help="Most runs to simulate.")] = 200,
+    out_file: OutOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Find the events that make a run fail.
+
+    The run is repeated with events left out and shortened, and the smallest
+    failing scenario is saved. Exit code 1: the failure does not repeat. A
+    recording's custom code is executed only with --controllers.
+
+    Example: decmesh explain runs/storm-20260101-120000
+    """
+    from decmesh.scenario.reading import available
+    from decmesh.tolerance.explanation.text import NO_FAILURE, Explanation
+
+    if out_file is not None and (out_file.suffix != ".toml" or out_file.exists()):
+        raise typer.BadParameter(f"{out_file}: name a new .toml file", param_hint="--out")
+    retain_freed_memory()
+    path = run or latest_run()
+    is_built_in = not path.exists() and str(path) in available(emulated=True)
+    if is_built_in or path.suffix.lower() == ".toml":
+        outcome, failed = _scenario(path)
+        default = RUNS / f"{path.stem}-{FILE_NAME}"
+    else:
+        outcome, failed = _recording(path, controllers)
+        default = (path if path.is_dir() else path.parent) / FILE_NAME
+    verdict = {"status": outcome.status, "reason": outcome.message or None}
+    if not as_json:
+        print(one_line(f"{outcome.status.upper()}: {outcome.message or 'the robot stood'}"))
+    if failed is None or not outcome.failures:
+        if as_json:
+            print_json(verdict | NO_FAILURE | {"file": None})
+        else:
+            print("There is no failure to explain.")
+        return
+    failed = _with_follow_up(failed, outcome)
+    search = _search(failed, outcome, runs)
+    explanation, target = Explanation(search, failed.factors), out_file or default
+    if not as_json:
+        print("", *explanation.sentences(), "", sep="\n")
+    with writing(target):
+        target.parent.mkdir(parents=True, exist_ok=True)
+        with (atomic_new if out_file else atomic_path)(target) as unfinished:
+            unfinished.write_text(failed.file_text(search.smallest, target.parent), "utf-8")
+    if as_json:
+        print_json(verdict | explanation.as_json() | {"file": target})
+    else:
+        count = sum(map(bool, search.outcomes.values()))
+        print(f"Smallest failing scenario, from {count} run{'s' * (count != 1)}: {target}")
+    if failed.strict:
+        log("the run was judged with --strict; use it for this scenario too")
+    if controllers and failed.file is None:
+        log("to run this scenario, put it beside the custom code")
+
+
+def _scenario(path: Path) -> "tuple[Outcome, FailedRun | None]":
+    from decmesh.scenario.reading import read_scenario
+    from decmesh.tolerance.explanation.failed_run import from_file
+
+    failed = from_file(read_scenario(str(path)))
+    return _repeated(failed), failed
+
+
+def _recording(path: Path, controllers: Path | None) -> "tuple[Outcome, FailedRun | None]":
+    """Judge a recording and, if it has a failure, verify that a repeat has it too."""
+    from decmesh.metrics.analysis import RunAnalysis
+    from decmesh.recording.reading import collect
+    from decmesh.recording.source import RecordSource
+    from decmesh.tolerance.explanation import failed_run
+    from decmesh.tolerance.explanation.outcome import Outcome
+
+    source = RecordSource(path)
+    failed_run.check_repeatable(source.scenario, path)
+    analysis = RunAnalysis(collect(source))
+    if analysis.trajectory.end_tick < 1:
+        raise FailedError(ExitCode.BAD_INPUT, f"{path} ended during warm-up; record a longer run")
+    if not (recorded := Outcome.of(analysis)).failures:
+        return recorded, None
+    custom = failed_run.permitted_parts(source.head, controllers)
+    failed = failed_run.from_recording(analysis, custom)
+    repeat = _repeated(failed)
+    if recorded.failures[0] not in repeat.failures:
+        line = f"an in-process run does not repeat the failure ({recorded.message})"
+        raise FailedError(ExitCode.FAILED, one_line(f"{line}; inspect it with decmesh report"))
+    if repeat.state_sha256 != recorded.state_sha256:
+        log("the repeat has the same failure, but its motion is not bit-identical to the recording")
+    if (run := failed.scenario.run).ticks < source.scenario.run.ticks:
+        log(f"each repeat ends at {run.ticks * run.tick_s:.9g} s")
+    return recorded, failed
+
+
+def _repeated(failed: "FailedRun") -> "Outcome":
+    outcome = failed.repeat(failed.factors.all)
+    if outcome is None:
+        line = "no scenario can express the events of this run; inspect it with decmesh report"
+        raise FailedError(ExitCode.FAILED, line)
+    return outcome
+
+
+def _with_follow_up(failed: "FailedRun", outcome: "Outcome") -> "FailedRun":
+    if outcome.later_s is None:
+        return failed
+    longer = failed.lengthened(outcome.later_s)
+    repeat, run = longer.repeat(longer.factors.all), longer.scenario.run
+    if repeat is None or outcome.failures[0] not in repeat.failures:
+        return failed
+    log(f"the failure is in the follow-up, so each repeat lasts {run.ticks * run.tick_s:.9g} s")
+    return longer
+
+
+def _search(failed: "FailedRun", outcome: "Outcome", runs: int) -> "CauseSearch":
+    from decmesh.tolerance.explanation.search import CauseSearch
+
+    with progress("explain", runs, "left at most", threaded=False) as advance:
+
+        def repeat(selection: "Selection") -> "Outcome | None":
+            advance(1)
+            return failed.repeat(selection)
+
+        search = CauseSearch(failed.factors.all, outcome.failures[0], repeat, runs)
+        search.run()
+    return search

@@ -1,0 +1,146 @@
+"""The events and constant link faults of a scenario, as factors that a run can leave out.
+
+A table that ends a fault, such as a heal or a plug, is no factor. It stays as long as a fault that
+it ends, because leaving it out alone would make the scenario harder than the one to explain.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from decmesh.metrics.judging.follow_up import FOLLOW_UP_S
+from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable, directed_pairs
+from decmesh.scenario.schema.units import Table, duration
+from protocol.robot.scenario import Scenario
+from protocol.robot.sensors import ALL, OK
+from protocol.robot.structure import all_pairs
+
+LINK_FAULTS = ("cut", "faults", "loss", "delay")
+TIMED = (*LINK_FAULTS, "push", "unplug", "sensor", "motor")
+"""The events that accept `duration_s`."""
+Part = tuple[object, ...]
+
+
+class Factor(NamedTuple):
+    """An event or a constant link fault, in one run."""
+
+    number: int
+    """The position of its table."""
+    ticks: int
+    """Its duration; 0 if it cannot be shortened. A permanent fault lasts through the follow-up."""
+
+
+Selection = tuple[Factor, ...]
+
+
+class Factors:
+    """The `[[link]]` and `[[event]]` tables of a valid scenario."""
+
+    def __init__(self, tree: Table, scenario: Scenario) -> None:
+        self._scenario, self.tick_s = scenario, scenario.run.tick_s
+        self._tables: list[Table] = [*tree.get("link", ()), *tree.get("event", ())]
+        self._repairs: dict[int, set[int]] = {}
+        """For each factor, the tables that end it or a part of it."""
+        self._repair_ticks: dict[int, int] = {}
+        """For the factors that such tables end wholly, the tick of the last."""
+        self._assign_repairs()
+        self.all: Selection = tuple(Factor(i, self._ticks(i)) for i in self._repairs)
+        """In the order of their start."""
+
+    def tables(self, selection: Sequence[Factor]) -> Table:
+        """Return the keys `link` and `event` of a scenario that has only these factors."""
+        kept = {}
+        for number, ticks in selection:
+            kept[number], repairs = self._tables[number], self._repairs[number]
+            if ticks != self._ticks(number):
+                kept[number] = kept[number] | {"duration_s": duration(ticks, self.tick_s)}
+                repairs = {i for i in repairs if self._start(i) < self._start(number) + ticks}
+            kept |= {i: self._tables[i] for i in repairs}
+        tables = [kept[number] for number in sorted(kept)]
+        return {
+            "link": [table for table in tables if "do" not in table],
+            "event": [table for table in tables if "do" in table],
+        }
+
+    def table(self, factor: Factor) -> Table:
+        """Return the table of a factor as the scenario has it."""
+        return self._tables[factor.number]
+
+    def duration_s(self, factor: Factor) -> float | None:
+        """Return how long a factor lasts; None if it is permanent or has no duration."""
+        is_permanent = factor.ticks == self._lasting_ticks(factor.number)
+        return None if is_permanent or not factor.ticks else duration(factor.ticks, self.tick_s)
+
+    def _start(self, number: int) -> int:
+        return round(float(self._tables[number].get("at_s", 0.0)) / self.tick_s)
+
+    def _lasting_ticks(self, number: int) -> int:
+        return self._scenario.run.ticks - self._start(number) + round(FOLLOW_UP_S / self.tick_s)
+
+    def _ticks(self, number: int) -> int:
+        table = self._tables[number]
+        if table.get("do") not in TIMED or _is_repair(table):
+            return 0
+        if number in self._repair_ticks:
+            return self._repair_ticks[number] - self._start(number)
+        default = PushTable.model_fields["duration_s"].default if table["do"] == "push" else None
+        if (duration_s := table.get("duration_s", default)) is None:
+            return self._lasting_ticks(number)
+        return round(float(duration_s) / self.tick_s)
+
+    def _assign_repairs(self) -> None:
+        active: dict[int, set[Part]] = {}
+        for number in sorted(range(len(self._tables)), key=self._start):
+            table, tick = self._tables[number], self._start(number)
+            parts, is_factor = set(self._parts(table)), True
+            for other in list(active) if _is_repair(table) else ():
+                if 0 < self._ticks(other) < tick - self._start(other):
+                    del active[other]
+                elif active[other] & parts:
+                    is_factor = False
+                    self._repairs[other].add(number)
+                    active[other] -= parts
+                    if not active[other]:
+                        self._repair_ticks[other] = tick
+                        del active[other]
+            if is_factor:
+                self._repairs[number] = set()
+                if parts and not (_is_repair(table) or table.get("protected")):
+                    active[number] = parts
+
+    def _parts(self, table: Table) -> Iterator[Part]:
+        """Yield the parts of the robot that a table impairs or repairs."""
+        kind, scenario = table.get("do", "faults"), self._scenario
+        if kind in (*LINK_FAULTS, "heal"):
+            keys = ("cut", *LinkFaultTable.model_fields) if kind == "heal" else link_values(table)
+            yield from ((pair, key) for pair in pairs_of(table, scenario) for key in keys)
+        elif kind in ("load", "unload"):
+            yield "load", table["segment"], table["mass_kg"]
+        elif kind in ("sensor", "motor", "unplug", "plug") and not {"module", "link"} & set(table):
+            name, sensor = table["joint"], table.get("sensor", "encoder")
+            sides = (name, f"left_{name}", f"right_{name}") if scenario.has_two_legs else (name,)
+            for board in (board for board in scenario.boards if board.joint in sides):
+                for each in board.sensor_names if sensor == ALL else (sensor,):
+                    yield kind.removeprefix("un"), board.joint, each
+
+
+def pairs_of(table: Table, scenario: Scenario) -> set[tuple[int, int]]:
+    """Return the directed links that a table names."""
+    link, one_way = table.get("link", "all"), table.get("one_way", False)
+    pairs = directed_pairs(link, scenario.joints, scenario.adjacency, one_way=one_way)
+    return set(pairs or all_pairs(scenario.adjacency))
+
+
+def link_values(table: Table) -> dict[str, float]:
+    """Return the parameters that a link fault sets."""
+    if table.get("do") == "cut":
+        return {"cut": 1.0}
+    aliases = {"probability": "loss", "time_ms": "delay_ms"}
+    values = {aliases.get(key, key): value for key, value in table.items()}
+    return {key: values[key] for key in LinkFaultTable.model_fields if key in values}
+
+
+def _is_repair(table: Table) -> bool:
+    if table.get("do") in LINK_FAULTS:
+        values = link_values(table)
+        return not (any(values.values()) or "burst_end" in values or "duration_s" in table)
+    return table.get("do") in ("heal", "plug", "unload") or table.get("fault") == OK

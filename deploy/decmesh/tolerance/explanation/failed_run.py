@@ -1,0 +1,196 @@
+"""The run to explain, from a scenario file or a recording, and its repeats with fewer events."""
+
+from collections.abc import Callable
+from copy import deepcopy
+from dataclasses import dataclass, field
+from functools import cached_property, partial
+from math import ceil
+from pathlib import Path
+
+from msgspec.structs import replace
+from pydantic import TypeAdapter
+
+from decmesh.failure import FailedError
+from decmesh.launch.emulation import check_emulation
+from decmesh.launch.forks import call_isolated
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import (
+    TAIL_S,
+    TWO_LEGS_S,
+    FollowUpPolicy,
+    can_follow,
+    is_built_in,
+)
+from decmesh.metrics.judging.follow_up_run import SLOWDOWN_MAX, TIMEOUT_S_MIN
+from decmesh.metrics.judging.judgement import Status
+from decmesh.recording.continuation import streamed
+from decmesh.recording.replay.custom import (
+    RecordedParts,
+    named_controllers,
+    permitted_files,
+    shipped_files,
+)
+from decmesh.scenario.inverse_tables import scenario_tables
+from decmesh.scenario.link_events import resolve_events
+from decmesh.scenario.load import event_context_of, resolved
+from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
+from decmesh.scenario.schema.units import Table, duration
+from decmesh.scenario.specification import ALLOW, allowed_in, without_claims
+from decmesh.scenario.writing import EXTENDS, scenario_text, toml
+from decmesh.tolerance.explanation.factors import Factors, Selection
+from decmesh.tolerance.explanation.outcome import Outcome
+from decmesh.tolerance.explanation.recorded_events import recorded_tables
+from decmesh.upgrade.origin import Origin
+from module_agent.assembly import SANDBOXED, CustomParts
+from plant_server.session.record import NATURAL_ENDINGS
+from plant_server.session.socket_rules import check_socket_events
+from plant_server.spool.spool import Spool
+from protocol.process.exit_codes import ExitCode
+from protocol.process.streams import one_line
+from protocol.robot.scenario import BoardSettings, Scenario, ScenarioError, check
+
+AFTER_FALL_S_MAX = 60.0
+"""Repeats end at most so long after the recorded fall, because a live run can last for hours."""
+_EVENTS: TypeAdapter[list[AnyEvent]] = TypeAdapter(list[AnyEvent], config={"defer_build": True})
+
+
+@dataclass
+class FailedRun:
+    """A scenario whose `link` and `event` tables can be left out."""
+
+    scenario: Scenario
+    tree: Table
+    resolve: Callable[[Table], Scenario]
+    file: Path | None = None
+    """The scenario file; None for a recording."""
+    strict: bool = False
+    custom: CustomParts = SANDBOXED
+    _outcomes: dict[Selection, Outcome | None] = field(default_factory=dict)
+
+    @cached_property
+    def factors(self) -> Factors:
+        """The events and constant link faults."""
+        return Factors(self.tree, self.scenario)
+
+    def repeat(self, selection: Selection) -> Outcome | None:
+        """Simulate and judge a run with these factors; None if one of them needs another."""
+        if selection not in self._outcomes:
+            try:
+                scenario = self.resolve(self.tree | self.factors.tables(selection))
+            except (ScenarioError, ValueError):
+                return None
+            self._outcomes[selection] = self._isolated(scenario)
+        return self._outcomes[selection]
+
+    def lengthened(self, later_s: float) -> "FailedRun":
+        """Return a run that contains a failure of the follow-up.
+
+        A run without events gets no follow-up, so a robot that falls late by itself would pass.
+        """
+        run = self.scenario.run
+        run = replace(run, ticks=run.ticks + round(ceil(later_s + TAIL_S) / run.tick_s))
+        keys = self.tree.get("run", {}) | {"duration_s": duration(run.ticks, run.tick_s)}
+        scenario, tree = replace(self.scenario, run=run, events=()), self.tree | {"run": keys}
+        resolve = self.resolve if self.file else partial(_with_events, scenario)
+        return FailedRun(scenario, tree, resolve, self.file, self.strict, self.custom)
+
+    def file_text(self, selection: Selection, folder: Path) -> str:
+        """Return the scenario file with these factors, to be saved in `folder`."""
+        tables = self.factors.tables(selection)
+        tree = self.tree | {key: value for key, value in tables.items() if key in self.tree}
+        if self.file is None:
+            return toml({key: value for key, value in tree.items() if value})
+        return scenario_text(without_claims(tree), self.file, folder)
+
+    def _isolated(self, scenario: Scenario) -> Outcome:
+        if is_built_in(scenario):
+            return self._judged(scenario)
+        simulated_s = scenario.run.ticks * scenario.run.tick_s + TWO_LEGS_S
+        timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * simulated_s
+        lost = Outcome(Status.INCONCLUSIVE, message="custom code hung or exited", decided=False)
+        return call_isolated(partial(self._judged, scenario), timeout_s) or lost
+
+    def _judged(self, scenario: Scenario) -> Outcome:
+        analysis = RunAnalysis(
+            streamed(scenario, self.custom),
+            follow_up=FollowUpPolicy.GATE,
+            strict=self.strict,
+            allow=allowed_in(self.tree),
+            custom=self.custom,
+        )
+        return Outcome.of(analysis)
+
+
+def from_file(source: WrittenScenario) -> FailedRun:
+    """Prepare a scenario file. Raises `ScenarioError` or `FailedError`."""
+    scenario = resolved(source._replace(tree=deepcopy(source.tree)))
+    check_repeatable(scenario, source.path)
+    check_emulation(scenario)
+
+    def resolve(tree: Table) -> Scenario:
+        return resolved(source._replace(tree=deepcopy(tree)), (), lambda _source: False)
+
+    return FailedRun(scenario, source.tree, resolve, source.path)
+
+
+def from_recording(analysis: RunAnalysis, custom: CustomParts) -> FailedRun:
+    """Prepare a recorded run, with the commands that were injected into it."""
+    run, recording = analysis.trajectory, analysis.recording
+    assert recording is not None
+    after_ticks = round(AFTER_FALL_S_MAX / run.tick_s) if run.ending in NATURAL_ENDINGS else 0
+    ticks = min(run.scenario.run.ticks, run.end_tick + after_ticks)
+    scenario = replace(
+        run.scenario,
+        run=replace(run.scenario.run, ticks=ticks),
+        events=(),
+        failsafe=Origin(recording.facts).failsafe(run.scenario, 0),
+    )
+    tree = scenario_tables(scenario) | recorded_tables(recording, ticks)
+    tree[ALLOW] = list(analysis.allow)
+    if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
+        tree = {EXTENDS: "paper"} | tree  # The built-in controllers are in its folder.
+    resolve = partial(_with_events, scenario)
+    return FailedRun(scenario, tree, resolve, strict=analysis.strict, custom=custom)
+
+
+def permitted_parts(head: Spool, controllers: Path | None) -> CustomParts:
+    """Return a recording's custom code. Raises `FailedError` unless all of it may be executed."""
+    scenario = head.scenario
+    custom = RecordedParts(head, permitted_files(scenario, controllers))
+    if custom.substituted:
+        named = custom.substituted[0]
+        fix = "if you trust it, add --controllers with the folder that contains it"
+        if not named.has_file:
+            fix = "it existed only in a Python process, so put it in a module and record again"
+        line = f"explain must execute {named.reference} of {named.user}; {fix}"
+        raise FailedError(ExitCode.BAD_INPUT, one_line(line))
+    if own := [board.joint for board in scenario.boards if _has_own_image(board)]:
+        line = f"{own[0]} ran custom firmware, which the recording lacks; explain the scenario file"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    return custom
+
+
+def _has_own_image(board: BoardSettings) -> bool:
+    return board.step is None and board.mcu is not None and board.mcu.elf_sha256 is not None
+
+
+def check_repeatable(scenario: Scenario, path: Path) -> None:
+    """Raise `FailedError` unless an in-process run can repeat the scenario."""
+    if scenario.realtime is not None:
+        line = "uses realtime mode, whose timing cannot be repeated; explain a lockstep run"
+    elif not can_follow(scenario):
+        line = "has external boards or real chips, which explain cannot run; use simulated boards"
+    else:
+        return
+    raise FailedError(ExitCode.BAD_INPUT, f"{path} {line}")
+
+
+def _with_events(scenario: Scenario, tree: Table) -> Scenario:
+    """Replace only the events. Resolving all tables would search for the code that they name."""
+    links = [InitialLinkFaultTable.model_validate(table) for table in tree["link"]]
+    new = resolve_events(links, _EVENTS.validate_python(tree["event"]), event_context_of(scenario))
+    rig = replace(scenario.rig, link_schedule=new.link_schedule, late_plugs=new.late_plugs)
+    scenario = check(replace(scenario, link_faults=new.link_faults, events=new.events, rig=rig))
+    check_socket_events(scenario)
+    return scenario

@@ -1,0 +1,172 @@
+"""An explanation as sentences and as JSON. Each sentence reports runs of the search."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from decmesh.metrics.judging.judgement import Status
+from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.scenario.schema.units import Table
+from decmesh.tolerance.explanation.factors import LINK_FAULTS, Factors, Selection, link_values
+from decmesh.tolerance.explanation.outcome import Outcome
+from decmesh.tolerance.explanation.search import Cause, CauseSearch, ended_earlier
+from protocol.process.streams import one_line
+
+NAMES_MAX, CAUSES_MAX = 6, 6
+"""Limits of the text. The JSON has all events and causes."""
+NO_FAILURE: dict[str, Any] = {
+    "failure": None,
+    "events": [],
+    "causes": [],
+    "exhaustive": False,
+    "complete": True,
+    "runs": [],
+}
+"""The JSON of a run that has nothing to explain."""
+
+
+class Explanation:
+    """The result of a search."""
+
+    def __init__(self, search: CauseSearch, factors: Factors) -> None:
+        self._search, self._factors = search, factors
+        kind, requirement, _ = search.failure
+        verb, rest = ("fail", f" with {kind}") if kind else ("violate", f" {requirement}")
+        if kind == VerdictKind.FALL:
+            verb, rest = "fall", ""
+        self._fail, self._fails = f"{verb}{rest}", f"{verb}s{rest}"
+
+    def sentences(self) -> list[str]:
+        """Return the lines for a terminal."""
+        search = self._search
+        if not search.smallest:
+            return [f"The robot {self._fails} without any event or link fault."]
+        lines = []
+        for number, cause in enumerate(search.causes[:CAUSES_MAX]):
+            lines += self._cause(cause, "also " if number else "")
+        if len(search.causes) > CAUSES_MAX:
+            lines.append(f"There are {len(search.causes)} causes in all; --json lists them.")
+        lines += self._others()
+        if not search.complete:
+            lines.append("The search is unfinished; increase --runs.")
+        return [line[0].upper() + line[1:] for line in lines]
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the causes and every run. Events are referred to by their index in `events`."""
+        search, factors = self._search, self._factors
+        indices = {factor.number: index for index, factor in enumerate(factors.all)}
+
+        def listed(selection: Selection) -> dict[str, Any]:
+            events = [indices[factor.number] for factor in selection]
+            return {"events": events, "durations_s": list(map(factors.duration_s, selection))}
+
+        return {
+            "failure": {"kind": search.failure.kind, "requirement": search.failure.requirement},
+            "events": [
+                {"name": _name(table), "table": table} for table in map(factors.table, factors.all)
+            ],
+            "causes": [listed(each.shortest) | {"minimal": each.minimal} for each in search.causes],
+            "exhaustive": search.exhaustive,
+            "complete": search.complete,
+            "runs": [
+                listed(selection)
+                | {"status": run.status, "reason": run.message or None}
+                | {"same_failure": search.failure in run.failures}
+                for selection, run in search.outcomes.items()
+                if run is not None
+            ],
+        }
+
+    def _cause(self, cause: Cause, also: str) -> Iterator[str]:
+        names, is_single = self._names(cause.factors), len(cause.factors) == 1
+        if is_single:
+            yield f"{names} alone {also}makes it {self._fail}."
+        else:
+            needed = " Each of them is needed." if cause.minimal else ""
+            yield f"{names} together {also}make it {self._fail}.{needed}"
+        if not is_single and cause.shortest != cause.factors:
+            yield "  With all of them as short as possible:"
+        for index, factor in enumerate(cause.shortest[:NAMES_MAX]):
+            if (duration_s := self._factors.duration_s(factor)) is None:
+                continue
+            name = "it" if is_single else self._names((factor,))
+            line = f"  If {name} lasts {_time(duration_s)}, the robot {self._fails}."
+            shorter = list(cause.shortest)
+            shorter[index] = ended_earlier(factor, 1)
+            if outcome := self._search.outcomes.get(tuple(shorter)):
+                time = _time(duration_s - self._factors.tick_s)
+                line += f" Ended after {time}, {self._result(outcome)}."
+            yield line
+            passed = self._search.longest_passed(factor) if is_single else None
+            if passed and passed != shorter[index]:
+                time = _time(passed.ticks * self._factors.tick_s)
+                yield f"  Ended after {time}, the robot passes."
+
+    def _others(self) -> Iterator[str]:
+        search, others = self._search, self._search.others
+        if not search.causes or (outcome := search.outcomes.get(others)) is None:
+            return
+        result, names = self._result(outcome), self._names(others)
+        if not others:
+            yield f"Without any event or link fault, {result}."
+        elif search.exhaustive:
+            verb, pronoun = ("does", "that") if len(others) == 1 else ("do", "those")
+            scope = " for this failure" if outcome.failures else ""
+            yield f"{names} {verb} not matter{scope}. With only {pronoun}, {result}."
+        else:
+            yield f"With only {names}, {result}. Other combinations may fail too."
+
+    def _result(self, outcome: Outcome) -> str:
+        if outcome.status is Status.PASS:
+            return "the robot passes"
+        if not outcome.failures:
+            return f"the run is inconclusive ({one_line(outcome.message)})"
+        kind, requirement, measured = outcome.failures[0]
+        if kind is None:
+            return (
+                f"the robot violates {requirement}" if measured else f"{requirement} has no value"
+            )
+        return "the robot falls" if kind == VerdictKind.FALL else f"the robot fails with {kind}"
+
+    def _names(self, selection: Selection) -> str:
+        names = [_name(self._factors.table(factor)) for factor in selection[:NAMES_MAX]]
+        if len(selection) > NAMES_MAX:
+            names[2:] = [f"{len(selection) - 2:,} other events"]
+        return " and ".join(filter(None, [", ".join(names[:-1]), *names[-1:]]))
+
+
+def _time(time_s: float) -> str:
+    return f"{time_s * 1e3:.9g} ms" if time_s < 1.0 else f"{time_s:.9g} s"
+
+
+def _name(table: Table) -> str:
+    if "do" not in table:
+        return f"the constant {_link_fault(table)}"
+    match kind := table["do"]:
+        case "push":
+            name = f"push of {table['force_n']:g} N on {table['segment']}"
+        case "sensor" | "motor":
+            part = table.get("sensor", "encoder") if kind == "sensor" else kind
+            name = f"{part.replace('all', 'sensor')} fault ({table['fault']}) of {table['joint']}"
+        case "command":
+            name = f"command {one_line(table['command']):.60}"
+        case _ if kind in LINK_FAULTS:
+            name = _link_fault(table)
+        case _ if "segment" in table:
+            name = f"{kind} on {table['segment']}"
+        case _:
+            name = f"{kind} of {table['joint']}" if "joint" in table else kind
+    return f"the {name} at {table['at_s']:.9g} s"
+
+
+def _link_fault(table: Table) -> str:
+    link = "all links" if table.get("link", "all") == "all" else table["link"]
+    link += " (one way)" if table.get("one_way") else ""
+    match list(link_values(table).items()):
+        case [("cut", _)]:
+            return f"cut of {link}"
+        case [("loss", loss)]:
+            return f"loss of {100 * loss:g} % on {link}"
+        case [("delay_ms", delay_ms)]:
+            return f"delay of {delay_ms:g} ms on {link}"
+        case values:
+            return f"fault ({', '.join(f'{key} {value:g}' for key, value in values)}) on {link}"

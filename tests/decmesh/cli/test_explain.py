@@ -1,0 +1,66 @@
+"""`decmesh explain`, as a user runs it."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.commands import decmesh
+
+pytestmark = pytest.mark.slow
+SHORT = 'extends = "paper"\nrun.duration_s = 0.3\n'
+CUT = '{at_s = 0.135, do = "cut", link = "knee-hip", duration_s = 0.004}'
+LIMP = """
+from pathlib import Path
+Path(__file__).with_name("executed").touch()
+
+class Limp:
+    def __init__(self, config): pass
+    def torque_nm(self, seen): return 0.0
+"""
+
+
+def _explain(folder: Path, text: str, *options: str) -> str:
+    (folder / "a.toml").write_text(text)
+    done = decmesh("explain", "a.toml", *options, cwd=folder)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def test_independent_causes_of_a_fall_in_the_follow_up(tmp_path: Path) -> None:
+    faults = '{at_s=0.2, do="unplug", joint="knee"}, {at_s=0.25, do="unplug", joint="ankle"}'
+    text = _explain(tmp_path, f"{SHORT}event = [{CUT}, {faults}]", "--runs", "7")
+    assert "The unplug of knee at 0.2 s alone makes it fall." in text
+    assert "The unplug of ankle at 0.25 s alone also makes it fall." in text
+    assert "The cut of knee-hip at 0.135 s does not matter." in text
+    assert "unfinished" in text
+    assert decmesh("run", "runs/a-explained.toml", "--twin", cwd=tmp_path).returncode == 3
+
+
+def test_a_constant_link_fault_violates_a_requirement(tmp_path: Path) -> None:
+    text = f'{SHORT}require = ["leader_p99_ms <= 5"]\nlink = [{{loss = 0.6}}]\nevent = [{CUT}]'
+    result = json.loads(_explain(tmp_path, text, "--json"))
+    assert result["failure"]["requirement"] == "leader_p99_ms <= 5"
+    assert [cause["events"] for cause in result["causes"]] == [[0]]
+    assert result["events"][0]["name"] == "the constant loss of 60 % on all links"
+    passed = json.loads(_explain(tmp_path, SHORT, "--json"))
+    assert (passed.keys(), passed["status"], passed["file"]) == (result.keys(), "pass", None)
+
+
+def test_a_realtime_scenario_is_rejected(tmp_path: Path) -> None:
+    (tmp_path / "a.toml").write_text(f'{SHORT}run.mode = "realtime"')
+    done = decmesh("explain", "a.toml", cwd=tmp_path)
+    assert (done.returncode, "explain a lockstep run" in done.stderr) == (2, True)
+
+
+def test_custom_code_needs_consent_and_its_late_fall_needs_no_event(tmp_path: Path) -> None:
+    (tmp_path / "limp.py").write_text(LIMP)
+    (tmp_path / "a.toml").write_text(f"{SHORT}event = [{CUT}]")
+    servo = "board.ankle.controller=limp:Limp"
+    decmesh("run", "a.toml", "--twin", "--set", servo, "--strict", "--out", "run", cwd=tmp_path)
+    (tmp_path / "executed").unlink()
+    rejected = decmesh("explain", "run", cwd=tmp_path)
+    assert (rejected.returncode, "--controllers" in rejected.stderr) == (2, True)
+    assert not (tmp_path / "executed").exists()
+    done = decmesh("explain", "run", "--controllers", ".", cwd=tmp_path)
+    assert "The robot falls without any event" in done.stdout
