@@ -51,7 +51,9 @@ class ExitCode(IntEnum):
 
     `summary.json` lists the values and limits in `requirements`. For `decmesh test`: FAIL."""
     INCONCLUSIVE = 25
-    """For `decmesh test`: no check failed, but one lacks evidence or did not finish in time."""
+    """For `decmesh test`: no check failed, but one lacks evidence or did not finish in time.
+
+    For `decmesh stress --time`: the test is unfinished."""
     STOPPED = 130
     """Interrupted by Ctrl-C, SIGTERM, a closed terminal or the exit of the parent process."""
 

@@ -8,6 +8,7 @@ from decmesh.acceptance.runs import OwnResult
 from decmesh.acceptance.specification import Specification
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Reason, Status, worst
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.tolerance.claim_text import claim_result, election_text
 from decmesh.tolerance.faults import seconds
 from decmesh.tolerance.result_text import duration
@@ -66,6 +67,11 @@ def _extent(spec: Specification, result: OwnResult) -> str:
     return "; ".join(filter(None, parts))
 
 
+def _only_strict() -> set[str]:
+    """Return the warnings for which `--strict` would still fail after the robot is fixed."""
+    return {kind for kind in VerdictKind if not gates.DEFAULT.counts(Problem(kind, "").reason)}
+
+
 def _with_commands(
     check: Check, spec: Specification, file: str, reasons: Sequence[Reason]
 ) -> Check:
@@ -73,7 +79,10 @@ def _with_commands(
         return check
     argument = f"./{file}" if file.startswith("-") else file
     run = ["decmesh", "run", argument, "--twin"]
-    run += [] if any(map(gates.EXIT_CODE.counts, reasons)) else ["--strict"]
-    run += ["--allow", ",".join(sorted(spec.allow))] if spec.allow else []
+    allowed = set(spec.allow)
+    if not any(map(gates.EXIT_CODE.counts, reasons)):
+        run.append("--strict")
+        allowed |= _only_strict() - {reason.kind for reason in reasons}
+    run += ["--allow", ",".join(sorted(allowed))] if allowed else []
     explain = shlex.join(["decmesh", "explain", argument]) if check.status is Status.FAIL else None
     return check._replace(file=file, reproduce=shlex.join(run), explain=explain)

@@ -41,7 +41,7 @@ class Check(NamedTuple):
     @property
     def line(self) -> str:
         """The status, the subject and the evidence."""
-        label = "" if self.message.startswith(f"{self.kind} {self.name}") else f"{self.name}: "
+        label = "" if self.message.startswith(f"{self.name} ") else f"{self.name}: "
         return f"{self.status.upper()}  {self.scenario}  {label}{self.message}"
 
     @property

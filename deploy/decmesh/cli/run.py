@@ -172,8 +172,7 @@ def run(
     loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
     resolved = required(loaded, require, recorded=True, twin=twin)
     gate = GateOptions(strict, allow or (), junit)
-    note_overridden_pace(pace, settings)
-    _note_specification(source, settings or [])
+    _note_unused_keys(source, settings or [], pace)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
@@ -204,11 +203,12 @@ def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: boo
     return load_at_rate(source, overrides, rate_hz)
 
 
-def _note_specification(source: str, settings: Sequence[str]) -> None:
+def _note_unused_keys(source: str, settings: list[str], pace: float | None) -> None:
     from decmesh.scenario.reading import tree_of
     from decmesh.scenario.specification import ALLOW, TOLERATE, specification_notes
     from protocol.process.scenario_loader import is_resolved
 
+    note_overridden_pace(pace, settings)
     if not is_resolved(source):
         own = [each for each in settings if each.startswith((ALLOW, TOLERATE))]
         for note in specification_notes(tree_of(source, own)):

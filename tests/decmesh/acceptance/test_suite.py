@@ -16,6 +16,9 @@ from tests.commands import decmesh
 pytestmark = pytest.mark.slow
 
 SHORT = 'extends = "paper"\nrun.duration_s = 0.3\n'
+PUSHED = SHORT + (
+    'event = [{at_s = 0.1, do = "push", segment = "trunk", force_n = -600, duration_s = 0.05}]\n'
+)
 
 
 def statuses(result: TestResult) -> list[str]:
@@ -24,7 +27,7 @@ def statuses(result: TestResult) -> list[str]:
 
 def test_failures_have_commands_that_reproduce_them(tmp_path: Path) -> None:
     (tmp_path / "a b.toml").write_text(f'{SHORT}require = ["agreed == 1"]\ntolerate.loss = "90%"')
-    (tmp_path / "c.toml").write_text(f'{SHORT}election.rounds = 1\ntolerate.loss = "1%"')
+    (tmp_path / "c.toml").write_text(f'{PUSHED}tolerate.loss = "1%"')
     options = "--json", "--junit", "junit.xml", "--workers", "1", "--seed", "3"
     done = decmesh("test", "a b.toml", "c.toml", *options, cwd=tmp_path)
     assert done.returncode == ExitCode.VIOLATED
@@ -45,14 +48,14 @@ def test_an_unfinished_test_is_inconclusive(tmp_path: Path) -> None:
 
 def test_a_resumed_test_reuses_only_matching_runs(tmp_path: Path) -> None:
     file, out = tmp_path / "robot.toml", tmp_path / "out"
-    file.write_text(f"{SHORT}election.rounds = 1\n")
+    file.write_text(PUSHED)
     failed = test(file, out=out, workers=1)
     journal = (out / "runs.jsonl").read_bytes()
     assert not failed
     assert test(file, out=out, workers=1) == failed
     assert (out / "runs.jsonl").read_bytes() == journal
 
-    allowed = test(file, set={"allow": ["failed-elections"]}, out=out, workers=1)
+    allowed = test(file, set={"allow": ["sole-exceeded"]}, out=out, workers=1)
     assert allowed
     assert statuses(allowed) == ["pass"]
     assert "no fault was tested" in allowed.checks[0].message
