@@ -73,15 +73,22 @@ def stress(
 
     """
     with naming_arguments():
-        if not isinstance(scenario, EditableScenario):
-            require_tables(fspath(scenario))
-        source = importable_tables(scenario, set, seed, _texts(require))
+        source = importable_tables(_with_tables(scenario), set, seed, _texts(require))
         longest, claims = in_key_unit("longest_s", longest_s), _claims(tolerate)
         patterns = tuple(map(str, _texts(rows) if isinstance(rows, Iterable) else [rows]))
         options = StressOptions(
             runs, _kinds(allow), longest, only, faults, push_n, random, claims, patterns
         )
         return _run(StressTest(source, options), out, scheduler, workers, time_s)
+
+
+def _with_tables(
+    scenario: str | PathLike[str] | EditableScenario,
+) -> str | PathLike[str] | EditableScenario:
+    """Return the scenario, unless it is a resolved one. Raises `ScenarioError`."""
+    if not isinstance(scenario, EditableScenario):
+        require_tables(fspath(scenario))
+    return scenario
 
 
 def _claims(tolerate: str | Iterable[str] | Mapping[str, str | float] | None) -> tuple[Claim, ...]:

@@ -100,8 +100,8 @@ def search_claims(
     """
     ordered = sorted(tests, key=lambda test: len(test.required))
     with budget.until():
-        for plans in zip_longest(*(test.first_rounds(times) for test in ordered)):
-            pairs = zip(ordered, plans, strict=True)
+        for round_ in zip_longest(*(test.first_rounds(times) for test in ordered)):
+            pairs = zip(ordered, round_, strict=True)
             batches = {test: batch for test, batch in pairs if batch and not test.failures}
             yield from _run(batches, budget)
             for test in batches:

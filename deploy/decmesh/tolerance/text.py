@@ -38,7 +38,9 @@ def stress_output(result: StressResult) -> Iterator[Part]:
         result_text.violations(result),
         _untested(result),
         (f"Note: {note}" for note in result.notes),
-        [result_text.ONE_LEG] if result.legs == 1 and result.baseline is None else (),
+        [result_text.ONE_LEG]
+        if result.legs == 1 and result.runs and result.baseline is None
+        else (),
         _command(result),
         () if result.complete else [result_text.UNFINISHED],
     ]
