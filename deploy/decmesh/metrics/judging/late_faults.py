@@ -42,7 +42,8 @@ def late_reason(
     else:
         missing_s = (max(each.decided_tick for each in faults) - run.end_tick) * run.tick_s
         fix = f"increase run.duration_s by {ceil(round(missing_s, 6))} s"
-    message = f"the run ended before the outcome of {_names(run, faults)} was known; {fix}"
+    subject = _names(run, faults) if len(faults) == 1 else f"{len(faults):,} faults"
+    message = f"the run ended before the outcome of {subject} was known; {fix}"
     return Reason(Category.UNDECIDED, message)
 
 

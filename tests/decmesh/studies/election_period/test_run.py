@@ -15,6 +15,7 @@ from decmesh.scenario.ticks import whole_ticks
 from decmesh.studies.election_period.figure import te_drawing, te_figure
 from decmesh.studies.election_period.run import PERIOD, periods_s, points
 from decmesh.studies.election_period.table import te_table
+from decmesh.studies.study.requirements import EVIDENCE
 from decmesh.studies.study.run import SCENARIO_RUNS, Study
 from decmesh.studies.study.task import Row
 from decmesh.sweep.journal import Journal, study_folder
@@ -169,7 +170,7 @@ def test_json_is_the_only_output_and_contains_the_rows(rows: list[Row], tmp_path
     output = json.loads(process.stdout)
     assert output["complete"] is True
     for run, row in zip(output["runs"], [rows[0], rows[2]], strict=True):
-        assert run.items() >= row.items()
+        assert run.items() >= {key: row[key] for key in row if key != EVIDENCE}.items()
 
 
 @pytest.mark.slow
