@@ -1,5 +1,6 @@
 """An explanation as sentences and as JSON. Each sentence reports runs of the search."""
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -40,7 +41,7 @@ class Explanation:
         search = self._search
         if not search.smallest:
             return [f"The robot {self._fails} without any event or link fault."]
-        lines = []
+        lines: list[str] = []
         for number, cause in enumerate(search.causes[:CAUSES_MAX]):
             lines += self._cause(cause, "also " if number else "")
         if len(search.causes) > CAUSES_MAX:
@@ -143,7 +144,8 @@ def _name(table: Table) -> str:
         return f"the constant {_link_fault(table)}"
     match kind := table["do"]:
         case "push":
-            name = f"push of {table['force_n']:g} N on {table['segment']}"
+            segment = re.sub("^(left|right)_trunk$", "trunk", table["segment"])  # One rigid body.
+            name = f"push of {table['force_n']:g} N on {segment}"
         case "sensor" | "motor":
             part = table.get("sensor", "encoder") if kind == "sensor" else kind
             name = f"{part.replace('all', 'sensor')} fault ({table['fault']}) of {table['joint']}"
