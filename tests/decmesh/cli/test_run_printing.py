@@ -1,0 +1,43 @@
+"""The order in which `run` prints its result and writes its recording."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from protocol.process.exit_codes import ExitCode
+
+pytestmark = pytest.mark.slow
+RUN = "run", "paper", "--twin", "--set", "run.duration_s=0.3", "--out", "out"
+FAILING_CONVERSION = """
+import os
+from decmesh.__main__ import main
+from decmesh.metrics import results
+
+def fail(*_):
+    os.write(1, b"CONVERSION")
+    raise OSError(28, "No space left on device")
+
+results.write_recording = fail
+main()
+"""
+
+
+def test_the_figures_precede_the_conversion_and_the_verdict_follows_it(tmp_path):
+    command = [sys.executable, "-c", FAILING_CONVERSION, *RUN]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    before, after = done.stdout.split("CONVERSION")
+    assert done.returncode == ExitCode.NO_OUTPUT
+    assert "paper" in before
+    assert after.split()[0] == "Verdict"
+    assert "PASS" not in done.stdout
+
+
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
+def test_the_recording_is_written_although_the_figures_cannot_be_printed(tmp_path):
+    with Path("/dev/full").open("wb") as full:
+        command = [sys.executable, "-m", "decmesh", *RUN]
+        done = subprocess.run(command, cwd=tmp_path, stdout=full, check=False)
+    assert done.returncode == ExitCode.NO_OUTPUT
+    assert (tmp_path / "out" / "run.mcap").is_file()
