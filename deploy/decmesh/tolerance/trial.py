@@ -30,6 +30,7 @@ from decmesh.tolerance.recovery import (
     trial_warnings,
 )
 from decmesh.tolerance.stance import stance_load
+from plant_server.body.mujoco_profiler import profiler_paused
 from plant_server.session.record import COMPLETE, CUT_OFF, FELL
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
@@ -249,6 +250,7 @@ def _recovery_start(trial: Trial) -> int | None:
     return None
 
 
+@profiler_paused()
 def _simulate(trial: Trial, simulation: Simulation) -> RunAnalysis:
     if trial.own_ticks is None or (end_tick := _recovery_start(trial)) is None:
         return RunAnalysis(simulation.finish())

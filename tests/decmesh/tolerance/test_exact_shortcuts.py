@@ -15,6 +15,7 @@ from decmesh.tolerance import trial as trials
 from decmesh.tolerance.faults import Fault, Plan, further_targets, outage_targets
 from decmesh.tolerance.runner import PlanRunner
 from decmesh.tolerance.trial import TRIALS, Trial, run_trial
+from plant_server.body.mujoco_profiler import profiler_paused
 
 
 class InlineSweep:
@@ -77,7 +78,7 @@ def test_shortcuts_keep_every_outcome(name, count, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("substeps", [1, 2])
-def test_a_reused_evaluation_keeps_the_motion_of_a_free_foot(substeps, monkeypatch):
+def test_shortcuts_keep_the_motion_of_a_free_foot(substeps, monkeypatch):
     model = pytest.importorskip("plant_server.body.mujoco_model").MujocoModel
     events = (
         "event=[{at_s=0.1, do='unplug', joint='knee', duration_s=0.1},"
@@ -85,7 +86,9 @@ def test_a_reused_evaluation_keeps_the_motion_of_a_free_foot(substeps, monkeypat
     )
     settings = ["run.engine=mujoco", "run.duration_s=0.8", f"run.substeps={substeps}", events]
     scenario = load("paper", settings)
-    reused = simulated(scenario)
+    simulation = Simulation(scenario)
+    with profiler_paused():
+        reused = simulation.finish()
     monkeypatch.setattr(model, "_state", lambda _model: object())
     plain = simulated(scenario)
     assert reused.state_sha256 == plain.state_sha256
