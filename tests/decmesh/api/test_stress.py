@@ -119,7 +119,7 @@ def test_invalid_input_leaves_no_folder(
 def test_an_interruption_names_the_folder_and_leaves_no_outdated_results(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    def interrupt(*_arguments: object) -> None:
+    def interrupt(*_arguments: object, **_options: object) -> None:
         raise KeyboardInterrupt
 
     monkeypatch.setattr(StressTest, "run", interrupt)
