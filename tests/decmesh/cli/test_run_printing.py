@@ -29,7 +29,7 @@ def test_the_figures_precede_the_conversion_and_the_verdict_follows_it(tmp_path)
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     before, after = done.stdout.split("CONVERSION")
     assert done.returncode == ExitCode.NO_OUTPUT
-    assert "paper" in before
+    assert "300 ticks" in before
     assert after.split()[0] == "Verdict"
     assert "PASS" not in done.stdout
 
