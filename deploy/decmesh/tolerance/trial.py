@@ -13,6 +13,7 @@ from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
+from decmesh.metrics.judging.open_epochs import with_open_epochs_decided
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import awaits_repair
 from decmesh.recording.trajectory import Simulation, Trajectory, simulated
@@ -206,6 +207,8 @@ def _evaluate(trial: Trial, simulate: Callable[[], RunAnalysis]) -> TrialResult:
         analysis = simulate()
         problems = [Problem(*warning) for warning in trial_warnings(analysis)]
         requirements = _measurable_requirements(trial, analysis)
+        if not plan.is_fault_free:
+            requirements = [with_open_epochs_decided(analysis, each) for each in requirements]
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
         return _crash(trial, f"{type(error).__name__}: {error}")
     problems += [
