@@ -53,7 +53,7 @@ class ExitCode(IntEnum):
     INCONCLUSIVE = 25
     """For `decmesh test`: no check failed, but one lacks evidence or did not finish in time.
 
-    For `decmesh stress --time`: the test is unfinished."""
+    For `decmesh stress --time T`: the test is unfinished."""
     STOPPED = 130
     """Interrupted by Ctrl-C, SIGTERM, a closed terminal or the exit of the parent process."""
 
