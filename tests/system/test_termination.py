@@ -15,6 +15,7 @@ from decmesh.launch import rigs
 from plant_server.session.record import CUT_OFF, STOPPED
 from plant_server.spool.spool import read_spool
 from protocol.process.exit_codes import ExitCode
+from protocol.process.rig_folder import folder_locked
 from protocol.robot.scenario import next_run_id, run_id
 from protocol.wire.frames import TorqueFrame, decode
 from tests.commands import decmesh
@@ -85,7 +86,9 @@ def test_signal_stops_the_run_and_saves_its_partial_results(
     assert launched.launcher.returncode == ExitCode.STOPPED
     assert "Traceback" not in errors
     check_all_gone(launched)
-    assert not any(str(launched.folder) in file.read_text() for file in rigs.folder().iterdir())
+    with folder_locked():
+        rig_files = [file.read_text() for file in rigs.folder().glob("*.json*")]
+    assert not any(str(launched.folder) in text for text in rig_files)
     summary_file, mcap = (launched.folder / name for name in ("summary.json", "run.mcap"))
     expected = [f"{file}: partial run saved" for file in (summary_file, mcap)]
     assert errors.splitlines()[-3:] == [*expected, "stopped"]

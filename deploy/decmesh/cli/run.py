@@ -160,8 +160,8 @@ def run(
     """Run a scenario, as separate processes over Zenoh or in a single process.
 
     Starts the plant and one board per joint, in lockstep by default. Prints how
-    the run ended, warnings, consensus rounds and latency, and the verdict. Writes
-    the recording to run.mcap and all performance indices to summary.json.
+    the run ended, warnings, consensus rounds and latency, and the verdict.
+    Writes the recording to run.mcap and all indices to summary.json.
 
     Example: decmesh run paper --duration 2 --loss 20% --out short
     """

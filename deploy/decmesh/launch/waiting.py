@@ -105,19 +105,22 @@ def wait_until_running(selector: str | None, timeout_s: float = math.inf) -> dic
             raise LiveError(ExitCode.PEER_LOST, f"timeout after {timeout_s:g} s: {reason}")
         time.sleep(POLL_S)
 
-    with ControlClient(_wait_for_rig(selector, pause)) as client:
-        while True:
-            left_s = max(deadline_s - time.monotonic(), REPLY_TIMEOUT_S_MIN)
-            try:
-                reply = client.raw_status(min(left_s, REPLY_TIMEOUT_S))
-            except LiveError as error:
-                if client.is_gone():
-                    raise
-                pause(str(error))
-                continue
-            if not (joints := not_running(decode_status(reply))):
-                return reply
-            pause(f"still waiting for {', '.join(joints)}")
+    def status_of(client: ControlClient) -> dict[str, Any] | None:
+        left_s = max(deadline_s - time.monotonic(), REPLY_TIMEOUT_S_MIN)
+        try:
+            return client.raw_status(min(left_s, REPLY_TIMEOUT_S))
+        except LiveError as error:
+            if client.is_gone():
+                raise
+            pause(str(error))
+            return None
+
+    while True:  # A session that was opened before the plant started lacks the run's secret.
+        with ControlClient(_wait_for_rig(selector, pause)) as client:
+            while (reply := status_of(client)) is not None:
+                if not (joints := not_running(decode_status(reply))):
+                    return reply
+                pause(f"still waiting for {', '.join(joints)}")
 
 
 def _wait_for_rig(selector: str | None, pause: Callable[[str], None]) -> Rig:
