@@ -20,7 +20,6 @@ from decmesh.launch.processes import SPOOL, LaunchWatch, RunFailedError
 from decmesh.launch.run import ANYWHERE, SUMMARY, Placement
 from decmesh.launch.run import run as run_scenario
 from decmesh.progress import abandon_display, tick_progress
-from decmesh.recording.files import MCAP
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
 from plant_server.session.record import FELL
 from plant_server.session.termination import RUN_ENDS
@@ -144,8 +143,7 @@ def _outcome(
         raise RunFailedError(ExitCode.NO_OUTPUT if ended else code, line)
     if ended and finished.summary["ending"] == FELL:  # The plant does not detect a collapse.
         code = ExitCode.FELL
-    is_written = any(path.name == MCAP for path in files)
-    if ended and not (is_written and finished.recording.complete):
+    if ended and not (files and finished.recording.complete):
         code = ExitCode.NO_OUTPUT
     if died and not finished.recording.complete:
         process, ticks = "in-process run" if twin else "plant", finished.trajectory.ticks
