@@ -24,7 +24,7 @@ ONE_WAY = "A one-way cut names the sender first."
 FLAP = "A flapping link is cut for the first half of each period, which its row gives."
 UNTESTED = "Fault types that were not tested"
 UNTESTED_BECAUSE = {
-    "not-reached": "not reached within the budget",
+    "not-reached": "not reached within the runs or the time",
     "not-searched": "not part of this search",
     "at-rest": "tried only while the robot rests exactly",
 }

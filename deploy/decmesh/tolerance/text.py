@@ -26,14 +26,14 @@ def stress_output(result: StressResult) -> Iterator[Part]:
     yield _heading(
         f"Stress test of {result.scenario}: {runs}{', unfinished' * (not result.complete)}"
     )
+    losses = result.loss, result.bursts
     sections = [
         _baseline(result),
         _claims(result),
         _failing_rows(result),
         *_other_sections(result),
         result_text.table_notes(result),
-        _loss(result.loss) if result.loss else (),
-        _loss(result.bursts) if result.bursts else (),
+        *(_loss(loss) for loss in losses if loss and (loss.curve or result.complete)),
         _search(result.search, result) if result.search else (),
         result_text.violations(result),
         _untested(result),
@@ -107,7 +107,7 @@ def _kinds(row: ToleranceRow, width: int) -> str:
 def _other_sections(result: StressResult) -> list[Iterator[Part]]:
     """Return the rows without a failure. The long names of two legs leave no room for sentences."""
     if result.legs == 1:
-        return [_other_rows(result)]
+        return [_other_rows(result), _untested_rows(result)]
     return [_passed_rows(result), _untested_rows(result)]
 
 
@@ -130,7 +130,7 @@ def _untested_rows(result: StressResult) -> Iterator[Part]:
 
 
 def _other_rows(result: StressResult) -> Iterator[Part]:
-    if rows := [row for row in result.tolerance if row.fails_at_s is None]:
+    if rows := [row for row in result.tolerance if row.fails_at_s is None and row.runs]:
         table = _table("target", "fault", "result")
         for row in rows:
             table.add_row(row.target, row.fault, result_text.row_result(row, result.longest_s))
