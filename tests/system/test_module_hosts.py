@@ -1,6 +1,7 @@
 """A deployed robot to which another host attaches modules. Each case runs on a private network."""
 
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -14,6 +15,7 @@ from decmesh.hosts.parts import parts
 from decmesh.launch.control_client import ControlClient, LiveError
 from decmesh.scenario.load import load
 from protocol.process.exit_codes import ExitCode
+from protocol.process.start_hints import BOARD_COMMAND
 from protocol.wire.wiring import LEASE_LOCKSTEP_MS, rig_of
 from tests.commands import decmesh
 from tests.system.lan import IMMOVABLE, JOINTS, LOCKSTEP, REALTIME, ip, isolated, unavailable
@@ -60,7 +62,8 @@ class DeployedRobot:
     def start(self, name, *options):
         host = [] if name == "plant" else ["ip", "netns", "exec", name]
         command = [*host, sys.executable, *self._commands[name], *options]
-        return subprocess.Popen(command, cwd=self.folder / name)
+        environment = os.environ | {BOARD_COMMAND: "./start"}  # As the plant's ./start sets it.
+        return subprocess.Popen(command, cwd=self.folder / name, env=environment)
 
     def command(self, *argv):
         keys = self.folder / "plant" / "keys"
