@@ -136,6 +136,7 @@ def test_the_guard_leaves_a_commanded_lean_and_a_lasting_force_alone():
     pull = event("wrench", 0.5, segment="trunk", forward_n=25.0, stimulus=ramp)
     for events, settings in (([], ["board.ankle.reference_deg=6"]), ([pull], [])):
         alerted, calm = (run(each, 20.0, UPRIGHT, *settings) for each in ([alert, *events], events))
-        assert warnings(alerted) == set()
+        # Before the pull, the cut meets a robot at rest and only makes its boards alert.
+        assert warnings(alerted) == ({"lost-event"} if events else set())
         difference_rad = alerted.trajectory.controlled_rad[-1] - calm.trajectory.controlled_rad[-1]
         assert abs(np.degrees(difference_rad[0])) < 0.5
