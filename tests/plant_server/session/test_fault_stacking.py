@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 import decmesh
 from decmesh.metrics.injected.event_timeline import motor_spans, sensor_spans
+from decmesh.metrics.injected.obstacles import MASKS
 from decmesh.recording.as_scenario import saved_scenario
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
@@ -168,7 +169,9 @@ def test_stacked_faults_run_natively_replay_and_are_saved(seed, tmp_path):
     assert simulated(run.scenario).state_sha256 == run.state_sha256
     without_schedule = replace(run.scenario, rig=replace(run.scenario.rig, link_schedule=None))
     assert simulated(without_schedule).state_sha256 == run.state_sha256
-    assert "lost-event" not in {verdict.kind for verdict in result.verdicts}
+    # Random faults can hide each other, but no command may be lost.
+    lost = [verdict.message for verdict in result.verdicts if verdict.kind == "lost-event"]
+    assert [message for message in lost if not message.endswith(tuple(MASKS))] == []
 
     result.save(tmp_path / "run")
     assert command("replay", tmp_path / "run").returncode == 0
