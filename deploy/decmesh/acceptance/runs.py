@@ -45,13 +45,12 @@ class OwnResult(msgspec.Struct, frozen=True):
 
 def _judge(run: OwnRun) -> OwnResult:
     analysis = RunAnalysis(simulated(run.scenario), follow_up=FollowUpPolicy.GATE, allow=run.allow)
-    electing = analysis.legs.values() or [analysis]
     return OwnResult(
         analysis.judgement.counted(gates.DEFAULT.allowing(run.allow)),
         {each.requirement: (each.status, each.message) for each in analysis.requirements},
         faults=sum(not fault.without_effect for fault in analysis.ledger.applied),
-        elections=sum(len(part.epochs.number) for part in electing if part.epochs),
-        failed_elections=sum(part.failed_elections for part in electing if part.epochs),
+        elections=analysis.election_count,
+        failed_elections=analysis.failed_elections,
         follow_up_s=analysis.follow_up.simulated_s if analysis.follow_up else 0.0,
     )
 

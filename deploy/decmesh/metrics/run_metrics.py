@@ -255,6 +255,11 @@ class RunMetrics:
         """The number of elections, by rounds to agreement and by number of winners."""
         return None if self.epochs is None else count_elections(self.epochs)
 
+    @property
+    def election_count(self) -> int:
+        """The number of elections, in both legs together; 0 if elections are disabled."""
+        return sum(len(part.epochs.number) for part in self.legs.values() or [self] if part.epochs)
+
     @cached_property
     def failed_elections(self) -> int:
         """The number of failed elections, in both legs together; 0 if elections are disabled."""

@@ -227,7 +227,6 @@ def _evaluate(trial: Trial, simulate: Callable[[], RunAnalysis]) -> TrialResult:
     ]
     overloads = (first_tick + np.flatnonzero(sole_load >= EDGE)[:1]).tolist()
     end_tick = _recovery_start(trial)
-    electing = analysis.legs.values() or [analysis]
     return TrialResult(
         complete,
         tuple(problems),
@@ -240,7 +239,7 @@ def _evaluate(trial: Trial, simulate: Callable[[], RunAnalysis]) -> TrialResult:
         length=plan.length,
         moves_from_tick=first_motion_tick(run),
         holders_move_from_tick=first_holder_motion_tick(run),
-        elections=sum(len(part.epochs.number) for part in electing if part.epochs),
+        elections=analysis.election_count,
         failed_elections=analysis.failed_elections,
     )
 
