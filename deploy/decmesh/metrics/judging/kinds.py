@@ -30,7 +30,8 @@ class VerdictKind(StrEnum):
     """A joint stayed on an end stop for 2 s, away from its reference."""
     STARVED_JOINT = "starved-joint"
     """A joint stayed more than 15° from its reference without progress, and its board was not
-    enabled for 2 s longer than waiting its turn takes. Time isolated or absent does not count."""
+    enabled for 2 s longer than waiting its turn takes. Time isolated, absent or paused does not
+    count."""
     GROWING_SWAY = "growing-sway"
     """The control error grew while the inputs were constant or periodic."""
     CHATTER = "chatter"

@@ -116,7 +116,7 @@ def posture_verdicts(metrics: RunMetrics) -> Iterator[RunVerdict]:
             )
             yield RunVerdict(kind.value, message, stay.joint)
     legs = [leg.sampled_joints for leg in metrics.legs.values()]
-    for starved in chain.from_iterable(map(starved_joints, legs or [joints])):
+    for starved in chain.from_iterable(starved_joints(leg, run) for leg in legs or [joints]):
         causes = part_faults(run, run.joints, starved.from_s, starved.until_s)
         message = starvation_line(starved) + causes
         yield RunVerdict(VerdictKind.STARVED_JOINT.value, message, starved.joint)

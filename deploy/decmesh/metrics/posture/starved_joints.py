@@ -6,7 +6,7 @@ These rules apply:
 
 1. The timer is reset when the joint is near its reference, or has made progress towards it. Being
    enabled is not enough, so rare turns without effect do not hide starvation.
-2. The timer pauses while the board is isolated, absent or not driving.
+2. The timer pauses while the board is isolated, absent or not driving, or pauses for the other leg.
 3. The timer pauses while another board takes its turn, so the limit grows with the robot. Between
    two turns of the waiting board, each other board may be enabled for one epoch.
 4. A board that is far from its own reference may be enabled for longer: for `SUSTAINED_S` plus two
@@ -29,6 +29,7 @@ from decmesh.metrics.posture.lost_posture import (
     JointSamples,
     SampledJoints,
 )
+from decmesh.metrics.posture.pauses import paused
 from decmesh.recording.trajectory import Trajectory
 from decmesh.tabular.columns import Flags
 from protocol.robot.states import State
@@ -59,20 +60,22 @@ class _Turn(NamedTuple):
     """Whether it was far from its reference within the last epoch."""
 
 
-def starved_joints(joints: SampledJoints) -> Iterator[StarvedJoint]:
-    """Yield the first starvation of each joint that has one."""
+def starved_joints(
+    joints: SampledJoints, robot: Trajectory | None = None
+) -> Iterator[StarvedJoint]:
+    """Yield the first starvation of each joint. If `joints` are one leg, `robot` has both."""
     run = joints.run
     epoch = ceil(run.scenario.election.period_ticks * run.tick_s * SAMPLES_PER_S) + 1
     timers = {
         board: _Timer(epoch)
         for board in range(len(run.joints))
-        if sum(_deprived(run, board, part).sum() for part in joints.blocks(board))
+        if sum(_deprived(run, board, part, robot).sum() for part in joints.blocks(board))
         > _SUSTAINED + epoch
     }
     if not timers:
         return
     far_until = [0] * len(run.joints)
-    for number, sample in enumerate(_samples(joints)):
+    for number, sample in enumerate(_samples(joints, robot)):
         time_s, errors_rad, references_rad, enabled, deprived = sample
         turns = []
         for board, error_rad in enumerate(errors_rad):
@@ -100,15 +103,15 @@ def starvation_line(starved: StarvedJoint) -> str:
     )
 
 
-def _deprived(run: Trajectory, board: int, part: JointSamples) -> Flags:
+def _deprived(run: Trajectory, board: int, part: JointSamples, robot: Trajectory | None) -> Flags:
     """Return the samples in which a joint is far from its reference and could be elected."""
     isolated = run.state[part.rows, board] == State.ISOLATED
     deprived: Flags = (part.activity == Activity.WAITING) & ~isolated & (part.error_rad > FAR_RAD)
-    return deprived
+    return deprived if robot is None else deprived & ~paused(robot, run.joints[board], part.rows)
 
 
 def _samples(
-    joints: SampledJoints,
+    joints: SampledJoints, robot: Trajectory | None
 ) -> Iterator[tuple[float, list[float], list[float], list[bool], list[bool]]]:
     """Yield each sample's time, and by board its error, reference, turn and deprivation."""
     run = joints.run
@@ -117,7 +120,7 @@ def _samples(
             [part.error_rad for part in parts],
             [part.reference_rad for part in parts],
             [part.activity == Activity.TRACKING for part in parts],
-            [_deprived(run, board, part) for board, part in enumerate(parts)],
+            [_deprived(run, board, part, robot) for board, part in enumerate(parts)],
         )
         rows = (map(np.ndarray.tolist, np.column_stack(column)) for column in columns)
         yield from zip(parts[0].times_s.tolist(), *rows, strict=True)

@@ -143,3 +143,20 @@ def branched_robot(seed):
 def test_the_joints_of_a_large_robot_wait_for_their_turns(seed):
     run = simulated(branched_robot(seed))
     assert (run.ending, starved(run)) == ("complete", set())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "fault",
+    [
+        'do="cut", link="left_ankle-left_knee"',
+        'do="unplug", joint="right_knee"',
+        'do="sensor", joint="left_hip", sensor="imu", fault="off"',
+    ],
+)
+def test_a_leg_that_pauses_for_the_other_is_not_starved(fault):
+    pytest.importorskip("mujoco")
+    settings = "run.duration_s=3", f"event=[{{at_s=0.05, {fault}}}]"
+    run = recordings.run("biped", *settings)
+    assert not run.enabled[200:, run.joints.index("right_hip")].any()
+    assert starved(run) == set()
