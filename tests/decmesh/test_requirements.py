@@ -10,6 +10,7 @@ import pytest
 import decmesh as api
 from decmesh.live.finished_runs import outcome_view
 from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.requirements import RANKED, check_requirements, judged, required_value
 from decmesh.metrics.measures import MEASURES, WALL_MEASURES
 from decmesh.recording.as_scenario import saved_scenario
@@ -121,7 +122,7 @@ def test_failed_elections_rank_as_infinite():
 def test_a_stored_run_gives_the_values_of_a_new_one_or_is_repeated(fault):
     scenario = load("paper", ["run.duration_s=1", fault])
     gated = StudyTask(0, with_requirements(scenario, ["fell == 0"]), further=False)
-    run, row = RunAnalysis(simulated(scenario)), run_task(gated)
+    run, row = RunAnalysis(simulated(scenario), follow_up=FollowUpPolicy.GATE), run_task(gated)
     entry = json.loads(json.dumps(SCENARIO_RUNS.encode(row), allow_nan=False))
     earlier = {key: value for key, value in entry.items() if key != RANKED_VALUES}
     for name in RANKED.keys() - WALL_MEASURES:
@@ -132,7 +133,7 @@ def test_a_stored_run_gives_the_values_of_a_new_one_or_is_repeated(fault):
             assert row_results(texts, SCENARIO_RUNS.decode(task, earlier))[0].value == expected
         except KeyError:
             assert fault != "link.loss=0"
-            assert not name.endswith("_max_ms")
+            assert name == "leader_max_ms" or not name.endswith("_max_ms")
 
 
 @pytest.mark.parametrize(

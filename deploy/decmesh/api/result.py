@@ -198,7 +198,8 @@ class Result:
         None is undefined, as is every value of a diverged run. A percentile is infinite if failed
         elections reach its rank.
         """
-        return Measures(self._analysis)
+        # Built-in boards get their follow-up only when a value needs it.
+        return Measures(self._analysis if is_built_in(self.scenario) else self._judged)
 
     def require(self, *requirements: str | Sequence[str]) -> None:
         """Assert that the run meets requirements, e.g. `result.require("leader_p99_ms <= 5")`.

@@ -13,10 +13,13 @@ import msgspec
 
 from decmesh.metrics.judging.follow_up import (
     FACT,
+    FOLLOW_UP_S,
+    TAIL_S,
     FollowUp,
     FollowUpPolicy,
     OpenFault,
     StoredJudging,
+    awaits_leader,
     open_faults,
     stored_judging,
 )
@@ -27,7 +30,7 @@ from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.late_faults import late_reason
 from decmesh.metrics.judging.reasons import run_reasons
 from decmesh.metrics.judging.requirement_result import RequirementResult
-from decmesh.metrics.judging.requirements import requirement_results
+from decmesh.metrics.judging.requirements import leader_wait_s, requirement_results
 from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.measures import measure
 from decmesh.metrics.run_metrics import RunMetrics
@@ -60,6 +63,7 @@ class RunAnalysis(RunMetrics):
         self.strict = self._stored.strict if strict is None else strict
         self.allow = self._stored.allow if allow is None else tuple(sorted(map(str, allow)))
         self._policy, self._custom = follow_up, custom
+        self._follows_faults = follow_up is not FollowUpPolicy.REQUIREMENTS
         self._measures: dict[str, float | None] = {}
 
     @cached_property
@@ -70,17 +74,35 @@ class RunAnalysis(RunMetrics):
         run = self.trajectory
         if self._stored.follow_up is not None:
             return self._stored.follow_up if run.end_tick == run.scenario.run.ticks else None
-        if not (self._policy.covers(run.scenario) and self._open_faults):
+        if not self._policy.covers(run.scenario):
             return None
-        ticks = max(fault.decided_tick for fault in self._open_faults)
-        return simulate_follow_up(
-            self, self._facts, ticks=ticks, known=self._observed_verdicts, custom=self._custom
-        )
+        faults = self._open_faults if self._follows_faults else []
+        ticks = max([self._leader_horizon_tick(), *(fault.decided_tick for fault in faults)])
+        if ticks <= run.end_tick:
+            return None
+        known = self._observed_verdicts if faults else None
+        return simulate_follow_up(self, self._facts, ticks=ticks, known=known, custom=self._custom)
+
+    def _leader_horizon_tick(self) -> int:
+        """Return the tick up to which the follow-up looks for a leader; 0 if it need not."""
+        run = self.trajectory
+        wait_s = TAIL_S if self._follows_faults else min(leader_wait_s(self), FOLLOW_UP_S)
+        if not (wait_s and awaits_leader(self)):
+            return 0
+        return run.end_tick + max(round(wait_s / run.tick_s), run.scenario.election.period_ticks)
+
+    @property
+    def next_leader_tick(self) -> int | None:
+        """The correct decision in the follow-up that ends the run's last failed elections."""
+        legs = (self.whole or self).legs.values() or [self]
+        ticks = self.follow_up.next_leader_ticks if self.follow_up else ()
+        return next((tick for leg, tick in zip(legs, ticks, strict=False) if leg is self), None)
 
     @cached_property
     def late_reason(self) -> Reason | None:
         """The failure of the follow-up, or the lack of one that the run needs."""
-        return late_reason(self.trajectory, self._open_faults, self.follow_up, self.allow)
+        follow_up = self.follow_up if self._follows_faults else None
+        return late_reason(self.trajectory, self._open_faults, follow_up, self.allow)
 
     @cached_property
     def _open_faults(self) -> list[OpenFault]:

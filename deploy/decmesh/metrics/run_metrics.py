@@ -307,6 +307,11 @@ class RunMetrics:
         """The time from the start of each epoch to the next correct decision."""
         return None if self.epochs is None else time_to_leader(self.trajectory, self.epochs)
 
+    @property
+    def next_leader_tick(self) -> int | None:
+        """The first correct decision after the run. Only an analysis with a follow-up has it."""
+        return None
+
     @cached_property
     def leader_summary(self) -> LeaderSummary | None:
         """The percentiles of `time_to_leader`."""

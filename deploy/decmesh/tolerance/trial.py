@@ -11,9 +11,9 @@ from msgspec import structs
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.injected.rest import first_holder_motion_tick, first_motion_tick
 from decmesh.metrics.judging import gates
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
-from decmesh.metrics.judging.open_epochs import with_open_epochs_decided
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import awaits_repair
 from decmesh.recording.trajectory import Simulation, Trajectory, simulated
@@ -38,7 +38,7 @@ from protocol.robot.sole import plausible_sole
 
 REQUIREMENT, ERROR = "requirement", "error"
 """Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
-RULES = 6
+RULES = 7
 """Part of each journal key. Increase it when a stored outcome could differ from a new one."""
 MOTION_BINS = 200
 LOAD_MAX = 1e3
@@ -170,7 +170,7 @@ def run_trial(trial: Trial) -> TrialResult:
     """Run a scenario in-process and evaluate it."""
     scenario = trial.scenario
     if scenario.emulated:
-        return _evaluate(trial, lambda: RunAnalysis(simulated(scenario)))
+        return _evaluate(trial, lambda: _analysis(simulated(scenario)))
     # Only a requirement can read the traffic. A crash in the constructor is a finding too.
     simulation = cache(partial(Simulation, scenario, counts_traffic=bool(scenario.requirements)))
     result = _evaluate(trial, lambda: _simulate(trial, simulation()))
@@ -207,8 +207,6 @@ def _evaluate(trial: Trial, simulate: Callable[[], RunAnalysis]) -> TrialResult:
         analysis = simulate()
         problems = [Problem(*warning) for warning in trial_warnings(analysis)]
         requirements = _measurable_requirements(trial, analysis)
-        if not plan.is_fault_free:
-            requirements = [with_open_epochs_decided(analysis, each) for each in requirements]
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
         return _crash(trial, f"{type(error).__name__}: {error}")
     problems += [
@@ -255,8 +253,12 @@ def _recovery_start(trial: Trial) -> int | None:
 @profiler_paused()
 def _simulate(trial: Trial, simulation: Simulation) -> RunAnalysis:
     if trial.own_ticks is None or (end_tick := _recovery_start(trial)) is None:
-        return RunAnalysis(simulation.finish())
+        return _analysis(simulation.finish())
     return run_until_recovered(simulation, max(end_tick, trial.own_ticks), trial.expected)
+
+
+def _analysis(run: Trajectory) -> RunAnalysis:
+    return RunAnalysis(run, follow_up=FollowUpPolicy.REQUIREMENTS)
 
 
 def _sole_load(analysis: RunAnalysis) -> Floats:

@@ -24,7 +24,8 @@ def test_measures_equal_the_values_of_requirements(name: str, tmp_path: Path) ->
         result = decmesh.run(scenario, set={"require": texts})
         required |= {one.measure: one.value for one in result.requirements}
     assert dict(result.measures) == required
-    assert required["leader_max_ms"] == inf
+    assert required["latency_max_ms"] == inf
+    assert 300 < required["leader_max_ms"] < inf, "the follow-up finds the next leader"
     assert required["standing_deg"] is None
     result.save(tmp_path / "run")
     assert dict(decmesh.load(tmp_path / "run").measures) == required

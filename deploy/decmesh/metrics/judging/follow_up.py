@@ -8,14 +8,15 @@ continues it. It changes no tick, measure or hash of the run.
 3. With two legs, a motor or board that is lost for good is also followed until `TWO_LEGS_S` after
    its loss, because the other leg delays the fall.
 4. A load-bearing joint that ends at its torque limit is followed for `TAIL_S`.
+5. So is a run whose last election failed, to find its next leader.
 """
 
 from dataclasses import replace
 from enum import Enum, auto
 from operator import attrgetter
-from typing import Any, NamedTuple
+from typing import Annotated, Any, NamedTuple
 
-from msgspec import Struct, ValidationError, convert
+from msgspec import Meta, Struct, ValidationError, convert
 
 from decmesh.metrics.injected.event_timeline import (
     commanded_spans,
@@ -45,12 +46,14 @@ class FollowUpPolicy(Enum):
     """Those with only built-in boards, which are fast and have no side effects."""
     GATE = auto()
     """Also those with custom code or emulated chips."""
+    REQUIREMENTS = auto()
+    """Only those with a requirement that awaits the next leader. The caller follows the faults."""
 
     def covers(self, scenario: Scenario) -> bool:
         """Return whether runs of a scenario get the follow-up that they need."""
         if self is FollowUpPolicy.NEVER or not can_follow(scenario):
             return False
-        return self is FollowUpPolicy.GATE or is_built_in(scenario)
+        return self is not FollowUpPolicy.BUILT_IN or is_built_in(scenario)
 
 
 class FollowUp(Struct, frozen=True):
@@ -64,6 +67,8 @@ class FollowUp(Struct, frozen=True):
     """The reason why it has decided nothing; None if it has."""
     withdrawn: tuple[str, ...] = ()
     """The warnings about faults that had no effect in the run, but acted after its end."""
+    next_leader_ticks: tuple[Annotated[int, Meta(ge=0, le=2**53)] | None, ...] = ()
+    """Per leg, the correct decision that ends the run's last failed elections, if there is one."""
 
     @property
     def fell(self) -> bool:
@@ -110,8 +115,7 @@ def is_built_in(scenario: Scenario) -> bool:
 def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
     """Return the faults that need a follow-up; none after a stop, a fall or a crash."""
     run, scenario = metrics.trajectory, metrics.trajectory.scenario
-    has_crashed = run.lost.deaths or run.lost.faults
-    if run.ending != COMPLETE or not run.ticks or metrics.collapse or has_crashed:
+    if not _can_continue(metrics):
         return []
     tail_ticks, lasting_ticks, two_legs_ticks = (
         round(duration_s / run.tick_s) for duration_s in (TAIL_S, FOLLOW_UP_S, TWO_LEGS_S)
@@ -140,6 +144,24 @@ def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
         fault = Fault(tick, run.end_tick, f"{joint} at its torque limit")
         found.append(OpenFault(fault, run.end_tick + tail_ticks))
     return [each for each in found if each.decided_tick > run.end_tick]
+
+
+def last_open_epoch(leg: RunMetrics) -> int | None:
+    """Return the last epoch of a planar robot or a leg, if no correct decision followed it."""
+    times = leg.time_to_leader
+    return int(times.epoch[-1]) if times is not None and times.lower_bound.any() else None
+
+
+def awaits_leader(metrics: RunMetrics) -> bool:
+    """Return whether only a follow-up can show the time to leader of the last epochs."""
+    legs = metrics.legs.values() or [metrics]
+    return _can_continue(metrics) and any(last_open_epoch(leg) is not None for leg in legs)
+
+
+def _can_continue(metrics: RunMetrics) -> bool:
+    run = metrics.trajectory
+    has_crashed = run.lost.deaths or run.lost.faults
+    return run.ending == COMPLETE and run.ticks > 0 and not (metrics.collapse or has_crashed)
 
 
 def _planned(run: Trajectory, facts: dict[str, Any], tick: int) -> Trajectory:

@@ -10,9 +10,10 @@ import numpy as np
 from msgspec.structs import replace
 
 from decmesh.launch.forks import call_isolated
-from decmesh.metrics.judging.follow_up import FollowUp, is_built_in
+from decmesh.metrics.judging.follow_up import FollowUp, is_built_in, last_open_epoch
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
 from decmesh.metrics.judging.verdicts import verdicts
+from decmesh.metrics.network.time_to_leader import correct_decisions
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import continuation, streamed
 from decmesh.recording.trajectory import Trajectory
@@ -31,11 +32,12 @@ def simulate_follow_up(
     facts: dict[str, Any],
     *,
     ticks: int,
-    known: Iterable[RunVerdict],
+    known: Iterable[RunVerdict] | None,
     custom: CustomParts,
 ) -> FollowUp:
     """Repeat a run that has the `known` warnings, and continue it to `ticks` in total.
 
+    If `known` is None, no fault is followed, and the result has only the next leaders.
     Custom code runs in a fork, so that it can neither print, hang nor end this process.
     """
     run = metrics.trajectory
@@ -50,7 +52,7 @@ def _simulate(
     metrics: RunMetrics,
     facts: dict[str, Any],
     ticks: int,
-    known: Iterable[RunVerdict],
+    known: Iterable[RunVerdict] | None,
     custom: CustomParts,
 ) -> FollowUp:
     run = metrics.trajectory
@@ -59,7 +61,7 @@ def _simulate(
         longer = RunMetrics(streamed(scenario, custom))
         if not _repeats(longer.trajectory, run):
             return FollowUp(0.0, obstacle="an in-process run did not repeat the motion")
-        problems = _beyond(_failures(longer), known)
+        problems = [] if known is None else _beyond(_failures(longer), known)
         if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
             problems = fatal
         elif problems and (scenario.events or scenario.link_faults):
@@ -69,7 +71,21 @@ def _simulate(
         return FollowUp(0.0, obstacle=one_line(str(error)))
     end_tick = longer.collapse.tick if longer.collapse else longer.trajectory.end_tick
     simulated_s = round(max(end_tick - run.end_tick, 0) * run.tick_s, 9)
-    return FollowUp(simulated_s, tuple(problems), withdrawn=_withdrawn(metrics, longer))
+    legs = (each.legs.values() or [each] for each in (metrics, longer))
+    return FollowUp(
+        simulated_s,
+        tuple(problems),
+        withdrawn=() if known is None else _withdrawn(metrics, longer),
+        next_leader_ticks=tuple(map(_next_leader_tick, *legs)),
+    )
+
+
+def _next_leader_tick(own: RunMetrics, longer: RunMetrics) -> int | None:
+    if (epoch := last_open_epoch(own)) is None or longer.epochs is None:
+        return None
+    decisions = correct_decisions(longer.trajectory, longer.epochs)
+    later = decisions[decisions >= epoch * own.trajectory.scenario.election.period_ticks]
+    return int(later[0]) if len(later) else None
 
 
 def _withdrawn(own: RunMetrics, longer: RunMetrics) -> tuple[str, ...]:

@@ -4,6 +4,7 @@ Leaving failures out must not help to meet a requirement. An undefined value vio
 percentile over elections, each election without a result ranks as infinite. The recovery time is
 undefined if the network does not work at the end. Otherwise a run without a heal or plug has
 nothing to recover from, so it is 0. All values of a diverged run are undefined.
+The follow-up gives the time to leader of the epochs that the run leaves without one.
 
 A requirement that is met is still inconclusive if the run does not confirm it; see `doubts`.
 """
@@ -28,12 +29,14 @@ from decmesh.metrics.measures import (
     STANCE_MEASURES,
     electing_plugs,
     legs_of,
+    lower_bounds,
     measure,
     measure_names,
     wall_measure_names,
     worse_value,
 )
 from decmesh.metrics.network.consensus_summary import counted_percentiles
+from decmesh.metrics.network.election_latency import ticks_to_ms
 from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.scenario.requirements import Requirement, exact_number, parse_requirement
@@ -220,6 +223,19 @@ def awaits_repair(run: RunMetrics, name: str) -> bool:
     return has_lasting_fault(part) or any(map(_lacks_repair, part.legs.values() or [part]))
 
 
+def leader_wait_s(run: RunMetrics) -> float:
+    """Return the largest limit on a time to leader that the run has not yet shown or exceeded."""
+    limits_ms = [0.0]
+    for requirement in map(parse_requirement, run.trajectory.scenario.requirements):
+        name = requirement.measure
+        if RANKED.get(split_side(name)[1], ("",))[0] == "leader":
+            legs, planar = legs_of(run, name)
+            is_open = any(planar in (lower_bounds(leg) or ()) for leg in legs or [run])
+            if is_open and (measure(run, name) or 0.0) <= requirement.limit:
+                limits_ms.append(requirement.limit)
+    return max(limits_ms) / 1e3
+
+
 def _second_run_value(run: RunMetrics, name: str) -> float | None:
     try:
         return None if run.trajectory.start_tick else measure(run, name)
@@ -261,6 +277,10 @@ def _ranked_samples(run: RunMetrics, family: str) -> Counter[float]:
         "leader": (run.time_to_leader.time_ms, run.time_to_leader.lower_bound),
     }[family]
     ranked = np.where(failed, inf, values)
+    if family == "leader" and failed.any() and (tick := run.next_leader_tick) is not None:
+        scenario = run.trajectory.scenario
+        starts = run.time_to_leader.epoch[failed] * scenario.election.period_ticks
+        ranked[failed] = ticks_to_ms(scenario, tick - starts)
     without_boards = len(run.time_to_leader.epoch) - len(ranked)
     return Counter(ranked[~np.isnan(ranked)].tolist()) + Counter({inf: without_boards})
 

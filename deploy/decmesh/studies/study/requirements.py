@@ -162,8 +162,6 @@ def _inferred_value(row: dict[str, Any], name: str) -> float | None:
     if name not in COVERED_BY:
         if name not in (row[LOWER_BOUNDS] or "").split():
             return value
-        if rank == "max":
-            return inf
     elif not row["epochs"] or row[COVERED_BY[name]] == row["epochs"]:
         return value
     elif nearest_rank_index(row["epochs"], PERCENTS[rank]) >= row[COVERED_BY[name]]:

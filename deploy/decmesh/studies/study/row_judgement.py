@@ -10,6 +10,7 @@ from typing import Any
 
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.doubts import run_doubts
+from decmesh.metrics.judging.follow_up import awaits_leader
 from decmesh.metrics.judging.judgement import Judgement, Reason, Status, judge, worst
 from decmesh.metrics.judging.kinds import Category
 from decmesh.metrics.judging.reasons import requirement_reasons
@@ -30,7 +31,7 @@ def evidence_of(run: RunAnalysis) -> dict[str, Any]:
     evidence: dict[str, Any] = {
         "reasons": [[reason.category.value, reason.kind] for reason in reasons],
         "doubts": run_doubts(run, run.verdicts, falls_later=bool(follow_up and follow_up.fell)),
-        "lacks_follow_up": follow_up is None and run.late_reason is not None,
+        "lacks_follow_up": follow_up is None and bool(run.late_reason or awaits_leader(run)),
     }
     if follow_up is not None:
         evidence["late_plugs"] = late_plugs(run.trajectory.scenario)
