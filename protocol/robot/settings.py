@@ -193,6 +193,10 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """The ends of timed unplugs that lie at or after the end of the run, for a longer one."""
     serial: Annotated[dict[Name, SerialSpec], ADDED] = {}
     """The port of each board that is a real chip, by joint. Recordings omit it."""
+    allow: Annotated[tuple[str, ...], ADDED] = ()
+    """The warnings that the scenario file allows, kept for `decmesh save`."""
+    tolerate: Annotated[dict[str, str], ADDED] = {}
+    """The limits of the file's claims by kind of fault, kept for `decmesh save`."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

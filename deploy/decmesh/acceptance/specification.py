@@ -65,9 +65,9 @@ def parse_specification(
 
 
 def reject_resolved(name: str) -> None:
-    """Raise `ScenarioError` for a resolved scenario, which would pass without its claims."""
+    """Raise `ScenarioError` for a resolved scenario, to which claims cannot add faults."""
     if is_resolved(name):
-        raise ScenarioError(f"{name}: a resolved scenario has no claims; name its TOML file")
+        raise ScenarioError(f"{name}: test cannot read a resolved scenario; name its TOML file")
 
 
 def _claim_line(name: str, error: ClaimError) -> str:

@@ -25,6 +25,7 @@ from decmesh.scenario.inverse_events import event_tables
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import FILE_BYTES_MAX, WrittenScenario
+from decmesh.scenario.specification import ALLOW, TOLERATE
 from decmesh.scenario.writing import EXTENDS, toml
 from decmesh.upgrade.origin import Origin
 from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
@@ -71,7 +72,8 @@ def saved_scenario(path: Path) -> SavedScenario:
     tables, formatter = scenario_tables(scenario), EventFormatter.from_scenario(scenario)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
-    body = toml(tables)
+    specification = {ALLOW: list(scenario.rig.allow), TOLERATE: scenario.rig.tolerate}
+    body = toml(tables | {key: value for key, value in specification.items() if value})
     for table, command in event_tables([*schedule.commands, *_late_ends(recording)], scenario):
         if round(table["at_s"] / run.tick_s) >= scenario.run.ticks:
             continue  # An end that no duration can express.

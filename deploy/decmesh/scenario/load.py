@@ -339,6 +339,8 @@ def _rig(table: ScenarioTable, sources: dict[str, Source]) -> RigSettings:
         keys=table.rig.keys,
         transport=table.rig.transport,
         requirements=tuple(table.require),
+        allow=tuple(table.allow),
+        tolerate=table.tolerate,
         sources=_module_paths(sources),
         commands={board.joint: tuple(board.command) for board in table.board if board.command},
         firmware={board.joint: path for board in table.board if (path := firmware_path(board))},

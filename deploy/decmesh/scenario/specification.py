@@ -1,6 +1,6 @@
 """The keys `allow` and `[tolerate]`, which only `decmesh test` applies.
 
-They are not part of the resolved scenario, so they change neither a digest nor a recording. This
+The resolved scenario keeps them outside its digest, so that a saved run has them too. This
 module checks their form; `decmesh.acceptance` knows the kinds of warnings and faults.
 """
 

@@ -16,8 +16,8 @@ from decmesh.tolerance.claims import KINDS
 from decmesh.tolerance.results import ClaimResult
 
 
-def test_the_keys_leave_the_resolved_scenario_unchanged() -> None:
-    assert load("paper", ["tolerate.cut=100ms", 'allow=["chatter"]']) == load("paper")
+def test_the_keys_leave_the_digest_unchanged() -> None:
+    assert load("paper", ["tolerate.cut=100ms", 'allow=["chatter"]']).digest == load("paper").digest
 
 
 @pytest.mark.parametrize(

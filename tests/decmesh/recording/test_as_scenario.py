@@ -246,3 +246,12 @@ def test_the_command_reports_another_motion_and_overwrites_nothing(tmp_path):
 def test_an_invalid_resolved_command_is_rejected(command):
     with pytest.raises(ScenarioError, match=r"event\.0"):
         load("paper", [f"event=[{{at_s=0.0, do='command', command='{command}'}}]"])
+
+
+@pytest.mark.slow
+def test_the_specification_is_kept(tmp_path):
+    keys = {"require": ["fell == 0"], "allow": ["chatter"], "tolerate": {"cut": "100ms"}}
+    result = decmesh.run("paper", set={"run.duration_s": 0.05, **keys})
+    saved = saved_scenario(result.save(tmp_path / "run"))
+    assert keys.items() <= tomllib.loads(saved.text).items()
+    assert not saved.deviations
