@@ -7,6 +7,7 @@ import typer
 from decmesh.cli import terminal
 from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.recordings import EndOption, LatestArgument, StartOption, time_range
+from decmesh.cli.recover_hint import note_missing_results
 from decmesh.cli.terminal import JsonOption, print_json
 
 
@@ -29,7 +30,9 @@ def log(
     from decmesh.recording.source import RecordSource
     from module_agent.process.log_display import format_line
 
-    source = RecordSource(recording or latest_run())
+    recording = recording or latest_run()
+    source = RecordSource(recording)
+    note_missing_results(recording)
     joints = source.scenario.joints
     if joint is not None and joint not in joints:
         line = f"unknown joint {joint!r}; the robot has {', '.join(joints)}"

@@ -8,6 +8,7 @@ import typer
 from decmesh.atomic_file import atomic_new, atomic_path
 from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.recordings import ControllersOption
+from decmesh.cli.recover_hint import note_missing_results
 from decmesh.cli.terminal import JsonOption, log, print_json
 from decmesh.failure import FailedError, writing
 from decmesh.launch.allocator import retain_freed_memory
@@ -61,6 +62,7 @@ def explain(
         raise typer.BadParameter(f"{out_file}: name a new .toml file", param_hint="--out")
     retain_freed_memory()
     path = run or latest_run()
+    note_missing_results(path)
     is_built_in = not path.exists() and str(path) in available(emulated=True)
     if is_built_in or path.suffix.lower() == ".toml":
         outcome, failed = _scenario(path)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from decmesh.cli.options.latest_run import remember_run
 from decmesh.cli.options.strict import GateOptions
+from decmesh.cli.recover_hint import recover_hint
 from decmesh.cli.terminal import log
 from decmesh.failure import FailedError
 from decmesh.launch.allocator import retain_freed_memory
@@ -43,9 +44,6 @@ COMMAND_ERRORS: dict[int, str] = {
     ExitCode.STOPPED: "the command was stopped",
 }
 SLOW_TO_SAVE_TICKS = 10_000
-RECOVER_HINT = (
-    "run decmesh recover {} to build run.mcap from the recorded data (--out selects another folder)"
-)
 
 
 class StopCommandError(StoppedError):
@@ -204,7 +202,7 @@ def _write_results(
                     with tick_progress("run.mcap", source.scenario, ticks) as on_tick:
                         files.extend(results.write(finished, folder, on_tick, replayed))
     except OSError as error:
-        log(f"cannot write to {folder}: {error.strerror}; {RECOVER_HINT.format(folder)}")
+        log(f"cannot write to {folder}: {error.strerror}; {recover_hint(folder)}")
     except FailedError as error:
         log(f"cannot write run.mcap: {error}; the raw data remains in {folder / SPOOL}")
     return finished, files
@@ -218,7 +216,7 @@ def _abandon_results(folder: Path) -> None:
     """Clean up after an interrupted analysis, and print how to recover the run."""
     abandon_display()
     if (folder / SPOOL).exists():
-        print(RECOVER_HINT.format(folder), file=sys.stderr)
+        print(recover_hint(folder), file=sys.stderr)
         for unfinished in folder.glob("*.unfinished"):
             unfinished.unlink(missing_ok=True)
     release_claims()

@@ -8,6 +8,7 @@ import typer
 
 from decmesh.atomic_file import atomic_new
 from decmesh.cli.options.latest_run import latest_run
+from decmesh.cli.recover_hint import note_missing_results
 from decmesh.cli.terminal import JsonOption, log, print_files, print_json
 from decmesh.failure import writing
 from decmesh.launch.allocator import retain_freed_memory
@@ -98,7 +99,9 @@ def replay(
     from plant_server.spool.facts import ASSIGNED
 
     retain_freed_memory()
-    source = RecordSource(recording or latest_run())
+    recording = recording or latest_run()
+    source = RecordSource(recording)
+    note_missing_results(recording)
     custom = RecordedParts(source.head, permitted_files(source.scenario, controllers))
     if controllers and isinstance(assigned := source.head.facts.get(ASSIGNED), list):
         log(
@@ -199,6 +202,7 @@ def export(
     from decmesh.recording.files import recording_file
 
     recording = recording or latest_run()
+    note_missing_results(recording)
     selected, folder = time_range(start, end), out_folder or recording_file(recording).parent
     if to is Format.CANDUMP:
         files = _export_traffic(recording, selected, folder)
@@ -262,6 +266,7 @@ def save(
     if target.suffix != ".toml":
         raise typer.BadParameter(f"{target}: the name must end in .toml", param_hint="--out")
     saved = saved_scenario(recording)
+    note_missing_results(recording)
     with writing(target), atomic_new(target) as unfinished:
         unfinished.write_text(saved.text, encoding="utf-8")
     identical = None

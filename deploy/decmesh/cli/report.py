@@ -12,6 +12,7 @@ import typer
 from decmesh.cli.control.faults import quantity
 from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.recordings import EndOption, StartOption, time_range
+from decmesh.cli.recover_hint import note_missing_results
 from decmesh.cli.terminal import JsonOption, log, print_dim, print_files, print_json
 from decmesh.extras import missing_extra
 from decmesh.failure import FailedError, writing
@@ -119,6 +120,7 @@ def _composed(
     from decmesh.report.runs import read_runs
     from decmesh.tabular.columns import scratch_folder
 
+    note_missing_results(*runs)
     with writing(Path(scratch_folder() or gettempdir()), "TMPDIR"):
         reported_runs = read_runs(runs, selected)
         with spinner("analysing ..."):

@@ -1,5 +1,6 @@
 """Prints the result and the files of a finished or stopped run, as text or JSON."""
 
+import shlex
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -55,8 +56,23 @@ def run_and_print(
         outcome = _with_report(outcome, folder, as_json=as_json)
     _print_verdict(outcome, gate, as_json=as_json)
     if not as_json:
+        if folder / MCAP in outcome.files and _can_explain(outcome.finished):
+            argument = f"./{folder}" if str(folder).startswith("-") else str(folder)
+            print(f"Find the decisive events with: decmesh explain {shlex.quote(argument)}")
         print_files(outcome.files)
     return outcome
+
+
+def _can_explain(finished: "FinishedRun") -> bool:
+    """Return whether a run failed, can be repeated, and has events that `explain` can leave out."""
+    from decmesh.metrics.judging.follow_up import can_follow
+    from decmesh.metrics.judging.judgement import Status
+    from decmesh.recording.schedule import schedule_of
+
+    run = finished.trajectory
+    if finished.summary["status"] != Status.FAIL or not can_follow(run.scenario):
+        return False
+    return bool(schedule_of(run.events, run.scenario, run.end_tick).commands)
 
 
 def _with_report(outcome: RunOutcome, folder: Path, *, as_json: bool) -> RunOutcome:
