@@ -1,19 +1,16 @@
 """Judgements and the results of claims as checks, with the commands that show their failures."""
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from decmesh.acceptance.results import Check
 from decmesh.acceptance.runs import OwnResult
 from decmesh.acceptance.specification import Specification
-from decmesh.metrics.judging import gates
-from decmesh.metrics.judging.judgement import Reason, Status, worst
-from decmesh.metrics.judging.kinds import VerdictKind
+from decmesh.metrics.judging.judgement import Status, worst
 from decmesh.tolerance.claim_text import claim_result, election_text
 from decmesh.tolerance.faults import seconds
 from decmesh.tolerance.result_text import duration
 from decmesh.tolerance.results import ClaimResult, Finding
-from decmesh.tolerance.trial import Problem
 from protocol.counts import counted
 
 CLAIM_STATUS = {"holds": Status.PASS, "fails": Status.FAIL, "unconfirmed": Status.INCONCLUSIVE}
@@ -33,13 +30,13 @@ def own_checks(spec: Specification, result: OwnResult, file: str) -> Iterator[Ch
     lines = [f"{each.message} [{each.kind}]" if each.kind else each.message for each in general]
     message, *further = lines or [_extent(spec, result)]
     run = Check(spec.name, "run", "run", worst(each.status for each in general), message, further)
-    yield _with_commands(run, spec, file, general)
+    yield _with_commands(run, file) if general else run
     for text, (status, message) in result.requirements.items():
         reasons = [reason for reason in result.reasons if reason.subject == text]
         # The gate has accepted any doubt for which it counts no reason.
         shown = status if reasons or general else Status.PASS
         check = Check(spec.name, "requirement", text, shown, message)
-        yield _with_commands(check, spec, file, reasons)
+        yield _with_commands(check, file) if reasons else check
 
 
 def claim_check(spec: Specification, claim: ClaimResult, obstacle: Finding | None = None) -> Check:
@@ -48,9 +45,8 @@ def claim_check(spec: Specification, claim: ClaimResult, obstacle: Finding | Non
     check = Check(spec.name, "claim", claim.claim, status, claim_result(claim), claim=claim)
     if finding is None:
         return check
-    reasons = [Problem(kind, "").reason for kind in finding.kinds]
     check = check._replace(reasons=finding.messages)
-    return _with_commands(check, spec, str(finding.scenario), reasons)
+    return _with_commands(check, str(finding.scenario))
 
 
 def _extent(spec: Specification, result: OwnResult) -> str:
@@ -67,22 +63,7 @@ def _extent(spec: Specification, result: OwnResult) -> str:
     return "; ".join(filter(None, parts))
 
 
-def _only_strict() -> set[str]:
-    """Return the warnings for which `--strict` would still fail after the robot is fixed."""
-    return {kind for kind in VerdictKind if not gates.DEFAULT.counts(Problem(kind, "").reason)}
-
-
-def _with_commands(
-    check: Check, spec: Specification, file: str, reasons: Sequence[Reason]
-) -> Check:
-    if not reasons:
-        return check
-    argument = f"./{file}" if file.startswith("-") else file
-    run = ["decmesh", "run", argument, "--twin"]
-    allowed = set(spec.allow)
-    if not any(map(gates.EXIT_CODE.counts, reasons)):
-        run.append("--strict")
-        allowed |= _only_strict() - {reason.kind for reason in reasons}
-    run += ["--allow", ",".join(sorted(allowed))] if allowed else []
-    explain = shlex.join(["decmesh", "explain", argument]) if check.status is Status.FAIL else None
-    return check._replace(file=file, reproduce=shlex.join(run), explain=explain)
+def _with_commands(check: Check, file: str) -> Check:
+    argument = shlex.quote(f"./{file}" if file.startswith("-") else file)
+    explain = f"decmesh explain {argument}" if check.status is Status.FAIL else None
+    return check._replace(file=file, reproduce=f"decmesh test {argument}", explain=explain)
