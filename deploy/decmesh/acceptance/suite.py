@@ -1,4 +1,4 @@
-"""The order of a test: first the own run of every scenario, which is cheap, then all claims."""
+"""The order of a test: all own runs, all first passes, and then the runs that confirm claims."""
 
 import json
 from collections.abc import Callable, Sequence
@@ -17,7 +17,8 @@ from decmesh.scenario.writing import scenario_text
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.claim_text import claims_meaning
 from decmesh.tolerance.finding_folder import FindingFolder
-from decmesh.tolerance.results import ClaimResult
+from decmesh.tolerance.results import ClaimResult, StressResult
+from decmesh.tolerance.stress_test import StressTest
 from protocol.process.stop_signals import StoppedError
 
 JSON = "test.json"
@@ -47,7 +48,7 @@ class Suite:
         """Run all checks, or those that start before a `deadline` of `time.monotonic`."""
         self._sweep.deadline = deadline
         try:
-            complete = self._run_scenarios() and all(map(self._test_claims, self._specs))
+            complete = self._run_scenarios() and self._test_claims()
         except (StoppedError, KeyboardInterrupt) as stop:
             complete, self.interruption = False, stop
         why = "the test was stopped" if self.interruption else "the time limit was reached"
@@ -78,29 +79,41 @@ class Suite:
             self._failed.add(spec)
             self._conclude(spec, "the scenario's own run fails")
 
-    def _test_claims(self, spec: Specification) -> bool:
-        """Test the claims of a scenario, and return whether that has finished."""
-        if (search := spec.search) is None or spec in self._failed:
-            return True
+    def _test_claims(self) -> bool:
+        """Test the claims of all scenarios, and return whether that has finished."""
+        searches = [(s, s.search) for s in self._specs if s.search and s not in self._failed]
+        complete = True
+        with progress("claims", sum(search.shares.total for _, search in searches)) as advance:
+            started = [
+                (spec, search, self._start(spec, search, lambda: advance(1)))
+                for spec, search in searches
+                if not self.interruption
+            ]
+            for spec, search, finish in started:  # After a stop, this only collects results.
+                result = finish()
+                self.interruption = self.interruption or search.interruption
+                complete &= result.complete
+                if result.runs:
+                    self._add_claims(spec, result)
+                advance(search.shares.total - result.runs)
+        return complete
 
+    def _start(
+        self, spec: Specification, search: StressTest, on_run: Callable[[], object]
+    ) -> Callable[[], StressResult]:
         def on_claim(claim: ClaimResult) -> None:
             if claim.status != "unconfirmed":  # Only the whole result has the cause.
                 self._add(spec, claim_check(spec, claim))
 
-        with progress(spec.name, search.shares.total) as advance:
-            result = search.run(
-                self._sweep,
-                lambda: advance(1),
-                on_claim=on_claim,
-                deadline=self._sweep.deadline,
-                folder=self._findings_of(spec),
-            )
+        finish = search.start(self._sweep, self._findings_of(spec), on_run, on_claim=on_claim)
+        self.interruption = search.interruption
+        return finish
+
+    def _add_claims(self, spec: Specification, result: StressResult) -> None:
         for claim in result.claims:
             self._add(spec, claim_check(spec, claim, result.baseline or result.late_baseline))
         notes = (*claims_meaning(result), *result.notes)
         self._notes += [f"{spec.name}: {note}" for note in notes if note not in self._notes]
-        self.interruption = search.interruption
-        return result.complete
 
     def _findings_of(self, spec: Specification) -> FindingFolder:
         name = spec.scenario.name

@@ -85,6 +85,28 @@ def runs_to_confirm(tests: Iterable[ClaimTest]) -> int:
     return len({plan for test in tests for plan in test.required})
 
 
+def _cheapest_first(tests: list[ClaimTest]) -> list[ClaimTest]:
+    return sorted(tests, key=lambda test: len(test.required))
+
+
+def refute_claims(
+    tests: list[ClaimTest],
+    budget: Budget,
+    times: StartTimes,
+    on_decided: Callable[[ClaimTest], object] = lambda _test: None,
+) -> Search[None]:
+    """Run the first pass of all claims. `on_decided` receives each claim that fails."""
+    ordered = _cheapest_first(tests)
+    with budget.until():
+        for round_ in zip_longest(*(test.first_rounds(times) for test in ordered)):
+            pairs = zip(ordered, round_, strict=True)
+            batches = {test: batch for test, batch in pairs if batch and not test.failures}
+            yield from _run(batches, budget)
+            for test in batches:
+                if test.failures:
+                    on_decided(test)
+
+
 def search_claims(
     tests: list[ClaimTest],
     budget: Budget,
@@ -94,20 +116,11 @@ def search_claims(
     spend_all: bool,
     on_decided: Callable[[ClaimTest], object] = lambda _test: None,
 ) -> Search[None]:
-    """Test claims, the cheapest first, so that a small budget confirms as many as it can.
+    """Test open claims, the cheapest first, so that a small budget confirms as many as it can.
 
     `on_decided` receives a claim that gets no more runs while the search may go on.
     """
-    ordered = sorted(tests, key=lambda test: len(test.required))
-    with budget.until():
-        for round_ in zip_longest(*(test.first_rounds(times) for test in ordered)):
-            pairs = zip(ordered, round_, strict=True)
-            batches = {test: batch for test, batch in pairs if batch and not test.failures}
-            yield from _run(batches, budget)
-            for test in batches:
-                if test.failures:
-                    on_decided(test)
-    for test in [test for test in ordered if not test.failures]:
+    for test in [test for test in _cheapest_first(tests) if not test.failures]:
         yield from test.confirm(budget)
         if test.failures or not spend_all:
             on_decided(test)

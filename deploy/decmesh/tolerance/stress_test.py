@@ -8,7 +8,7 @@ from decmesh.metrics.judging.requirements import check_in_process, check_require
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.budget import Budget, drive
-from decmesh.tolerance.claim_search import ClaimTest, runs_to_confirm, search_claims
+from decmesh.tolerance.claim_search import ClaimTest, refute_claims, runs_to_confirm, search_claims
 from decmesh.tolerance.claim_spaces import claim_space
 from decmesh.tolerance.claim_verdicts import ClaimVerdicts
 from decmesh.tolerance.combinations import CombinationSearch
@@ -99,9 +99,8 @@ class StressTest:
         on_failure: Callable[[Failure], object] = lambda _failure: None,
         on_claim: Callable[[ClaimResult], object] = lambda _claim: None,
         deadline: float | None = None,
-        folder: FindingFolder | None = None,
     ) -> StressResult:
-        """Run the test, and write its findings to `folder`, by default in that of the sweep.
+        """Run the test, and write its findings to the folder of the sweep.
 
         `on_failure` receives the first failure of each target, and `on_claim` the result of each
         claim, as soon as they are known. After the `deadline` (see `Sweep`) or an `interruption`,
@@ -109,7 +108,23 @@ class StressTest:
         """
         if deadline is not None:
             sweep.deadline = deadline
-        folder = folder or FindingFolder(sweep.folder, self.subject.file)
+        folder = FindingFolder(sweep.folder, self.subject.file)
+        finish = self.start(sweep, folder, on_run, on_failure=on_failure, on_claim=on_claim)
+        return finish()
+
+    def start(
+        self,
+        sweep: Sweep[Trial, TrialResult],
+        folder: FindingFolder,
+        on_run: Callable[[], object],
+        *,
+        on_failure: Callable[[Failure], object] = lambda _failure: None,
+        on_claim: Callable[[ClaimResult], object],
+    ) -> Callable[[], StressResult]:
+        """Like `run`, but pause after the first pass of claims. Return a function for the rest.
+
+        Other tests can use the sweep in between.
+        """
         execution = Execution(self.subject, sweep, folder, self.options.allow, on_run, on_failure)
         result, baseline = self._empty_result(sweep.folder), None
         with execution.until_stopped():
@@ -123,15 +138,24 @@ class StressTest:
             result = result._replace(baseline=finding, claims=claims)
             for claim in claims:
                 on_claim(claim)
-        else:
-            times = self.subject.start_times(baseline.motion)
-            if self.options.claims:
-                result = result._replace(claims=self._test_claims(times, execution, on_claim))
+            result = self._concluded(result, execution)
+            return lambda: result
+        times = self.subject.start_times(baseline.motion)
+        finish_claims = self._start_claims(times, execution, on_claim) if self._claims else None
+        self.interruption = execution.interruption
+
+        def finish() -> StressResult:
+            if finish_claims:
+                searched = result._replace(claims=finish_claims())
             elif self.options.combines:
-                result = result._replace(search=self._search_combinations(times, execution))
+                searched = result._replace(search=self._search_combinations(times, execution))
             else:
-                result = self._with_limits(result, times, execution)
-            result = self._with_limitations(result, execution)
+                searched = self._with_limits(result, times, execution)
+            return self._concluded(self._with_limitations(searched, execution), execution)
+
+        return finish
+
+    def _concluded(self, result: StressResult, execution: Execution) -> StressResult:
         self.interruption = execution.interruption
         return result._replace(runs=execution.runs, complete=not execution.is_stopped)
 
@@ -185,9 +209,9 @@ class StressTest:
     def _claim_tests(self) -> list[ClaimTest]:
         return [ClaimTest(claim, claim_space(claim, self.subject)) for claim in self.options.claims]
 
-    def _test_claims(
+    def _start_claims(
         self, times: StartTimes, execution: Execution, on_claim: Callable[[ClaimResult], object]
-    ) -> list[ClaimResult]:
+    ) -> Callable[[], list[ClaimResult]]:
         if not self.subject.extends:  # Fewer faults are possible than the budget has assumed.
             self._claims = self._claim_tests()
         tests, given = self._claims, self.options.runs is not None
@@ -196,12 +220,19 @@ class StressTest:
         verdicts = ClaimVerdicts(budget, execution, self.subject.tick_s, on_claim)
         decide = verdicts.decide
         with execution.until_stopped():
+            drive(refute_claims(tests, budget, times, decide), execution.run)
+
+        def finish() -> list[ClaimResult]:
             search = search_claims(tests, budget, times, seed, spend_all=given, on_decided=decide)
-            drive(search, execution.run)
-        budget.outcomes.update(execution.outcomes)
-        for test in tests:
-            test.collect(budget)
-        return list(map(decide, tests))
+            if not execution.is_stopped:
+                with execution.until_stopped():
+                    drive(search, execution.run)
+            budget.outcomes.update(execution.outcomes)
+            for test in tests:
+                test.collect(budget)
+            return list(map(decide, tests))
+
+        return finish
 
     def _search_combinations(self, times: StartTimes, execution: Execution) -> SearchResult | None:
         subject, options = self.subject, self.options

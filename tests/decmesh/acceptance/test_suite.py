@@ -40,6 +40,15 @@ def test_failures_have_commands_that_reproduce_them(tmp_path: Path) -> None:
         assert decmesh(*shlex.split(check["reproduce"])[1:], cwd=tmp_path).returncode == code
 
 
+def test_a_failure_in_the_last_file_precedes_the_claims_of_the_first(tmp_path: Path) -> None:
+    (tmp_path / "a.toml").write_text(f'{SHORT}tolerate.duplicate = "1%"')
+    (tmp_path / "b.toml").write_text(f'{SHORT}require = ["agreed == 1"]\ntolerate.loss = "90%"')
+    done = decmesh("test", "a.toml", "b.toml", "--workers", "1", cwd=tmp_path)
+    lines = [line.split()[:3] for line in done.stdout.splitlines()]
+    failure = lines.index(["FAIL", "b.toml", "loss=90%:"])
+    assert failure < lines.index(["PASS", "a.toml", "duplicate=1%:"])
+
+
 def test_an_unfinished_test_is_inconclusive(tmp_path: Path) -> None:
     done = decmesh("test", "paper", "--time", "0.001ms", "--workers", "1", cwd=tmp_path)
     assert done.returncode == ExitCode.INCONCLUSIVE

@@ -7,7 +7,7 @@ import pytest
 from decmesh.failure import FailedError
 from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.tolerance.budget import Budget
-from decmesh.tolerance.claim_search import ClaimTest, runs_to_confirm, search_claims
+from decmesh.tolerance.claim_search import ClaimTest, refute_claims, runs_to_confirm, search_claims
 from decmesh.tolerance.claim_spaces import claim_space
 from decmesh.tolerance.claims import KINDS, SCALES, parse_claim
 from decmesh.tolerance.fault_tables import describe_plan
@@ -29,7 +29,8 @@ def subject_of(*settings, name="paper"):
 def judged(subject, model, *texts, runs=None):
     tests = [ClaimTest(c, claim_space(c, subject)) for c in map(parse_claim, texts)]
     budget, times = Budget(runs or runs_to_confirm(tests), subject.permits), subject.start_times(())
-    requested = run_on(search_claims(tests, budget, times, 0, spend_all=True), model)
+    requested = run_on(refute_claims(tests, budget, times), model)
+    requested += run_on(search_claims(tests, budget, times, 0, spend_all=True), model)
     return [test.status for test in tests], requested
 
 
