@@ -6,7 +6,7 @@ from decmesh.tolerance.budget import Budget, Search, together
 from decmesh.tolerance.faults import Plan, Target
 from decmesh.tolerance.first_pass import first_plans
 from decmesh.tolerance.loss import RATES, LossSearch, rate_of
-from decmesh.tolerance.options import BASELINE_RUNS, Rest, Shares, divide_rest
+from decmesh.tolerance.options import BASELINE_RUNS, EARLY_SHARE, Rest, Shares, divide_rest
 from decmesh.tolerance.outages import OutageSearch
 from decmesh.tolerance.start_times import StartTimes
 from decmesh.tolerance.subject import Subject
@@ -26,6 +26,8 @@ class LimitSearch:
     ) -> None:
         self._subject, self._times, self._shares = subject, times, shares
         self._further_targets = further
+        self._tried: set[Plan] = set()
+        """The plans that the first pass has run."""
         self._basic = self._rows(basic, shares.targets)
         self.loss = LossSearch(Budget(shares.loss))
         self._allot_rest(sum(shares.targets) + shares.loss)
@@ -37,14 +39,13 @@ class LimitSearch:
 
     def run(self) -> Search[None]:
         """Run the first pass, the basic parts, the further ones, and then early start times."""
-        yield from together(map(_until_failure, self._first_plans()))
+        yield from together(map(self._until_failure, self._first_plans()))
         basic: list[OutageSearch | LossSearch] = [*self._basic, self.loss]
         yield from together(part.run() for part in basic)
         self._allot_rest(sum(len(part.budget.outcomes) for part in basic))
         yield from together([*(row.run() for row in self._further), self.bursts.run()])
         if runs := self.rest.early:
-            ticks = self._subject.early_ticks
-            yield from together(row.search_early_starts(ticks, runs) for row in self.rows)
+            yield from together(self._early_starts(row, runs) for row in self.rows)
 
     def adopt(self, outcomes: Mapping[Plan, TrialResult]) -> None:
         """After a stop, add the outcomes that the searches have not received."""
@@ -68,25 +69,34 @@ class LimitSearch:
         budget, seed = Budget(runs, subject.permits), subject.scenario.run.seed
         return OutageSearch(target, self._times, subject.longest_ticks, budget, seed)
 
+    def _early_starts(self, row: OutageSearch, runs: int) -> Search[None]:
+        tried = [plan for plan in row.at_peak_speed() if plan in self._tried]
+        return row.search_early_starts(self._subject.early_ticks, runs, tried)
+
+    def _until_failure(self, plans: list[Plan]) -> Search[None]:
+        for plan in plans:
+            (outcome,) = yield [plan]
+            self._tried.add(plan)
+            if outcome.failed:
+                return
+
     def _first_plans(self) -> list[list[Plan]]:
         """Choose from the opening plans of a copy of each search.
 
         In a small budget, the share of a further row can still grow, which moves all its outages
-        but the first.
+        but the first. Outages at peak speed are added only if the early starts have runs to spare.
         """
         is_final = sum(self.rest.further) == self._shares.further
         rows = [self._row(row.target, row.budget.runs) for row in self._basic]
         rows += [self._row(row.target, row.budget.runs if is_final else 1) for row in self._further]
-        chosen = first_plans((plan for row in rows for plan in row.covering()), self._times)
+        has_spare_runs = is_final and self.rest.early == EARLY_SHARE
+        chosen = [
+            [likeliest, *(row.at_peak_speed() if has_spare_runs else ()), *others]
+            for row in rows
+            for likeliest, *others in first_plans(row.covering(), self._times)
+        ]
         for curve in (self.loss, self.bursts) if is_final else (self.loss,):
             copy = LossSearch(Budget(curve.budget.runs), bursts=curve.bursts)
             highest = (plan for plan in next(copy.run(), ()) if rate_of(plan) == RATES[-1])
             chosen += first_plans(highest, self._times)
         return chosen
-
-
-def _until_failure(plans: list[Plan]) -> Search[None]:
-    for plan in plans:
-        (outcome,) = yield [plan]
-        if outcome.failed:
-            return

@@ -14,7 +14,7 @@ Each new shortest failure is refined as in stage 2. `search_early_starts` adds a
 its own runs, so that it takes none from the others.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import cycle
 from math import ceil
 from random import Random
@@ -94,26 +94,46 @@ class OutageSearch:
                 untested = self._untested_types()
                 yield from self._failing(map(self._probe, (untested + [None] * PROBES)[:PROBES]))
 
-    def search_early_starts(self, early_ticks: int, runs: int) -> Search[None]:
-        """Try the longest outage at many early starts, unless one of them has failed already."""
-        budget, longest = self.budget, self._longest_ticks
-        if any(plan.faults[0].start_tick < early_ticks for plan in budget.failures):
-            return
+    def at_peak_speed(self) -> list[Plan]:
+        """Return the longest outages of a link that begin around the fastest motion.
+
+        A neighbour's last sample becomes wrong soonest if it was taken at speed. An outage that
+        merely covers the motion leaves a board with a sample from before it.
+        """
+        if self.target.kind not in ("cut", "one-way", "cut-all", "flap"):
+            return []
+        plans = map(self._longest_at, self._times.around_peak_speed())
+        return list(filter(self.budget.permits, plans))
+
+    def search_early_starts(
+        self, early_ticks: int, runs: int, tried: Sequence[Plan] = ()
+    ) -> Search[None]:
+        """Try the longest outage at many early starts, unless one of them has failed already.
+
+        The plans that the first pass has `tried` become part of the row, and count towards `runs`.
+        """
+        budget = self.budget
+
+        def fails_early() -> bool:
+            return any(plan.faults[0].start_tick < early_ticks for plan in budget.failures)
+
+        is_known = fails_early()
         budget.renew(runs)
-        plans = early_starts(
-            lambda tick: Plan((Fault(self.target, tick, longest, self._types[0]),)),
-            budget.permits,
-            early_ticks,
-            self._random,
-        )
         with budget.until():
+            failed = yield from budget.failing(p for p in tried if p not in budget.outcomes)
+            if is_known:
+                return
+            plans = early_starts(self._longest_at, budget.permits, early_ticks, self._random)
             for first in range(0, len(plans), EARLY_BATCH):
-                if failed := (yield from budget.failing(plans[first : first + EARLY_BATCH])):
-                    yield from self._narrow(
-                        min((p.faults[0] for p in failed), key=self._lead_ticks)
-                    )
-                    yield from self._refine()
-                    return
+                if fails_early():
+                    break
+                failed += yield from budget.failing(plans[first : first + EARLY_BATCH])
+            if failed:
+                yield from self._narrow(min((p.faults[0] for p in failed), key=self._lead_ticks))
+                yield from self._refine()
+
+    def _longest_at(self, start_tick: int) -> Plan:
+        return Plan((Fault(self.target, start_tick, self._longest_ticks, self._types[0]),))
 
     def _failing(self, faults: Iterable[Fault]) -> Search[list[Fault]]:
         plans = yield from self.budget.failing(Plan((fault,)) for fault in faults)

@@ -47,7 +47,7 @@ class StartTimes:
         """The ticks in which no fault can start, because the plant executes another command."""
         self.ticks = ticks
         self.event_ticks = sorted({tick for tick in event_ticks if tick < ticks})
-        speeds = np.array(motion or [0.0])
+        self._speeds = speeds = np.array(motion or [0.0])
         self._travelled = np.concatenate([[0.0], np.cumsum(speeds)])
         events = np.zeros(len(speeds))
         for tick in self.event_ticks:
@@ -64,6 +64,18 @@ class StartTimes:
         edges = np.linspace(0, self.ticks, len(self._travelled))
         before, after = np.interp([start_tick, end_tick], edges, self._travelled)
         return round(float(after - before), 9)  # Rounding noise must not break ties.
+
+    def around_peak_speed(self) -> list[int]:
+        """Return the tick of the highest joint speed, then those at twice and half its rise time.
+
+        The rise begins with the run or the last event. A robot at rest has no such ticks.
+        """
+        if not self._speeds.any():
+            return []
+        peak_tick = (int(self._speeds.argmax()) + 0.5) * self.ticks / len(self._speeds)
+        onset_tick = max((tick for tick in self.event_ticks if tick < peak_tick), default=0)
+        rise_ticks = peak_tick - onset_tick
+        return [self.free(onset_tick + int(factor * rise_ticks)) for factor in (1.0, 2.0, 0.5)]
 
     def quantile(self, fraction: float) -> int:
         """Return the tick before which this fraction of the start times lies."""

@@ -32,12 +32,15 @@ class Robot:
         self.runs, self._runs_max = 0, runs_max
         self.failures, self.claims = [], []
 
+    def falls(self, fault):
+        return fault.start_tick <= 1450 < fault.end_tick
+
     def run_tasks(self, tasks, on_result, _on_lost):
         for number, trial in tasks:
             if self.runs == self._runs_max:
                 return [], False
             self.runs += 1
-            falls = any(fault.start_tick <= 1450 < fault.end_tick for fault in trial.plan.faults)
+            falls = any(map(self.falls, trial.plan.faults))
             on_result((number, FAILED if falls else STANDS, None))
         return [], True
 
@@ -77,6 +80,16 @@ def test_the_first_pass_changes_neither_the_table_nor_the_number_of_runs(stress,
     result = stress(Robot(), TABLE)
     monkeypatch.setattr(LimitSearch, "_first_plans", lambda _self: [])
     assert content(stress(Robot(), TABLE)) == content(result)
+
+
+def test_a_cut_that_fails_only_from_peak_speed_is_reported_early_and_shortened(stress):
+    robot = Robot()
+    robot.falls = lambda fault: fault.start_tick == 1450 and fault.ticks >= 500
+    result = stress(robot, {"rows": ("cut knee-hip",)})
+    assert robot.failures == [4]
+    (row,) = result.tolerance
+    assert (row.start_s, row.fails_at_s) == (1.45, 0.5)
+    assert row.runs == result.runs - 2
 
 
 def test_false_claims_are_refuted_before_a_cheaper_one_is_confirmed(stress):
