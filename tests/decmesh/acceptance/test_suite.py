@@ -35,9 +35,10 @@ def test_failures_have_commands_that_reproduce_them(tmp_path: Path) -> None:
     assert [each["status"] for each in checks] == ["pass", "pass", "fail", "fail", "inconclusive"]
     assert "agreed == 1" in checks[2]["message"]
     assert len(ET.parse(tmp_path / "junit.xml").findall("*/failure")) == 3  # noqa: S314
-    for check, code in (checks[2], ExitCode.VIOLATED), (checks[3], ExitCode.WARNED):
+    for check in checks[2:4]:
         assert not claims_in(tree_of(str(tmp_path / check["file"])))
-        assert decmesh(*shlex.split(check["reproduce"])[1:], cwd=tmp_path).returncode == code
+        repeated = decmesh(*shlex.split(check["reproduce"])[1:], cwd=tmp_path)
+        assert repeated.returncode == ExitCode.VIOLATED
 
 
 def test_a_failure_in_the_last_file_precedes_the_claims_of_the_first(tmp_path: Path) -> None:
