@@ -45,6 +45,8 @@ from protocol.robot.events import (
 )
 from protocol.robot.failsafe import BASIC, FailsafeSettings
 from protocol.robot.hardware import BOARDS_MAX
+from protocol.robot.network import Link, Network, network_of, with_links
+from protocol.robot.network_conflicts import placement_conflicts
 from protocol.robot.quorum import quorum_conflicts, rounds_min
 from protocol.robot.settings import (
     FRICTION_MAX,
@@ -164,6 +166,8 @@ class Scenario(
     failsafe: Annotated[FailsafeSettings, ADDED] = BASIC
     body: Annotated[Biped | None, ADDED] = None
     """The 3D body of a robot with two legs; None for a planar one."""
+    spare_links: Annotated[tuple[Link, ...], ADDED] = ()
+    """Cables in addition to the body's links, as sorted pairs of board indices."""
 
     def __post_init__(self) -> None:
         """Raise ValueError for the first conflict between values."""
@@ -245,12 +249,17 @@ class Scenario(
         return structure_of(self.boards)
 
     @cached_property
+    def network(self) -> Network:
+        """The body's links and the spare links, with their detours."""
+        return network_of(self.structure, self.spare_links)
+
+    @cached_property
     def adjacency(self) -> Adjacency:
-        """Neighbour indices of each board, including the other ankle or those in radio range."""
+        """Neighbour indices of each board, including spare links, ankle link and radio range."""
         if self.has_ankle_link:
-            return with_ankle_link(self.structure.adjacency)
+            return with_links(with_ankle_link(self.structure.adjacency), self.spare_links)
         air = self.election.air
-        return self.structure.adjacency if air is None else self.structure.within(air.reach)
+        return self.network.adjacency if air is None else self.structure.within(air.reach)
 
     @property
     def near(self) -> Adjacency:
@@ -342,6 +351,8 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
     boards, joints = scenario.boards, scenario.joints
     misplaced = list(_parent_conflicts(scenario)) or list(_socket_conflicts(scenario))
     misplaced = misplaced or list(_biped_conflicts(scenario))
+    misplaced = misplaced or list(placement_conflicts(scenario.network, joints))
+    misplaced = misplaced or list(_spare_link_conflicts(scenario))
     if misplaced:
         yield from misplaced
         return
@@ -367,6 +378,27 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
     yield from _mcu_conflicts(scenario)
     yield from _bus_conflicts(scenario)
     yield from _compact_conflicts(scenario)
+
+
+def _spare_link_conflicts(scenario: Scenario) -> Iterator[str]:
+    if not scenario.spare_links:
+        return
+    unsupported = {
+        "step boards, which share a CAN bus": scenario.has_step_boards,
+        "a shared bus ([bus])": scenario.bus is not None,
+        'election.medium = "wireless"': scenario.election.air is not None,
+        'run.link_frame = "compact"': scenario.run.link_frame == "compact",
+        "emulated microcontrollers (mcu)": bool(scenario.emulated),
+    }
+    for feature, applies in unsupported.items():
+        if applies:
+            yield f"network.spare_links: not supported with {feature}; set network.spare_links=[]"
+    for joint, others in zip(scenario.joints, scenario.adjacency, strict=True):
+        if len(others) > NEIGHBOURS_MAX:
+            yield (
+                f"network.spare_links: {joint} has {len(others)} links, above the limit of"
+                f" {NEIGHBOURS_MAX}; connect a spare link to another board"
+            )
 
 
 def _event_conflicts(scenario: Scenario) -> Iterator[str]:
@@ -410,7 +442,9 @@ def _election_conflicts(scenario: Scenario) -> Iterator[str]:
         voters = len(scenario.built_in)
         yield from quorum_conflicts(
             voters=voters,
-            hops=Structure(scenario.structure.parents[:voters]).diameter,
+            hops=network_of(
+                Structure(scenario.structure.parents[:voters]), scenario.spare_links
+            ).hops,
             rounds=election.rounds,
             keeps_last=election.incomplete == "keep-last",
             fitting_rounds=election.period_ticks // round_ticks - 1,

@@ -31,6 +31,7 @@ from decmesh.scenario.schema.event_tables import (
 )
 from decmesh.scenario.schema.failsafe_table import FailsafeTable
 from decmesh.scenario.schema.mcu_table import mcu_conflicts
+from decmesh.scenario.schema.network_table import NetworkTable
 from decmesh.scenario.schema.realtime_tables import Rounds, realtime_conflicts
 from decmesh.scenario.schema.strict_table import StrictTable
 from decmesh.scenario.schema.tables import (
@@ -48,6 +49,9 @@ from protocol.robot.biped import ANKLES, CHAIN_JOINTS, with_ankle_link
 from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
 from protocol.robot.events import Command
 from protocol.robot.hardware import Segment
+from protocol.robot.network import Link, Network, network_of, with_links
+from protocol.robot.network_conflicts import placement_conflicts
+from protocol.robot.structure import Structure
 from protocol.wire.access import PLANT
 
 AnyTable = TypeVar("AnyTable", bound=StrictTable)
@@ -84,20 +88,23 @@ def find_conflicts(
                 context = event_context(run, [], folders)
                 yield from hardware_conflicts(i, board, context, is_ankle=is_ankle)
                 yield from mcu_conflicts(board.joint, board.mcu)
-    yield from _structure_conflicts(tree, boards, run, election, two_legs=two_legs)
+    spare_errors, spare_links = _spare_links(tree, with_all_sockets, len(boards))
+    yield from spare_errors
+    yield from _structure_conflicts(tree, boards, run, election, spare_links, two_legs=two_legs)
     if election is not None:
         yield from _wireless_conflicts(election)
     if run is not None and run.mode == "realtime":
         indexed_boards = [(i, board) for i, board in enumerate(boards) if board is not None]
         yield from _realtime_conflicts(tree.get("realtime", {}), run, election, indexed_boards)
     yield from _joint_conflicts(entries if _is_list(entries) else [])
-    if run is not None and with_all_sockets is not None:
+    if run is not None and with_all_sockets is not None and spare_links is not None:
         reach = 1 if election is None else election.reach
         sockets = len(with_all_sockets) - len(boards)
         context = event_context(run, with_all_sockets, folders, reach=reach, sockets=sockets)
         if two_legs:
             failsafe = _if_valid(FailsafeTable, tree.get("failsafe", {}))
             context = with_two_legs(context, failsafe or FailsafeTable(mode="fail-operational"))
+        context = context._replace(adjacency=with_links(context.adjacency, spare_links))
         yield from _event_conflicts(tree, context)
     yield from _posture_conflicts(valid_boards, run or RunTable())
     yield from _stop_conflicts(valid_boards)
@@ -116,11 +123,31 @@ def _sockets(
     return errors, None if errors else with_sockets(valid, sockets)
 
 
+def _spare_links(
+    tree: dict[str, Any], boards: list[BoardTable] | None, built_in: int
+) -> tuple[list[str], tuple[Link, ...] | None]:
+    """Return the errors of the spare links, and the links if all of them are valid."""
+    table = _if_valid(NetworkTable, tree.get("network", {}))
+    if table is not None and not table.spare_links:
+        return [], ()
+    if table is None or not boards:
+        return [], None
+    joints = [board.joint for board in boards]
+    try:
+        links = table.resolved(joints)
+    except ResolutionError as error:
+        return [str(error)], None
+    body = Structure(structure_from(boards).parents, frozenset(range(built_in, len(boards))))
+    errors = list(placement_conflicts(Network(body, links), joints))
+    return errors, None if errors else links
+
+
 def _structure_conflicts(
     tree: dict[str, Any],
     boards: list[BoardTable | None],
     run: RunTable | None,
     election: ElectionTable | None,
+    spare_links: tuple[Link, ...] | None,
     *,
     two_legs: bool,
 ) -> Iterator[str]:
@@ -144,7 +171,9 @@ def _structure_conflicts(
             yield f"board.{i}.imu: {subject} must carry an IMU; set imu = true"
     if election is None or election.protocol == "quorum":  # See `quorum_conflicts`.
         return
-    hops = -(-structure.diameter // election.reach)
+    if spare_links is None or (spare_links and "rounds" not in election.model_fields_set):
+        return  # The default depends on the spare links.
+    hops = -(-network_of(structure, spare_links).hops // election.reach)
     if election.enabled and election.rounds < hops:
         too_short = run is not None and round(election.period_s * 1e3 / run.tick_ms) <= hops
         longer = ", and increase election.period_s" * too_short

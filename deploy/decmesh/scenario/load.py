@@ -74,6 +74,7 @@ from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
 from protocol.robot.biped import Biped
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
+from protocol.robot.network import Network, network_of, with_links
 from protocol.robot.quorum import default_rounds, rounds_min
 from protocol.robot.scenario import (
     AirSettings,
@@ -279,6 +280,8 @@ def _resolve(
     )
     if body is not None:
         context = with_two_legs(context, table.failsafe)
+    network = network_of(structure_from(table.board), table.network.resolved(context.joints))
+    context = context._replace(adjacency=with_links(context.adjacency, network.spare_links))
     link_faults, events, link_schedule, late_plugs = resolve_events(
         table.link, table.event, context
     )
@@ -299,7 +302,7 @@ def _resolve(
         description=table.description,
         run=_run(table.run),
         rig=replace(_rig(table, sources), link_schedule=link_schedule, late_plugs=late_plugs),
-        election=_election(table, sources, realtime.ticks_per_round if realtime else 1),
+        election=_election(table, network, sources, realtime.ticks_per_round if realtime else 1),
         link_faults=link_faults,
         events=events,
         boards=tuple(boards),
@@ -308,6 +311,7 @@ def _resolve(
         bus=resolve_bus(table.bus),
         failsafe=table.failsafe.resolved(),
         body=body,
+        spare_links=network.spare_links,
     )
 
 
@@ -364,13 +368,13 @@ def _run(run: RunTable) -> RunSettings:
 
 
 def _election(
-    table: ScenarioTable, sources: dict[str, Source], round_ticks: int
+    table: ScenarioTable, network: Network, sources: dict[str, Source], round_ticks: int
 ) -> ElectionSettings:
     election = table.election
     return ElectionSettings(
         enabled=election.enabled,
         period_ticks=_ticks(election.period_s * 1e3, table.run),
-        rounds=_rounds(table, round_ticks),
+        rounds=_rounds(table, network, round_ticks),
         disabled_holds=election.disabled_holds,
         incomplete=election.incomplete,
         rule=_custom_class(election.custom_rule, sources),
@@ -380,14 +384,16 @@ def _election(
     )
 
 
-def _rounds(table: ScenarioTable, round_ticks: int) -> int:
+def _rounds(table: ScenarioTable, network: Network, round_ticks: int) -> int:
     """Return the rounds per epoch. Raises `ConflictError` if a quorum's default does not fit."""
     election = table.election
-    if election.protocol != "quorum" or "rounds" in election.model_fields_set:
+    if "rounds" in election.model_fields_set:
         return election.rounds
+    hops = network.hops_after_fault
+    if election.protocol != "quorum":
+        return hops if network.spare_links else election.rounds
     rounds_max = _ticks(election.period_s * 1e3, table.run) // round_ticks - 1
     hop_rounds = 1 if table.bus is None else table.bus.every_ticks
-    hops = structure_from(table.board).diameter
     rounds = default_rounds(hops * hop_rounds, rounds_max)
     if not election.enabled or rounds <= rounds_max:
         return rounds

@@ -32,6 +32,7 @@ from decmesh.scenario.schema.event_tables import (
 )
 from decmesh.scenario.schema.failsafe_table import FailsafeTable
 from decmesh.scenario.schema.mcu_table import McuTable
+from decmesh.scenario.schema.network_table import NetworkTable
 from decmesh.scenario.schema.params import ParamsTable
 from decmesh.scenario.schema.realtime_tables import Rate, RealtimeTable
 from decmesh.scenario.schema.segment_tables import BodyLinkTable
@@ -185,6 +186,7 @@ class ElectionTable(StrictTable):
     "auto" selects that default, or for other protocols the number of boards and sockets minus one.
     A wireless election gets six rounds per board, or one each for up to three boards in range of
     each other. Both are multiplied by `bus.every_ticks`, as far as they fit into an epoch.
+    With spare links, the default and "auto" suffice after any one cut or unplugged board.
     """
     disabled_holds: Literal["controlled-variable", "link-orientation"] = "controlled-variable"
     """The quantity that a disabled board holds constant."""
@@ -355,6 +357,7 @@ class ScenarioTable(StrictTable):
     rig: RigTable = RigTable()
     election: ElectionTable = ElectionTable()
     realtime: RealtimeTable = RealtimeTable()
+    network: NetworkTable = NetworkTable()
     bus: BusTable | None = None
     failsafe: FailsafeTable = FailsafeTable()
     unattended: UnattendedTable = UnattendedTable()
