@@ -95,6 +95,8 @@ class PlantConfig(NamedTuple):
     """None for a planar body."""
     soles: tuple[FootSpec, ...] = ()
     """The left and the right sole of `body`."""
+    spare_links: tuple[tuple[int, int], ...] = ()
+    """Sorted pairs of boards. `adjacency` includes them."""
 
 
 def plant_config(scenario: Scenario) -> PlantConfig:
@@ -121,6 +123,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         warm_up_ticks=warm_up_ticks + (cadence.settle_ticks if cadence else 0),
         structure=scenario.structure,
         adjacency=scenario.adjacency,
+        spare_links=scenario.spare_links,
         cadence=cadence,
         sensors=tuple(board.sensor_names for board in boards),
         sensor_specs=tuple(board.sensors for board in boards),

@@ -8,6 +8,7 @@ from protocol.robot.body_changes import BodyCommand, LoadError, Swap
 from protocol.robot.events import LinkCommand, Plug, Scheduled, Unplug, boards_of
 from protocol.robot.hardware import Segment
 from protocol.robot.modules import Attach, Module, ModuleError, decode_module
+from protocol.robot.network import network_of
 from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.robot.structure import Structure
 
@@ -79,11 +80,12 @@ class SocketPlan:
         # Sockets come last and carry nothing, so the other boards keep their indices.
         parents = config.structure.parents
         network = Structure(tuple(parent for i, parent in enumerate(parents) if i not in empty))
-        if config.election_hops is not None and network.diameter > config.election_hops.total:
+        diameter = network_of(network, config.spare_links).hops
+        if config.election_hops is not None and diameter > config.election_hops.total:
             rounds, reach, phases = config.election_hops
             raise ModuleError(
                 f"election.rounds: {rounds} is too few with a module in {joint}; use at least"
-                f" {-(-network.diameter // reach) * phases}"
+                f" {-(-diameter // reach) * phases}"
             )
         tick_ms = config.run.tick_s * 1e3
         for board, hops in enumerate(network.heights):

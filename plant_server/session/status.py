@@ -130,6 +130,7 @@ def _links(plant: Plant, joints: list[str]) -> list[LinkStatus]:
             },
             one_way=_is_one_way(plant, sender, receiver),
             consumed=_consumed_frames(plant, sender, receiver),
+            spare=(min(sender, receiver), max(sender, receiver)) in plant.config.spare_links,
         )
         for (sender, receiver), parameters in plant.roster.links.items()
     ]

@@ -94,7 +94,7 @@ class _DirectedLink(Struct, frozen=True):
     receiver: str = field(name="to")
 
 
-class LinkStatus(_DirectedLink, frozen=True):
+class LinkStatus(_DirectedLink, frozen=True, omit_defaults=True):
     """One direction of a link."""
 
     faults: dict[str, float]
@@ -103,6 +103,8 @@ class LinkStatus(_DirectedLink, frozen=True):
     """Whether the sender reports that the receiver has long been missing its frames."""
     consumed: int = field(name="heard")
     """The number of frames that the receiver has consumed during the run."""
+    spare: bool = False
+    """Whether the link is one of `network.spare_links`."""
 
 
 class FloodStatus(Struct, frozen=True):

@@ -98,7 +98,7 @@ def _links(status: "RobotStatus", *, compact: bool) -> Table:
     rows = {
         (link.sender, link.receiver): (
             _link_faults(link.faults, status.tick_s),
-            "not received" if link.one_way else "",
+            ", ".join(["spare"] * link.spare + ["not received"] * link.one_way),
         )
         for link in status.links
     }

@@ -79,7 +79,10 @@ class FoxgloveServer:
             self._publish_status(status)
 
     def _publish_status(self, status: RobotStatus) -> None:
-        body = viewers.Skeleton(status.joints, status.segments, status.parents)
+        index = status.joints.index
+        pairs = [(index(link.sender), index(link.receiver)) for link in status.links if link.spare]
+        spare_links = sorted((low, high) for low, high in pairs if low < high)
+        body = viewers.Skeleton(status.joints, status.segments, status.parents, spare_links)
         support = status.support or SupportStatus()
         base = support.tilt_rad, support.translation_m, 0.0
         if foot := status.foot:

@@ -270,11 +270,12 @@ class RecordedRun:
 
     def _link(self, pair: tuple[int, int], tick: int) -> LinkView:
         sender, receiver = (self.run.joints[board] for board in pair)
+        spare = (min(pair), max(pair)) in self.run.scenario.spare_links
         for first, end, parameters in self._faults[pair]:
             if first <= tick < end:
                 text = describe_link_faults(parameters._asdict(), self.run.tick_s)
-                return LinkView(sender, receiver, "cut" if parameters.cut else "lossy", text)
-        return LinkView(sender, receiver, "flowing", "")
+                return LinkView(sender, receiver, "cut" if parameters.cut else "lossy", text, spare)
+        return LinkView(sender, receiver, "flowing", "", spare)
 
 
 def decimated(part: Trajectory, lines: Callable[[slice], Floats]) -> list[Point]:

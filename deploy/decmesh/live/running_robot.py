@@ -332,4 +332,4 @@ def _link(link: LinkStatus, tick_s: float) -> LinkView:
     if link.one_way and not text:
         text = "no frames received"
     look = "cut" if faults.get("cut") else "lossy" if text else "flowing"
-    return LinkView(link.sender, link.receiver, look, text)
+    return LinkView(link.sender, link.receiver, look, text, link.spare)

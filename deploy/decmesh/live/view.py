@@ -125,6 +125,7 @@ class LinkView(Struct, frozen=True):
     """`flowing`, `lossy` or `cut`."""
     faults: str
     """A description of the link's faults; empty if there are none."""
+    spare: bool = False
 
 
 class RobotView(Struct, frozen=True):

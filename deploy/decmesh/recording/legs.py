@@ -68,6 +68,9 @@ def leg_scenario(scenario: Scenario, leg: int) -> Scenario:
             for link in scenario.link_faults
             if link.sender in boards and link.receiver in boards
         ),
+        spare_links=tuple(
+            (a - boards.start, b - boards.start) for a, b in scenario.spare_links if a in boards
+        ),
         events=tuple(ScenarioEvent(tick, command) for tick, command in commands if command),  # type: ignore[arg-type]
         rig=structs.replace(
             scenario.rig, addresses=addresses, requirements=(), link_schedule=None, late_plugs=()

@@ -95,7 +95,9 @@ class ReportedRun:
 
     def link_name(self, sender: int, receiver: int) -> str:
         """Return the display name of a directed link."""
-        return f"{self.joints[sender]} → {self.joints[receiver]}"
+        ends = min(sender, receiver), max(sender, receiver)
+        kind = " (spare)" if ends in self.recording.trajectory.scenario.spare_links else ""
+        return f"{self.joints[sender]} → {self.joints[receiver]}{kind}"
 
 
 def read_runs(paths: Sequence[Path], time_range: TimeRange = WHOLE_RUN) -> list[ReportedRun]:

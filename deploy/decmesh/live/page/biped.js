@@ -88,10 +88,10 @@ export class BipedDrawing extends Drawing {
     return PITCH.test(joint) ? this.radius : 0.7 * this.radius;
   }
 
-  /** The links of a leg bend outwards, and the one between the ankles bends below the floor. */
-  cableOffset({ ends }) {
+  /** The links of a leg bend outwards, a spare one furthest. The one between the ankles bends below the floor. */
+  cableOffset({ ends, spare }) {
     if (sideOf(ends[0]) !== sideOf(ends[1])) return -22;
-    return sideOf(ends[0]) === "left" ? 16 : -16;
+    return (spare ? 46 : 16) * (sideOf(ends[0]) === "left" ? 1 : -1);
   }
 
   drawCables(view, positions) {

@@ -173,23 +173,29 @@ export class Drawing {
   drawCables(view, positions) {
     const children = new Map();
     const sides = new Map(); // Sibling branches use opposite sides, and keep them further out.
-    for (const cable of view.cables) {
+    const cables = view.cables.filter(({ spare }) => !spare);
+    for (const cable of cables) {
       const { ends } = cable;
       const [from, to] = ends.map((joint) => positions.get(joint));
       const siblings = children.get(ends[0]) ?? 0;
-      const branches = view.cables.filter((other) => other.ends[0] === ends[0]).length > 1;
+      const branches = cables.filter((other) => other.ends[0] === ends[0]).length > 1;
       children.set(ends[0], siblings + 1);
       const side = branches ? (siblings % 2 ? 1 : -1) : (sides.get(ends[0]) ?? 1);
       sides.set(ends[1], side);
       const distance = Math.min(0.12 * Math.hypot(to[0] - from[0], to[1] - from[1]), 18) + 12 + 14 * Math.floor(siblings / 2);
       this.drawCable(cable, positions, distance * side * (to[1] > from[1] ? -1 : 1));
     }
+    // Spare links pass behind the body, further out than the links of its branches.
+    for (const [i, cable] of view.cables.filter(({ spare }) => spare).entries()) {
+      const [from, to] = cable.ends.map((joint) => positions.get(joint));
+      this.drawCable(cable, positions, (42 + 14 * i) * (to[1] > from[1] ? 1 : -1));
+    }
   }
 
-  drawCable({ name, ends, links }, positions, offset) {
+  drawCable({ name, ends, links, spare }, positions, offset) {
     const [from, to] = ends.map((joint) => positions.get(joint));
     const states = links.map((link) => `${link.sender} to ${link.receiver}: ${LINK_LABELS[link.status]}`);
-    this.grip("links", "path", "link", name, `Link ${states.join(", ")}`, { d: arc(from, to, offset) });
+    this.grip("links", "path", "link", name, `${spare ? "Spare link" : "Link"} ${states.join(", ")}`, { d: arc(from, to, offset) });
     for (const link of links) {
       const d = arc(from, to, offset + (link.sender === ends[0] ? 2.5 : -2.5));
       this.shape("links", "path", `cable ${link.sender} ${link.receiver}`, { d, class: `cable ${link.status}` });

@@ -54,7 +54,7 @@ export class Selection {
     this.target.append(
       new Option("all links", NETWORK),
       group("Boards", view.boards.map(({ joint }) => new Option(`board ${joint}`, `board:${joint}`))),
-      group("Links", view.cables.map(({ name, ends }) => new Option(`link ${ends.join(" – ")}`, `link:${name}`))),
+      group("Links", view.cables.map(({ name, ends, spare }) => new Option(`${spare ? "spare " : ""}link ${ends.join(" – ")}`, `link:${name}`))),
     );
     this.target.addEventListener("change", onChange);
   }

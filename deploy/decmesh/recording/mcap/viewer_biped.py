@@ -77,4 +77,5 @@ def scene(
             limb = solid(viewers.GREY, (limb_m, limb_m, lengths_m[board]), lengths_m[board] / 2)
             cylinders.append({**limb, "bottom_scale": 1.0, "top_scale": 1.0})
         entities.append(entity(body.segments[board], cylinders=cylinders, spheres=spheres))
+    entities += viewers.spare_cables(body, lengths_m, size_m)
     return {"deletions": [], "entities": entities}

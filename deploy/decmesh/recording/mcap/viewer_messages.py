@@ -25,7 +25,7 @@ class ViewerPublisher:
         self._tick_s = scenario.run.tick_s
         self._every_ticks = max(1, round(viewers.EVERY_S / self._tick_s))
         self._body = viewers.Skeleton(
-            scenario.joints, scenario.link_names, scenario.structure.parents
+            scenario.joints, scenario.link_names, scenario.structure.parents, scenario.spare_links
         )
         self._geometry = scenario.geometry
         self._lengths_m = [board.link.length_m for board in scenario.boards]

@@ -7,12 +7,12 @@
   their fields.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from math import cos, isfinite, sin
 from typing import Any, NamedTuple
 
 from protocol.robot.states import DRIVING, State
-from protocol.robot.structure import GROUND
+from protocol.robot.structure import GROUND, Structure
 
 EARTH, SUPPORT = "earth-fixed", "support-surface"
 """The frames below the body. The dash prevents a clash with a segment name."""
@@ -23,6 +23,7 @@ INFORMATION, WARNING, ERROR = 2, 3, 4
 Body = dict[str, Any]
 Colour = tuple[float, float, float, float]
 GREY, HALO = (0.75, 0.77, 0.78, 1.0), (0.9, 0.62, 0.0, 0.4)
+CABLE = (0.2, 0.2, 0.2, 1.0)
 _IMPAIRED, _FAILED, _WAITING = (0.9, 0.62, 0.0, 1.0), (0.75, 0.2, 0.11, 1.0), (0.5, 0.7, 0.82, 1.0)
 BOARD_COLOURS: dict[int, Colour] = {
     0: (1.0, 1.0, 1.0, 1.0),
@@ -32,7 +33,7 @@ BOARD_COLOURS: dict[int, Colour] = {
     **dict.fromkeys((State.SAFE, State.FAULT), _FAILED),
 }
 """Colour of each state, as on the page of `decmesh live`. State 0 means no board."""
-SEGMENT_SHARE, BOARD_SHARE, HALO_SHARE = 0.035, 0.055, 0.09
+SEGMENT_SHARE, BOARD_SHARE, HALO_SHARE, CABLE_SHARE = 0.035, 0.055, 0.09, 0.008
 """Diameters, as fractions of the total length of all segments."""
 
 
@@ -43,6 +44,7 @@ class Skeleton(NamedTuple):
     segments: Sequence[str]
     parents: Sequence[int]
     """Index of each segment's parent, or `GROUND`."""
+    spare_links: Sequence[tuple[int, int]] = ()
 
 
 class Stance(NamedTuple):
@@ -119,7 +121,21 @@ def scene(body: Skeleton, lengths_m: Sequence[float], boards: Sequence[tuple[int
         spheres += [ball(HALO, HALO_SHARE * size_m)] if enabled else []
         cylinder = {**limb, "bottom_scale": 1.0, "top_scale": 1.0}
         entities.append(entity(segment, cylinders=[cylinder], spheres=spheres))
-    return {"deletions": [], "entities": entities}
+    return {"deletions": [], "entities": [*entities, *spare_cables(body, lengths_m, size_m)]}
+
+
+def spare_cables(body: Skeleton, lengths_m: Sequence[float], size_m: float) -> Iterator[Body]:
+    """Yield each spare link as a cable along the back of the segments between its boards."""
+    structure, diameter_m = Structure(tuple(body.parents)), CABLE_SHARE * size_m
+    for number, ends in enumerate(body.spare_links):
+        name = "-".join(body.joints[board] for board in ends)
+        low, high = ({*structure.path_to_ground(board)[1:]} for board in ends)
+        for segment in sorted(low ^ high):
+            frame, length_m = body.segments[segment], lengths_m[segment]
+            cable = solid(CABLE, (diameter_m, diameter_m, length_m), length_m / 2)
+            cable["pose"]["position"]["x"] = -BOARD_SHARE * size_m / 2 - number * diameter_m
+            cylinder = {**cable, "bottom_scale": 1.0, "top_scale": 1.0}
+            yield entity(frame, cylinders=[cylinder]) | {"id": f"spare link {name} on {frame}"}
 
 
 def timestamped(time_ns: int, update: Body) -> Body:
