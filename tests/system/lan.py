@@ -35,6 +35,7 @@ UNSHARE = "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--m
 LOCKSTEP = ("run.pace=0.02",)
 REALTIME = "run.mode=realtime", "realtime.rate_hz=100"
 IMMOVABLE = [f"board.{board}.link.inertia_kg_m2=1e5" for board in range(len(JOINTS))]
+"""A body that cannot fall. Realtime runs need it, because a slow host delays the torques."""
 TUNSETIFF, TAP_WITHOUT_HEADER = 0x400454CA, 0x1002
 
 

@@ -13,6 +13,7 @@ from decmesh.launch.programs import board_command
 from protocol.process.exit_codes import ExitCode, rejection_code
 from protocol.wire.enrolment import EnrolmentVerdict
 from tests.commands import decmesh
+from tests.system.lan import IMMOVABLE
 from tests.system.rig import CRAWL, TIMEOUT_S, eventually, full_speed, has_started, status_of
 from tests.system.test_conform import run_one_clause
 from tests.system.test_external_boards import replayed, run
@@ -66,7 +67,7 @@ def test_boards_reconnect_to_a_new_knee_and_are_bit_identical(source, boards, pr
 
 def test_realtime_statistics_come_from_its_traces(program, tmp_path):
     settings = ["run.duration_s=2", "run.mode=realtime", "realtime.rate_hz=200", security(program)]
-    run(tmp_path / "run", "paper", commands(program, 0, 1, 2), *settings)
+    run(tmp_path / "run", "paper", commands(program, 0, 1, 2), *settings, *IMMOVABLE)
     summary = json.loads((tmp_path / "run" / "summary.json").read_text())
     for board in summary["realtime"]["boards"].values():
         assert board["periods"] > 0

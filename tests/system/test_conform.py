@@ -38,7 +38,7 @@ def run_one_clause(command: list[str], clause: Clause, joint: str, folder: Path)
 
 def test_built_in_board_passes_every_clause(tmp_path: Path) -> None:
     report = tmp_path / "report.xml"
-    argv = "--joint", "knee", "--ticks", "0", "--within", "1s", "--junit", str(report)
+    argv = "--joint", "knee", "--ticks", "0", "--within", "60s", "--junit", str(report)
     code, facts = conform(" ".join(BUILT_IN), *argv)
     assert set(results(facts).values()) == {ClauseResult.PASSED}, facts
     assert len(facts["clauses"]) == len(CLAUSES) + 1

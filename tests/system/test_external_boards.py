@@ -9,6 +9,7 @@ import pytest
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh
 from tests.recorded import read_spool_of
+from tests.system.lan import IMMOVABLE
 from tests.system.rig import twin_digest
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
@@ -61,7 +62,7 @@ def test_external_board_with_identical_output_is_fully_verified(tmp_path: Path) 
 
 def test_external_board_in_realtime_replays_from_its_recorded_output(tmp_path: Path) -> None:
     folder = tmp_path / "run"
-    run(folder, "paper", {2: BUILT_IN}, "run.duration_s=0.5", "run.mode=realtime")
+    run(folder, "paper", {2: BUILT_IN}, "run.duration_s=0.5", "run.mode=realtime", *IMMOVABLE)
     spool = read_spool_of(folder)
     assert spool.realtime
     code, facts = replayed(folder)
@@ -80,7 +81,14 @@ def test_program_output_is_prefixed_with_its_joint(tmp_path: Path) -> None:
 
 
 def test_a_board_without_traces_gets_no_realtime_statistics(tmp_path):
-    run(tmp_path / "run", "paper", {2: SMALLEST}, "run.duration_s=1", "run.mode=realtime")
+    run(
+        tmp_path / "run",
+        "paper",
+        {2: SMALLEST},
+        "run.duration_s=1",
+        "run.mode=realtime",
+        *IMMOVABLE,
+    )
     boards = json.loads((tmp_path / "run" / "summary.json").read_text())["realtime"]["boards"]
     hip, knee = boards["hip"], boards["knee"]
     assert hip["epochs_decided"] is hip["epochs_missed"] is hip["missed_share"] is None

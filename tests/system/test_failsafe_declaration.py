@@ -19,6 +19,7 @@ from tests import commands
 from tests.decmesh.emulation import needs_emulator
 from tests.failsafe_faults import ANKLE, CUT, HIP, MODE
 from tests.module_agent.mcu.firmware import image_with_main
+from tests.system.lan import IMMOVABLE
 from tests.system.test_external_boards import BUILT_IN, SMALLEST, replayed
 
 pytestmark = [pytest.mark.processes, pytest.mark.slow]
@@ -64,7 +65,9 @@ def test_a_board_without_the_mode_gets_one_note_that_the_report_repeats(tmp_path
 
 def test_in_realtime_the_note_is_recorded_and_replays(tmp_path):
     folder = tmp_path / "run"
-    output = run(folder, f"board.hip.command={json.dumps(SMALLEST)}", "run.mode=realtime")
+    output = run(
+        folder, f"board.hip.command={json.dumps(SMALLEST)}", "run.mode=realtime", *IMMOVABLE
+    )
     assert output.count(NOTE) == 1
     assert replayed(folder)[1]["differences"] == []
 

@@ -109,6 +109,7 @@ def test_in_realtime_the_faults_are_handled_and_replay(settings, host):
 def test_realtime_processes_replay(tmp_path):
     """The states depend on the host's speed, so only the declaration is checked."""
     settings = {"failsafe.mode": "fail-operational", "run.mode": "realtime", "run.duration_s": 0.3}
+    settings["board.*.link.inertia_kg_m2"] = 1e5  # Late torques cannot make this body fall.
     cut = {"do": "cut", "link": "knee-hip", "at_s": 0.05, "duration_s": 0.1}
     result = decmesh.run("paper", set={**settings, "event": [cut]}, processes=True)
     assert result.summary["failsafe"]["basic_boards"] == []

@@ -66,6 +66,7 @@ def flood(send: Callable[[], None], rate_hz: float | None) -> Iterator[None]:
 def ticks_per_s(plant: Process) -> float:
     before, started_s = tick_of(plant), time.monotonic()
     time.sleep(WINDOW_S)
+    eventually(lambda: tick_of(plant) > before)  # A stall may last for a whole window.
     return (tick_of(plant) - before) / (time.monotonic() - started_s)
 
 

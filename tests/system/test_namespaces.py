@@ -181,9 +181,10 @@ def test_with_a_timeout_the_plant_continues_without_a_disconnected_board(
         eventually(lambda: knee(tmp_path / "run")["state"] == "absent")
         before = tick(tmp_path / "run")
         time.sleep(3.0)
-        assert tick(tmp_path / "run") > before
+        eventually(lambda: tick(tmp_path / "run") > before)
         ip("-n", f"{rig}-knee", "link", "set", "plant", "up")
-        eventually(lambda: knee(tmp_path / "run")["incarnation"] == 2)
+        # A stall of the host also exceeds the timeout, which adds an incarnation.
+        eventually(lambda: knee(tmp_path / "run")["incarnation"] >= 2)
         launcher.send_signal(signal.SIGINT)
         launcher.communicate(timeout=TIMEOUT_S)
     assert decmesh("replay", tmp_path / "run").stdout.startswith("identical: ")

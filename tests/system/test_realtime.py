@@ -24,10 +24,10 @@ from protocol.robot.events import Departure
 from protocol.wire.trace import TickTrace
 from tests.commands import decmesh
 from tests.recorded import loop_iterations, read_run, read_spool_of, replay
+from tests.system.lan import IMMOVABLE
 from tests.system.rig import TIMEOUT_S, Launched, Rig, eventually, output_of, twin_digest
 
-HEAVY = [f"board.{board}.link.inertia_kg_m2=1e5" for board in range(3)]
-SLOW = ["run.mode=realtime", "realtime.rate_hz=100", *HEAVY]
+SLOW = ["run.mode=realtime", "realtime.rate_hz=100", *IMMOVABLE]
 
 
 def options(*settings: str) -> list[str]:
@@ -96,7 +96,13 @@ def test_statistics_are_consistent_and_the_run_replays(
 
 def test_realtime_option_works_with_different_board_rates(tmp_path: Path) -> None:
     rates = ["board.0.rate_hz=50", "board.1.rate_hz=100", "board.2.rate_hz=200"]
-    settings = [*HEAVY, *rates, "run.duration_s=2", "election.rounds=2", "election.period_s=0.2"]
+    settings = [
+        *IMMOVABLE,
+        *rates,
+        "run.duration_s=2",
+        "election.rounds=2",
+        "election.period_s=0.2",
+    ]
     folder = tmp_path / "run"
     result = decmesh(
         "run", "paper", "--realtime", *options(*settings), "--json", "--out", str(folder)

@@ -10,6 +10,7 @@ import zenoh
 from protocol.process.credentials import with_credentials
 from protocol.wire.access import plant_access
 from protocol.wire.wiring import plant_session, rig_of
+from tests.system.lan import IMMOVABLE
 from tests.system.rig import TIMEOUT_S, Rig, eventually
 
 
@@ -27,8 +28,7 @@ def test_board_reopens_its_session_and_enrols_with_the_real_plant(
     make_rig: Callable[..., Rig], mode: str
 ) -> None:
     """Each new session is a new Zenoh peer, but the board remains the same."""
-    heavy = [f"board.{board}.link.inertia_kg_m2=1e5" for board in range(3)]
-    rig = make_rig(f"run.mode={mode}", "realtime.rate_hz=100", "run.duration_s=0.2", *heavy)
+    rig = make_rig(f"run.mode={mode}", "realtime.rate_hz=100", "run.duration_s=0.2", *IMMOVABLE)
     knee = rig.board("knee")
     with unresponsive_plant(rig) as session:
         peers = set[str]()

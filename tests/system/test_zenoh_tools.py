@@ -17,7 +17,7 @@ from protocol.process.exit_codes import ExitCode
 from protocol.wire.wiring import RUNTIME_THREADS
 from tests.commands import decmesh
 from tests.docs.documents import CHAPTERS, blocks
-from tests.system.rig import SLOWLY, Launched, eventually
+from tests.system.rig import SLOWLY, TIMEOUT_S, Launched, eventually
 
 NO_SCOUTING = {"multicast": {"enabled": False}}
 
@@ -27,7 +27,7 @@ def opened(config: dict[str, Any]) -> zenoh.Session:
 
 
 def statuses(session: zenoh.Session, selector: str = "dec/**") -> Iterator[dict[str, Any]]:
-    for reply in session.get(selector, timeout=1.0):
+    for reply in session.get(selector, timeout=TIMEOUT_S):
         if reply.ok is not None:
             assert reply.ok.encoding == zenoh.Encoding.APPLICATION_JSON
             yield json.loads(reply.ok.payload.to_string())
