@@ -31,6 +31,7 @@ from module_agent.firmware.firmware import Firmware
 from module_agent.firmware.links.frame_writer import FrameWriter
 from module_agent.firmware.links.link_model import link_models
 from module_agent.firmware.links.link_receiver import LinkEnd, LinkReceiver
+from module_agent.firmware.links.relay import Relay
 from module_agent.firmware.missed_deadline import MissedDeadline
 from module_agent.firmware.realtime.board import RealtimeBoard
 from module_agent.firmware.realtime.cycle import Cycle, MonitoredCycle
@@ -175,8 +176,15 @@ def _build_parts(
 ) -> Parts:
     view = _build_view(config, translator)
     ends: list[LinkEnd] = [*links]
+    relay = Relay(config, translator) if config.relays else None
     writer = FrameWriter(
-        config, ends, view, run_id=run_id, incarnation=incarnation, translator=translator
+        config,
+        ends,
+        view,
+        run_id=run_id,
+        incarnation=incarnation,
+        translator=translator,
+        relay=relay,
     )
     steady = config.clock == STEADY
     with one_board():
@@ -197,6 +205,7 @@ def _build_parts(
         supervisor=Supervisor(config, view, plain)
         if isinstance(view, ReconstructingView)
         else None,
+        relay=relay,
     )
 
 

@@ -30,6 +30,7 @@ from module_agent.firmware.failsafe.supervisor import Supervisor
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.links.frame_writer import FrameWriter, TickOutput
 from module_agent.firmware.links.link_receiver import LinkEnd, missing_link
+from module_agent.firmware.links.relay import Relay
 from module_agent.firmware.missed_deadline import MissedDeadline
 from module_agent.firmware.sensing.body_view import AngleAndRate, BodySample, BodyView
 from module_agent.firmware.sensing.readings import Sensing
@@ -69,6 +70,8 @@ class Parts(NamedTuple):
     """The estimated tilt of the foot, used for dead reckoning. None: the foot is assumed level."""
     supervisor: Supervisor | None = None
     """None: the basic failsafe mode."""
+    relay: Relay | None = None
+    """None: the robot has no spare links."""
 
 
 class Board(Firmware):
@@ -87,6 +90,7 @@ class Board(Firmware):
         self.missed_deadline = parts.missed_deadline
         self.support = parts.support
         self.supervisor = parts.supervisor
+        self.relay = parts.relay
         self._ankle_link = None if parts.supervisor is None else parts.supervisor.ankle_link
         self._voting_links = [
             link for link, other in enumerate(config.neighbours) if other != config.other_ankle
@@ -114,7 +118,7 @@ class Board(Firmware):
     def _body_handler(self, neighbour: int) -> Callable[[LinkFrame], None]:
         """Return the function that passes a neighbour's body data to the view."""
         children = self.config.standing
-        if neighbour in self.config.no_cable_to:
+        if neighbour in self.config.no_cable_to + self.config.spare_neighbours:
             return _ignore
         if neighbour == self.config.other_ankle:
             return _ignore if self._ankle_link is None else self._ankle_link.receive
@@ -298,9 +302,15 @@ class Board(Firmware):
         """Consume the frames due in this tick: update the view and return their gossip."""
         received = []
         election_due = self.election is not None and self.election.due(round_)
+        if self.relay is not None:
+            self.relay.advance(tick, round_)
         for link, neighbour in enumerate(observation.neighbours):
             for frame in self.receivers[link].take(tick, neighbour):
-                self._body_handlers[link](frame)
+                if self.relay is None:
+                    self._body_handlers[link](frame)
+                else:
+                    for origin, body in self.relay.receive(link, frame, self.rejected):
+                        self._body_handlers[origin](body)
                 if election_due and link in self._voting_links:
                     best = Candidate(frame.urgency, frame.candidate)
                     vote = frame.epoch, frame.round, best, frame.payload, bool(frame.silent)
@@ -332,6 +342,8 @@ class Board(Firmware):
                 urgency = compact_urgency(urgency)
             roster = observation.neighbours
             present_links = [link for link in self._voting_links if roster[link].incarnation]
+            if self.relay is not None:
+                present_links = [link for link in present_links if not self.relay.is_bypassed(link)]
             try:
                 election.tick(round_, urgency, received, present_links)
             except FaultError as fault:
@@ -404,7 +416,7 @@ class Board(Firmware):
 
 
 def _ignore(_frame: LinkFrame) -> None:
-    """Discard the body data of a wireless-only neighbour."""
+    """Discard the body data of a neighbour that is neither the parent nor a child."""
 
 
 def _rejection_getter(reason: Reason) -> Callable[[Board], int]:

@@ -35,6 +35,7 @@ from protocol.robot.sensors import EXACT, SensorSpec
 from protocol.robot.serial_port import SerialSpec
 from protocol.robot.step import StepSpec
 from protocol.wire.board_file import BoardFile, Feature, encode_board_file
+from protocol.wire.copies import Detour, detours_of
 from protocol.wire.frames import VERSION
 from protocol.wire.wire_features import declared_features
 from protocol.wire.wiring import board_session, rig_of
@@ -177,6 +178,11 @@ class BoardConfig:
     """The neighbour on the ankle link. Its frames contain no votes and no body samples."""
     integral_leak_rad: float = 0.0
     """The largest leak of the built-in integrator, as an error. It lets two legs disagree."""
+    relays: bool = False
+    """Whether the robot has spare links. A board outside every ring still passes backfills on."""
+    spare_neighbours: tuple[int, ...] = ()
+    """The neighbours on spare links, which are neither the parent nor a child."""
+    detours: tuple[Detour, ...] = ()
 
     @property
     def grounded(self) -> bool:
@@ -201,7 +207,8 @@ class BoardConfig:
     @property
     def standing(self) -> tuple[int, ...]:
         """Indices of the child boards, whose joints are mounted on this segment."""
-        cables = (other for other in self.neighbours if other not in self.no_cable_to)
+        outside_body = self.no_cable_to + self.spare_neighbours
+        cables = (other for other in self.neighbours if other not in outside_body)
         return tuple(other for other in cables if other in self.above)
 
 
@@ -270,10 +277,23 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         bus=scenario.bus,
         failsafe=failsafe_config(scenario, index, board),
     )
-    config = _on_two_legs(config, scenario)
+    config = _with_spare_links(_on_two_legs(config, scenario), scenario)
     # In realtime, the runtime owns the clock and its imperfections.
     for_firmware = config if config.cadence is None else replace(config, clock=STEADY)
     return replace(config, file=encode_board_file(file_fields(for_firmware, scenario)))
+
+
+def _with_spare_links(config: BoardConfig, scenario: Scenario) -> BoardConfig:
+    if not scenario.spare_links:
+        return config
+    network, index = scenario.network, config.index
+    body = scenario.structure.adjacency[index]
+    return replace(
+        config,
+        relays=True,
+        spare_neighbours=tuple(other for other in network.adjacency[index] if other not in body),
+        detours=detours_of(network, index),
+    )
 
 
 def _on_two_legs(config: BoardConfig, scenario: Scenario) -> BoardConfig:
@@ -353,6 +373,7 @@ def extra_features(config: BoardConfig) -> list[Feature]:
         Feature.CUSTOM_RULE: config.python_election,
         Feature.QUORUM: config.election is not None and config.election.voters > 0,
         Feature.TWO_LEGS: config.holder or config.leg is not None,
+        Feature.SPARE_LINKS: config.relays,
     }
     return [feature for feature, is_used in used.items() if is_used]
 
@@ -432,6 +453,8 @@ def _feature_fields(config: BoardConfig) -> dict[str, Any]:
         "holder": int(config.holder),
         "other_ankle": () if config.other_ankle is None else (config.other_ankle,),
         "integral_leak_rad": config.integral_leak_rad,
+        "spare_neighbours": config.spare_neighbours,
+        "detours": tuple(board for detour in config.detours for board in detour),
     }
     if Feature.LOAD_GRAVITY in features:
         values["gravity_weight"] = config.gains.gravity_weight

@@ -86,7 +86,7 @@ def _largest_full_frame(scenario: Scenario) -> int:
     # Each event can replace a board. NO_TICK, sent after a fault, is as long as any tick.
     head = RUN_ID_MAX, 1 + len(scenario.events), ticks, NO_TICK
     body = NO_TICK, 1, *(0.0,) * (BODY_VALUES.stop - BODY_VALUES.start)
-    frame = LinkFrame._make((*head, *vote, *body, (0.0,) * payload, int(silent)))
+    frame = LinkFrame._make((*head, *vote, *body, (0.0,) * payload, int(silent), NO_TICK, b""))
     return len(encode_link(frame, compact=False))
 
 

@@ -33,6 +33,7 @@ class Feature(StrEnum):
     QUORUM = "quorum"
     BUS = "bus"
     TWO_LEGS = "two-legs"
+    SPARE_LINKS = "spare-links"
 
 
 class BoardFile(NamedTuple):
@@ -229,6 +230,13 @@ class BoardFile(NamedTuple):
     integral_leak_rad: Annotated[
         float, field("largest leak of the integral, as an error", unit="rad")
     ] = 0.0
+    spare_neighbours: Annotated[
+        tuple[int, ...], field("board indices of the neighbours on spare links")
+    ] = ()
+    detours: Annotated[
+        tuple[int, ...],
+        field("for each detour that includes this board: sender, receiver and next board"),
+    ] = ()
 
 
 FEATURE_KEYS = BoardFile._fields[BoardFile._fields.index("features") :]

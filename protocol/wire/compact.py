@@ -160,7 +160,7 @@ def unpack_compact(body: bytes) -> tuple[LinkFrame, ProtocolError | None]:
     frame = LinkFrame._make((
         run_id, incarnation, tick, echo_tick, *epoch_and_round, urgency, candidate,
         sample_tick, int(code == _FORCES), *sample, *(0.0,) * (_BODY_COUNTS[-1] - len(sample)),
-        tuple(payload), int(election == _SILENT),
+        tuple(payload), int(election == _SILENT), NO_TICK, b"",
     ))  # fmt: skip
     finite = all(map(isfinite, (*sample, *payload)))
     if finite and 0 <= urgency <= MAGNITUDE_MAX and frame.mass_kg >= 0:

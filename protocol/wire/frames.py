@@ -2,7 +2,8 @@
 
 A frame is a msgpack array `[version, kind, [field, ...]]` followed by its CRC-32, at most 256 bytes
 in total. A link frame also has a `compact` encoding, which `decode` recognises. The frames of step
-boards can be longer; their array then has the 16-bit header (the long form).
+boards and link frames with copies can be longer; their array then has the 16-bit header (the long
+form).
 
 - A receiver validates everything. An invalid frame raises `ProtocolError` with one reason.
 - Every field has one type. A float is never sent as an int, so a frame keeps its size.
@@ -301,7 +302,7 @@ KINDS: dict[type, int] = {
     UserFrames: 11,
     Log: 12,
 }
-_LONG_KINDS = (Observation, TorqueFrame, UserFrames)
+_LONG_KINDS = (Observation, TorqueFrame, UserFrames, LinkFrame, HeardFrame)
 _LONG_OBSERVATION = _LONG_HEADER + bytes((VERSION, KINDS[Observation]))
 
 Report = Timing | Mcu | Log
@@ -439,6 +440,8 @@ def encode_link(frame: LinkFrame, *, compact: bool) -> bytes:
     """Encode a link frame in either form. The full one omits unused optional fields."""
     if compact:
         return seal(pack_compact(frame))
+    if frame.copies or frame.body_heard_tick != NO_TICK:
+        return encode_fields(LinkFrame, frame)
     optional = 2 if frame.silent else 1 if frame.payload else 0
     return encode_fields(LinkFrame, frame[: BODY_VALUES.stop + optional])
 

@@ -12,6 +12,8 @@ FLOAT32_MAX = 3.4028234663852886e38
 FLOAT64_MAX = 1.7976931348623157e308
 PAYLOAD_MAX = 4
 """Maximum count of numbers in an election payload."""
+COPIES_BYTES_MAX = 1280
+"""With these copies, a link frame still fits the long form of a `HeardFrame`."""
 BODY_VALUES = slice(10, 23)
 """The fields of a `LinkFrame` from `lower_link_rad` to `moment_nm`."""
 
@@ -133,3 +135,17 @@ class LinkFrame(NamedTuple):
             le=1,
         ),
     ] = 0
+    body_heard_tick: Annotated[
+        int,
+        field(
+            "optional, with `spare-links`: like `heard_tick`, but including the recipient's "
+            "copies; NO_TICK: none yet, or the link has no detour"
+        ),
+    ] = NO_TICK
+    copies: Annotated[
+        bytes,
+        field(
+            f"optional, with `spare-links`: up to {COPIES_BYTES_MAX} bytes of copied body data",
+            max_length=COPIES_BYTES_MAX,
+        ),
+    ] = b""

@@ -27,7 +27,8 @@ COMPACT_FRAME = WireFeature(1, Feature.COMPACT_FRAME, "run.link_frame")
 BUS = WireFeature(2, Feature.BUS, "[bus]")
 QUORUM = WireFeature(4, Feature.QUORUM, "election.protocol")
 CUSTOM_RULE = WireFeature(8, Feature.CUSTOM_RULE, "election.protocol")
-WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE)
+SPARE_LINKS = WireFeature(64, Feature.SPARE_LINKS, "network.spare_links")
+WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE, SPARE_LINKS)
 FAIL_OPERATIONAL_BIT = 16
 """Optional: the board implements `failsafe.mode = "fail-operational"`."""
 REVISED_RULES_BIT = 32
@@ -47,6 +48,7 @@ def required_features(scenario: Scenario) -> int:
         BUS: scenario.bus is not None,
         QUORUM: election.has_quorum,
         CUSTOM_RULE: election.enabled and new_rule,
+        SPARE_LINKS: bool(scenario.spare_links),
     }
     return reduce(or_, (feature.bit for feature, is_used in used.items() if is_used), 0)
 

@@ -90,7 +90,7 @@ def test_rounding_is_identical_around_binary16_ties(in_c):
             -nan,
             5e-324,
         ]
-        frame = LinkFrame._make((*DOWN[:10], *values, (tie / 3, -1e300), 0))
+        frame = LinkFrame(*DOWN[:10], *values, (tie / 3, -1e300))
         payload = encode(frame._replace(urgency=tie / 3))
         assert in_c(payload, compact=True) == in_python(payload, compact=True)
 

@@ -12,8 +12,9 @@ from typing import Any, NamedTuple
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.election.epochs import Gossip
 from module_agent.firmware.links.link_receiver import LinkEnd
+from module_agent.firmware.links.relay import Relay
 from module_agent.firmware.realtime.translator import SlotTranslator
-from module_agent.firmware.sensing.body_view import BodyView
+from module_agent.firmware.sensing.body_view import BodySample, BodyView
 from module_agent.firmware.sensing.dynamics import UNLOADED
 from module_agent.firmware.sensing.kinematics import NO_MASS
 from protocol.robot.states import State
@@ -72,10 +73,12 @@ class FrameWriter:
         run_id: int,
         incarnation: int,
         translator: SlotTranslator | None = None,
+        relay: Relay | None = None,
     ) -> None:
         self.run_id = run_id
         self.incarnation = incarnation
         self.view = view
+        self.relay = relay
         self._translator = translator
         self._links = list(links)
         self._on_bus = config.on_bus
@@ -90,7 +93,7 @@ class FrameWriter:
         """The position of the link to the other ankle, whose frames contain no vote."""
         self._body_getters = [
             _no_body_data
-            if neighbour in (*config.no_cable_to, other)
+            if neighbour in (*config.no_cable_to, *config.spare_neighbours, other)
             else self._for_above
             if neighbour in config.standing
             else self._for_below
@@ -103,23 +106,34 @@ class FrameWriter:
 
     def to_neighbours(self, tick: int, output: TickOutput) -> tuple[bytes, ...]:
         """Encode one frame for each neighbour."""
-        gossip = output.sent_gossip
+        gossip, bodies = output.sent_gossip, output.bodies
+        frames = [self._frame(tick, link, gossip, body) for link, body in enumerate(bodies)]
+        if self.relay is not None:
+            frames = self.relay.with_copies(frames, self._backfill(tick, output))
+        return tuple([encode_link(frame, compact=self._compact) for frame in frames])
+
+    def _frame(self, tick: int, link: int, gossip: Gossip, body: BodyData) -> LinkFrame:
+        head = self.run_id, self.incarnation, tick, self._links[link].newest_tick
         epoch = NO_EPOCH if gossip.round == self._decided_round else gossip.epoch
-        vote = epoch, gossip.round, *gossip.best
-        optional = gossip.payload, int(gossip.silent)
-        payloads: list[bytes] = []
-        for link, (sample_tick, has_dynamics, values) in zip(
-            self._links, output.bodies, strict=True
-        ):
-            head = self.run_id, self.incarnation, tick, link.newest_tick
-            cast, rest = (
-                (NO_VOTE, ((), 0)) if len(payloads) == self.ankle_link else (vote, optional)
-            )
-            frame = LinkFrame._make((*head, *cast, sample_tick, has_dynamics, *values, *rest))
-            if self._translator is not None:
-                frame = self._translator.outgoing(frame)
-            payloads.append(encode_link(frame, compact=self._compact))
-        return tuple(payloads)
+        vote, optional = (epoch, gossip.round, *gossip.best), (gossip.payload, int(gossip.silent))
+        if link == self.ankle_link:
+            vote, optional = NO_VOTE, ((), 0)
+        sample_tick, has_dynamics, values = body
+        body_heard_tick = NO_TICK if self.relay is None else self.relay.body_heard_tick(link)
+        frame = LinkFrame._make(
+            (*head, *vote, sample_tick, has_dynamics, *values, *optional, body_heard_tick, b"")
+        )
+        return frame if self._translator is None else self._translator.outgoing(frame)
+
+    def _backfill(self, tick: int, output: TickOutput) -> tuple[int, LinkFrame] | None:
+        """Return the parent's link and a frame with the second sample for it, if there is one."""
+        if self._for_below not in self._body_getters:
+            return None
+        link = self._body_getters.index(self._for_below)
+        overtaken = self.view.backfill(sent_tick=output.bodies[link][0])
+        if overtaken is None:
+            return None
+        return link, self._frame(tick, link, output.sent_gossip, self._downward(*overtaken))
 
     def to_plant(
         self,
@@ -167,7 +181,9 @@ class FrameWriter:
         return fault_frames(self.run_id, self.incarnation, tick, code, trace)
 
     def _for_below(self, state: State) -> BodyData:
-        tick, sample = self.view.for_below(state)
+        return self._downward(*self.view.for_below(state))
+
+    def _downward(self, tick: int, sample: BodySample | None) -> BodyData:
         if sample is None:
             return NO_TICK, 0, EMPTY_BODY_FIELDS
         joint, link, supported, dynamics = sample

@@ -150,6 +150,8 @@ class BodyView:
         """Frames of the child boards by sample tick and branch, collected until all have arrived.
         """
         self._complete: dict[int, BodySample] = {}
+        self._just_completed: list[int] = []
+        """The ticks of the samples that have become complete in this tick."""
         self._stores: list[dict[int, Any]] = [self._joint, self._imu, self._accelerations]
         self._stores += self._lower, self._above, self._complete
         self._newest_tick = NO_TICK
@@ -167,6 +169,7 @@ class BodyView:
 
     def advance(self, tick: int) -> None:
         """Start a tick, possibly after a gap: fill in missing measurements, drop expired ones."""
+        self._just_completed.clear()
         if self.hold_ticks_max and self._newest_tick != NO_TICK:
             sample_needed = tick - self.lumped_delay_ticks
             self._hold(min(sample_needed, self._newest_tick + self.hold_ticks_max) + 1)
@@ -264,6 +267,11 @@ class BodyView:
             return NO_TICK, None
         return self._newest_lower_tick, self._dead_reckoned(self._newest_lower_tick)
 
+    def backfill(self, sent_tick: int) -> tuple[int, BodySample] | None:
+        """Return a newly complete sample that the one of `sent_tick` has overtaken, if any."""
+        older = [tick for tick in sorted(self._just_completed)[-2:] if tick < sent_tick]
+        return (older[-1], self._complete[older[-1]]) if older else None
+
     def for_above(self) -> tuple[int, AngleAndRate]:
         """Return the tick and the segment's newest orientation according to the encoders."""
         tick = self._newest_lower_tick
@@ -285,6 +293,8 @@ class BodyView:
     ) -> None:
         supported = add_segment(self.segment, link.rad, link.rad_s, above, self._arithmetic)
         dynamics = None if forces is None else self._dynamics(tick, link, forces)
+        if tick not in self._complete:
+            self._just_completed.append(tick)
         self._complete[tick] = BodySample(self._joint[tick], link, supported, dynamics)
         if tick >= self._newest_complete_tick:
             self._newest_complete_tick = tick

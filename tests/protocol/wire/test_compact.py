@@ -22,7 +22,7 @@ from tests.protocol.wire.test_vectors import vectors
 
 
 def frame_of(values):
-    return LinkFrame._make(values)._replace(payload=tuple(values[-2]))
+    return LinkFrame(*values)._replace(payload=tuple(values[-2]))
 
 
 def received(**values):

@@ -69,7 +69,7 @@ class LinkPayloads:
             yield forwarded
         if message.run_id is not None:
             values = *_required_values(message), message.payload or (), message.silent or 0
-            yield encode_link(LinkFrame._make(values), compact=self._compact)
+            yield encode_link(LinkFrame(*values), compact=self._compact)
 
 
 def _since(tick: int, payloads: Payloads) -> Payloads:
