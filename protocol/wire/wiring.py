@@ -130,7 +130,8 @@ def rig_of(scenario: Scenario) -> Rig:
 def _frame_bytes_max(scenario: Scenario) -> int:
     if scenario.bus is not None and scenario.bus.broadcast:
         return BROADCAST_BYTES_MAX
-    return LONG_FRAME_BYTES_MAX if scenario.has_step_boards else FRAME_BYTES_MAX
+    has_long_frames = scenario.has_step_boards or scenario.spare_links
+    return LONG_FRAME_BYTES_MAX if has_long_frames else FRAME_BYTES_MAX
 
 
 def plant_session(rig: Rig) -> dict[str, Any]:

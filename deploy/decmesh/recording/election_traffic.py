@@ -4,7 +4,7 @@ A message is a link frame that carries a vote of rounds 0 to R - 1 to a neighbou
 the vote of round R has no round left to be consumed in. Lost frames count, because they were sent.
 Frames of a silent board and frames that a bus skips do not. The size of a message is that of the
 whole frame, which also carries the body data; a compact frame counts with all the body data that it
-has room for.
+has room for. With spare links, a frame counts with the copies that it carries without faults.
 
 A wireless election is analogue: each broadcast is one message, and it has no size. With step
 boards, each user frame sent in those rounds is one message, of the size of its data.
@@ -27,12 +27,14 @@ from module_agent.firmware.links.frame_writer import EMPTY_BODY_FIELDS
 from protocol.robot.quorum import vote_round
 from protocol.robot.scenario import Scenario
 from protocol.wire.compact import link_frame_bytes
-from protocol.wire.frames import LinkFrame, TorqueFrame, encode
+from protocol.wire.copies import copies_bytes
+from protocol.wire.frames import FRAME_BYTES_MAX, NO_TICK, LinkFrame, TorqueFrame, encode
 
 EPOCH, ROUND = map(TorqueFrame._fields.index, ("epoch", "round"))
 INTEGER_LIMITS = (1 << 7, 1 << 8, 1 << 16, 1 << 32)
 INTEGER_EXTRA_BYTES = np.array([0, 1, 2, 4, 8])
 """A MessagePack integer takes one byte below the first limit, and so many more from each limit."""
+LONG_FORM_EXTRA_BYTES = 2
 
 
 class ElectionTrafficBuilder:
@@ -43,8 +45,9 @@ class ElectionTrafficBuilder:
         self._width = 2 * len(scenario.legs)
         self._totals = ColumnBuffer(np.int64, self._width)
         self._adjacency = (
-            scenario.structure.adjacency if scenario.has_two_legs else scenario.adjacency
+            scenario.network.adjacency if scenario.has_two_legs else scenario.adjacency
         )
+        self._copies_bytes = copies_bytes(scenario.network)
         self._open: dict[int, list[int]] = {}
         """Messages and bytes of the epochs that may continue in the next chunk."""
         self._previous = [NO_FRAME] * len(scenario.boards)
@@ -139,11 +142,18 @@ class ElectionTrafficBuilder:
             )
             return neighbours, below * down[variant] + (neighbours - below) * up[variant]
         shortest = NO_FRAME._replace(tick=1, epoch=0, candidate=0)
-        sizes = np.array([len(_link_frame(shortest, payload)) for payload in payloads])[variant]
         names = "run_id", "incarnation", "tick", "tick", "epoch", "round", "candidate"
-        for integers in (*(votes[name] for name in names), votes["tick"] - 1):
-            sizes += INTEGER_EXTRA_BYTES[np.searchsorted(INTEGER_LIMITS, integers, side="right")]
-        return neighbours, neighbours * sizes
+        echo = _extra_bytes(votes["tick"] - 1)
+        extra = sum((_extra_bytes(votes[name]) for name in names), echo)
+        sizes = np.array([len(_link_frame(shortest, each)) for each in payloads])[variant] + extra
+        totals = neighbours * sizes
+        for (sender, receiver), copies in self._copies_bytes.items():
+            least = np.array([len(_link_frame(shortest, each, copies)) for each in payloads])
+            longer = least[variant] + extra + echo
+            becomes_long = (least[variant] <= FRAME_BYTES_MAX) & (longer > FRAME_BYTES_MAX)
+            is_sent = (boards == sender) & (frames["incarnation"][rows, receiver] > 0)
+            totals += is_sent * (longer + LONG_FORM_EXTRA_BYTES * becomes_long - sizes)
+        return neighbours, totals
 
     def _broadcast_flags(self, frames: NDArray[Any], rows: Integers, boards: Integers) -> Integers:
         """Return `_broadcasts` for the selected frames."""
@@ -181,6 +191,9 @@ class ElectionTrafficBuilder:
         if self._scenario.run.link_frame == "compact":
             size = partial(link_frame_bytes, compact=True, payload=len(payload))
             sums[first + 1] += sum(size(downward=other < board) for other in receivers)
+        elif self._copies_bytes:
+            copies = (self._copies_bytes[board, other] for other in receivers)
+            sums[first + 1] += sum(len(_link_frame(frame, payload, each)) for each in copies)
         else:
             sums[first + 1] += len(receivers) * len(origin.link_frame(_link_frame(frame, payload)))
 
@@ -200,9 +213,17 @@ def _broadcasts(frame: TorqueFrame, previous: TorqueFrame) -> bool:
     return frame.round == 0 or not raised
 
 
-def _link_frame(frame: TorqueFrame, payload: tuple[float, ...]) -> bytes:
-    """Return a link frame of the size that was sent with a torque frame."""
+def _extra_bytes(integers: Integers) -> Integers:
+    extra: Integers = INTEGER_EXTRA_BYTES[np.searchsorted(INTEGER_LIMITS, integers, side="right")]
+    return extra
+
+
+def _link_frame(frame: TorqueFrame, payload: tuple[float, ...], copies: int = 0) -> bytes:
+    """Return a link frame of the size that was sent with a torque frame. `copies` is in bytes."""
     tick = frame.tick
     head = frame.run_id, frame.incarnation, tick, tick - 1
     vote = frame.epoch, frame.round, 0.0, frame.candidate
-    return encode(LinkFrame._make((*head, *vote, tick, 0, *EMPTY_BODY_FIELDS, payload, 0)))
+    relayed = tick - 1 if copies else NO_TICK, bytes(copies)
+    return encode(
+        LinkFrame._make((*head, *vote, tick, 0, *EMPTY_BODY_FIELDS, payload, 0, *relayed))
+    )

@@ -145,7 +145,11 @@ def link_messages(frames: LinkColumns) -> list[Any]:
     for content, head in zip(contents, heads, strict=True):
         del content[2:3]  # The tick.
         content[:0] = head
-    return [*starmap(channels.LINK.message, contents)]
+    messages = [*starmap(channels.LINK.message, contents)]
+    for message in messages:
+        if message.copies_hex is not None:
+            message.copies_hex = message.copies_hex.hex()
+    return messages
 
 
 def _link_contents(payloads: list[bytes]) -> list[list[Any]]:
@@ -158,7 +162,7 @@ def _link_contents(payloads: list[bytes]) -> list[list[Any]]:
 def _link_content(payload: bytes) -> list[Any]:
     content: list[Any] = []
     if payload and is_compact(payload):
-        *content, numbers, silent = receive(LinkFrame, payload)[0]
+        *content, numbers, silent, _body_heard_tick, _copies = receive(LinkFrame, payload)[0]
         content += [numbers or None, silent or None]
     elif payload:
         (content,) = unchecked_fields([payload])
