@@ -8,7 +8,7 @@ Votes use every link. Body data follows the body's links, and also each link's d
 between the ankles of two legs carries neither, so it is not part of this graph.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
 
@@ -40,12 +40,8 @@ class Network:
 
         Both directions use the same boards.
         """
-        detours = {}
-        for low, high in cables(self.structure.adjacency) if self.spare_links else ():
-            route = routes_from(without_links(self.adjacency, [(low, high)]), low).get(high)
-            if route is not None:
-                detours[low, high], detours[high, low] = route, route[::-1]
-        return dict(sorted(detours.items()))
+        links = all_pairs(self.structure.adjacency) if self.spare_links else ()
+        return {link: route for link in links if (route := self.detour(link))}
 
     @cached_property
     def bridges(self) -> tuple[Link, ...]:
@@ -62,26 +58,18 @@ class Network:
         """Largest diameter of a connected part, with at most one cut or one unplugged board."""
         if not self.spare_links:
             return self.hops
+        return max(map(diameter, self.after_faults()))
+
+    def after_faults(self) -> Iterator[Adjacency]:
+        """Yield the intact network, then that without each cable and without each board."""
         faults = [[link] for link in cables(self.adjacency)]
         faults += [[(i, other) for other in others] for i, others in enumerate(self.adjacency)]
-        return max(self.hops, *(diameter(without_links(self.adjacency, lost)) for lost in faults))
+        return (without_links(self.adjacency, lost) for lost in ([], *faults))
 
-    def extra_hops(self, link: Link) -> int:
-        """Return the hops that a cut of a body link adds to its data; 0 without a detour."""
-        return len(self.detours[link]) - 2 if link in self.detours else 0
-
-    def hops_from_above(self, board: int, cut: Link) -> int:
-        """Return the hops after which a board has the data of all that it carries, during a cut."""
-        heights, upper = self.structure.heights, max(cut)
-        below = self.structure.path_to_ground(upper)
-        if cut not in self.detours or board not in below[1:]:
-            return heights[board]
-        return max(heights[board], heights[upper] + below.index(board) + self.extra_hops(cut))
-
-    def hops_from_below(self, board: int, cut: Link) -> int:
-        """Return the hops after which a board has the data of the lowest board, during a cut."""
-        below = self.structure.path_to_ground(board)
-        return len(below) - 1 + (self.extra_hops(cut) if max(cut) in below else 0)
+    def detour(self, link: Link) -> Route | None:
+        """Return the shortest route that avoids a directed link; None for a bridge."""
+        route = routes_from(without_links(self.adjacency, [link]), min(link)).get(max(link))
+        return route if route is None or link[0] < link[1] else route[::-1]
 
 
 @lru_cache(maxsize=16)

@@ -274,6 +274,10 @@ class Scenario(
             for link in self.link_faults
         }
 
+    def link_name(self, link: Link) -> str:
+        """Return the name of a network link, e.g. `ankle-knee`."""
+        return f"{self.joints[link[0]]}-{self.joints[link[1]]}"
+
     def initial_link_parameters(self, sender: int, receiver: int) -> LinkParameters:
         """Return the parameters that a directed link has until a command changes them."""
         return self.initial_link_faults.get((sender, receiver), PERFECT)
@@ -385,6 +389,7 @@ def _spare_link_conflicts(scenario: Scenario) -> Iterator[str]:
         return
     unsupported = {
         "step boards, which share a CAN bus": scenario.has_step_boards,
+        "real chips (serial)": bool(scenario.rig.serial),
         "a shared bus ([bus])": scenario.bus is not None,
         'election.medium = "wireless"': scenario.election.air is not None,
         'run.link_frame = "compact"': scenario.run.link_frame == "compact",

@@ -56,6 +56,7 @@ def explain(
     Example: decmesh explain runs/storm-20260101-120000
     """
     from decmesh.scenario.reading import available
+    from decmesh.tolerance.explanation.spare_cables import try_spare_cables
     from decmesh.tolerance.explanation.text import NO_FAILURE, Explanation
 
     if out_file is not None and (out_file.suffix != ".toml" or out_file.exists()):
@@ -81,15 +82,17 @@ def explain(
         return
     failed = _with_follow_up(failed, outcome)
     search = _search(failed, outcome, runs)
+    spares = try_spare_cables(failed, search, runs - len(search.outcomes))
     explanation, target = Explanation(search, failed.factors), out_file or default
     if not as_json:
-        print("", *explanation.sentences(), "", sep="\n")
+        print("", *explanation.sentences(), *(spares.sentences() if spares else ()), "", sep="\n")
     with writing(target):
         target.parent.mkdir(parents=True, exist_ok=True)
         with (atomic_new if out_file else atomic_path)(target) as unfinished:
             unfinished.write_text(failed.file_text(search.smallest, target.parent), "utf-8")
     if as_json:
-        print_json(verdict | explanation.as_json() | {"file": target})
+        found = {"spare_links": spares and spares.as_json(), "file": target}
+        print_json(verdict | explanation.as_json() | found)
     else:
         count = sum(map(bool, search.outcomes.values()))
         print(f"Smallest failing scenario, from {count} run{'s' * (count != 1)}: {target}")

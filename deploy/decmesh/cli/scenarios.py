@@ -206,7 +206,7 @@ def _print_report(
     from decmesh.metrics.injected.lost_events import event_warnings
     from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.requirements import requirement_notes
-    from decmesh.stability import bus, stability_text
+    from decmesh.stability import bus, redundancy_text, stability_text
 
     warnings = [*_host_warnings(scenario), *replaced_list_notes(name, settings)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
@@ -216,6 +216,7 @@ def _print_report(
     loop, scope = analysis.result, stability_text.scope_note(scenario, analysis.legs)
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)
+    warnings += redundancy_text.redundancy_warnings(scenario, loop.redundancy)
     warnings += stability_text.friction_notes(robot)
     warnings += _emulation_warnings(scenario)
     if is_resolved(name) and any("--set " in line for line in warnings):
@@ -273,14 +274,15 @@ def _emulation_warnings(scenario: Scenario) -> Iterator[str]:
 
 def _print_stability(scenario: Scenario, robot: Scenario, loop: "Stability") -> None:
     """Print the margins and verdicts of `robot`, which is `scenario` without bus and sockets."""
-    from decmesh.stability import stability_text
+    from decmesh.stability import redundancy_text, stability_text
 
     if loop.joints:
         print_table(stability_text.margins_table(robot, loop))
     verdicts = stability_text.verdict(robot, loop), stability_text.elections_verdict(robot, loop)
     cases = *stability_text.module_lines(loop), *stability_text.cut_lines(robot, loop)
+    bridges = redundancy_text.bridge_lines(scenario, loop.redundancy)
     brakes = stability_text.brake_notes(scenario)
-    for line in (*verdicts, *cases, *brakes, *stability_text.advice_lines(loop)):
+    for line in (*verdicts, *cases, *bridges, *brakes, *stability_text.advice_lines(loop)):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
 
 

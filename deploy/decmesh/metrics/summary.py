@@ -16,6 +16,7 @@ from decmesh.metrics.judging.judgement import Reason, worst
 from decmesh.metrics.judging.kinds import Category, RunVerdict
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.network.realtime_summary import RealtimeKeys
+from decmesh.metrics.network.redundancy import lost_redundancy
 from decmesh.metrics.posture.paper_match import is_paper_experiment
 from decmesh.metrics.run_metrics import Mode, RunMetrics
 from plant_server.spool.facts import versions
@@ -90,6 +91,9 @@ class SummaryKeys(TypedDict):
     """Boards and modules plugged in during the run, with their start-up times."""
     heals: list[dict[str, Any]]
     """Links healed during the run, with the time to the next correct election."""
+    lost_redundancy: NotRequired[list[dict[str, Any]]]
+    """Only with [spare links](network.md): each link or board of a ring that was down, as part,
+    from_s, until_s (null at the end of the run) and the number of outages. It is not a warning."""
     chatter: list[dict[str, Any]]
     """Joints with a sustained, regular torque oscillation."""
     degraded: list[dict[str, Any]]
@@ -158,6 +162,8 @@ def summary(
         "portable_plant": run.scenario.run.portable_plant,
         "versions": versions(),
     }
+    if run.scenario.spare_links:
+        values["lost_redundancy"] = _objects(lost_redundancy(run))
     if metrics.legs:
         values["legs"] = {side: _leg_keys(metrics, side) for side in metrics.legs}
     finite: Summary = _finite(values)

@@ -6,6 +6,7 @@ from decmesh.metrics.failsafe import failsafe_summary, fallback_lines, state_lin
 from decmesh.metrics.injected.faults import fault_list, faults
 from decmesh.metrics.judging.judgement import Status
 from decmesh.metrics.judging.verdict_text import main_reason, warning_lines
+from decmesh.metrics.network.redundancy import lost_redundancy, redundancy_lines
 from decmesh.report.page import Headline, Opening, Severity
 from decmesh.report.runs import ReportedRun, by_leg
 from decmesh.report.sections.run_table import NONE
@@ -42,7 +43,7 @@ def opening(run: ReportedRun, *, several: bool) -> Opening:
         requirements=analysis.requirements,
         faults=fault_list(trajectory, faults(trajectory), FAULTS_MAX),
         degraded="; ".join(state_lines(failsafe)),
-        notes=list(fallback_lines(failsafe)),
+        notes=[*fallback_lines(failsafe), *redundancy_lines(lost_redundancy(trajectory))],
         two_legs=run.two_legs,
     )
 

@@ -31,6 +31,7 @@ SUMMARIES = {
     "paper": "The paper's experiment: the body rises from a bow, one elected joint at a time.",
     "paper-b": "The paper's experiment, with its omitted parameters fitted to its results.",
     "push": "A standing body is pushed forward for 100 ms at the shank, thigh and trunk in turn.",
+    "ring": "Like blackout, but a spare cable from ankle to hip bridges the cut.",
     "short-foot": "A backward push on a short foot (20 cm ahead of the ankle, 6 cm behind it).",
     "storm": "All link faults combined, plus a push and a board replacement.",
     "survivor": "On a free foot, the body loses a cable, its IMU and a board in turn, and stands.",

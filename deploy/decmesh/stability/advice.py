@@ -20,6 +20,7 @@ from decmesh.stability.cut_advice import with_cut_fixes
 from decmesh.stability.frequency_response import stable
 from decmesh.stability.overrides import Apply, Overrides, damping_overrides, servo_overrides
 from decmesh.stability.planar_robots import BOTH_LEGS, fault_free_robots, planar_robot
+from decmesh.stability.redundancy import redundancy
 from decmesh.stability.stability import Bounds, Stability, stability
 from decmesh.stability.switched import LARGE_STATES, switched_stability
 from protocol.robot.gains import load_stiffness_nm_rad, upright_gains, with_upright_gains
@@ -71,7 +72,8 @@ def least_stable_leg(scenario: Scenario, apply: Apply) -> LegStability:
         return [group.count(verdict) for verdict in (False, None) for group in groups]
 
     robots = fault_free_robots(scenario).items()
-    return max((analysed(leg, *entry) for leg, entry in enumerate(robots)), key=rank)
+    worst = max((analysed(leg, *entry) for leg, entry in enumerate(robots)), key=rank)
+    return worst._replace(result=worst.result._replace(redundancy=redundancy(scenario)))
 
 
 def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
@@ -82,6 +84,7 @@ def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
     if scenario.has_two_legs:
         return least_stable_leg(scenario, apply).result
     result = with_cut_fixes(scenario, stability(scenario), apply)
+    result = result._replace(redundancy=redundancy(scenario))
     robot, to_robot = fixed_robot(without_bus(scenario)), partial(_without_sockets, apply)
     verdicts = result.stable, result.stable_with_elections, _stable_once_fixed(result, to_robot)
     if False not in verdicts:

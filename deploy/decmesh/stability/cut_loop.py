@@ -12,6 +12,8 @@ In the fail-operational mode the reckoned mass is hinged instead of rigid, and a
 is limited. The lowest board uses the sway observer instead. The boards above the cut are disabled,
 and those that control an orientation are damped more.
 The laws are those of `sensing.body_view` and `failsafe` in `module_agent.firmware`.
+
+If a spare link bridges the cut, none of this applies (`DetourLoop`).
 """
 
 from collections.abc import Mapping
@@ -24,6 +26,7 @@ from typing import NamedTuple
 import numpy as np
 
 from decmesh.stability.closed_loop import ClosedLoop, LoopMode, Tuning
+from decmesh.stability.detours import late_boards
 from decmesh.stability.linear_plant import LinearPlant
 from decmesh.tabular.columns import Floats
 from module_agent.firmware.failsafe import supervisor, sway_observer
@@ -31,6 +34,7 @@ from module_agent.firmware.failsafe.parameters import FailsafeConfig
 from module_agent.firmware.failsafe.view import HINGED_VELOCITY_SHARE
 from module_agent.firmware.sensing.body_view import HOLD_TICKS_MAX
 from protocol.robot.hardware import GRAVITY_M_S2
+from protocol.robot.network import Link
 from protocol.robot.scenario import Controls
 
 OBSERVER_STATES = 3
@@ -258,3 +262,40 @@ class CutLoop(ClosedLoop):
         if self._observes:
             return np.full((2, 1), supervisor.OBSERVED_GAIN)
         return np.array([[1.0], [self._rate_share]])
+
+
+@dataclass(frozen=True)
+class DetourLoop(CutLoop):
+    """The loop without one cable of a ring. It is the connected loop, unless data arrives late."""
+
+    cable: Link
+
+    @property
+    def lower(self) -> int:
+        """The board at the lower end of the cable."""
+        return self.cable[0]
+
+    @cached_property
+    def late_ticks(self) -> dict[int, int]:
+        """By how much the data on the detour misses the lumped delay, for the boards it misses."""
+        boards = self.scenario.boards
+        needed = late_boards(self.scenario, self.scenario.network, self.cable)
+        return {i: ticks - boards[i].lumped_delay_ticks for i, ticks in needed.items()}
+
+    @cached_property
+    def modes(self) -> list[LoopMode]:
+        """The modes of the connected loop, because the boards still elect one winner."""
+        return ClosedLoop(self.scenario).modes
+
+    @property
+    def _extra_states(self) -> int:
+        return 4 * sum(self.late_ticks.values())
+
+    def _views(
+        self, extended: _ExtendedPlant, _joints: Floats, segments: Floats
+    ) -> dict[int, _View]:
+        sways = np.tensordot(self.connected.sway_gradient, segments, axes=1)
+        return {
+            i: _View(self._late(extended, segments[i], i), self._late(extended, sways[i], i))
+            for i in self.late_ticks
+        }

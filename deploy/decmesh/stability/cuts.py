@@ -6,11 +6,12 @@ import numpy as np
 
 from decmesh.stability.bus import without_bus
 from decmesh.stability.closed_loop import STATES_MAX, ClosedLoop, LoopMode, unsupported
-from decmesh.stability.cut_loop import CutLoop
+from decmesh.stability.cut_loop import CutLoop, DetourLoop
 from decmesh.stability.linear_plant import linear_plant
 from module_agent.firmware.failsafe.parameters import failsafe_config, isolated_rate_factor
 from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX
 from protocol.robot.gains import with_upright_gains
+from protocol.robot.network import Link
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Controls, Scenario
 
@@ -46,9 +47,12 @@ def cut_loops(scenario: Scenario, robot: Scenario) -> list[CutLoop]:
     The boards derive their fallback K_d from the scenario as written, without its modules.
     """
     robot = with_upright_gains(robot)
-    connected, loops = linear_plant(robot), []
+    connected, loops = linear_plant(robot), list[CutLoop]()
     factors = [_isolated_rate_factor(scenario, robot, i) for i in range(len(robot.boards))]
-    for upper, lower in enumerate(robot.structure.parents[1:], start=1):
+    for lower, upper in _cables(robot):
+        if (lower, upper) not in robot.network.bridges:
+            loops.append(DetourLoop(robot, connected, upper, None, {}, (lower, upper)))
+            continue
         isolated = {i: factors[i] for i in robot.structure.carried(upper) if factors[i] != 1.0}
         failsafe = failsafe_config(scenario, lower, scenario.boards[lower])
         loops.append(CutLoop(robot, connected, upper, failsafe, isolated))
@@ -70,7 +74,7 @@ def cut_stability(loops: list[CutLoop]) -> tuple[CutStability, ...]:
     """Analyse the cuts from the ground up, as far as the work limit allows."""
     results, work = [], 0.0
     for loop in loops:
-        link, hindrance = _link(loop.scenario, loop.upper), _hindrance(loop, work)
+        link, hindrance = loop.scenario.link_name((loop.lower, loop.upper)), _hindrance(loop, work)
         if hindrance is not None:
             results.append(CutStability(link, None, hindrance))
             continue
@@ -93,17 +97,19 @@ def fallback_stability(scenario: Scenario) -> tuple[CutStability, ...]:
 
 def skipped_cuts(robot: Scenario, hindrance: str) -> tuple[CutStability, ...]:
     """Return an entry without a verdict for each cable."""
-    uppers = range(1, len(robot.boards))
-    return tuple(CutStability(_link(robot, upper), None, hindrance) for upper in uppers)
+    return tuple(CutStability(robot.link_name(link), None, hindrance) for link in _cables(robot))
 
 
-def _link(robot: Scenario, upper: int) -> str:
-    return f"{robot.joints[robot.structure.parents[upper]]}-{robot.joints[upper]}"
+def _cables(robot: Scenario) -> list[Link]:
+    """List the body's links by their upper board, then the spare links."""
+    body = enumerate(robot.structure.parents[1:], start=1)
+    return [*((lower, upper) for upper, lower in body), *robot.spare_links]
 
 
 def _hindrance(loop: CutLoop, work: float) -> str | None:
-    if max(loop.late_ticks.values()) > GAP_TICKS_MAX:
-        return f"dead-reckoned data arrives more than {GAP_TICKS_MAX} ticks after a lumped delay"
+    if max(loop.late_ticks.values(), default=0) > GAP_TICKS_MAX:
+        data = "data on the detour" if isinstance(loop, DetourLoop) else "dead-reckoned data"
+        return f"{data} arrives more than {GAP_TICKS_MAX} ticks after a lumped delay"
     if loop.states > STATES_MAX:
         return f"the model has more than {STATES_MAX:,} states"
     if work + loop.work > WORK_MAX:

@@ -20,7 +20,7 @@ from module_agent.firmware.links.link_model import LinkModel
 from protocol.robot.events import PERFECT, LinkParameters
 from protocol.robot.quorum import majority, rounds_min, vote_round
 from protocol.robot.scenario import Scenario
-from protocol.robot.structure import all_pairs
+from protocol.robot.structure import Adjacency, all_pairs
 
 Booleans = NDArray[np.bool_]
 Links = Mapping[tuple[int, int], LinkParameters]
@@ -50,8 +50,8 @@ class VoteDeliveries(NamedTuple):
 
     reached: Booleans
     """Whether board i (second axis) can receive the vote of board j (third), (e, n, n)."""
-    paths: Booleans
-    """Whether board m (third axis) is on the path between boards i and j, (n, n, n)."""
+    linked: Booleans
+    """Whether two boards are neighbours, (n, n)."""
     voters: int
 
     def winners(self, epochs: Integers, choices: Integers) -> Booleans:
@@ -61,10 +61,12 @@ class VoteDeliveries(NamedTuple):
         """
         # A value that more than half of the voters share is their median.
         leaders = np.sort(choices[:, : self.voters], axis=1)[:, self.voters // 2]
-        opposed = choices != leaders[:, None]
-        blocked = (self.paths[leaders] & opposed[:, None, :]).any(axis=2)
-        votes = (self.reached[epochs, leaders] & ~blocked)[:, : self.voters].sum(axis=1)
+        supports = choices == leaders[:, None]
         leads = np.arange(choices.shape[1]) == leaders[:, None]
+        forwarded = leads & supports
+        while (more := (forwarded @ self.linked) & supports & ~forwarded).any():
+            forwarded |= more
+        votes = (self.reached[epochs, leaders] & forwarded)[:, : self.voters].sum(axis=1)
         won: Booleans = leads & (votes >= majority(self.voters))[:, None]
         return won
 
@@ -112,19 +114,23 @@ def _burst_share(link: LinkParameters) -> float:
     return link.burst_start / (link.burst_start + link.burst_end) if link.burst_start else 0.0
 
 
-def rounds_needed(scenario: Scenario, links: Links) -> int:
+def rounds_needed(scenario: Scenario, links: Links, adjacency: Adjacency | None = None) -> int:
     """Return the rounds for all phases of a wired election, if no frame is lost."""
-    crossing = crossing_rounds(scenario, links)
+    crossing = crossing_rounds(scenario, links, adjacency)
     return rounds_min(crossing) if scenario.election.has_quorum else crossing
 
 
-def crossing_rounds(scenario: Scenario, links: Links) -> int:
-    """Return the rounds after which every candidate has reached every board, if none is lost."""
-    timing, pairs = epoch_timing(scenario), all_pairs(scenario.adjacency)
+def crossing_rounds(scenario: Scenario, links: Links, adjacency: Adjacency | None = None) -> int:
+    """Return the rounds after which every candidate has reached every board, if none is lost.
+
+    For a robot with spare links, `adjacency` can specify the links that a fault leaves.
+    """
+    timing, pairs = epoch_timing(scenario), all_pairs(adjacency or scenario.adjacency)
     if not pairs:
         return 1
     rounds = {pair: timing.rounds_for(late_ticks_max(links.get(pair, PERFECT))) for pair in pairs}
-    return int(_distances(scenario, rounds).max())
+    distances = _distances(scenario, rounds)
+    return int(distances[np.isfinite(distances)].max())
 
 
 def _distances(scenario: Scenario, lengths: Mapping[tuple[int, int], int]) -> Floats:
@@ -136,6 +142,13 @@ def _distances(scenario: Scenario, lengths: Mapping[tuple[int, int], int]) -> Fl
         for pair, length in lengths.items():
             distances[pair] = length
         return np.asarray(shortest_path(distances, method="D"))
+    if scenario.spare_links:  # Floyd-Warshall: for so few boards, it is faster than that import.
+        distances[~np.eye(len(distances), dtype=bool)] = np.inf
+        for pair, length in lengths.items():
+            distances[pair] = length
+        for via in range(len(distances)):
+            distances = np.minimum(distances, distances[:, via, None] + distances[via])
+        return distances
     # In a tree, the path between a board and any earlier one leads through its parent.
     for board, parent in enumerate(scenario.structure.parents[1:], start=1):
         distances[board, :board] = lengths[board, parent] + distances[parent, :board]
@@ -158,11 +171,14 @@ def deliveries(scenario: Scenario, links: Links) -> Deliveries:
     if scenario.election.has_quorum:
         voting = vote_round(rounds)
         collected = _flooded(newest, shape, voting, rounds)
-        votes = VoteDeliveries(collected, _paths(scenario), len(scenario.built_in))
+        votes = VoteDeliveries(collected, _linked(scenario), len(scenario.built_in))
         return Deliveries(_flooded(newest, shape, 0, voting), decides, votes)
     if scenario.election.incomplete == "keep-last":
-        for (_sender, receiver), sent in newest.items():
-            decides[:, receiver] &= (sent[:, 1:] >= 0).all(axis=1)
+        for pair, sent in newest.items():
+            received = sent[:, 1:] >= 0
+            if scenario.spare_links and (detour := scenario.network.detour(pair)):
+                received |= np.all([newest[hop][:, 1:] >= 0 for hop in pairwise(detour)], axis=0)
+            decides[:, pair[1]] &= received.all(axis=1)
     return Deliveries(_flooded(newest, shape, 0, rounds), decides)
 
 
@@ -183,11 +199,9 @@ def _flooded(
     return reached
 
 
-def _paths(scenario: Scenario) -> Booleans:
-    """Mark the boards on each path, including its ends. A wired network is a tree."""
-    hops = _distances(scenario, dict.fromkeys(all_pairs(scenario.adjacency), 1))
-    on_path: Booleans = hops[:, None, :] + hops[None, :, :] == hops[:, :, None]
-    return on_path
+def _linked(scenario: Scenario) -> Booleans:
+    boards = range(len(scenario.boards))
+    return np.array([[i in others for i in boards] for others in scenario.adjacency])
 
 
 def _newest_rounds(

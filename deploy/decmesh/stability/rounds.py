@@ -74,8 +74,16 @@ def round_advice(scenario: Scenario) -> RoundAdvice:
     never_complete = late and election.incomplete == "keep-last"
     fix = ["election.incomplete=each-side"] if never_complete else []
     if needed is not None and needed > election.rounds:
-        fix += _round_overrides(robot, needed)
+        fix += round_overrides(robot, needed)
     return RoundAdvice(needed, tuple(fix), never_complete, phases)
+
+
+def rounds_after_fault(scenario: Scenario) -> int | None:
+    """Return the rounds after any one cut or unplugged board; None without spare links."""
+    if not (scenario.spare_links and has_built_in_rounds(scenario)):
+        return None
+    slowest = _slowest(list(_phases(scenario)))
+    return max(rounds_needed(scenario, slowest, left) for left in scenario.network.after_faults())
 
 
 def set_options(overrides: tuple[str, ...]) -> str:
@@ -83,7 +91,7 @@ def set_options(overrides: tuple[str, ...]) -> str:
     return " ".join(f"--set {shlex.quote(override)}" for override in overrides)
 
 
-def _round_overrides(scenario: Scenario, rounds: int) -> Iterator[str]:
+def round_overrides(scenario: Scenario, rounds: int) -> Iterator[str]:
     """Yield the override of the rounds, and those without which it would be rejected."""
     yield f"election.rounds={rounds}"
     if rounds > ROUND_MAX and scenario.run.link_frame == "compact":

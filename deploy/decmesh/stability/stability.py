@@ -23,6 +23,7 @@ from decmesh.stability.cuts import CutStability, cut_loops, cut_stability, skipp
 from decmesh.stability.frequency_response import stable
 from decmesh.stability.loop_delay import loop_delay_ticks, lumped_ticks_max
 from decmesh.stability.margins import JointEdges, joint_edges
+from decmesh.stability.redundancy import Redundancy
 from decmesh.stability.switched import switched_stability
 from decmesh.tabular.columns import Floats
 from protocol.robot.gains import load_stiffness_nm_rad, with_upright_gains
@@ -117,6 +118,8 @@ class Stability(NamedTuple):
     """Verdicts with the modules that events attach. All other fields assume empty sockets."""
     cuts: tuple[CutStability, ...] = ()
     """The verdict without each cable. All other fields assume connected links."""
+    redundancy: Redundancy | None = None
+    """Links that split the network, late detours and suggested spare links; None without cables."""
 
 
 def stability(scenario: Scenario) -> Stability:

@@ -16,6 +16,7 @@ from decmesh.metrics.network.bus import bus_lines
 from decmesh.metrics.network.consensus_summary import LeaderSummary, Percentiles
 from decmesh.metrics.network.heals import heal_lines
 from decmesh.metrics.network.plugs import plug_lines
+from decmesh.metrics.network.redundancy import LostRedundancy, redundancy_lines
 from decmesh.metrics.posture.indices import NEVER
 from decmesh.metrics.summary import Summary
 from decmesh.tabular.percentiles import histogram_percentiles
@@ -74,6 +75,8 @@ def _ending_text(run: Summary, tick_s: float) -> str:
 
 
 def _failsafe_rows(run: Summary) -> Iterator[tuple[str, str]]:
+    lost = [LostRedundancy(**entry) for entry in run.get("lost_redundancy", [])]
+    yield from (("Note", line) for line in redundancy_lines(lost))
     failsafe = failsafe_of(run)
     yield from (("Note", line) for line in fallback_lines(failsafe))
     for number, line in enumerate(state_lines(failsafe)):

@@ -47,6 +47,13 @@ def test_a_constant_link_fault_violates_a_requirement(tmp_path: Path) -> None:
     assert (passed.keys(), passed["status"], passed["file"]) == (result.keys(), "pass", None)
 
 
+def test_the_suggested_spare_cable_makes_a_robot_with_a_cut_pass(tmp_path: Path) -> None:
+    robot = 'extends = "blackout"\nrun.duration_s = 1.5\n'
+    _, _, advice = _explain(tmp_path, robot).partition("With a spare cable, the robot passes.")
+    table = "\n".join(advice.splitlines()[1:3])
+    assert _explain(tmp_path, robot + table).startswith("PASS")
+
+
 def test_a_realtime_scenario_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "a.toml").write_text(f'{SHORT}run.mode = "realtime"')
     done = decmesh("explain", "a.toml", cwd=tmp_path)

@@ -32,6 +32,7 @@ SHORTENED = {
     "blackout": ["run.duration_s=3"],
     "hotplug-limp": ["run.duration_s=6"],
     "human-delay": ["event.0.at_s=12", "run.duration_s=20"],
+    "ring": ["run.duration_s=3"],
     "knee-out": ["run.duration_s=6"],
     "one-way": ["run.duration_s=4"],
     "paper": ["run.duration_s=10"],
@@ -113,6 +114,10 @@ def has_two_sides_while_the_cable_is_cut(result: ScenarioRun) -> None:
     ]
 
 
+def stays_connected_while_the_cable_is_cut(result: ScenarioRun) -> None:
+    assert result.sides() == []
+
+
 def knee_detects_the_one_way_link(result: ScenarioRun) -> None:
     """The ankle's echo shows the loss for long enough that the status reports a one-way link."""
     for tick, frame in result.torque_frames(KNEE):
@@ -171,6 +176,7 @@ CHECKS: dict[str, Callable[[ScenarioRun], None]] = {
     "hotplug": stands_without_its_only_imu,
     "knee-out": has_two_sides_while_the_knee_is_out,
     "blackout": has_two_sides_while_the_cable_is_cut,
+    "ring": stays_connected_while_the_cable_is_cut,
     "one-way": knee_detects_the_one_way_link,
     "human-delay": stands_for_long_and_under_a_push,
     "bad-sensors": every_board_enters_the_safe_state_and_recovers,

@@ -213,9 +213,12 @@ def faulty_links(trajectory: Trajectory, select: LinkFilter) -> Iterator[LinkSpa
         kind = SpanKind.CUT if parameters.cut else SpanKind.FAULTS
         label = describe_link_faults(parameters._asdict(), trajectory.tick_s)
         lanes = {ALL_LINKS: -1} if faulty == pairs else link_lanes(faulty, joints)
+        by_lane: dict[str, list[Pair]] = {}
+        for pair in () if faulty == pairs else faulty:
+            (lane,) = link_lanes([each for each in (pair, pair[::-1]) if each in faulty], joints)
+            by_lane.setdefault(lane, []).append(pair)
         for lane, order in lanes.items():
-            # A lane's order is that of its upper board; see `link_lanes`.
-            in_lane = tuple(pair for pair in faulty if order < 0 or max(pair) == order // 2)
+            in_lane = tuple(faulty if order < 0 else by_lane[lane])
             rows.append((order, LinkSpan(Span(lane, first, end, kind, label), in_lane, parameters)))
     yield from (fault for _order, fault in sorted(rows))
 

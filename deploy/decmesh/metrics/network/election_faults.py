@@ -3,7 +3,8 @@
 Each failed election is attributed to the faults of the first group that has one during it:
 
 1. Faults that no vote can pass: a cut between two members, a missing board that forwards the votes
-   of others, a crashed election rule, crashed step firmware, a silent link.
+   of others, a crashed election rule, crashed step firmware, a silent link. With spare links, cuts
+   and missing boards count here only if they leave no route that the rounds suffice for.
 2. Faults that kept a board from driving its joint, if all boards agreed but none was enabled.
 3. An overloaded bus.
 4. Loss, if it is frequent enough to have hit that many elections, and delay, if the rounds are too
@@ -17,6 +18,7 @@ Pushes and duplicated frames are never named. Faults of one group can share an e
 
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator
+from functools import cache
 from itertools import groupby
 from math import inf, sqrt
 from operator import attrgetter
@@ -43,8 +45,11 @@ from decmesh.stability.rounds import has_built_in_rounds, round_advice, set_opti
 from decmesh.tabular.column_statistics import matching_spans
 from decmesh.tabular.columns import Flags, Integers, blocks
 from protocol.robot.events import PERFECT, Admission, BoardFault, LinkCommand, LinkParameters
+from protocol.robot.network import diameter, routes_from, without_links
+from protocol.robot.quorum import rounds_min
 from protocol.robot.scenario import Scenario, ScenarioEvent
 from protocol.robot.states import State
+from protocol.robot.structure import all_pairs
 
 DELAYS = ("delay_ticks", "jitter_ticks", "reorder")
 LOSSES = ("loss", "burst_start", "burst_end", "burst_loss", "corrupt")
@@ -81,7 +86,9 @@ def election_failures(
     cuts, absences = list(_link_faults(run, ("cut",))), list(map(_Suspect, outages(run)))
     silences = list(_silent_links(run, times))
     rule_failures = list(_board_failures(run, of_rule=True))
-    failed.attribute([*cuts, *_relays(run, absences), *rule_failures, *silences])
+    every = failed.unexplained.copy()
+    failed.attribute([*cuts, *_relays(run, absences)], only=failed.lack_a_route(cuts))
+    failed.attribute([*rule_failures, *silences], among=every)
     needs_advice = bool(failed.unexplained.any())
 
     agreed, winners = epochs.agreed()[failed.rows], epochs.enabled_boards[failed.rows]
@@ -157,6 +164,28 @@ class _FailedElections:
             if 0 < (count := int(affected.sum())) <= self._elections_max(suspect):
                 self.counts[fault] += count
                 self.unexplained[during] &= ~affected
+
+    def lack_a_route(self, cuts: Iterable[_Suspect]) -> Flags | None:
+        """Mark the elections whose faults no spare link bridged; None without spare links."""
+        scenario = self._run.scenario
+        if not scenario.spare_links:
+            return None
+        pairs = all_pairs(scenario.adjacency)
+        dead = ~self._members[:, pairs].all(axis=2)
+        for cut in cuts:
+            first = np.searchsorted(self._latch_tick, cut.fault.first_tick)
+            end = np.searchsorted(self._first_tick, cut.fault.end_tick)
+            dead[first:end, list(map(pairs.index, cut.pairs))] = True
+
+        @cache
+        def lacks(lost: tuple[int, ...], members: tuple[int, ...]) -> bool:
+            left = without_links(scenario.adjacency, (pairs[i] for i in lost))
+            hops, election = diameter(left), scenario.election
+            is_split = not members or len(routes_from(left, members[0])) < len(members)
+            return is_split or (rounds_min(hops) if election.has_quorum else hops) > election.rounds
+
+        rows = zip(map(np.flatnonzero, dead), map(np.flatnonzero, self._members), strict=True)
+        return np.array([lacks(tuple(lost), tuple(members)) for lost, members in rows], dtype=bool)
 
     def _elections_max(self, suspect: _Suspect) -> float:
         """Return a generous bound on the elections in which a random fault hits a frame."""

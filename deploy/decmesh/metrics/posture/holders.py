@@ -67,13 +67,14 @@ def dead_ankle_link(run: Trajectory) -> tuple[int, int] | None:
     intervals = [
         (first, end)
         for pair in pairs
-        for first, end, _ in link_faults(run, pair, _if_dead)
+        for first, end, _ in link_faults(run, pair, dead_or_perfect)
         if end > run.start_tick
         and (end >= run.end_tick or (end - first) * run.tick_s >= DEAD_LINK_S)
     ]
     return min(intervals, default=None)
 
 
-def _if_dead(link: LinkParameters) -> LinkParameters:
+def dead_or_perfect(link: LinkParameters) -> LinkParameters:
+    """Reduce the parameters of a link to whether it loses every frame."""
     endless_burst = link.burst_start > 0.0 and link.burst_end == 0.0 and link.burst_loss == 1.0
     return DEAD if endless_burst or 1.0 in (link.cut, link.loss, link.corrupt) else PERFECT

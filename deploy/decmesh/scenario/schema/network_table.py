@@ -16,7 +16,7 @@ class NetworkTable(StrictTable):
 
     spare_links: Annotated[
         list[Annotated[str, Field(max_length=200)]], Field(max_length=MESH_BOARDS_MAX)
-    ] = []
+    ] = []  # noqa: RUF012 - pydantic copies the default
     """[Redundant cables](network.md) between boards that are not neighbours, e.g. `["ankle-hip"]`.
     With two legs, a name without a side applies to both."""
 

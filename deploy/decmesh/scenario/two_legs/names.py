@@ -82,6 +82,11 @@ def _renamed(tree: Table, joints: Mapping[str, str], segments: Mapping[str, str]
             return links.get(value.replace("_", "-"), value)
         return (joints if key == "joint" else segments).get(value, value)
 
+    match tree.get("network"):
+        case {"spare_links": [*names]} if all(isinstance(name, str) for name in names):
+            # The spare links of two legs are one link of the planar robot.
+            unique = list(dict.fromkeys(renamed("link", name) for name in names))
+            tree = tree | {"network": tree["network"] | {"spare_links": unique}}
     return tree | {
         kind: [
             {key: renamed(key, value) for key, value in entry.items()}

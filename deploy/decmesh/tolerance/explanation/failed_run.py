@@ -36,8 +36,10 @@ from decmesh.scenario.load import event_context_of, resolved
 from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.schema.event_tables import AnyEvent, InitialLinkFaultTable
 from decmesh.scenario.schema.units import Table, duration
+from decmesh.scenario.settings import put, value_of
 from decmesh.scenario.specification import ALLOW, allowed_in, without_claims
 from decmesh.scenario.writing import EXTENDS, scenario_text, toml
+from decmesh.stability.redundancy import Suggestion
 from decmesh.tolerance.explanation.factors import Factors, Selection
 from decmesh.tolerance.explanation.outcome import Outcome
 from decmesh.tolerance.explanation.recorded_events import recorded_tables
@@ -92,6 +94,15 @@ class FailedRun:
         run = replace(run, ticks=run.ticks + round(ceil(later_s + TAIL_S) / run.tick_s))
         keys = self.tree.get("run", {}) | {"duration_s": duration(run.ticks, run.tick_s)}
         scenario, tree = replace(self.scenario, run=run, events=()), self.tree | {"run": keys}
+        resolve = self.resolve if self.file else partial(_with_events, scenario)
+        return FailedRun(scenario, tree, resolve, self.file, self.strict, self.custom)
+
+    def with_spare_links(self, suggestion: Suggestion) -> "FailedRun":
+        """Return the run of the same events on a robot with more cables."""
+        scenario, links, settings = suggestion
+        tree = deepcopy(self.tree) | {"network": {"spare_links": list(links)}}
+        for key, _, value in (setting.partition("=") for setting in settings):
+            put(tree, key, value_of(value))
         resolve = self.resolve if self.file else partial(_with_events, scenario)
         return FailedRun(scenario, tree, resolve, self.file, self.strict, self.custom)
 

@@ -21,6 +21,7 @@ NO_FAILURE: dict[str, Any] = {
     "exhaustive": False,
     "complete": True,
     "runs": [],
+    "spare_links": None,
 }
 """The JSON of a run that has nothing to explain."""
 

@@ -1,0 +1,54 @@
+"""Text for the analysis of bridges and detours."""
+
+import json
+from collections.abc import Iterator
+
+from decmesh.stability.redundancy import Redundancy
+from decmesh.stability.rounds import set_options
+from protocol.robot.scenario import Scenario
+
+NAMES_MAX = 32
+
+
+def redundancy_warnings(scenario: Scenario, result: Redundancy | None) -> Iterator[str]:
+    """Yield a warning if the delays or the rounds do not suit the spare links."""
+    if result is None or not result.fix:
+        return
+    problems = []
+    if late := result.late_detours:
+        worst = max(late, key=lambda detour: detour.needed_ms - detour.lumped_delay_ms)
+        problems.append(
+            f"the detour is longer than the lumped delay allows for"
+            f" {', '.join(detour.link for detour in late)}: {worst.joint} needs"
+            f" {worst.needed_ms:g} ms but has {worst.lumped_delay_ms:g} ms"
+        )
+    if (result.rounds_needed or 0) > scenario.election.rounds:
+        problems.append(
+            f"after a cut or with a board unplugged, elections need {result.rounds_needed} rounds"
+            f" but have {scenario.election.rounds}"
+        )
+    shorter = "several shorter spare links, or " * any(each.hops > 2 for each in late)  # noqa: PLR2004 - a triangle
+    yield f"network.spare_links: {'; '.join(problems)}; use {shorter}{set_options(result.fix)}"
+
+
+def bridge_lines(scenario: Scenario, result: Redundancy | None) -> Iterator[str]:
+    """Yield the links whose loss splits the network, and the suggested spare links."""
+    if result is None:
+        return
+    if result.bridges:
+        more = len(result.bridges) - NAMES_MAX
+        names = ", ".join(result.bridges[:NAMES_MAX]) + f" and {more} more" * (more > 0)
+        yield f"links whose loss splits the network: {names}"
+    elif scenario.spare_links:
+        yield "no single cut splits the network"
+    if result.suggested_links:
+        yield "  for redundancy, set this table in the scenario file:"
+        yield from pasted_lines(result.suggested_links, result.suggested_settings)
+
+
+def pasted_lines(links: tuple[str, ...], settings: tuple[str, ...]) -> Iterator[str]:
+    """Yield the table for a scenario file, and the other settings that it needs."""
+    yield "    [network]"
+    yield f"    spare_links = {json.dumps(links)}"
+    if settings:
+        yield f"  and use {set_options(settings)}"

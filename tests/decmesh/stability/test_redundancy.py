@@ -1,0 +1,110 @@
+"""Spare links in scenarios, in the analyses of `check`, and in the results of a run."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.metrics.judging.judgement import Status
+from decmesh.metrics.network.redundancy import lost_redundancy
+from decmesh.recording.continuation import streamed
+from decmesh.scenario.inverse_tables import scenario_tables
+from decmesh.scenario.load import load
+from decmesh.scenario.writing import toml
+from decmesh.stability.cuts import cut_loops, cut_stability
+from decmesh.stability.redundancy import redundancy, suggest_spare_links
+from module_agent.assembly import SANDBOXED
+from protocol.robot.scenario import ScenarioError
+from protocol.robot.states import State
+
+
+def _spares(*links: str) -> str:
+    return f"network.spare_links={json.dumps(links)}"
+
+
+def _run(*settings: str) -> RunAnalysis:
+    run = streamed(load("ring", ["run.duration_s=1.5", *settings]), SANDBOXED)
+    return RunAnalysis(run, follow_up=FollowUpPolicy.GATE, strict=True)
+
+
+@pytest.mark.parametrize(
+    ("name", "links", "message"),
+    [
+        ("paper", ["ankle-toe"], "invalid link 'ankle-toe'"),
+        ("paper", ["all"], "invalid link 'all'"),
+        ("paper", ["hip-hip"], "to itself"),
+        ("paper", ["knee-ankle"], "already a link"),
+        ("paper", ["ankle-hip", "hip-ankle"], "listed twice"),
+        ("can-fd", ["ankle-hip"], "shared bus"),
+        ("wireless", ["ankle-hip"], "wireless"),
+        ("cortex-m", ["ankle-hip"], "emulated"),
+        ("biped", ["left_ankle-right_hip"], "same leg"),
+        ("two-arms", ["ankle-hip", "hip-left_elbow"], "hip has 5 links"),
+    ],
+)
+def test_an_unsupported_spare_link_is_rejected(name: str, links: list[str], message: str) -> None:
+    with pytest.raises(ScenarioError, match=message):
+        load(name, [_spares(*links)])
+
+
+@pytest.mark.slow
+def test_an_unsided_name_applies_to_both_legs_and_is_saved(tmp_path: Path) -> None:
+    scenario, file = load("biped", [_spares("ankle-hip")]), tmp_path / "saved.toml"
+    file.write_text(toml(scenario_tables(scenario)))
+    assert scenario.spare_links == load(str(file)).spare_links == ((0, 2), (3, 5))
+    assert load(str(file), ["body.legs=1"]).spare_links == ((0, 2),)
+
+
+@pytest.mark.parametrize("protocol", ["max-consensus", "quorum"])
+@pytest.mark.parametrize("rounds", ["", ', rounds="auto"'])
+def test_default_rounds_suffice_after_a_cut(protocol: str, rounds: str) -> None:
+    election = f'election={{protocol="{protocol}"{rounds}}}'
+    scenario = load("two-arms", [_spares("ankle-left_elbow"), election])
+    assert scenario.election.rounds >= (12 if protocol == "quorum" else 6)
+
+
+@pytest.mark.parametrize("delay_ms", [4, 5, 10])
+def test_the_suggestion_leaves_no_bridge_and_no_late_detour(delay_ms: int) -> None:
+    delay = f"board.*.lumped_delay_ms={delay_ms}"
+    suggestion = suggest_spare_links(load("two-arms", [delay]))
+    assert suggestion is not None
+    changed = load("two-arms", [delay, _spares(*suggestion.links), *suggestion.settings])
+    result = redundancy(changed)
+    assert changed == suggestion.scenario
+    assert result is not None
+    assert (result.bridges, result.late_detours, result.fix) == ((), (), ())
+
+
+def test_a_detour_stabilises_the_cut_of_hardware() -> None:
+    ring = load("hardware", [_spares("ankle-hip")])
+    verdicts = {cut.link: cut.stable for cut in cut_stability(cut_loops(ring, ring))}
+    assert verdicts == {"ankle-knee": True, "knee-hip": True, "ankle-hip": True}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("delay_ms", [2, 3])
+def test_a_detour_is_reported_late_if_a_board_holds_its_samples(delay_ms: int) -> None:
+    run = _run(f"board.*.lumped_delay_ms={delay_ms}").trajectory
+    result = redundancy(run.scenario)
+    assert result is not None
+    assert bool(result.late_detours) == (run.state[500, 0] == State.HOLDING) == (delay_ms == 2)
+    assert all(cut.stable for cut in cut_stability(cut_loops(run.scenario, run.scenario)))
+
+
+@pytest.mark.slow
+def test_a_bridged_permanent_cut_is_reported_and_needs_no_recovery() -> None:
+    cut = 'event=[{at_s=0.3, do="cut", link="knee-hip"}]'
+    run = _run(cut, "run.duration_s=4", 'require=["recovery_ms <= 200"]')
+    assert lost_redundancy(run.trajectory) == [("link knee-hip", 0.3, None, 1)]
+    assert (run.status, list(run.verdicts)) == (Status.PASS, [])
+
+
+@pytest.mark.slow
+def test_elections_that_loss_fails_are_not_attributed_to_a_bridged_cut() -> None:
+    lossy, split = _run("link.loss=0.5"), _run("event.0.link=all")
+    assert lossy.election_failures is not None
+    assert split.election_failures is not None
+    assert "cut" not in lossy.election_failures.text
+    assert "cut" in split.election_failures.text

@@ -1,0 +1,44 @@
+"""Detours, bridges and distances against brute force. DECMESH_NETWORK_SEEDS sets the seeds."""
+
+import os
+import random
+from itertools import combinations, pairwise, permutations
+
+import pytest
+
+from protocol.robot.network import Link, Network
+from protocol.robot.structure import GROUND, Structure
+
+
+def _distances(boards: int, links: set[Link]) -> dict[Link, int]:
+    """Try every sequence of distinct boards, the shortest first."""
+    arcs, found = links | {link[::-1] for link in links}, dict[Link, int]()
+    for size in range(1, boards + 1):
+        for path in permutations(range(boards), size):
+            if arcs.issuperset(pairwise(path)):
+                found.setdefault((path[0], path[-1]), size - 1)
+    return found
+
+
+@pytest.mark.parametrize("seed", range(int(os.environ.get("DECMESH_NETWORK_SEEDS", "40"))))
+def test_a_random_network_agrees_with_brute_force(seed: int) -> None:
+    draw = random.Random(seed)
+    boards = draw.randint(3, 6)
+    parents = (GROUND, *(draw.randrange(i) for i in range(1, boards)))
+    body = {(parents[i], i) for i in range(1, boards)}
+    free = sorted(set(combinations(range(boards), 2)) - body)
+    spares = tuple(sorted(draw.sample(free, draw.randint(0, min(4, len(free))))))
+    network, links = Network(Structure(parents), spares), body | set(spares)
+
+    intact = _distances(boards, links)
+    cut = {link: _distances(boards, links - {link}) for link in links}
+    unplugged = [_distances(boards, {e for e in links if i not in e}) for i in range(boards)]
+    assert network.hops == max(intact.values())
+    cases = intact, *cut.values(), *unplugged
+    assert network.hops_after_fault == max(max(case.values()) for case in cases)
+    assert set(network.bridges) == {link for link in links if link not in cut[link]}
+    for link in body - set(network.bridges):
+        route = network.detours[link]
+        assert (route[0], route[-1], len(route) - 1) == (*link, cut[link][link])
+        assert {(min(hop), max(hop)) for hop in pairwise(route)} <= links - {link}
+        assert network.detours[link[::-1]] == route[::-1]
