@@ -186,13 +186,11 @@ def _build_parts(
         translator=translator,
         relay=relay,
     )
-    steady = config.clock == STEADY
     with one_board():
         servo, plain = _build_servo(config, custom, incarnation)
         election = _build_election(
             config, custom, incarnation, always_buffers=translator is not None
         )
-    clock = Clock(config.clock, seed=config.seed, board=config.index, tick_s=config.tick_s)
     return Parts(
         receivers=ends,
         sensing=_build_sensing(config),
@@ -200,13 +198,21 @@ def _build_parts(
         writer=writer,
         servo=servo,
         election=election,
-        missed_deadline=None if steady else MissedDeadline(clock, config.election),
+        missed_deadline=_build_missed_deadline(config),
         support=estimated_support(servo, config),
         supervisor=Supervisor(config, view, plain)
         if isinstance(view, ReconstructingView)
         else None,
         relay=relay,
     )
+
+
+def _build_missed_deadline(config: BoardConfig) -> MissedDeadline | None:
+    if config.clock == STEADY:
+        return None
+    clock = Clock(config.clock, seed=config.seed, board=config.index, tick_s=config.tick_s)
+    forwards = config.relays and config.rule is None and config.protocol == "max-consensus"
+    return MissedDeadline(clock, config.election, forwards_votes=forwards)
 
 
 def _build_sensing(config: BoardConfig) -> Sensing:

@@ -17,7 +17,7 @@ parts. A tick is the plant's tick in lockstep, and the board's loop period in re
 """
 
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from math import fabs
 from typing import NamedTuple, assert_never
@@ -223,7 +223,7 @@ class Board(Firmware):
         elif state is not SYNCING:
             self._run_election(tick, round_, 0.0, gossip, observation)
         self.state_ticks[self._sample_state] += 1
-        return self._encode_output(tick, torque_nm, controlled_rad)
+        return self._encode_output(tick, torque_nm, controlled_rad, gossip)
 
     def _sense(self, tick: int, observation: Observation) -> None:
         """Start the view's tick, and add the board's own readings if they are usable."""
@@ -389,7 +389,13 @@ class Board(Firmware):
         if self.election is not None:
             self.election.relay(self.config)
 
-    def _encode_output(self, tick: int, torque_nm: float, controlled_rad: float) -> Actuation:
+    def _encode_output(
+        self,
+        tick: int,
+        torque_nm: float,
+        controlled_rad: float,
+        received: Sequence[ReceivedGossip] = (),
+    ) -> Actuation:
         bodies, enabled = self.writer.bodies(self._sample_state), self.enabled
         if self._ankle_link is not None:
             report = AnkleReport(tick, torque_nm, self._ankle_link.healthy and self.fault is None)
@@ -399,7 +405,7 @@ class Board(Firmware):
             gossip, sent_gossip, bodies, torque_nm, self.state, enabled, controlled_rad
         )
         if self.missed_deadline is not None:
-            output = self.missed_deadline.output(tick, output)
+            output = self.missed_deadline.output(tick, output, received)
         links = self.writer.to_neighbours(tick, output)
         counter = tick % len(COUNTER_GETTERS)
         count = COUNTER_GETTERS[counter](self)

@@ -5,12 +5,17 @@
 2. The board still computes the tick: it reads its sensors, consumes frames and runs its election
    round. The results become visible only in the next tick that is on time.
 3. In a quorum election, a repeated y is cleared at the latch (`lease`).
+4. With spare links, a late board still forwards: the copies (`relay`), and under max-consensus the
+   best vote that it consumes. Otherwise it would split a ring that has one cut.
 
 To a neighbour, a late tick therefore looks like a missing frame. To the motor it looks like a
 missing command, so the last torque stays in force. The link receipts are always current.
 """
 
+from collections.abc import Sequence
+
 from module_agent.firmware.config import ElectionConfig
+from module_agent.firmware.election.epochs import ReceivedGossip
 from module_agent.firmware.election.lease import revokes_repeated_y
 from module_agent.firmware.links.frame_writer import TickOutput
 from protocol.robot.clocks import Clock
@@ -19,15 +24,24 @@ from protocol.robot.clocks import Clock
 class MissedDeadline:
     """Selector of a board's output: the current one, or the previous one in a late tick."""
 
-    def __init__(self, clock: Clock, election: ElectionConfig | None = None) -> None:
+    def __init__(
+        self, clock: Clock, election: ElectionConfig | None = None, *, forwards_votes: bool = False
+    ) -> None:
+        self._forwards_votes = forwards_votes
         self._clock = clock
         self._election = election
         self._last: TickOutput | None = None
 
-    def output(self, tick: int, computed: TickOutput) -> TickOutput:
+    def output(
+        self, tick: int, computed: TickOutput, received: Sequence[ReceivedGossip] = ()
+    ) -> TickOutput:
         """Return the output to send in `tick`. Ticks must be consecutive."""
         if self._last is None or not self._clock.late(tick):
             self._last = computed
         elif revokes_repeated_y(self._election, tick):
             self._last = self._last._replace(enabled=False)
+        elif self._forwards_votes:
+            votes = [self._last.sent_gossip, *(vote for _, vote in received if not vote.silent)]
+            best = max(votes, key=lambda vote: (vote.epoch, vote.best))
+            self._last = self._last._replace(sent_gossip=best._replace(payload=()))
         return self._last
