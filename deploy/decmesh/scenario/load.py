@@ -93,6 +93,7 @@ from protocol.robot.scenario import (
     check,
 )
 from protocol.robot.sole import plausible_sole
+from protocol.wire.copies import capacity_problem
 from protocol.wire.frames import FRAME_BYTES_MAX
 
 ERRORS_MAX = 100
@@ -223,6 +224,7 @@ def _checked(path: Path, table: ScenarioTable, scenario: Scenario) -> Scenario:
     try:
         scenario = check(scenario)  # Every mode then records the same types and key order.
         _check_radio_range(scenario)
+        _check_copies(scenario)
         check_failsafe(scenario)
         check_engine_package(scenario)
     except ScenarioError as error:
@@ -233,6 +235,12 @@ def _checked(path: Path, table: ScenarioTable, scenario: Scenario) -> Scenario:
     except ScenarioError as error:
         raise ScenarioError(f"{path}: {error}") from error
     return scenario
+
+
+def _check_copies(scenario: Scenario) -> None:
+    """Raise `ScenarioError` if the detours of the spare links exceed the boards' capacity."""
+    if scenario.spare_links and (problem := capacity_problem(scenario.network, scenario.joints)):
+        raise ScenarioError(problem)
 
 
 def _check_radio_range(scenario: Scenario) -> None:
