@@ -24,6 +24,7 @@ from decmesh.tabular.columns import ColumnBuffer, Integers
 from decmesh.upgrade.origin import Origin
 from module_agent.firmware.election.quorum import encode_votes
 from module_agent.firmware.links.frame_writer import EMPTY_BODY_FIELDS
+from protocol.robot.network import Link
 from protocol.robot.quorum import vote_round
 from protocol.robot.scenario import Scenario
 from protocol.wire.compact import link_frame_bytes
@@ -147,9 +148,12 @@ class ElectionTrafficBuilder:
         extra = sum((_extra_bytes(votes[name]) for name in names), echo)
         sizes = np.array([len(_link_frame(shortest, each)) for each in payloads])[variant] + extra
         totals = neighbours * sizes
-        for (sender, receiver), copies in self._copies_bytes.items():
-            least = np.array([len(_link_frame(shortest, each, copies)) for each in payloads])
-            longer = least[variant] + extra + echo
+        for link in self._copies_bytes:
+            sender, receiver = link
+            least = np.array([self._size(link, shortest, each) for each in payloads])
+            longer = (
+                least[variant] + extra + echo - self._is_spare(link) * _extra_bytes(votes["tick"])
+            )
             becomes_long = (least[variant] <= FRAME_BYTES_MAX) & (longer > FRAME_BYTES_MAX)
             is_sent = (boards == sender) & (frames["incarnation"][rows, receiver] > 0)
             totals += is_sent * (longer + LONG_FORM_EXTRA_BYTES * becomes_long - sizes)
@@ -192,10 +196,18 @@ class ElectionTrafficBuilder:
             size = partial(link_frame_bytes, compact=True, payload=len(payload))
             sums[first + 1] += sum(size(downward=other < board) for other in receivers)
         elif self._copies_bytes:
-            copies = (self._copies_bytes[board, other] for other in receivers)
-            sums[first + 1] += sum(len(_link_frame(frame, payload, each)) for each in copies)
+            sums[first + 1] += sum(self._size((board, to), frame, payload) for to in receivers)
         else:
             sums[first + 1] += len(receivers) * len(origin.link_frame(_link_frame(frame, payload)))
+
+    def _is_spare(self, link: Link) -> bool:
+        return (min(link), max(link)) in self._scenario.spare_links
+
+    def _size(self, link: Link, frame: TorqueFrame, payload: tuple[float, ...]) -> int:
+        """Return the size of a frame with its copies. One on a spare link has no sample."""
+        return len(
+            _link_frame(frame, payload, self._copies_bytes[link], spare=self._is_spare(link))
+        )
 
     def _payload(self, frame: TorqueFrame) -> tuple[float, ...]:
         """Return a payload of the length that was sent; quorum boards do not report theirs."""
@@ -218,12 +230,13 @@ def _extra_bytes(integers: Integers) -> Integers:
     return extra
 
 
-def _link_frame(frame: TorqueFrame, payload: tuple[float, ...], copies: int = 0) -> bytes:
+def _link_frame(
+    frame: TorqueFrame, payload: tuple[float, ...], copies: int = 0, *, spare: bool = False
+) -> bytes:
     """Return a link frame of the size that was sent with a torque frame. `copies` is in bytes."""
     tick = frame.tick
     head = frame.run_id, frame.incarnation, tick, tick - 1
     vote = frame.epoch, frame.round, 0.0, frame.candidate
+    body = NO_TICK if spare else tick, 0, *EMPTY_BODY_FIELDS
     relayed = tick - 1 if copies else NO_TICK, bytes(copies)
-    return encode(
-        LinkFrame._make((*head, *vote, tick, 0, *EMPTY_BODY_FIELDS, payload, 0, *relayed))
-    )
+    return encode(LinkFrame._make((*head, *vote, *body, payload, 0, *relayed)))

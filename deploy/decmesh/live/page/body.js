@@ -52,10 +52,15 @@ function trunkHeightM(view) {
   return heightM;
 }
 
-/** Return a curve whose middle lies `offset` pixels to the right of the straight line. */
-function arc([x, y], [a, b], offset) {
-  const scale = (2 * offset) / (Math.hypot(a - x, b - y) || 1);
-  return `M${x},${y}Q${(x + a) / 2 - (b - y) * scale},${(y + b) / 2 + (a - x) * scale} ${a},${b}`;
+/** Return the point that lies `offset` pixels to the right of the middle of a straight line. */
+function beside([x, y], [a, b], offset) {
+  const scale = offset / (Math.hypot(a - x, b - y) || 1);
+  return [(x + a) / 2 - (b - y) * scale, (y + b) / 2 + (a - x) * scale];
+}
+
+/** Return a curve through that point. */
+function arc(from, to, offset) {
+  return `M${from}Q${beside(from, to, 2 * offset)} ${to}`;
 }
 
 export function drawKey(parent, hasSockets, twoLegs) {
@@ -170,7 +175,19 @@ export class Drawing {
     }
   }
 
+  /** Spare links pass behind the body, or in front of it if a board would cover their middle. */
+  drawSpareCables(view, positions) {
+    for (const [i, cable] of view.cables.filter(({ spare }) => spare).entries()) {
+      const [[x, y], [a, b]] = cable.ends.map((joint) => positions.get(joint));
+      const offset = (42 + 14 * i) * (b > y ? 1 : -1);
+      const [u, v] = beside([x, y], [a, b], offset);
+      const covered = [...positions.values()].some(([p, q]) => Math.hypot(p - u, q - v) < 3 * this.radius);
+      this.drawCable(cable, positions, covered ? -offset : offset);
+    }
+  }
+
   drawCables(view, positions) {
+    this.drawSpareCables(view, positions);
     const children = new Map();
     const sides = new Map(); // Sibling branches use opposite sides, and keep them further out.
     const cables = view.cables.filter(({ spare }) => !spare);
@@ -184,11 +201,6 @@ export class Drawing {
       sides.set(ends[1], side);
       const distance = Math.min(0.12 * Math.hypot(to[0] - from[0], to[1] - from[1]), 18) + 12 + 14 * Math.floor(siblings / 2);
       this.drawCable(cable, positions, distance * side * (to[1] > from[1] ? -1 : 1));
-    }
-    // Spare links pass behind the body, further out than the links of its branches.
-    for (const [i, cable] of view.cables.filter(({ spare }) => spare).entries()) {
-      const [from, to] = cable.ends.map((joint) => positions.get(joint));
-      this.drawCable(cable, positions, (42 + 14 * i) * (to[1] > from[1] ? 1 : -1));
     }
   }
 
