@@ -405,7 +405,8 @@ class Board(Firmware):
             gossip, sent_gossip, bodies, torque_nm, self.state, enabled, controlled_rad
         )
         if self.missed_deadline is not None:
-            output = self.missed_deadline.output(tick, output, received)
+            computed, output = output, self.missed_deadline.output(tick, output, received)
+            self.view.output_was_late = output is not computed
         links = self.writer.to_neighbours(tick, output)
         counter = tick % len(COUNTER_GETTERS)
         count = COUNTER_GETTERS[counter](self)

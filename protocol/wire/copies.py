@@ -1,8 +1,8 @@
 """Copies of body data, which a robot with spare links carries in `LinkFrame.copies`.
 
 A copy is a packed record, so a board forwards it without decoding its values. Each link that is not
-a bridge has a detour in each direction, and a frame holds at most one copy per detour. The copies
-of a spare link have no values; they only show that its ends are still connected.
+a bridge has a detour in each direction, and a frame holds at most one copy per detour and one
+backfill. The copies of a spare link have no values; they show that its ends are still connected.
 """
 
 from collections import Counter
@@ -12,7 +12,7 @@ from itertools import pairwise
 from struct import Struct, pack, unpack_from
 from typing import NamedTuple
 
-from protocol.robot.network import Link, Network, Route, routes_from, without_links
+from protocol.robot.network import Link, Network, Route, cables
 from protocol.wire.errors import ProtocolError, Reason
 from protocol.wire.link_frame import (
     BODY_VALUES,
@@ -26,7 +26,7 @@ from protocol.wire.link_frame import (
 DETOURS_MAX = 32
 """The most detours that can start at, pass or end at one board."""
 FELT, BACKFILL = 1, 2
-"""The flags of a copy. A backfill is a second sample for the parent, and takes no detour."""
+"""The flags of a copy. A backfill is a second sample for the parent."""
 DOWNWARD_VALUES = BODY_VALUES.stop - BODY_VALUES.start
 UPWARD_VALUES = 3
 """The orientation, its rate, and `mass_kg`, which can hold a pause request."""
@@ -106,8 +106,9 @@ def copies_bytes(network: Network, *, backfill: bool = False) -> Counter[Link]:
         size = _copy_bytes(_value_count(link) if link in network.detours else 0)
         sizes.update(dict.fromkeys(pairwise(route), size))
     if backfill and network.spare_links:
-        for parent, children in enumerate(network.structure.children):
-            sizes.update({(child, parent): _copy_bytes(DOWNWARD_VALUES) for child in children})
+        downward = [(high, low) for low, high in cables(network.structure.adjacency)]
+        hops = [hop for link in downward for hop in pairwise(network.detours.get(link, ()))]
+        sizes.update(dict.fromkeys(downward + hops, _copy_bytes(DOWNWARD_VALUES)))
     return sizes
 
 
@@ -133,11 +134,9 @@ def capacity_problem(network: Network, joints: tuple[str, ...]) -> str | None:
 @lru_cache(maxsize=16)
 def _routes(network: Network) -> dict[Link, Route]:
     """Return the detours of the body links and of the spare links."""
-    routes = dict(network.detours)
-    for low, high in network.spare_links:
-        route = routes_from(without_links(network.adjacency, [(low, high)]), low)[high]
-        routes[low, high], routes[high, low] = route, route[::-1]
-    return dict(sorted(routes.items()))
+    spares = [ends for link in network.spare_links for ends in (link, link[::-1])]
+    links = sorted([*network.detours, *spares])
+    return {link: route for link in links if (route := network.detour(link))}
 
 
 def _value_count(link: Link) -> int:

@@ -6,7 +6,8 @@
    own state.
 3. The receiver uses the first arrival of each sending tick, and acknowledges it end to end.
 4. When a link heals, its frames overtake the copies on the detour, so two samples become complete
-   in one tick. The older one goes to the parent as a backfill.
+   in one tick. The older one goes to the parent as a backfill, on the link and on its detour. So
+   does the sample of a late tick. A frame holds at most one backfill.
 """
 
 from collections import Counter
@@ -61,11 +62,14 @@ class Relay:
         """The round in which each neighbour's last copy arrived."""
         self._passing: dict[tuple[int, int], tuple[int, bytes]] = {}
         """The sending tick and the bytes of each copy to forward in this tick."""
+        self._backfills: dict[int, bytes] = {}
+        """The backfill to send in this tick, by neighbour."""
         self._round = self._tick_max = NO_TICK
 
     def advance(self, tick: int, round_: int) -> None:
         """Start a local tick, before any frame is consumed."""
         self._passing.clear()
+        self._backfills.clear()
         if self._translator is not None:
             tick = self._translator.plant_tick(tick) + self._translator.cadence.ahead_ticks_max
         self._round, self._tick_max = round_, tick
@@ -86,6 +90,8 @@ class Relay:
                     rejected[Reason.RANGE] += 1
                 elif header.receiver == self._board:
                     yield from self._deliver(header, copy, rejected)
+                elif header.flags & BACKFILL:
+                    self._backfills.setdefault(self._next[header.sender, header.receiver], copy)
                 else:
                     self._keep_newest(header, copy)
         except ProtocolError as error:
@@ -124,12 +130,15 @@ class Relay:
         if backfill is not None:
             link, frame = backfill
             parent = self._neighbours[link]
-            yield parent, pack_copy((self._board, parent), frame, BACKFILL)
+            copy = pack_copy((self._board, parent), frame, BACKFILL)
+            for board in (parent, self._next.get((self._board, parent), parent)):
+                self._backfills[board] = copy
+        yield from self._backfills.items()
 
     def _has_route(self, link: int, header: CopyHeader) -> bool:
         ends = header.sender, header.receiver
-        if header.flags & BACKFILL:
-            return ends == (self._neighbours[link], self._board)
+        if header.flags & BACKFILL and ends == (self._neighbours[link], self._board):
+            return True
         return ends in self._next and header.sender != self._board
 
     def _keep_newest(self, header: CopyHeader, copy: bytes) -> None:

@@ -151,7 +151,9 @@ class BodyView:
         """
         self._complete: dict[int, BodySample] = {}
         self._just_completed: list[int] = []
-        """The ticks of the samples that have become complete in this tick."""
+        """The ticks of the samples that have become complete since the last punctual output."""
+        self.output_was_late = False
+        """Whether the previous tick repeated old frames, so that its samples are still unsent."""
         self._stores: list[dict[int, Any]] = [self._joint, self._imu, self._accelerations]
         self._stores += self._lower, self._above, self._complete
         self._newest_tick = NO_TICK
@@ -169,7 +171,8 @@ class BodyView:
 
     def advance(self, tick: int) -> None:
         """Start a tick, possibly after a gap: fill in missing measurements, drop expired ones."""
-        self._just_completed.clear()
+        if not self.output_was_late:
+            self._just_completed.clear()
         if self.hold_ticks_max and self._newest_tick != NO_TICK:
             sample_needed = tick - self.lumped_delay_ticks
             self._hold(min(sample_needed, self._newest_tick + self.hold_ticks_max) + 1)
@@ -269,7 +272,8 @@ class BodyView:
 
     def backfill(self, sent_tick: int) -> tuple[int, BodySample] | None:
         """Return a newly complete sample that the one of `sent_tick` has overtaken, if any."""
-        older = [tick for tick in sorted(self._just_completed)[-2:] if tick < sent_tick]
+        newest = sorted(self._just_completed)[-2:]
+        older = [tick for tick in newest if tick < sent_tick and tick in self._complete]
         return (older[-1], self._complete[older[-1]]) if older else None
 
     def for_above(self) -> tuple[int, AngleAndRate]:

@@ -70,9 +70,11 @@ def vectors(name: str = "") -> list[dict[str, Any]]:
 
 def message(vector: dict[str, Any]) -> Any:
     values = dict(vector["values"])
-    for field in ("scenario_digest", "command"):
+    for field in ("scenario_digest", "command", "copies"):
         if field in values:
             values[field] = bytes.fromhex(values[field])
+    if "payload" in values:
+        values["payload"] = tuple(values["payload"])
     if "readings" in values:
         values["readings"] = Readings(*values["readings"])
     if "neighbours" in values:
