@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 from protocol.counts import counted
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import Admission, EnergyLoss, Event, FreshTorque, StaleTorque, Tipping
+from protocol.robot.link_traces import LinkTraces
 
 BURST_LINES = 30
 LINES_PER_S = 10.0
@@ -17,7 +18,14 @@ RESERVED_LINES = 15
 class EventLog:
     """Prints events within a rate limit, and counts the others. The caller supplies the time."""
 
-    def __init__(self, formatter: EventFormatter, write: Callable[[str], None]) -> None:
+    def __init__(
+        self,
+        formatter: EventFormatter,
+        write: Callable[[str], None],
+        traces: LinkTraces | None = None,
+    ) -> None:
+        """The steps of `traces` are neither printed nor counted."""
+        self._traces = traces
         self._formatter = formatter
         self._write = write
         self._allowance = float(BURST_LINES)
@@ -40,6 +48,8 @@ class EventLog:
         seen = self._seen if tick == self._tick else 0
         self._tick, self._seen = tick, len(events)
         for event in events[seen:]:
+            if self._traces and self._traces.is_step(tick, event):
+                continue
             is_initial_board = tick < 0 and isinstance(event, Admission)
             reserved = RESERVED_LINES if isinstance(event, Recurring) else 0
             if not is_initial_board and self._may_print(tick, now_s, reserved):

@@ -32,6 +32,7 @@ from plant_server.spool.spool import SpoolWriter
 from protocol.process.miss_causes import rates_of
 from protocol.process.stop_signals import StoppedError
 from protocol.robot.event_text import EventFormatter
+from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import Scenario
 from protocol.wire.wire_features import required_features
 
@@ -173,7 +174,9 @@ def assemble(
     console = Console(sys.stdout if options.progress else None, by_hand=options.by_hand)
     start_command = None if console.launches else options.start_command
     plugs = Plugs(scenario.joints, start_command, options.plug_within_s)
-    event_log = EventLog(EventFormatter.from_scenario(scenario), console.write)
+    event_log = EventLog(
+        EventFormatter.from_scenario(scenario), console.write, LinkTraces(scenario)
+    )
     parts = console, recorder, plugs, event_log, options.from_launcher
     pace = options.pace or scenario.run.pace
     if config.cadence is None:

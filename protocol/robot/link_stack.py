@@ -4,6 +4,7 @@ Rule 1: for each parameter of each directed link, the latest fault that is still
         A permanent change is such a fault too, and so are a scenario's initial values.
 Rule 2: a heal clears all of these.
 Rule 3: a protected fault is a lower bound. No other fault makes it milder, and no heal clears it.
+Rule 4: so are the current delay and loss of a trace.
 
 The stack turns each action into the plain commands that give the links their new values. Only these
 are executed and recorded, so boards, replay and analysis need no stack.
@@ -15,6 +16,7 @@ from typing import Annotated, NamedTuple
 
 from msgspec import Meta, Struct
 
+from protocol.robot.added_keys import ADDED
 from protocol.robot.events import (
     PERFECT,
     Command,
@@ -44,15 +46,24 @@ class FaultEnd(LinkChange, frozen=True, tag="end"):
     number: int
 
 
-LinkAction = LinkChange | LinkRepair | FaultStart | FaultEnd
+class TraceStep(LinkChange, frozen=True, tag="trace"):
+    """The next delay and loss of a measured link."""
+
+    due_tick: int
+    """Its tick in the trace. It is scheduled later if another event needs that tick."""
+
+
+LinkAction = LinkChange | LinkRepair | FaultStart | FaultEnd | TraceStep
 
 
 class LinkSchedule(Struct, frozen=True, forbid_unknown_fields=True):
     """The actions from which a scenario's link faults and link events were derived."""
 
-    initial: tuple[LinkChange | FaultStart, ...] = ()
+    initial: tuple[LinkChange | FaultStart | TraceStep, ...] = ()
     events: tuple[tuple[Annotated[int, Meta(ge=0)], LinkAction], ...] = ()
     """Each action with its tick, in order."""
+    notes: Annotated[tuple[str, ...], ADDED] = ()
+    """The delays that were rounded, and the part of each trace that the run uses."""
 
 
 def timed_fault(
@@ -76,6 +87,7 @@ class LinkStack:
         self._plain: dict[tuple[Pair, str], OrderedDict[int, float]] = {}
         """By link and parameter, the value of each unprotected fault's number, the oldest first."""
         self._protected: dict[tuple[Pair, str], list[_Layer]] = {}
+        self._traced: Values = {}
         self._latest_number = PERMANENT
         for change in initial:
             self._add(change)
@@ -127,6 +139,9 @@ class LinkStack:
 
     def _add(self, change: LinkChange) -> None:
         pairs, number, protected = change.pairs or self._pairs, PERMANENT, False
+        if isinstance(change, TraceStep):
+            self._traced.update(dict.fromkeys(pairs, change.changes))
+            return
         if isinstance(change, FaultStart):
             number, protected = change.number, change.protected
         if number == PERMANENT and not protected:  # The earlier faults can never apply again.
@@ -157,6 +172,8 @@ class LinkStack:
         plain = self._plain.get((pair, name))
         latest = [next(reversed(plain.values()))] if plain else []
         values = [*latest, *(layer.value for layer in self._protected.get((pair, name), ()))]
+        if name in self._traced.get(pair, ()):
+            values.append(self._traced[pair][name])
         most_severe = min if name == "burst_end" else max
         return most_severe(values, default=getattr(PERFECT, name))
 

@@ -17,6 +17,7 @@ from decmesh.studies.consensus import network, run
 from decmesh.studies.consensus.arc_file import GraphFileOptions
 from decmesh.studies.consensus.journal import EPOCH_BATCHES
 from decmesh.studies.consensus.request import FAMILIES, ConsensusRequest, case_notes, cases_of
+from decmesh.studies.consensus.variants import delay_notes
 from decmesh.tabular.csv_file import write_csv_records
 from protocol.process.stop_signals import StoppedError
 
@@ -106,7 +107,7 @@ def _measure(
         with writing(sweep.folder):
             write_csv_records(table, sweep.folder / run.CSV)
     failures = dict.fromkeys(result.failure for result in results if result.failure)
-    notes += [*case_notes(cases), *list(failures)[:1]]
+    notes += [*delay_notes(request.delay, request.tick), *case_notes(cases), *list(failures)[:1]]
     return table
 
 

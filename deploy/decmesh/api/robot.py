@@ -13,7 +13,7 @@ from decmesh.api.assigned import ScriptParts, assigned_facts
 from decmesh.api.collapse_watch import CollapseWatch
 from decmesh.api.in_process_run import InProcessRun
 from decmesh.api.result import Result
-from decmesh.api.scenario import Changes, EditableScenario, resolve
+from decmesh.api.scenario import Changes, EditableScenario, resolve, warn_at_call
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.native.block import Block, Detail
 from decmesh.launch.native.loop import NativeLoop
@@ -23,7 +23,7 @@ from decmesh.recording.trajectory import block_columns, block_trajectory
 from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.messages.validation_errors import error_lines
-from decmesh.scenario.schema.event_tables import AnyEvent, EventContext, commands
+from decmesh.scenario.schema.event_tables import AnyEvent, EventContext, commands, rounded_delays
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.tabular.columns import Floats
 from module_agent.assembly import build_board
@@ -312,6 +312,8 @@ class Robot:
             raise EventError("; ".join(error_lines(error, AnyEvent))) from None
         except ResolutionError as error:
             raise EventError(str(error)) from error
+        for note in rounded_delays(event_table, self._event_context.tick_ms):
+            warn_at_call(note)
 
     def _check_start(self, at_s: float) -> None:
         """Raise `EventError` if a run that has time left would end within `at_s` from now."""

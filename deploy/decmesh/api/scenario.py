@@ -221,18 +221,18 @@ def with_seed(changes: Changes | None, seed: int | None) -> dict[str, Any]:
     if seed is None:
         return given
     if (replaced := given.get("run.seed", seed)) != seed:
-        _warn_at_call(f"seed={seed} applies, and overrides run.seed={replaced} in `set`")
+        warn_at_call(f"seed={seed} applies, and overrides run.seed={replaced} in `set`")
     return given | {"run.seed": seed}
 
 
 def _warn_about_stimuli(scenario: Scenario) -> Scenario:
     """Issue the notes on stimulus files as warnings; return the scenario."""
     for note in stimulus_notes(scenario):
-        _warn_at_call(note)
+        warn_at_call(note)
     return scenario
 
 
-def _warn_at_call(note: str) -> None:
+def warn_at_call(note: str) -> None:
     """Issue a warning at the user's call."""
     files = (Path(frame.f_code.co_filename) for frame, _ in walk_stack(currentframe()))
     package_files = takewhile(lambda file: file.parent == Path(__file__).parent, files)

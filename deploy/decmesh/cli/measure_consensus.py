@@ -115,7 +115,7 @@ BusOption = Annotated[
     ),
 ]
 DelayOption = Annotated[
-    str, typer.Option(metavar="TIME,…", help="Link delays in whole ticks, e.g. 0,2ms.")
+    str, typer.Option(metavar="TIME,…", help="Link delays, rounded up to ticks, e.g. 0,2ms.")
 ]
 TickOption = Annotated[str, typer.Option(metavar="TIME", help="Duration of a tick.")]
 FrameOption = Annotated[
@@ -167,6 +167,7 @@ def consensus(
     """
     from decmesh.studies.consensus.arc_file import GraphFileOptions
     from decmesh.studies.consensus.request import ConsensusRequest, cases_of
+    from decmesh.studies.consensus.variants import delay_notes
 
     graph_files: list[GraphInterpretation] = []
     request = ConsensusRequest(
@@ -181,6 +182,8 @@ def consensus(
         cases = cases_of(request, processes=processes, on_cluster=bool(scheduler))
     except ValueError as error:
         raise typer.BadParameter(str(error)) from error
+    for note in delay_notes(delay, tick):
+        log(note)
     _measure(
         cases, graph_files, out_folder, scheduler, workers, processes=processes, as_json=as_json
     )

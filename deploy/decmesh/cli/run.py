@@ -14,12 +14,14 @@ from decmesh.cli.options.requirements import JunitOption, RequireOption, require
 from decmesh.cli.options.run_shortcuts import (
     DelayOption,
     DurationOption,
+    LinkTraceOption,
     LossOption,
     check_rate_settings,
     load_with_shortcuts,
     note_overridden_pace,
     parse_shortcuts,
     seed_settings,
+    trace_settings,
 )
 from decmesh.cli.options.strict import AllowOption, GateOptions, StrictOption
 from decmesh.cli.recorded_run import RunOutcome, StopCommandError, run_and_record
@@ -135,6 +137,7 @@ def run(
     duration: DurationOption = None,
     loss: LossOption = None,
     delay: DelayOption = None,
+    link_trace: LinkTraceOption = None,
     twin: TwinOption = False,
     seed: SeedOption = None,
     settings: SetOption = None,
@@ -166,7 +169,9 @@ def run(
     Example: decmesh run paper --duration 2 --loss 20% --out short
     """
     source, shortcuts = named_scenario(scenario), parse_shortcuts(duration, loss, delay)
-    overrides = _overrides(settings or [], seed, realtime=realtime)
+    overrides = _overrides(
+        [*trace_settings(link_trace), *(settings or [])], seed, realtime=realtime
+    )
     load = partial(_load, rate_hz=rate, twin=twin)
     is_test = bool(strict or require or junit)
     loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)

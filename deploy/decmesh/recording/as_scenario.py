@@ -18,6 +18,7 @@ from decmesh.failure import FailedError
 from decmesh.recording.arrays import Recording
 from decmesh.recording.continuation import queued_at_end
 from decmesh.recording.reading import read_recording
+from decmesh.recording.recorded_events import recorded_tables
 from decmesh.recording.replay.custom import named_controllers, shipped_files
 from decmesh.recording.schedule import Timed, schedule_of
 from decmesh.recording.trajectory import Simulation
@@ -32,6 +33,7 @@ from plant_server.session.record import COMPLETE, NATURAL_ENDINGS
 from protocol.process.exit_codes import ExitCode
 from protocol.process.streams import one_line
 from protocol.robot.event_text import EventFormatter
+from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import Scenario, ScenarioError
 
 COMMENT_COLUMNS = 98
@@ -72,9 +74,13 @@ def saved_scenario(path: Path) -> SavedScenario:
     tables, formatter = scenario_tables(scenario), EventFormatter.from_scenario(scenario)
     if any(named.sha256 in shipped_files() for named in named_controllers(scenario)):
         tables = {EXTENDS: "paper"} | tables  # The built-in controllers are in its folder.
+    commands = [*schedule.commands, *_late_ends(recording)]
+    if LinkTraces(scenario).steps:  # A trace stays one table, with its rows.
+        written = recorded_tables(recording, scenario.run.ticks)
+        tables, commands = tables | {key: each for key, each in written.items() if each}, []
     specification = {ALLOW: list(scenario.rig.allow), TOLERATE: scenario.rig.tolerate}
     body = toml(tables | {key: value for key, value in specification.items() if value})
-    for table, command in event_tables([*schedule.commands, *_late_ends(recording)], scenario):
+    for table, command in event_tables(commands, scenario):
         if round(table["at_s"] / run.tick_s) >= scenario.run.ticks:
             continue  # An end that no duration can express.
         comment = _comment(formatter.event(command)) if table["do"] == "command" else ""

@@ -25,12 +25,15 @@ from protocol.robot.biped import LEGS, SIDES
 from protocol.robot.events import (
     Event,
     FrameWaived,
+    LinkChange,
     LinkCommand,
     Push,
     Sides,
     Tipping,
     boards_of,
 )
+from protocol.robot.link_stack import LinkSchedule
+from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import LinkFaults, Scenario, ScenarioEvent
 
 CONTIGUOUS = ("state", "epoch", "round")
@@ -73,8 +76,24 @@ def leg_scenario(scenario: Scenario, leg: int) -> Scenario:
         ),
         events=tuple(ScenarioEvent(tick, command) for tick, command in commands if command),  # type: ignore[arg-type]
         rig=structs.replace(
-            scenario.rig, addresses=addresses, requirements=(), link_schedule=None, late_plugs=()
+            scenario.rig,
+            addresses=addresses,
+            requirements=(),
+            link_schedule=_leg_schedule(scenario, boards),
+            late_plugs=(),
         ),
+    )
+
+
+def _leg_schedule(scenario: Scenario, boards: range) -> LinkSchedule | None:
+    """Return a leg's link actions if the analysis needs them to recognise a trace."""
+    if (schedule := scenario.rig.link_schedule) is None or not LinkTraces(scenario).steps:
+        return None
+    initial = (_leg_event(action, boards) for action in schedule.initial)
+    events = ((tick, _leg_event(action, boards)) for tick, action in schedule.events)
+    return LinkSchedule(
+        tuple(action for action in initial if isinstance(action, LinkChange)),
+        tuple((tick, action) for tick, action in events if isinstance(action, LinkCommand)),
     )
 
 

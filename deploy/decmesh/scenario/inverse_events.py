@@ -15,7 +15,7 @@ from pydantic import TypeAdapter
 from decmesh.scenario.inverse_tables import fault_keys, link_keys, module_table
 from decmesh.scenario.load import event_context_of
 from decmesh.scenario.pushes import force_and_direction
-from decmesh.scenario.schema.event_tables import AnyEvent, EventContext, commands
+from decmesh.scenario.schema.event_tables import AnyEvent, EventContext, commands, directed_pairs
 from decmesh.scenario.schema.fault_amount import amount_of
 from decmesh.scenario.schema.units import Table, duration, in_degrees, in_ms
 from plant_server.session.link_actions import initial_link_changes
@@ -42,6 +42,13 @@ def normalised(command: Command, scenario: Scenario) -> Command:
     return replace(
         command, pairs=tuple(sorted({*(command.pairs or all_pairs(scenario.adjacency))}))
     )
+
+
+def pairs_of(table: Table, scenario: Scenario) -> set[tuple[int, int]]:
+    """Return the directed links that a table names."""
+    link, one_way = table.get("link", "all"), table.get("one_way", False)
+    pairs = directed_pairs(link, scenario.joints, scenario.adjacency, one_way=one_way)
+    return set(pairs or all_pairs(scenario.adjacency))
 
 
 def event_tables(

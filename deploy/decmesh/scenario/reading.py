@@ -18,6 +18,7 @@ from decmesh.scenario.settings import (
     in_applicable_order,
     protocol_key,
 )
+from decmesh.scenario.traces.files import with_trace_paths
 from decmesh.scenario.user_code.programs import resolve_here
 from decmesh.scenario.user_code.step_firmware import resolve_firmware_paths
 from protocol.process.text_file import TextFileError, read_text
@@ -101,6 +102,7 @@ def _read(
     resolve_here(tree, path.parent)
     resolve_keys_folder(tree, path.parent)
     resolve_firmware_paths(tree, path.parent)
+    tree = with_trace_paths(tree, path.parent.resolve().joinpath)
     base_name, election = tree.get("extends"), tree.get("election")
     if isinstance(election, str):
         tree["election"] = {protocol_key(election): election}

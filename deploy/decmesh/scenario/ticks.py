@@ -1,5 +1,8 @@
 """Conversion of decimal times to whole ticks."""
 
+from collections.abc import Iterator
+from math import ceil
+
 WHOLE_TOLERANCE = 1e-9
 """Relative tolerance for a whole number of ticks; it absorbs decimal rounding errors."""
 
@@ -22,3 +25,18 @@ def require_whole_ticks(duration_ms: float, tick_ms: float, key: str) -> int:
             f"{key}: {duration_ms:g} ms is not a whole number of ticks of {tick_ms:g} ms"
         )
     return ticks
+
+
+def ticks_up(delay_ms: float, tick_ms: float) -> int:
+    """Return a link's delay in ticks. A frame that misses a tick waits for the next."""
+    ticks = whole_ticks(delay_ms, tick_ms)
+    return ceil(delay_ms / tick_ms) if ticks is None else ticks
+
+
+def rounding_notes(name: str, delay_ms: float, tick_ms: float) -> Iterator[str]:
+    """Yield a note if `ticks_up` changes a delay or jitter."""
+    if whole_ticks(delay_ms, tick_ms) is None:
+        yield (
+            f"a {name} of {delay_ms:.10g} ms is rounded up to"
+            f" {ticks_up(delay_ms, tick_ms) * tick_ms:g} ms, a whole number of ticks"
+        )

@@ -10,6 +10,7 @@ from typing import Any
 
 from decmesh.scenario.formats import CURRENT_FORMAT
 from decmesh.scenario.reading import SCENARIOS, extended, tree_of
+from decmesh.scenario.traces.files import with_trace_paths
 
 EXTENDS = "extends"
 REGISTERS_PATH = "board.mcu.registers."
@@ -26,12 +27,16 @@ def scenario_text(tables: Mapping[str, Any], base: Path | None, folder: Path) ->
     version = {"format": tables.get("format", CURRENT_FORMAT)}
     complete = version | _without_extends(tables)
     if base is None:
-        return toml(complete)
+        return _toml_in(folder, complete)
     base_tables = _without_extends(tree_of(str(base)))
     changed = version | differences(complete, base_tables)
     if extended(base_tables, changed) != complete:  # An extending file cannot remove a key.
-        return toml(complete)
-    return toml({EXTENDS: _extends_value(base, folder), **changed})
+        return _toml_in(folder, complete)
+    return _toml_in(folder, {EXTENDS: _extends_value(base, folder), **changed})
+
+
+def _toml_in(folder: Path, tables: dict[str, Any]) -> str:
+    return toml(with_trace_paths(tables, lambda path: os.path.relpath(path, folder.resolve())))
 
 
 def differences(tables: Mapping[str, Any], base: Mapping[str, Any]) -> dict[str, Any]:

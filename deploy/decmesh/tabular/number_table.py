@@ -66,7 +66,7 @@ class NumberTable:
             for column in columns:
                 text = texts[column][row]
                 if not (_NUMBER.fullmatch(text) and isfinite(float(text.replace(",", ".")))):
-                    raise self._error(row, column, "is not a finite number; correct the cell")
+                    raise self.error(row, column, "is not a finite number; correct the cell")
         self._check_decimal_mark(texts)
         return [[float(text.replace(",", ".")) for text in texts[column]] for column in columns]
 
@@ -82,14 +82,15 @@ class NumberTable:
         for column, cells in texts.items():
             for row, text in enumerate(cells):
                 if _AMBIGUOUS.fullmatch(text) and certain != {text[-4]}:
-                    raise self._error(
+                    raise self.error(
                         row,
                         column,
                         f"is ambiguous; write {text[:-4]}{text[-3:]} or {text}0, and use one"
                         " decimal mark throughout",
                     )
 
-    def _error(self, row: int, column: int, problem: str) -> TableError:
+    def error(self, row: int, column: int, problem: str) -> TableError:
+        """Return an error that names a cell and its content."""
         cell = self.rows[row].cell(column)
         shown = repr(cell[:40]) if cell else "the empty cell"
         return TableError(f"{self.place(row, column)}: {shown} {problem}")
@@ -100,10 +101,13 @@ def is_number(cell: str) -> bool:
     return _NUMBER.fullmatch(_plain(cell)) is not None
 
 
-def parse_named_table(text: str, keys: Container[str], rows_max: int) -> NumberTable | None:
+def parse_named_table(
+    text: str, keys: Container[str], rows_max: int, *, has_gaps: bool = False
+) -> NumberTable | None:
     """Parse a table whose header has one of the `column_key`s; None if there is no such header.
 
-    The header may be a comment, as numpy writes it. Raises `TableError`.
+    The header may be a comment, as numpy writes it. If the table `has_gaps`, a row may end with
+    empty cells. Raises `TableError`.
     """
     lines = lines_of(text, rows_max)
     header = _find_header(lines, keys)
@@ -115,7 +119,7 @@ def parse_named_table(text: str, keys: Container[str], rows_max: int) -> NumberT
     if first and lines[index].is_comment and len(cells_of(first, delimiter)) == 1:
         fitting = (other for other in DELIMITERS if len(cells_of(first, other)) == len(names))
         delimiter = next(fitting, delimiter)
-    return _table(names, _rows(body, delimiter, rows_max), delimiter)
+    return _table(names, _rows(body, delimiter, rows_max), delimiter, has_gaps=has_gaps)
 
 
 def _names(line: TextLine, delimiter: str) -> list[str]:
@@ -195,7 +199,9 @@ def _rows(lines: Sequence[TextLine], delimiter: str, rows_max: int) -> list[Tabl
     return rows
 
 
-def _table(names: list[str], rows: list[TableRow], delimiter: str) -> NumberTable:
+def _table(
+    names: list[str], rows: list[TableRow], delimiter: str, *, has_gaps: bool = False
+) -> NumberTable:
     """Reject rows whose cells may have shifted into other columns."""
     longer = delimiter != "," and all(len(row.cells) == len(names) + 1 for row in rows)
     if longer and _is_counter([row.cells[0] for row in rows]) and rows[0].cells[0] == "1":
@@ -203,7 +209,7 @@ def _table(names: list[str], rows: list[TableRow], delimiter: str) -> NumberTabl
     table = NumberTable(names, rows, delimiter)
     width = len(names)
     shortest = min((len(row.cells) for row in rows), default=width)
-    optional = range(shortest, width) if delimiter != SPACES else range(0)
+    optional = range(shortest, width) if delimiter != SPACES and not has_gaps else range(0)
     needed = next((c + 1 for c in reversed(optional) if table.has_numbers(c)), optional.start)
     for line, cells in rows:
         if len(cells) > width:

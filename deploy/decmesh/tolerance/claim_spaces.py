@@ -22,7 +22,10 @@ from random import Random
 from typing import cast
 
 from decmesh.metrics.injected.motor_faults import default_limit_nm, limit_key
+from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
+from decmesh.scenario.ticks import ticks_up
 from decmesh.tolerance.claims import Claim, invalid_claim
+from decmesh.tolerance.fault_tables import shortens_bursts
 from decmesh.tolerance.faults import (
     ALL_LINKS,
     FLAP_PERIODS_S,
@@ -202,6 +205,8 @@ def claim_space(claim: Claim, subject: Subject) -> ClaimSpace:
     targets = _targets(claim.kind, scenario)
     if not targets:
         raise invalid_claim(claim.text, "this robot has no part with such faults; remove the claim")
+    if claim.kind == "bursts" and shortens_bursts(scenario):
+        raise invalid_claim(claim.text, f"{SHORTER_BURSTS}; test this claim without the trace")
     if claim.kind == "motor-weak":
         _require_torque_limits(claim, scenario)
     if claim.unit in ("duration", "time"):
@@ -224,6 +229,8 @@ def _require_torque_limits(claim: Claim, scenario: Scenario) -> None:
 
 def _limit_ticks(claim: Claim, tick_s: float) -> int:
     ticks = floor(round(claim.limit / tick_s, 6))
+    if claim.unit == "time":
+        ticks = ticks_up(1e3 * claim.limit, 1e3 * tick_s)
     fewest = _flap_periods(tick_s)[0] + 1 if claim.kind == "flap" else 1
     if ticks < fewest:
         shortest = f"{seconds(1e3 * fewest, tick_s):g}ms"

@@ -3,11 +3,14 @@
 Link, sensor and motor faults are protected, so no `heal` or `ok` of the scenario can end them.
 """
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any, assert_never, cast
 
 from decmesh.scenario.schema.fault_amount import amount_of
 from decmesh.tolerance.faults import ALL_LINKS, BURST_S, Fault, Impairment, Plan, seconds
+from protocol.robot.link_traces import LinkTraces
+from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import SHIFTS, FaultKind, SensorName
 
 Table = dict[str, Any]
@@ -42,6 +45,14 @@ def _parameters(impairment: Impairment, tick_s: float) -> Table:
     end = min(tick_s / BURST_S, 1.0, (1.0 - level) / level)
     start = end * level / (1.0 - level) if end else 1.0
     return {"burst_start": _rounded(start), "burst_end": _rounded(end), "burst_loss": 1.0}
+
+
+def shortens_bursts(scenario: Scenario) -> bool:
+    """Return whether the changes of a trace would end more than one burst in ten."""
+    changes = Counter(step.pairs for step in LinkTraces(scenario).steps if step.due_tick)
+    return (
+        10 * BURST_S * max(changes.values(), default=0) > scenario.run.ticks * scenario.run.tick_s
+    )
 
 
 def _rounded(value: float) -> float:

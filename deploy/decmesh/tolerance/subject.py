@@ -22,6 +22,7 @@ from decmesh.tolerance.fault_tables import event_tables, link_tables
 from decmesh.tolerance.faults import Fault, Length, Plan, seconds
 from decmesh.tolerance.start_times import EARLY_S, StartTimes
 from protocol.robot.events import MotorFault, Plug, Unplug
+from protocol.robot.link_traces import written_events
 from protocol.robot.modules import Attach
 from protocol.robot.scenario import Scenario
 
@@ -43,7 +44,7 @@ class Subject:
         self._tail_ticks = ceil(TAIL_S / self.tick_s)
         self.extends = True
         """Whether runs may be longer than the scenario, which needs a body that stands so long."""
-        self._event_ticks = [event.tick for event in self.scenario.events]
+        self._event_ticks = [event.tick for event in written_events(self.scenario)]
         self.busy_ticks = frozenset(_execution_ticks(self._event_ticks))
         """The ticks in which the plant executes the scenario's own commands."""
 

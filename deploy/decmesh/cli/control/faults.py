@@ -9,12 +9,12 @@ import typer
 from rich.table import Table
 
 from decmesh.cli.options.quantities import parse_share, parse_time
-from decmesh.cli.terminal import JsonOption, out, print_json, print_reply
+from decmesh.cli.terminal import PAGE_OUTPUT, JsonOption, log, out, print_json, print_reply
 from decmesh.failure import FailedError
 from decmesh.launch.status import render_status
 from decmesh.scenario.pushes import directed_push
 from decmesh.scenario.schema.fault_amount import WEAK_SHARE, Amount, amount_of
-from decmesh.scenario.ticks import ResolutionError, whole_ticks
+from decmesh.scenario.ticks import ResolutionError, rounding_notes, ticks_up
 from protocol.process.exit_codes import ExitCode
 from protocol.process.shares import fraction
 from protocol.robot import events
@@ -184,10 +184,13 @@ def delay(
         from decmesh.launch.control_client import link_pairs
 
         pairs, tick_ms = link_pairs(link, status, one_way=one_way), 1e3 * status.tick_s
-        ticks = whole_ticks(1e3 * delay_s, tick_ms)
-        if ticks is None or not 0 <= ticks <= DELAY_TICKS_MAX:
-            limit = f"{DELAY_TICKS_MAX * tick_ms:g} ms, in whole ticks of {tick_ms:g} ms"
-            raise typer.BadParameter(f"delay {time!r} must be 0 to {limit}")
+        ticks = ticks_up(1e3 * delay_s, tick_ms)
+        if delay_s < 0.0 or ticks > DELAY_TICKS_MAX:
+            raise typer.BadParameter(
+                f"delay {time!r} must be 0 to {DELAY_TICKS_MAX * tick_ms:g} ms"
+            )
+        for note in rounding_notes("delay", 1e3 * delay_s, tick_ms):
+            (log if PAGE_OUTPUT.get() is None else print_reply)(note)
         return events.LinkChange(pairs, {"delay_ticks": float(ticks)})
 
     send_command(command, rig, duration, as_json=as_json)

@@ -1,4 +1,4 @@
-"""The options that abbreviate a `--set`: `--duration`, `--loss`, `--delay` and `--seed`."""
+"""The options that abbreviate a `--set`, such as `--duration`, `--loss` and `--seed`."""
 
 import math
 import re
@@ -13,8 +13,10 @@ from decmesh.cli.options.quantities import parse_share
 from decmesh.cli.terminal import log
 from decmesh.scenario.messages.link_overrides import link_override_notes, override_times
 from decmesh.scenario.option_setting import OptionSetting
+from decmesh.scenario.ticks import ticks_up
 from protocol.process.durations import exact_seconds
 from protocol.process.scenario_loader import is_resolved
+from protocol.robot.link_traces import written_events
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 
@@ -26,6 +28,12 @@ LossOption = Annotated[
 ]
 DelayOption = Annotated[
     str | None, typer.Option(metavar="TIME", help="Frame delay on all links, e.g. 5ms.")
+]
+LinkTraceOption = Annotated[
+    str | None,
+    typer.Option(
+        metavar="FILE", help="Replay a ping log or CSV file of delay and loss on all links."
+    ),
 ]
 LINK_PARAMETERS = {"--loss": "loss", "--delay": "delay_ticks"}
 TEST_FIX = "omit the option, or change the scenario's file"
@@ -97,6 +105,15 @@ def seed_settings(seed: int | None) -> list[str]:
     return [] if seed is None else [OptionSetting.of(f"--seed {seed}", f"run.seed={seed}")]
 
 
+def trace_settings(file: str | None) -> list[str]:
+    """Return the setting that `--link-trace` abbreviates, if it was given."""
+    if file is None:
+        return []
+    from decmesh.scenario.writing import inline
+
+    return [OptionSetting.of(f"--link-trace {file}", f"link.trace={inline(file)}")]
+
+
 def note_overridden(settings: Sequence[str]) -> None:
     """Print a note for each `--set` that a later option, such as `--seed`, contradicts."""
     from decmesh.scenario.settings import apply_setting, value_at, value_of
@@ -162,6 +179,9 @@ def _without_links(
     for flag, text, _, value in shortcuts:
         if flag in LINK_PARAMETERS and value > 0.0:
             raise typer.BadParameter(f"{flag} {text} {problem}; omit the option")
+    for option in settings:
+        if isinstance(option, OptionSetting) and option.key == "link.trace":
+            raise typer.BadParameter(f"{option.typed} {problem}; omit the option")
     yield from (f"--set {text} {problem}" for text in settings if re.match(r"\s*link\.", text))
 
 
@@ -170,7 +190,7 @@ def _duration_notes(
 ) -> Iterator[str]:
     """Yield a note if `--duration` takes time from the scenario's events to show their effect."""
     for flag, text, _, seconds in shortcuts:
-        if flag == "--duration" and scenario.events:
+        if flag == "--duration" and written_events(scenario):
             from decmesh.scenario.reading import read_scenario
             from decmesh.scenario.schema.tables import RunTable
 
@@ -212,7 +232,8 @@ def _replaced_notes(
             continue
         unit = 1e3 * scenario.run.tick_s if flag == "--delay" else 1.0
         actual = [unit * getattr(link, LINK_PARAMETERS[flag]) for link in links]
-        is_replaced = actual and not any(math.isclose(each, value) for each in actual)
+        applied = unit * ticks_up(value, unit) if flag == "--delay" else value
+        is_replaced = actual and not any(math.isclose(each, applied) for each in actual)
         if is_replaced and (not only_milder or min(actual) < value):
             yield f"{flag} {text} has no effect, because --set overrides it on every link"
 

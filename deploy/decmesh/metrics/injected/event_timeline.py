@@ -15,6 +15,7 @@ from decmesh.metrics.injected.history import fault_history
 from decmesh.metrics.injected.motor_faults import motor_intervals
 from decmesh.recording.time_range import EXCERPT
 from decmesh.recording.trajectory import Trajectory
+from decmesh.scenario.messages.link_notes import link_notes
 from decmesh.tabular.column_statistics import (
     matching_spans,
 )
@@ -46,6 +47,7 @@ from protocol.robot.events import (
     Tilt,
     Wrench,
 )
+from protocol.robot.link_traces import TRACE
 from protocol.robot.modules import PLACEHOLDER
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL
@@ -178,17 +180,20 @@ def _in_range(trajectory: Trajectory, tick: int) -> bool:
 
 
 def event_entries(trajectory: Trajectory) -> list[EventEntry]:
-    """Describe every event except the admissions before tick 0.
+    """Describe every event except the admissions before tick 0 and the steps of traces.
 
     The list starts with the initial faults, and ends with the termination reason if the run did not
     complete.
     """
     formatter = EventFormatter.from_scenario(trajectory.scenario)
-    entries = [EventEntry(0, text) for text in formatter.initial_faults()]
+    traces = fault_history(trajectory).links.traces
+    texts = *formatter.initial_faults(), *link_notes(trajectory.scenario)
+    entries = [EventEntry(0, text) for text in texts]
     entries += [
         EventEntry(tick, formatter.event(event), isinstance(event, ProblemEvent))
         for tick, event in trajectory.events
         if _in_range(trajectory, tick) and (tick >= 0 or not isinstance(event, Admission))
+        if not traces.is_step(tick, event)
     ]
     if trajectory.ending not in (COMPLETE, EXCERPT):
         text = f"the run ended: {trajectory.ending}"
@@ -197,7 +202,17 @@ def event_entries(trajectory: Trajectory) -> list[EventEntry]:
 
 
 def _link_spans(trajectory: Trajectory, select: LinkFilter = lambda link: link) -> Iterator[Span]:
-    return (fault.span for fault in faulty_links(trajectory, select))
+    """Yield the spans of link faults. A trace has one span from each outage to the next."""
+    traces, spans = fault_history(trajectory).links.traces, list[Span]()
+    for span, pairs, link in faulty_links(trajectory, select):
+        if not (link.loss < 1.0 and traces.pairs.issuperset(pairs) and traces.is_measured(link)):
+            spans.append(span)
+            continue
+        last = spans[-1] if spans else span
+        continues = (last.lane, last.label, last.end_tick) == (span.lane, TRACE, span.first_tick)
+        first_tick = (spans.pop() if continues else span).first_tick
+        spans.append(span._replace(first_tick=first_tick, label=TRACE))
+    yield from spans
 
 
 def faulty_links(trajectory: Trajectory, select: LinkFilter) -> Iterator[LinkSpan]:

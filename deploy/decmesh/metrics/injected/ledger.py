@@ -204,7 +204,10 @@ class Ledger:
             is_open = not fault.applied and fault.requested.end_tick >= run.end_tick
             return fault._replace(without_effect=None) if is_open else fault
         # Constant loss or delay describes the network, and is not a test of the body.
-        is_condition = fault.kind is FaultKind.LINK and fault.requested == (0, NEVER)
+        is_condition = fault.kind is FaultKind.LINK and (
+            fault.requested == (0, NEVER)
+            or (fault.requested.first_tick == 0 and bool(self._history.links.traces.steps))
+        )
         if not fault.applied or fault.without_effect or is_condition or run.start_tick:
             return fault
         tick = fault.applied.end_tick

@@ -3,6 +3,7 @@
 Rule 1: a command starts a fault if it moves a parameter further from that of a perfect link.
 Rule 2: the fault ends when that parameter becomes milder. A remainder belongs to the oldest fault.
 Rule 3: a command is a heal if it makes some link better and none worse.
+Rule 4: a trace describes the network. Its steps are neither requested faults nor heals.
 """
 
 from collections import defaultdict
@@ -19,6 +20,7 @@ from protocol.robot.events import (
     LinkParameters,
     parameters_after,
 )
+from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 
@@ -58,6 +60,7 @@ class LinkHistory:
     def __init__(self, scenario: Scenario) -> None:
         self.faults: list[LinkFault] = []
         self.heals: list[Heal] = []
+        self.traces = LinkTraces(scenario)
         self._steps = {pair: [(0, PERFECT)] for pair in all_pairs(scenario.adjacency)}
         self._open = defaultdict[tuple[Pair, str], list[tuple[float, LinkFault]]](list)
         """The lasting faults of each parameter, by ascending distance from its perfect value."""
@@ -101,6 +104,8 @@ class LinkHistory:
                     self._open[key].append((distance, started[aspect]))
             if after.burst_loss < before.burst_loss:  # Its default is its worst value.
                 reduced.update(fault for _, fault in self._open[pair, "burst_start"][-1:])
+        if self.traces.is_step(tick, command):
+            return
         self.faults += started.values()
         if is_better and not is_worse:
             self.heals.append(Heal(tick, command, reduced))

@@ -24,6 +24,7 @@ from protocol.robot.events import (
     SensorFault,
     Unplug,
 )
+from protocol.robot.link_traces import LinkTraces, written_events
 from protocol.robot.modules import Attach, ModuleRejection
 from protocol.robot.scenario import Scenario, ScenarioEvent
 
@@ -95,7 +96,7 @@ def unfinished_fault_notes(scenario: Scenario) -> Iterator[str]:
     ticks = scenario.run.ticks
     ends = [
         event
-        for event in scenario.events
+        for event in written_events(scenario)
         if event.tick > ticks and isinstance(event.command, LinkChange)
     ]
     if ends:
@@ -134,9 +135,9 @@ def _matched(
     for position, (tick, event) in enumerate(timeline):
         if (queue := queues.get(_target(event))) and queue[0][1].tick <= tick:
             executed[position] = queue.popleft()[1]
-    return executed, [
-        event for _, event in sorted(entry for rest in queues.values() for entry in rest)
-    ]
+    pending = [event for _, event in sorted(entry for rest in queues.values() for entry in rest)]
+    traces = LinkTraces(scenario)
+    return executed, [event for event in pending if not traces.is_step(event.tick, event.command)]
 
 
 def _without_effect(

@@ -31,6 +31,7 @@ from decmesh.recording.continuation import queued_at_end
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE
 from protocol.robot.events import Admission, Plug
+from protocol.robot.link_traces import TRACE
 from protocol.robot.scenario import Scenario
 
 TAIL_S, FOLLOW_UP_S, TWO_LEGS_S = 4.0, 20.0, 30.0
@@ -127,15 +128,18 @@ def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
     initial = set[Fault]()
     if not can_follow(scenario):  # Constant link conditions are then a property of the robot.
         initial.update(map(Fault.of, commanded_spans(replace(planned, events=[]))))
+        initial.update(Fault.of(span) for span in commanded_spans(planned) if span.label == TRACE)
     changes = {*map(Fault.of, lasting_change_spans(planned))} if can_follow(scenario) else set()
     found = []
     for fault in (*map(Fault.of, commanded_spans(planned)), *absences):
         if fault in changes:
             held = fault._replace(end_tick=horizon_tick)
             found.append(OpenFault(held, horizon_tick, is_lasting=True))
+        elif fault in initial:
+            continue
         elif fault.end_tick < horizon_tick:
             found.append(OpenFault(fault, fault.end_tick + tail_ticks))
-        elif fault not in initial:
+        else:
             slow_tick = fault.first_tick + two_legs_ticks if fault in slow else 0
             # Without a follow-up, only a run that is long enough itself can decide.
             own_tick = horizon_tick if can_follow(scenario) else fault.first_tick + lasting_ticks

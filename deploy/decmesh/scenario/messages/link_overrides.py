@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Iterator
 
 from protocol.robot.events import PERFECT, LinkChange, LinkCommand, applies_to
-from protocol.robot.link_stack import FaultEnd
+from protocol.robot.link_stack import FaultEnd, TraceStep
 from protocol.robot.scenario import Scenario
 
 LISTED_MAX = 3
@@ -21,7 +21,7 @@ def override_times(scenario: Scenario, parameter: str, *, only_milder: bool) -> 
     ticks = {
         tick
         for tick, action in events
-        if isinstance(action, LinkCommand) and not isinstance(action, FaultEnd)
+        if isinstance(action, LinkCommand) and not isinstance(action, FaultEnd | TraceStep)
         if not isinstance(action, LinkChange) or parameter in action.changes
         if not only_milder or _is_milder(scenario, action, parameter)
     }

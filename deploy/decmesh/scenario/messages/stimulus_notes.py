@@ -1,8 +1,9 @@
-"""Notes on file stimuli whose effect may surprise: reported by `check`, runs and studies."""
+"""Notes on measured inputs whose effect may surprise: reported by `check`, runs and studies."""
 
 from collections.abc import Iterator
 from math import degrees
 
+from decmesh.scenario.messages.link_notes import link_notes
 from protocol.robot.events import Tilt, Translation, Wrench
 from protocol.robot.scenario import Scenario
 from protocol.robot.stimuli import AbsolutePoints, Points
@@ -12,7 +13,8 @@ NEGLIGIBLE = 0.01
 
 
 def stimulus_notes(scenario: Scenario) -> Iterator[str]:
-    """Yield a note for each offset support motion, and each force file not scaled to 0 to 1."""
+    """Yield the notes on links, offset support motions, and force files not scaled to 0 to 1."""
+    yield from link_notes(scenario)
     for event in scenario.events:
         command, at = event.command, f"at {event.tick * scenario.run.tick_s:g} s"
         if isinstance(command, Wrench) and isinstance(command.stimulus, AbsolutePoints):

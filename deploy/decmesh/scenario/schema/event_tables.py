@@ -12,7 +12,7 @@ board to the second's are affected.
 
 import json
 import math
-from collections.abc import Callable, Container, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple, Self, assert_never
 
@@ -23,7 +23,8 @@ from decmesh.scenario.schema.fault_amount import WEAK_SHARE
 from decmesh.scenario.schema.segment_tables import SegmentSpecTable, segment_of
 from decmesh.scenario.schema.sensor_faults import FaultAmounts, fault_amount
 from decmesh.scenario.schema.stimulus_tables import Amplitude, AnyStimulus, resolve_stimulus
-from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
+from decmesh.scenario.ticks import ResolutionError, require_whole_ticks, rounding_notes, ticks_up
+from decmesh.scenario.traces.files import read_trace
 from protocol.arithmetic.functions import ArithmeticName
 from protocol.robot import events
 from protocol.robot.biped import CHAIN_JOINTS, PITCH_JOINTS, SEGMENTS, SIDES
@@ -57,9 +58,9 @@ class LinkFaultTable(BaseModel):
     burst_loss: Probability | None = None
     """Probability that a frame is lost in a burst."""
     delay_ms: Milliseconds | None = None
-    """Fixed delay of every frame."""
+    """Fixed delay of every frame, rounded up to ticks."""
     jitter_ms: Milliseconds | None = None
-    """Maximum additional delay per frame (uniform)."""
+    """Maximum additional delay per frame (uniform), rounded up to ticks."""
     duplicate: Probability | None = None
     """Probability that a frame is duplicated."""
     reorder: Probability | None = None
@@ -80,6 +81,8 @@ class InitialLinkFaultTable(LinkFaultTable):
     """Affect only frames sent from the first joint to the second."""
     protected: bool = False
     """Whether the fault lasts despite `heal` and other faults."""
+    trace: str | list[list[Annotated[float, Field(ge=0, le=1e10)]]] | None = None
+    """Measured delay and loss: a ping log, a CSV file, or rows of time_s, delay_ms and loss."""
 
 
 class EventTable(BaseModel):
@@ -159,9 +162,9 @@ class DelayTable(NamedLinkFaultTable):
 
     do: Literal["delay"]
     delay_ms: Milliseconds = Field(validation_alias=AliasChoices("delay_ms", "time_ms"))
-    """Fixed delay of every frame. The key may also be written `time_ms`."""
+    """Fixed delay of every frame, rounded up to ticks. The key may also be written `time_ms`."""
     jitter_ms: Milliseconds | None = None
-    """Maximum additional delay per frame (uniform)."""
+    """Maximum additional delay per frame (uniform), rounded up to ticks."""
 
 
 class PushTable(EventTable):
@@ -398,7 +401,7 @@ def link_parameters(table: LinkFaultTable, context: EventContext) -> dict[str, f
         if value is None:
             continue
         if name.endswith("_ms"):
-            ticks = require_whole_ticks(value, context.tick_ms, name)
+            ticks = ticks_up(value, context.tick_ms)
             if ticks > DELAY_TICKS_MAX:
                 raise ResolutionError(
                     f"{name}: {ticks} ticks exceed the limit of {DELAY_TICKS_MAX}"
@@ -409,11 +412,20 @@ def link_parameters(table: LinkFaultTable, context: EventContext) -> dict[str, f
     return parameters
 
 
+def rounded_delays(table: BaseModel, tick_ms: float) -> Iterator[str]:
+    """Yield a note for each value of a table that `link_parameters` rounds up."""
+    if isinstance(table, LinkFaultTable | DelayTable):
+        yield from rounding_notes("delay", table.delay_ms or 0.0, tick_ms)
+        yield from rounding_notes("jitter", table.jitter_ms or 0.0, tick_ms)
+
+
 def initial_link_change(
     table: InitialLinkFaultTable, context: EventContext
 ) -> tuple[Pairs, events.LinkChange | None]:
     """Resolve a `[[link]]` table to its links and its fault, if it sets any parameter."""
     pairs = directed_pairs(table.link, context.joints, context.adjacency, one_way=table.one_way)
+    if table.trace is not None:
+        read_trace(table.trace)  # Its errors are reported with those of the other tables.
     if not (changes := link_parameters(table, context)):
         return pairs, None
     return pairs, _permanent(events.LinkChange(pairs, changes), protected=table.protected)

@@ -6,8 +6,8 @@ a protocol can also be the path of a step board's firmware.
 
 import os
 import re
+from collections.abc import Iterator
 from contextlib import suppress
-from math import isclose
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -17,6 +17,7 @@ from decmesh.scenario.key_units import in_key_unit
 from decmesh.scenario.messages.validation_errors import error_lines
 from decmesh.scenario.schema.bus_table import BusTable, resolve_bus
 from decmesh.scenario.settings import hint, value_of
+from decmesh.scenario.ticks import rounding_notes, ticks_up
 from decmesh.scenario.user_code.protocols import RuleFactory, rule_factory
 from decmesh.studies.consensus.step_choice import FILE_SUFFIXES, StepFirmware, find_step_firmware
 from module_agent.firmware.config import Source
@@ -124,17 +125,24 @@ def parse_tick_ns(text: str) -> int:
 
 
 def parse_delays(text: str, tick_ns: int) -> list[int]:
-    """Parse `--delay` into whole ticks. Raises ValueError."""
+    """Parse `--delay` into ticks, rounded up. Raises ValueError."""
     delays = []
     for item in _items(text):
-        ticks, tick_ms = _duration_ns(item, "--delay") / tick_ns, tick_ns / 1e6
-        if not (ticks < DELAY_TICKS_MAX + 0.5 and isclose(ticks, round(ticks))):
+        delay_ms, tick_ms = _duration_ns(item, "--delay") / 1e6, tick_ns / 1e6
+        if (ticks := ticks_up(delay_ms, tick_ms)) > DELAY_TICKS_MAX:
             raise ValueError(
-                f"--delay {item:.40} must be 0 to {DELAY_TICKS_MAX * tick_ms:g}ms, in whole ticks"
-                f" of {tick_ms:g}ms; change the delay or --tick"
+                f"--delay {item:.40} must be 0 to {DELAY_TICKS_MAX * tick_ms:g}ms;"
+                " change the delay or --tick"
             )
-        delays.append(round(ticks))
+        delays.append(ticks)
     return list(dict.fromkeys(delays))
+
+
+def delay_notes(text: str, tick: str) -> Iterator[str]:
+    """Yield a note for each value of a valid `--delay` that is rounded up."""
+    for item in _items(text):
+        delay_ms = _duration_ns(item, "--delay") / 1e6
+        yield from rounding_notes("delay", delay_ms, parse_tick_ns(tick) / 1e6)
 
 
 def _items(text: str) -> list[str]:

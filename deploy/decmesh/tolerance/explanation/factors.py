@@ -8,11 +8,11 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from decmesh.metrics.judging.follow_up import FOLLOW_UP_S
-from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable, directed_pairs
+from decmesh.scenario.inverse_events import pairs_of
+from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable
 from decmesh.scenario.schema.units import Table, duration
 from protocol.robot.scenario import Scenario
 from protocol.robot.sensors import ALL, OK
-from protocol.robot.structure import all_pairs
 
 LINK_FAULTS = ("cut", "faults", "loss", "delay")
 TIMED = (*LINK_FAULTS, "push", "unplug", "sensor", "motor")
@@ -121,13 +121,6 @@ class Factors:
             for board in (board for board in scenario.boards if board.joint in sides):
                 for each in board.sensor_names if sensor == ALL else (sensor,):
                     yield kind.removeprefix("un"), board.joint, each
-
-
-def pairs_of(table: Table, scenario: Scenario) -> set[tuple[int, int]]:
-    """Return the directed links that a table names."""
-    link, one_way = table.get("link", "all"), table.get("one_way", False)
-    pairs = directed_pairs(link, scenario.joints, scenario.adjacency, one_way=one_way)
-    return set(pairs or all_pairs(scenario.adjacency))
 
 
 def link_values(table: Table) -> dict[str, float]:

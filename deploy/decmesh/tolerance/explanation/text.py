@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 from decmesh.metrics.judging.judgement import Status
@@ -142,7 +143,7 @@ def _time(time_s: float) -> str:
 
 def _name(table: Table) -> str:
     if "do" not in table:
-        return f"the constant {_link_fault(table)}"
+        return f"the {'' if 'trace' in table else 'constant '}{_link_fault(table)}"
     match kind := table["do"]:
         case "push":
             segment = re.sub("^(left|right)_trunk$", "trunk", table["segment"])  # One rigid body.
@@ -164,6 +165,9 @@ def _name(table: Table) -> str:
 def _link_fault(table: Table) -> str:
     link = "all links" if table.get("link", "all") == "all" else table["link"]
     link += " (one way)" if table.get("one_way") else ""
+    if trace := table.get("trace"):
+        name = f"trace {one_line(Path(trace).name)}" if isinstance(trace, str) else "trace"
+        return f"{name}{' with constant faults' * bool(link_values(table))} on {link}"
     match list(link_values(table).items()):
         case [("cut", _)]:
             return f"cut of {link}"

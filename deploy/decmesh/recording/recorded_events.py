@@ -1,0 +1,171 @@
+"""The tables of a recorded run's faults and events, with one table for each timed link fault.
+
+The plant records the end of a link fault as a return to other values, which may be those of another
+fault. Such a command would bring that fault back into a run that leaves it out. The scenario still
+has its own faults apart; those of control clients are paired with their ends here.
+"""
+
+from collections import defaultdict, deque
+from collections.abc import Iterator
+from copy import deepcopy
+from operator import itemgetter
+
+from decmesh.recording.arrays import Recording
+from decmesh.recording.schedule import Timed, schedule_of
+from decmesh.scenario.inverse_events import event_tables, normalised, pairs_of
+from decmesh.scenario.inverse_tables import fault_keys, link_keys
+from decmesh.scenario.schema.units import Table, duration, in_ms
+from plant_server.session.link_actions import link_actions
+from plant_server.session.remaining_commands import remaining_commands
+from protocol.robot.biped import PITCH_JOINTS
+from protocol.robot.events import LinkChange, LinkCommand
+from protocol.robot.link_stack import FaultEnd, FaultStart, LinkStack, TraceStep, timed_fault
+from protocol.robot.link_traces import LinkTraces, written_events
+from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
+
+OVERLAPS_MAX = 16
+"""The number of earlier injected faults of which a command can be the end."""
+
+
+def recorded_tables(recording: Recording, ticks: int) -> Table:
+    """Return the key `event` for a run of `ticks`, and `link` if link faults can overlap."""
+    scenario = recording.trajectory.scenario
+    tick_s, actions = scenario.run.tick_s, _actions(recording)
+    ends = {action.number: tick for tick, action in actions if isinstance(action, FaultEnd)}
+    tables: list[Table] = []
+    for tick, action in actions:
+        if isinstance(action, FaultEnd | TraceStep):
+            continue
+        if isinstance(action, LinkChange) and _has_table(action):
+            keys = {
+                "at_s": duration(tick, tick_s),
+                "do": "cut" if "cut" in action.changes else "faults",
+            }
+            if isinstance(action, FaultStart) and action.number in ends:
+                keys["duration_s"] = duration(ends[action.number] - tick, tick_s)
+            tables += (keys | table for table in _link_tables(action, scenario))
+        else:
+            ((table, _),) = event_tables([(0, action)], scenario)  # The tick can be after the end.
+            tables.append(table | {"at_s": duration(tick, tick_s)})
+    found = {"event": _within(tables, ticks, tick_s)}
+    if (schedule := scenario.rig.link_schedule) is not None:
+        found["link"] = [
+            table for each in schedule.initial for table in _link_tables(each, scenario)
+        ]
+    return found
+
+
+def _within(tables: list[Table], ticks: int, tick_s: float) -> list[Table]:
+    """Drop the events after the run. A plug among them becomes the duration of its unplug."""
+    kept, unplugs = [], dict[str, Table]()
+    for table in tables:
+        tick = round(table["at_s"] / tick_s)
+        unplug = unplugs.pop(table["joint"], None) if table["do"] == "plug" else None
+        if tick < ticks:
+            kept.append(table)
+            if table["do"] == "unplug":
+                unplugs[table["joint"]] = table
+        elif unplug is not None:
+            unplug["duration_s"] = duration(tick - round(unplug["at_s"] / tick_s), tick_s)
+    return kept
+
+
+def _actions(recording: Recording) -> list[Timed]:
+    scenario = recording.trajectory.scenario
+    entries = [(*entry, False) for entry in _own_actions(scenario)]
+    entries += ((*entry, True) for entry in _injected(recording))
+    stack = LinkStack(scenario.adjacency, link_actions(scenario)[0])
+    actions, open_ends, expected = list[Timed](), list[FaultEnd](), list[LinkCommand]()
+    for tick, command, is_injected in sorted(entries, key=itemgetter(0)):
+        action = command
+        if is_injected and isinstance(command, LinkChange):
+            if command in expected:  # An end can need several commands.
+                expected.remove(command)
+                continue
+            action = _as_action(command, stack, open_ends)
+        if isinstance(action, LinkCommand):
+            results = stack.apply(action)
+            expected = results[1:] if is_injected else results if open_ends else []
+        actions.append((tick, action))
+    return actions
+
+
+def _as_action(change: LinkChange, stack: LinkStack, open_ends: list[FaultEnd]) -> LinkChange:
+    """Return the one of `open_ends` that gives this command, or else the start of a new fault."""
+    for end in open_ends[: -OVERLAPS_MAX - 1 : -1]:
+        if end.changes.keys() == change.changes.keys() and change in deepcopy(stack).apply(end):
+            open_ends.remove(end)
+            return end
+    if not _has_table(change):
+        return change
+    start, end = timed_fault(change, stack.new_number())
+    open_ends.append(end)
+    return start
+
+
+def _own_actions(scenario: Scenario) -> Iterator[Timed]:
+    """Yield the scenario's events, with the actions in place of the link commands they gave."""
+    schedule = scenario.rig.link_schedule
+    stack = LinkStack(scenario.adjacency, link_actions(scenario)[0])
+    actions, pending = deque(schedule.events if schedule else ()), 0
+    for event in (*scenario.events, *scenario.rig.late_plugs):
+        if schedule is None or not isinstance(event.command, LinkCommand):
+            yield event.tick, event.command
+            continue
+        while actions and not pending:
+            pending = len(stack.apply(actions[0][1]))
+            yield actions.popleft()
+        pending -= 1
+    yield from actions
+
+
+def _injected(recording: Recording) -> Iterator[Timed]:
+    """Yield the commands that the scenario does not account for."""
+    run, scenario = recording.trajectory, recording.trajectory.scenario
+    due = defaultdict[str, deque[int]](deque)
+    traces = LinkTraces(scenario)
+    for event in (*written_events(scenario), *scenario.rig.late_plugs):
+        due[repr(normalised(event.command, scenario))].append(event.tick)
+    queued = ((each.tick, each.command) for each in remaining_commands(recording.facts) or ())
+    for tick, command in (*schedule_of(run.events, scenario, run.end_tick).commands, *queued):
+        if (ticks := due[repr(normalised(command, scenario))]) and ticks[0] <= tick:
+            ticks.popleft()
+        elif not traces.is_step(tick, command):
+            yield tick, command
+
+
+def _has_table(change: LinkChange) -> bool:
+    return "cut" not in change.changes or change.changes == {"cut": 1.0}
+
+
+def _link_tables(change: LinkChange, scenario: Scenario) -> Iterator[Table]:
+    """Yield the links and values of a fault, in one table if a name covers its links."""
+    values: Table = fault_keys(change.changes, in_ms(scenario.run.tick_s))
+    values.pop("cut", None)
+    if isinstance(change, TraceStep):
+        values = {"trace": _trace_rows(change, scenario)}
+    if isinstance(change, FaultStart) and change.protected:
+        values["protected"] = True
+    pairs = set(change.pairs or all_pairs(scenario.adjacency))
+    while pairs:
+        keys = link_keys(pairs, scenario)
+        ends = [name.removeprefix("left_") for name in keys["link"].split("-")]
+        if scenario.has_two_legs and set(ends) <= set(PITCH_JOINTS):
+            both_sides = keys | {"link": "-".join(ends)}
+            keys = both_sides if pairs_of(both_sides, scenario) <= pairs else keys
+        pairs -= pairs_of(keys, scenario)
+        yield keys | values
+
+
+def _trace_rows(first: TraceStep, scenario: Scenario) -> list[list[float]]:
+    tick_s = scenario.run.tick_s
+    return [
+        [
+            duration(step.due_tick, tick_s),
+            duration(step.changes.get("delay_ticks", 0.0), in_ms(tick_s)),
+            step.changes.get("loss", 0.0),
+        ]
+        for step in LinkTraces(scenario).steps
+        if step.pairs == first.pairs
+    ]

@@ -1,0 +1,1 @@
+"""Measured delay and loss, read from files and converted to link events."""

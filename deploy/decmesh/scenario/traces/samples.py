@@ -1,0 +1,35 @@
+"""The measurements of one link, in any file format."""
+
+from collections.abc import Sequence
+from itertools import pairwise
+from statistics import median
+from typing import NamedTuple
+
+SAMPLES_MAX = 100_000
+
+
+class Sample(NamedTuple):
+    """The state of a link until the next sample."""
+
+    time_s: float
+    """Counted from the first sample."""
+    delay_ms: float
+    """One way."""
+    loss: float
+
+
+class Trace(NamedTuple):
+    """Samples in order of time."""
+
+    samples: tuple[Sample, ...]
+    duration_s: float | None = None
+    """The time after which the trace repeats; None if its last sample lasts."""
+    notes: tuple[str, ...] = ()
+    """The assumptions with which the file was read."""
+
+
+def repeating(samples: Sequence[Sample], notes: Sequence[str]) -> Trace:
+    """Return a trace whose last sample lasts for the median interval."""
+    intervals_s = [later.time_s - earlier.time_s for earlier, later in pairwise(samples)]
+    duration_s = samples[-1].time_s + median(intervals_s) if intervals_s else None
+    return Trace(tuple(samples), duration_s, tuple(notes))

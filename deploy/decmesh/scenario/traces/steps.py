@@ -1,0 +1,168 @@
+"""Convert a trace to the changes of a link in one run.
+
+Rule 1: a sample applies until the next. Its delay is rounded up, and is a loss beyond the limit.
+Rule 2: a trace that is shorter than the run repeats.
+Rule 3: the plant executes one command per tick, so changes keep a minimum distance. Closer ones
+        are merged to their longest delay and their mean loss.
+Rule 4: the first change after the run sets the run's median state. The follow-up then completes an
+        outage, but makes neither it nor a delay spike permanent.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import count, groupby, pairwise
+from math import fsum, inf
+from typing import NamedTuple
+
+from decmesh.scenario.ticks import ResolutionError, ticks_up, whole_ticks
+from decmesh.scenario.traces.samples import Sample, Trace
+from protocol.counts import counted
+from protocol.robot.events import DELAY_TICKS_MAX
+
+CHANGES_MAX = 20_000
+REPLAYED_SAMPLES_MAX = 500_000
+
+
+class State(NamedTuple):
+    """The link parameters that a trace sets. States sort by severity."""
+
+    loss: float
+    delay_ticks: float
+
+
+class Step(NamedTuple):
+    """A state and its start."""
+
+    tick: int
+    state: State
+
+
+def trace_steps(
+    trace: Trace, ticks: int, tick_ms: float, distance_ticks: int
+) -> tuple[list[Step], list[str]]:
+    """Return the steps for a run of `ticks`, and notes on them. Raises `ResolutionError`."""
+    changes = list(_changes(trace, ticks + distance_ticks, tick_ms))
+    windows = groupby(_merged(changes, distance_ticks), key=lambda step: step.state)
+    merged = [next(alike) for _, alike in windows]
+    steps = [step for step in merged if step.tick < ticks]
+    if len(steps) > CHANGES_MAX:
+        raise _too_long(f"{CHANGES_MAX:,} changes", steps[CHANGES_MAX].tick * tick_ms / 1e3)
+    notes = [*_notes(trace, steps, ticks, tick_ms), *trace.notes]
+    if any(round(b[0]) - round(a[0]) < distance_ticks for a, b in pairwise(changes)):
+        notes.append(
+            f"changes within {distance_ticks * tick_ms:g} ms are merged to their longest delay"
+            " and mean loss"
+        )
+    if len(merged) > len(steps) and (typical := _median(steps, ticks)) != steps[-1].state:
+        steps.append(Step(merged[len(steps)].tick, typical))
+    return steps, notes
+
+
+def _state(sample: Sample, tick_ms: float) -> State:
+    if sample.loss == 1.0 or _is_too_late(sample, tick_ms):
+        return State(1.0, 0.0)
+    return State(sample.loss, float(ticks_up(sample.delay_ms, tick_ms)))
+
+
+def _is_too_late(sample: Sample, tick_ms: float) -> bool:
+    return round(sample.delay_ms / tick_ms, 9) > DELAY_TICKS_MAX
+
+
+def _changes(trace: Trace, ticks: int, tick_ms: float) -> Iterator[tuple[float, State]]:
+    """Yield each new state with its time in ticks, up to the first one after `ticks`."""
+    previous, changed_at = None, 0
+    for index in count():
+        repeat, place = divmod(index, len(trace.samples))
+        if (repeat and not trace.duration_s) or index - changed_at > len(trace.samples):
+            return
+        time_s = repeat * (trace.duration_s or 0.0) + trace.samples[place].time_s
+        if index > REPLAYED_SAMPLES_MAX:
+            raise _too_long(f"{REPLAYED_SAMPLES_MAX:,} samples", time_s)
+        if (state := _state(trace.samples[place], tick_ms)) != previous:
+            previous, changed_at = state, index
+            yield (time := round(1e3 * time_s / tick_ms, 6)), state
+            if time >= ticks:
+                return
+
+
+def _merged(changes: Sequence[tuple[float, State]], distance_ticks: int) -> Iterator[Step]:
+    ends = [*(time for time, _ in changes[1:]), inf]
+    tick = index = 0
+    while ends[index] < inf:
+        if round(ends[index]) >= tick + distance_ticks:
+            yield Step(tick, changes[index][1])
+            tick, index = round(ends[index]), index + 1
+            continue
+        first, end_tick = index, tick + distance_ticks
+        while ends[index] <= end_tick:
+            index += 1
+        parts = [
+            (min(ends[i], end_tick) - max(changes[i][0], tick), changes[i][1])
+            for i in range(first, index + 1)
+            if changes[i][0] < end_tick
+        ]
+        loss = fsum(max(length, 0.0) * state.loss for length, state in parts) / distance_ticks
+        yield Step(tick, State(round(loss, 6), max(state.delay_ticks for _, state in parts)))
+        tick = end_tick
+    yield Step(tick, changes[-1][1])
+
+
+def _lengths(steps: Sequence[Step], ticks: int) -> Iterator[tuple[State, int]]:
+    ends = [*(step.tick for step in steps[1:]), ticks]
+    return ((step.state, end - step.tick) for step, end in zip(steps, ends, strict=True))
+
+
+def _median(steps: Sequence[Step], ticks: int) -> State:
+    """Return the median state outside the outages; a perfect link if there is none."""
+    totals = Counter[State]()
+    for state, length in _lengths(steps, ticks):
+        if state.loss < 1.0:
+            totals[state] += length
+    remaining = totals.total() / 2
+    for state in sorted(totals):
+        if (remaining := remaining - totals[state]) < 0:
+            return state
+    return State(0.0, 0.0)
+
+
+def _notes(trace: Trace, steps: Sequence[Step], ticks: int, tick_ms: float) -> Iterator[str]:
+    run_s = round(ticks * tick_ms / 1e3, 9)
+    used = [sample for sample in trace.samples if sample.time_s < run_s]
+    answered = [sample for sample in used if sample.loss < 1.0]
+    timely = [sample for sample in answered if not _is_too_late(sample, tick_ms)]
+    facts = [counted(len(used), "sample")]
+    if delays := [step.state.delay_ticks * tick_ms for step in steps if step.state.loss < 1.0]:
+        is_rounded = any(whole_ticks(sample.delay_ms, tick_ms) is None for sample in timely)
+        extremes = " to ".join(f"{delay:g}" for delay in sorted({min(delays), max(delays)}))
+        facts.append(f"delay {extremes} ms{' (rounded up to whole ticks)' * is_rounded}")
+    lengths = list(_lengths(steps, ticks))
+    facts.append(
+        f"{100 * sum(state.loss * length for state, length in lengths) / ticks:.3g} % loss"
+    )
+    if outages := [length for state, length in lengths if state.loss == 1.0]:
+        facts.append(f"longest outage {max(outages) * tick_ms:,.9g} ms")
+    yield ", ".join(facts)
+    if late := len(answered) - len(timely):
+        yield (
+            f"a delay above the boards' limit of {DELAY_TICKS_MAX * tick_ms:g} ms counts as a loss"
+            f" ({counted(late, 'sample')})"
+        )
+    if not trace.duration_s:
+        return
+    length_s = ticks_up(round(1e3 * trace.duration_s, 3), tick_ms) * tick_ms / 1e3
+    if rest := trace.samples[len(used) :]:
+        yield (
+            f"the run uses only the first {run_s:.9g} s of {length_s:.9g} s; the rest has delays"
+            f" of up to {max(sample.delay_ms for sample in rest):.4g} ms and loss in"
+            f" {sum(sample.loss > 0.0 for sample in rest):,} of {counted(len(rest), 'sample')};"
+            f" set run.duration_s={length_s:.9g} to use it all"
+        )
+    elif length_s < run_s:
+        yield f"it lasts {length_s:.9g} s, and repeats to fill the run of {run_s:.9g} s"
+
+
+def _too_long(limit: str, time_s: float) -> ResolutionError:
+    return ResolutionError(
+        f"trace: the run exceeds the limit of {limit} after {time_s:.6g} s; reduce run.duration_s,"
+        " or measure less often"
+    )

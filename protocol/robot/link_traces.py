@@ -1,0 +1,53 @@
+"""Recognise the commands that replay a trace, which are recorded as plain link changes."""
+
+from protocol.robot.events import PERFECT, Event, LinkChange, LinkParameters
+from protocol.robot.link_stack import LinkSchedule, TraceStep
+from protocol.robot.scenario import Scenario, ScenarioEvent
+
+TRACE = "trace"
+"""The label of a time in which links only replay their trace."""
+PARAMETERS = frozenset({"delay_ticks", "loss"})
+QUEUE_TICKS = 4
+"""Allowance for a step that waits behind other commands, or needs several."""
+
+
+class LinkTraces:
+    """The traces of a scenario."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        schedule = scenario.rig.link_schedule or LinkSchedule()
+        actions = *schedule.initial, *(action for _, action in schedule.events)
+        self.steps = [action for action in actions if isinstance(action, TraceStep)]
+        self.pairs = {pair for step in self.steps for pair in step.pairs}
+        self._states = {
+            (step.changes.get("delay_ticks"), step.changes.get("loss")) for step in self.steps
+        }
+        self._ticks = {
+            tick + waited
+            for tick, action in schedule.events
+            if isinstance(action, TraceStep)
+            for waited in range(QUEUE_TICKS)
+        } - {
+            tick
+            for tick, action in schedule.events
+            if _has_trace_keys(action) and not isinstance(action, TraceStep)
+        }
+
+    def is_step(self, tick: int, event: Event) -> bool:
+        """Return whether a scheduled or recorded event comes from a trace."""
+        return tick in self._ticks and _has_trace_keys(event)
+
+    def is_measured(self, link: LinkParameters) -> bool:
+        """Return whether a link has the delay and loss of a sample, and no other fault."""
+        others = link._replace(delay_ticks=0.0, loss=0.0)
+        return (link.delay_ticks, link.loss) in self._states and others == PERFECT
+
+
+def written_events(scenario: Scenario) -> list[ScenarioEvent]:
+    """Return a scenario's events without those of its traces."""
+    traces = LinkTraces(scenario)
+    return [event for event in scenario.events if not traces.is_step(event.tick, event.command)]
+
+
+def _has_trace_keys(event: Event) -> bool:
+    return isinstance(event, LinkChange) and event.changes.keys() == PARAMETERS
