@@ -15,9 +15,11 @@ from protocol.robot.sensors import Readings
 from protocol.robot.states import COUNTERS, ON_WIRE
 from protocol.robot.structure import NEIGHBOURS_MAX
 from protocol.wire.board_file import BoardFile, Feature
+from protocol.wire.copies import DETOURS_MAX, Detour
 from protocol.wire.fields import Field, fields
 from protocol.wire.frames import (
     KINDS,
+    LONG_FRAME_BYTES_MAX,
     PAYLOAD_MAX,
     VERSION,
     End,
@@ -29,6 +31,7 @@ from protocol.wire.frames import (
     StallReport,
     TorqueFrame,
 )
+from protocol.wire.link_frame import COPIES_BYTES_MAX
 
 OMITTED_KEYS = ("session", "lease_ms")
 """Board file keys that only the network library needs. The C struct omits them."""
@@ -38,10 +41,13 @@ ENUM_MEMBERS = {"controls": "controls_t controls;", "features": "uint32_t featur
 CAPACITIES = {
     "overrun_ticks": "OVERRUNS_MAX",
     "payload": "PAYLOAD_MAX",
+    "detours": f"{len(Detour._fields)} * DETOURS_MAX",
     "dial": "NEIGHBOURS_MAX + 1",
     "link_faults": f"{len(LinkParameters._fields)} * NEIGHBOURS_MAX",
 }
 """Capacity of each array that does not have one entry per neighbour."""
+SPARE_LINK_NAMES = (Feature.SPARE_LINKS, "spare_neighbours", "detours", "body_heard_tick", "copies")
+"""The feature, keys and fields that a build without `SPARE_LINKS` omits."""
 MESSAGES = (Observation, Readings, Neighbour, LinkFrame, TorqueFrame, LinkUse, StallReport, End)
 ONES = 0xFFFFFFFF
 PREAMBLE = """\
@@ -67,7 +73,9 @@ def wire_tables() -> str:
     """Return the contents of `wire_tables.h`."""
     messages = ["\n".join(_message(message)) for message in MESSAGES]
     numbers = f"#define WIRE_VERSION {VERSION}\n#define NEIGHBOURS_MAX {NEIGHBOURS_MAX}\n"
-    numbers += f"#define PAYLOAD_MAX {PAYLOAD_MAX}\n"
+    numbers += f"#define PAYLOAD_MAX {PAYLOAD_MAX}\n#define DETOURS_MAX {DETOURS_MAX}\n"
+    numbers += f"#define COPIES_BYTES_MAX {COPIES_BYTES_MAX}\n"
+    numbers += f"#define LONG_FRAME_BYTES_MAX {LONG_FRAME_BYTES_MAX}\n"
     return "\n".join([PREAMBLE, numbers, *_enums(), *_commands(), *messages, *_board_file()])
 
 
@@ -91,8 +99,13 @@ def _enums() -> Iterator[str]:
     for kind in (Controls, Feature):
         prefix = kind.__name__.upper()
         yield _enum(f"{prefix.lower()}_t", (f"{prefix}_{name}" for name in kind.__members__))
-        names = "".join(f'    "{name}",\n' for name in kind)
+        names = "".join(_line(name, f'"{name}",') + "\n" for name in kind)
         yield f"static const char *const {prefix}_NAMES[] = {{\n{names}    NULL,\n}};\n"
+
+
+def _line(name: str, text: str) -> str:
+    """Indent the declaration of a name, and make it conditional if only some builds have it."""
+    return f"#if SPARE_LINKS\n    {text}\n#endif" if name in SPARE_LINK_NAMES else f"    {text}"
 
 
 def _enum(name: str, members: Iterable[str], *count: str) -> str:
@@ -123,7 +136,7 @@ def _board_file() -> Iterator[str]:
     """Yield the board file's struct and the table that maps each key to its offset."""
     keys = [field for field in fields(BoardFile) if field.name not in OMITTED_KEYS]
     yield "typedef char text_t[80];\ntypedef struct {"
-    yield from (f"    {ENUM_MEMBERS.get(field.name) or _member(field)}" for field in keys)
+    yield from (_line(key.name, ENUM_MEMBERS.get(key.name) or _member(key)) for key in keys)
     yield "} board_file_t;\n"
     yield "static const struct {\n    const char *key;\n    type_t type;"
     yield "    int most; /* 0: it does not repeat */\n    size_t place;"
@@ -132,11 +145,14 @@ def _board_file() -> Iterator[str]:
         capacity = CAPACITIES.get(field.name, "NEIGHBOURS_MAX") if field.repeats else "0"
         offset = f"offsetof(board_file_t, {field.name})"
         optional = "true" if field.name in BoardFile._field_defaults else "false"
-        yield f'    {{"{field.name}", {C_TYPES[field.type][1]}, {capacity}, {offset}, {optional}}},'
+        entry = f'"{field.name}", {C_TYPES[field.type][1]}, {capacity}, {offset}, {optional}'
+        yield _line(field.name, f"{{{entry}}},")
     yield "};\n"
 
 
 def _member(field: Field) -> str:
+    if field.type is bytes:
+        return f"struct {{ uint32_t size; const uint8_t *at; }} {field.name}; /* borrowed */"
     kind = C_TYPES[field.type][0]
     if not field.repeats:
         return f"{kind} {field.name};"
@@ -163,7 +179,7 @@ def _message(message: Any) -> Iterator[str]:
     yield f"#define {name.upper()}_FIELDS {len(required)}"
     yield "typedef struct {"
     yield from (f"    {C_TYPES[field.type][0]} {field.name};" for field in numbers)
-    yield from (f"    {_member(field)}" for field in optional if message is LinkFrame)
+    yield from (_line(field.name, _member(field)) for field in optional if message is LinkFrame)
     yield f"}} {name.lower()}_t;"
     yield f"static const field_t {name.upper()}[{name.upper()}_NUMBERS] = {{"
     yield from (f"    {{{_field_descriptor(field)}}}," for field in numbers)

@@ -7,6 +7,7 @@
 #include "compact.h"
 #include "frame_writer.h"
 #include "lateness.h"
+#include "relay.h"
 
 void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64_t incarnation) {
     memset(board, 0, sizeof *board);
@@ -62,22 +63,41 @@ int board_missing(const board_t *board) {
     return -1;
 }
 
+static void receive_body(board_t *board, int link, const link_frame_t *frame) {
+    if (board->view.positions[link] == OTHER_ANKLE) {
+        ankle_receive(&board->failsafe.ankle_link, frame);
+        return;
+    }
+    view_hear(&board->view, link, frame);
+    if (board->view.positions[link] == BELOW) failsafe_hear_below(&board->failsafe, frame);
+}
+
+static void receive_body_and_copies(board_t *board, int link, const link_frame_t *frame) {
+#if SPARE_LINKS
+    if (board->relay != NULL) {
+        relay_receive(board, link, frame, receive_body);
+        return;
+    }
+#endif
+    receive_body(board, link, frame);
+}
+
 /* Consume the frames that arrive in this tick: samples for the view, votes for the election. */
 static void hear(board_t *board, int64_t slot) {
     const link_frame_t *arrived[2 * LATE_FRAMES];
     if (has_custom_election(board)) board->custom->arrival_count = 0;
+#if SPARE_LINKS
+    if (board->relay != NULL) relay_advance(board, slot);
+#endif
     for (int i = 0; i < board->file->neighbours.count; i++) {
         int count = link_take(&board->links[i], slot, &board->now.neighbours[i], arrived);
         if (board->view.positions[i] == OTHER_ANKLE && board->now.neighbours[i].incarnation == 0) {
             ankle_note_absence(&board->failsafe.ankle_link, slot);
         }
         for (int j = 0; j < count; j++) {
-            if (board->view.positions[i] == OTHER_ANKLE) {
-                ankle_receive(&board->failsafe.ankle_link, arrived[j]);
-                continue;
-            }
-            view_hear(&board->view, i, arrived[j]);
-            if (board->view.positions[i] == BELOW) failsafe_hear_below(&board->failsafe, arrived[j]);
+            bool has_vote = board->view.positions[i] != OTHER_ANKLE;
+            receive_body_and_copies(board, i, arrived[j]);
+            if (!has_vote) continue;
             if (has_custom_election(board)) {
                 board->custom->arrivals[board->custom->arrival_count++] = (arrival_t){i, arrived[j]};
             } else {
@@ -144,7 +164,7 @@ static bool take_sample(board_t *board, int64_t slot, bool safe, sample_t *sampl
 
 static void elect(board_t *board, int64_t slot, double urgency) {
     if (!has_custom_election(board)) {
-        election_step(&board->election, slot, urgency, board->now.neighbours);
+        election_step(&board->election, slot, urgency, awaited_voters(board));
     } else if (board->election.playing || slot % board->file->period_ticks == 0) {
         board->custom->elect(board->custom, urgency);
     }

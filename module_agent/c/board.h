@@ -33,8 +33,13 @@ typedef struct {
     bool current, begun, can_repeat;
 } output_t;
 
+typedef struct relay relay_t; /* relay.h */
+
 typedef struct {
     const board_file_t *file;
+#if SPARE_LINKS
+    relay_t *relay; /* NULL: the robot has no spare links. */
+#endif
     int64_t run_id, incarnation;
     int64_t next_slot; /* NO_TICK: none has been played. */
     int64_t synced_slot;
@@ -76,7 +81,8 @@ static inline bool board_is_enabled(const board_t *board) {
     return board->election.enabled && board->state != ISOLATED && !board->failsafe.paused;
 }
 
-/* `file` comes from `read_board_file`, and must outlive the board. */
+/* `file` comes from `read_board_file`, and must outlive the board. With spare links, call
+ * `relay_begin` next. */
 void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64_t incarnation);
 int64_t board_hear(board_t *board, int link, const uint8_t *payload, size_t size);
 reading_t board_read(board_t *board, const uint8_t *payload, size_t size);

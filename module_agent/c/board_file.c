@@ -91,11 +91,32 @@ static bool contains(const int64_t *boards, int64_t count, int64_t board) {
 
 position_t position_of(const board_file_t *file, int link) {
     int64_t other = file->neighbour_boards.at[link];
-    if (contains(file->wireless_only.at, file->wireless_only.count, other)) return WIRELESS_ONLY;
+    if (contains(file->wireless_only.at, file->wireless_only.count, other)) return VOTES_ONLY;
+#if SPARE_LINKS
+    if (contains(file->spare_neighbours.at, file->spare_neighbours.count, other)) return VOTES_ONLY;
+#endif
     if (contains(file->other_ankle.at, file->other_ankle.count, other)) return OTHER_ANKLE;
     if (contains(file->sockets.at, file->sockets.count, other)) return IN_SOCKET;
     return other > file->board ? ABOVE : BELOW;
 }
+
+int link_to(const board_file_t *file, int64_t board) {
+    int link = (int)file->neighbours.count - 1;
+    while (link >= 0 && file->neighbour_boards.at[link] != board) link--;
+    return link;
+}
+
+#if SPARE_LINKS
+static bool has_valid_detours(const board_file_t *file) {
+    for (int i = 0; i < file->detours.count; i += 3) {
+        const int64_t *entry = &file->detours.at[i], sender = entry[0], receiver = entry[1];
+        if (sender < 0 || sender > UINT8_MAX || receiver < 0 || receiver > UINT8_MAX) return false;
+        if (sender == receiver || (sender == file->board && link_to(file, receiver) < 0)) return false;
+        if (link_to(file, receiver == file->board ? sender : entry[2]) < 0) return false;
+    }
+    return file->detours.count % 3 == 0;
+}
+#endif
 
 /* The key of a value that would be divided by, or used as an index, and is out of range. */
 static const char *invalid_key(const board_file_t *file) {
@@ -111,6 +132,9 @@ static const char *invalid_key(const board_file_t *file) {
     if (is_quorum(file) && file->period_ticks == 0) return "quorum_voters";
     if (weakest < 0 || weakest > FULL_STRENGTH) return "wireless_weakest";
     if (file->wireless_noise < 0 || file->wireless_noise > weakest) return "wireless_noise";
+#if SPARE_LINKS
+    if (!has_valid_detours(file)) return "detours";
+#endif
     for (int i = 0; i < links; i++) {
         if (file->neighbour_periods.at[i] < 1) return "neighbour_periods";
     }

@@ -23,9 +23,11 @@ int64_t estimator_delay_periods(const board_file_t *file);
 typedef enum {
   BELOW,
   ABOVE,
-  IN_SOCKET,     /* above, and possibly absent */
-  WIRELESS_ONLY, /* exchanges votes but no samples */
-  OTHER_ANKLE    /* exchanges neither, but its torque and the health of its leg */
+  IN_SOCKET,  /* above, and possibly absent */
+  VOTES_ONLY, /* wireless or on a spare link: exchanges votes but no samples */
+  OTHER_ANKLE /* exchanges neither, but its torque and the health of its leg */
 } position_t;
 
 position_t position_of(const board_file_t *file, int link);
+/* The link to a board; negative if that board is not a neighbour. */
+int link_to(const board_file_t *file, int64_t board);

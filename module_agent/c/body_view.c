@@ -176,6 +176,10 @@ void view_advance(view_t *view, int64_t tick, const neighbour_t *roster) {
     int64_t latest = floor_div(tick, FORGET_EVERY_TICKS) * FORGET_EVERY_TICKS;
     int64_t wanted = tick - view->delay_ticks, held = view->newest_tick + view->hold_ticks_max;
     hold(view, (held < wanted ? held : wanted) + 1);
+#if SPARE_LINKS
+    if (!view->output_was_late) view->just_completed[0] = view->just_completed[1] = NO_TICK;
+    view->output_was_late = false;
+#endif
     view->oldest_tick = wanted - MEMORY_TICKS;
     view->forgotten_tick = latest - view->delay_ticks - MEMORY_TICKS;
     for (int link = 0; link < view->links; link++) {
@@ -208,6 +212,13 @@ void view_complete(view_t *view, int place, angle_t link, const told_t *above, b
     *sample = (sample_t){.joint = own->joint, .link = link};
     sample->carried = add_link(view, link, &above->carried);
     sample->felt = felt && own->felt && add_forces(view, own, above->dynamics, sample);
+#if SPARE_LINKS
+    int64_t *newest = view->just_completed;
+    if (!view->stored[place].complete && tick > newest[1]) {
+        newest[1] = tick < newest[0] ? tick : newest[0];
+        if (tick > newest[0]) newest[0] = tick;
+    }
+#endif
     view->stored[place].complete = true;
     if (tick < view->newest_complete_tick) return;
     sincos_t both = arithmetic_sincos(PORTABLE_ONLY || view->portable, link.rad);
@@ -281,7 +292,7 @@ static bool join_branches(view_t *view, int place, int branch, branch_t *heard) 
 
 void view_hear(view_t *view, int link, const link_frame_t *said) {
     int place = view_find(view, said->sample_tick);
-    if (view->positions[link] == WIRELESS_ONLY) return;
+    if (view->positions[link] == VOTES_ONLY) return;
     if (view->reconstructs && view->positions[link] != BELOW && !note_child_frame(view, said)) return;
     if (place < 0) return;
     branch_t heard;
@@ -354,8 +365,33 @@ state_t view_at(const view_t *view, int64_t tick, sample_t *sample) {
     return reconstructed_state(view, own, source, sample, state);
 }
 
+static void set_downward_values(const sample_t *sample, told_t *values) {
+    values->lower.rad = sample->link.rad - sample->joint.rad;
+    values->lower.rad_s = sample->link.rad_s - sample->joint.rad_s;
+    values->carried = sample->carried;
+    if (sample->felt) values->dynamics = sample->dynamics;
+}
+
+#if SPARE_LINKS
+int64_t view_overtaken_tick(const view_t *view, int64_t sent_tick) {
+    for (int i = 0; i < 2; i++) {
+        int64_t tick = view->just_completed[i];
+        if (tick < sent_tick && view_find(view, tick) >= 0) return tick;
+    }
+    return NO_TICK;
+}
+
+void view_write_sample(const view_t *view, int64_t tick, link_frame_t *frame) {
+    const sample_t *sample = &view->stored[place_of(tick)].sample;
+    told_t values = {0};
+    set_downward_values(sample, &values);
+    frame->felt = sample->felt;
+    memcpy((char *)frame + TOLD, &values, sizeof values);
+}
+#endif
+
 void view_tell(const view_t *view, int link, state_t state, link_frame_t *said) {
-    if (view->positions[link] == WIRELESS_ONLY) return;
+    if (view->positions[link] == VOTES_ONLY) return;
     bool to_above = view->positions[link] != BELOW;
     bool reckons = to_above || (view->reconstructs ? reckons_for_below(view, state) : state == RECKONING);
     int64_t tick = reckons ? view->newest_lower_tick : view->newest_complete_tick;
@@ -368,10 +404,7 @@ void view_tell(const view_t *view, int link, state_t state, link_frame_t *said) 
     if (view->reconstructs) told.lower = view->upward;
     if (!to_above) {
         if (reckons) reckon(view, place, &sample); else sample = view->stored[place].sample;
-        told.lower.rad = sample.link.rad - sample.joint.rad;
-        told.lower.rad_s = sample.link.rad_s - sample.joint.rad_s;
-        told.carried = sample.carried;
-        if (sample.felt) told.dynamics = sample.dynamics;
+        set_downward_values(&sample, &told);
         said->felt = sample.felt;
     }
     said->sample_tick = tick;

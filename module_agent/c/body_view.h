@@ -66,6 +66,10 @@ typedef struct {
     uint32_t branches, empty_branches; /* bit sets; a sample does not wait for empty sockets */
     int64_t oldest_tick, forgotten_tick;
     int64_t newest_tick, newest_complete_tick, newest_lower_tick;
+#if SPARE_LINKS
+    int64_t just_completed[2]; /* the newest samples since the last punctual output, descending */
+    bool output_was_late;
+#endif
     own_t newest;
     angle_t last_lower;
     bool has_shape; /* What lies above, as seen from the own link when it was last heard of. */
@@ -100,6 +104,12 @@ void view_hear(view_t *view, int link, const link_frame_t *said);
 state_t view_at(const view_t *view, int64_t tick, sample_t *sample); /* SAFE: there is none. */
 /* Fill in the body fields of the frame for a neighbour, if there is a sample for it. */
 void view_tell(const view_t *view, int link, state_t state, link_frame_t *said);
+#if SPARE_LINKS
+/* The tick of a newly complete sample that the one of `sent_tick` has overtaken, or NO_TICK. */
+int64_t view_overtaken_tick(const view_t *view, int64_t sent_tick);
+/* Write the values of a complete sample into a frame for the parent. */
+void view_write_sample(const view_t *view, int64_t tick, link_frame_t *frame);
+#endif
 
 angle_t sway(bool portable, const carried_t *carried);
 double load_stiffness_nm_rad(bool portable, const carried_t *carried); /* m g h */

@@ -47,6 +47,12 @@
 #define LATE_FRAMES (BOARD_ON_CHIP ? 16 : 64)
 #endif
 
+/* 1: support the feature `spare-links` (relay.h). Its buffers take 1,280 bytes per link for each
+ * of LATE_FRAMES + 10 frames, and it needs a little-endian processor. */
+#ifndef SPARE_LINKS
+#define SPARE_LINKS (!BOARD_ON_CHIP && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__)
+#endif
+
 /* 1: support only `run.arithmetic = "portable"`, so that libm's trigonometry is not linked. */
 #ifndef PORTABLE_ONLY
 #define PORTABLE_ONLY BOARD_ON_CHIP

@@ -1,6 +1,7 @@
 #include "frame_writer.h"
 
 #include "compact.h"
+#include "relay.h"
 
 _Static_assert(COUNTER_REFUSED_RANGE - COUNTER_REFUSED_SIZE == REFUSED_RANGE - REFUSED_SIZE,
                "one counter for each reason");
@@ -38,6 +39,10 @@ static void encode(board_t *board, statement_t *statement) {
   int64_t slot = board->next_slot - 1, tick = slot * board->file->ticks_per_period;
   uint32_t links = (uint32_t)board->file->neighbours.count;
   link_use_t uses[LINKS_MAX];
+#if SPARE_LINKS
+  if (board->relay != NULL)
+    relay_add_copies(board, tick, statement->links);
+#endif
   for (uint32_t i = 0; i < links; i++) {
     const link_t *link = &board->links[i];
     link_frame_t *frame = &statement->links[i];
@@ -111,6 +116,7 @@ void write_output(board_t *board, double torque_nm, double controlled_rad) {
     } else {
       state_link(board, i, frame);
     }
+    clear_copies(frame);
   }
   statement->torque = (torque_frame_t){.run_id = board->run_id,
                                        .incarnation = board->incarnation,
@@ -136,5 +142,10 @@ void board_overrun(board_t *board) {
   statement_t *statement = &output->statements[output->current];
   if (revokes_repeated_y(board->file, board->next_slot - 1))
     statement->torque.enabled = 0;
+#if SPARE_LINKS
+  board->view.output_was_late = true;
+  if (board->relay != NULL)
+    relay_forward_vote(board, statement->links);
+#endif
   encode(board, statement);
 }

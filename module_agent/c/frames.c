@@ -5,13 +5,24 @@
 
 #include "compact.h"
 
+#define OPTIONAL_LINK_FIELDS (SPARE_LINKS ? 4 : 2)
+
+static const uint8_t LONG_HEADER[] = {0xDC, 0x00, 0x03};
+
+/* Whether a payload of more than FRAME_BYTES_MAX can be a link frame in the long form. */
+static bool is_long_link_frame(const uint8_t *payload, size_t size, int kind) {
+    return SPARE_LINKS && kind == LINK_FRAME_KIND && size <= LINK_BYTES_MAX &&
+           memcmp(payload, LONG_HEADER, sizeof LONG_HEADER) == 0;
+}
+
 /* Check size, CRC, version and kind; leave `from` at the fields. A kind of -1: an enrolment.
  * `optional`, unless NULL, receives the number of fields beyond `count`. */
 static refusal_t open_fields(const uint8_t *payload, size_t size, int kind, uint32_t count,
                              reader_t *from, uint32_t *optional) {
     uint32_t elements;
     int64_t version, found;
-    if (size <= CRC_BYTES || size > FRAME_BYTES_MAX) return REFUSED_SIZE;
+    bool too_long = size > FRAME_BYTES_MAX && !is_long_link_frame(payload, size, kind);
+    if (size <= CRC_BYTES || too_long) return REFUSED_SIZE;
     if (crc32_of(payload, size) != CRC_RESIDUE) return REFUSED_CORRUPT;
     *from = (reader_t){payload, payload + size - CRC_BYTES};
     if (!read_array(from, &elements) || elements == 0) return REFUSED_MALFORMED;
@@ -67,13 +78,22 @@ refusal_t read_link_frame(const uint8_t *payload, size_t size, link_frame_t *sai
     refusal_t refusal =
         open_fields(payload, size, LINK_FRAME_KIND, LINK_FRAME_FIELDS, &from, &optional);
     if (refusal == REFUSED_MALFORMED && is_compact(payload)) {
-        return read_compact(payload, size - CRC_BYTES, said, wrong);
+        refusal = read_compact(payload, size - CRC_BYTES, said, wrong);
+        clear_copies(said);
+        return refusal;
     }
     if (refusal != FINE) return refusal;
     said->payload.count = said->silent = 0;
-    bool read = optional <= 2 && read_numbers(&from, LINK_FRAME, LINK_FRAME_NUMBERS, said, wrong) &&
+    bool read = optional <= OPTIONAL_LINK_FIELDS &&
+                read_numbers(&from, LINK_FRAME, LINK_FRAME_NUMBERS, said, wrong) &&
                 (optional < 1 || read_payload(&from, said, wrong)) &&
                 (optional < 2 || read_int(&from, &said->silent));
+#if SPARE_LINKS
+    clear_copies(said);
+    read = read && (optional < 3 || read_int(&from, &said->body_heard_tick)) &&
+           (optional < 4 || read_bytes(&from, false, &said->copies.at, &said->copies.size));
+    *wrong |= said->copies.size > COPIES_BYTES_MAX;
+#endif
     *wrong |= said->silent != 0 && said->silent != 1;
     return read && from.at == from.end ? FINE : REFUSED_MALFORMED;
 }
@@ -163,13 +183,33 @@ void write_frame(frame_t *frame, int kind, const field_t *of, uint32_t count, co
     frame->size = write_crc32(&to);
 }
 
+#if SPARE_LINKS
+/* Write the last two fields of a link frame, and convert it to the long form if it needs that. */
+static void write_copies(writer_t *to, const link_frame_t *link) {
+    to->room = LINK_BYTES_MAX;
+    write_int(to, link->body_heard_tick);
+    write_bytes(to, link->copies.at, link->copies.size);
+    size_t long_size = to->size - 1 + sizeof LONG_HEADER;
+    if (to->size + CRC_BYTES <= FRAME_BYTES_MAX || long_size > to->room) return;
+    memmove(to->bytes + sizeof LONG_HEADER, to->bytes + 1, to->size - 1);
+    memcpy(to->bytes, LONG_HEADER, sizeof LONG_HEADER);
+    to->size = long_size;
+}
+#endif
+
 FLATTEN void write_link_frame(frame_t *frame, const link_frame_t *said) {
     uint32_t optional = said->silent ? 2 : said->payload.count > 0;
+#if SPARE_LINKS
+    if (said->copies.size > 0 || said->body_heard_tick != NO_TICK) optional = OPTIONAL_LINK_FIELDS;
+#endif
     writer_t to = begin(frame, LINK_FRAME_KIND, LINK_FRAME_FIELDS + optional);
     write_numbers(&to, LINK_FRAME, LINK_FRAME_NUMBERS, said);
     if (optional > 0) write_array(&to, (uint32_t)said->payload.count);
     for (int i = 0; i < said->payload.count; i++) write_float(&to, said->payload.at[i]);
     if (optional > 1) write_int(&to, said->silent);
+#if SPARE_LINKS
+    if (optional > 2) write_copies(&to, said);
+#endif
     frame->size = write_crc32(&to);
 }
 
@@ -191,11 +231,12 @@ void append_vote_details(frame_t *frame, const vote_details_t *vote) {
     uint32_t optional = vote->silent ? 2 : vote->payload_count > 0;
     if (vote->tolerance != NO_ESTIMATE) optional = 4;
     if (optional == 0) return;
-    const frame_t plain = *frame;
+    uint8_t plain[FRAME_BYTES_MAX];
+    memcpy(plain, frame->bytes, sizeof plain);
     size_t header = begin(frame, TORQUE_FRAME_KIND, TORQUE_FRAME_FIELDS).size;
-    size_t required = plain.size - header - CRC_BYTES;
+    size_t required = frame->size - header - CRC_BYTES;
     writer_t to = begin(frame, TORQUE_FRAME_KIND, TORQUE_FRAME_FIELDS + optional);
-    memcpy(to.bytes + to.size, plain.bytes + header, required);
+    memcpy(to.bytes + to.size, plain + header, required);
     to.size += required;
     write_array(&to, (uint32_t)vote->payload_count);
     for (int i = 0; i < vote->payload_count; i++) write_float(&to, vote->payload[i]);

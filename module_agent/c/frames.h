@@ -5,6 +5,7 @@
 #include "wire_tables.h"
 
 #define FRAME_BYTES_MAX 256
+#define LINK_BYTES_MAX (SPARE_LINKS ? LONG_FRAME_BYTES_MAX : FRAME_BYTES_MAX)
 #define CRC_BYTES 4
 #define CRC_RESIDUE 0x2144DF1Cu /* the CRC-32 of anything that ends with its own */
 #define NO_TICK INT32_MIN
@@ -13,7 +14,7 @@
 #define FINE REASONS /* in place of a refusal_t: the frame is valid */
 
 typedef struct {
-    uint8_t bytes[FRAME_BYTES_MAX];
+    uint8_t bytes[LINK_BYTES_MAX];
     size_t size;
 } frame_t;
 
@@ -31,7 +32,19 @@ typedef struct { /* The optional fields of a torque frame, which describe the bo
     bool silent;
 } vote_details_t;
 
-/* `wrong`: a number is none that can be, which counts only if nothing else is amiss. */
+/* Give the optional fields of the feature `spare-links` their defaults. */
+static inline void clear_copies(link_frame_t *frame) {
+#if SPARE_LINKS
+    frame->body_heard_tick = NO_TICK;
+    frame->copies.size = 0;
+    frame->copies.at = NULL;
+#else
+    (void)frame;
+#endif
+}
+
+/* `wrong`: a number is none that can be, which counts only if nothing else is amiss.
+ * The frame's `copies` point into `payload`. */
 refusal_t read_link_frame(const uint8_t *payload, size_t size, link_frame_t *said, bool *wrong);
 #if DIRECT_FRAMES
 bool is_out_of_range(const link_frame_t *frame); /* the value of `wrong` for its full encoding */

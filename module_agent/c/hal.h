@@ -12,7 +12,7 @@ typedef struct {
     int kind; /* one of these; HAL_LINK + n: a frame of neighbour n */
     int64_t at_ns; /* when it came */
     size_t size;
-    uint8_t payload[FRAME_BYTES_MAX];
+    uint8_t payload[LINK_BYTES_MAX];
 } hal_event_t;
 
 typedef enum { HAL_TORQUE, HAL_STALLED, HAL_ENROL, HAL_TRACE, HAL_TO_LINK } hal_place_t;

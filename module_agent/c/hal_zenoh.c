@@ -32,7 +32,7 @@ static void enqueue(int kind, const z_loaned_bytes_t *payload) {
     event->kind = kind;
     event->at_ns = hal_now_ns();
     event->size = z_bytes_len(payload); /* Too large a frame is refused by its size. */
-    size_t read = z_bytes_reader_read(&reader, event->payload, FRAME_BYTES_MAX);
+    size_t read = z_bytes_reader_read(&reader, event->payload, sizeof event->payload);
     if (count < QUEUE_MAX / 2 || crc32_of(event->payload, read) == CRC_RESIDUE) count++;
     queue_signal();
     queue_unlock();

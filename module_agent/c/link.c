@@ -72,6 +72,29 @@ static int free_place(link_t *link) {
     return link->places < LATE_FRAMES ? link->places++ : oldest;
 }
 
+#if SPARE_LINKS
+static void move_copies(link_frame_t *frame, uint8_t *buffer) {
+    if (frame->copies.size > 0) memcpy(buffer, frame->copies.at, frame->copies.size);
+    frame->copies.at = buffer;
+}
+
+/* Find a buffer that no waiting frame uses. There is one for each place in the queue. */
+static uint8_t *unused_buffer(link_t *link) {
+    for (int index = 0;; index++) {
+        uint8_t *buffer = link->buffers->waiting[index];
+        uint32_t place = 0;
+        while (place < link->waiting_count && link->waiting[place].said.copies.at != buffer) place++;
+        if (place == link->waiting_count) return buffer;
+    }
+}
+
+/* A stored frame must not point to its sender's memory, or to a buffer that is reused. */
+#define RETAIN_COPIES(link, frame, buffer) \
+    ((link)->buffers == NULL ? (void)0 : move_copies(frame, buffer))
+#else
+#define RETAIN_COPIES(link, frame, buffer) ((void)0)
+#endif
+
 /* Take up a frame: draw when its copies are heard, in own periods from this one on. */
 static void meet_fate(link_t *link, heard_t frame, int64_t slot) {
     int64_t tick = frame.said.tick, own = OWN_PERIOD(link);
@@ -99,6 +122,7 @@ static void meet_fate(link_t *link, heard_t frame, int64_t slot) {
     link->used_tick = tick;
     int place = IS_REALTIME(link->file) ? free_place(link) : (int)((uint64_t)tick % LATE_FRAMES);
     link->under_way[place] = frame;
+    RETAIN_COPIES(link, &link->under_way[place].said, link->buffers->under_way[place]);
 }
 
 static void forget(link_t *link) {
@@ -163,6 +187,7 @@ static bool keep(link_t *link, const heard_t *heard) {
     heard_t *frame = &link->waiting[place];
     memmove(frame + 1, frame, (link->waiting_count++ - place) * sizeof *frame);
     *frame = *heard;
+    RETAIN_COPIES(link, &frame->said, unused_buffer(link));
     return true;
 }
 
@@ -209,6 +234,7 @@ int64_t link_put_direct(link_t *link, const link_frame_t *frame) {
         return put(link, &(heard_t){.said = *frame}, FINE, out_of_range);
     }
     link->waiting[link->waiting_count++].said = *frame;
+    RETAIN_COPIES(link, &link->waiting[count].said, unused_buffer(link));
     return frame->tick;
 }
 #endif

@@ -24,8 +24,16 @@ typedef struct { /* What the link model made of the frame that was taken up last
     int64_t late_ticks[2]; /* of each copy */
 } draw_t;
 
+typedef struct { /* The bytes to which the `copies` of a link's stored frames point. */
+    uint8_t waiting[2 * WAITING_MAX + 1][COPIES_BYTES_MAX]; /* in any order */
+    uint8_t under_way[LATE_FRAMES][COPIES_BYTES_MAX];
+} copy_buffers_t;
+
 typedef struct {
     const board_file_t *file;
+#if SPARE_LINKS
+    copy_buffers_t *buffers; /* NULL on a robot without spare links, which ignores copies */
+#endif
     int64_t sender, run_id;
     int64_t period; /* of the neighbour, in ticks */
     double parameters[PARAMETERS];

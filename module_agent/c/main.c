@@ -6,6 +6,7 @@
 
 #include "hal.h"
 #include "own_time.h"
+#include "relay.h"
 #include "trace.h"
 
 #define AGAIN_NS 100000000  /* Ask again and say again when nothing has come of it for so long. */
@@ -62,6 +63,7 @@ static void enrol(void) {
     int features = has_feature(&file, FEATURE_COMPACT_FRAME) | has_feature(&file, FEATURE_BUS) << 1 |
                    has_feature(&file, FEATURE_QUORUM) << 2 | (file.fail_operational != 0) << 4 |
                    (file.failsafe_revised != 0) << 5;
+    features |= has_feature(&file, FEATURE_SPARE_LINKS) << 6;
     write_array(&to, 12 + (features != 0));
     write_int(&to, WIRE_VERSION);
     write_text(&to, file.rig);
@@ -112,6 +114,10 @@ static int answer(const hal_event_t *reply) {
     if (verdict < 0 || known) return GO_ON;
     flush_trace();
     board_begin(&board, &file, run_id, incarnation);
+#if SPARE_LINKS
+    static relay_t relay;
+    if (has_feature(&file, FEATURE_SPARE_LINKS)) relay_begin(&board, &relay);
+#endif
     trace_begin(&trace, &board);
     time_begin(&own_time, &file);
     memset(before, 0, sizeof before);

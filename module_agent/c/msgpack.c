@@ -166,11 +166,12 @@ void write_float(writer_t *to, double value) {
 }
 
 static void put_run(writer_t *to, const uint8_t *bytes, size_t size) {
-    for (size_t i = 0; i < size; i++) put(to, bytes[i], 0, 0);
+    if (size > 0 && to->size + size <= to->room) memcpy(to->bytes + to->size, bytes, size);
+    to->size += size;
 }
 
 void write_bytes(writer_t *to, const void *bytes, size_t size) {
-    put(to, 0xC4, size, 1);
+    if (size > UINT8_MAX) put(to, 0xC5, size, 2); else put(to, 0xC4, size, 1);
     put_run(to, bytes, size);
 }
 

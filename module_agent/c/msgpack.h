@@ -26,6 +26,6 @@ void write_array(writer_t *to, uint32_t elements);
 void write_int(writer_t *to, int64_t value);
 void write_unsigned(writer_t *to, uint64_t value);
 void write_float(writer_t *to, double value);
-void write_bytes(writer_t *to, const void *bytes, size_t size); /* as bin 8 */
+void write_bytes(writer_t *to, const void *bytes, size_t size); /* as bin 8 or bin 16 */
 void write_text(writer_t *to, const char *text);                /* up to 31 characters */
 size_t write_crc32(writer_t *to);                               /* of all; gives its size */

@@ -5,12 +5,14 @@
 #include "board.h"
 #include "python_callbacks.h"
 #include "python_cycle.h"
+#include "relay.h"
 
 typedef struct {
     PyObject_HEAD
     PyObject *actuation, *state; /* The classes of what a tick says, and of states. */
     board_file_t file;
     board_t board;
+    relay_t *relay; /* allocated only for a robot with spare links */
     callbacks_t callbacks;
 } core_t;
 
@@ -27,6 +29,13 @@ static PyObject *core_begin(PyObject *self, PyObject *arguments) {
     const char *wrong = (custom ? read_custom_board_file : read_board_file)(text, &core->file);
     if (wrong != NULL) return PyErr_SetString(PyExc_ValueError, wrong), NULL;
     board_begin(&core->board, &core->file, run_id, incarnation);
+#if SPARE_LINKS
+    if (has_feature(&core->file, FEATURE_SPARE_LINKS)) {
+        if (core->relay == NULL) core->relay = PyMem_Malloc(sizeof *core->relay);
+        if (core->relay == NULL) return PyErr_NoMemory();
+        relay_begin(&core->board, core->relay);
+    }
+#endif
     if (custom && !callbacks_begin(&core->callbacks, &core->board, self, types)) return NULL;
     Py_XSETREF(core->actuation, Py_NewRef(said));
     Py_XSETREF(core->state, Py_NewRef(state));
@@ -179,6 +188,7 @@ static void core_free(PyObject *self) {
     Py_XDECREF(((core_t *)self)->actuation);
     Py_XDECREF(((core_t *)self)->state);
     callbacks_free(&((core_t *)self)->callbacks);
+    PyMem_Free(((core_t *)self)->relay);
     type->tp_free(self);
     Py_DECREF(type);
 }

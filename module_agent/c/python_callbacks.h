@@ -7,7 +7,7 @@
 
 #include <Python.h>
 
-#include "board.h"
+#include "relay.h"
 
 typedef enum { /* the items of `InputTypes` */
                INPUT_TYPE,
@@ -173,9 +173,10 @@ static bool take_round(callbacks_t *self, PyObject *result) {
 static void call_election(custom_t *custom, double urgency) {
   callbacks_t *self = (callbacks_t *)custom;
   const board_t *board = self->board;
+  const neighbour_t *voters = awaited_voters(board);
   unsigned present = 0;
   for (uint32_t i = 0; i < board->now.neighbour_count; i++)
-    present |= (unsigned)(board->now.neighbours[i].incarnation != 0) << i;
+    present |= (unsigned)(voters[i].incarnation != 0) << i;
   PyObject *result = PyObject_CallMethod(
       self->owner, "_run_round", "LdNIN", (long long)board->now.about.tick, urgency,
       arrivals_of(custom), present, PyBool_FromLong(board->election.enabled));

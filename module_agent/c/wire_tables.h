@@ -17,6 +17,9 @@ typedef struct {
 #define WIRE_VERSION 3
 #define NEIGHBOURS_MAX 4
 #define PAYLOAD_MAX 4
+#define DETOURS_MAX 32
+#define COPIES_BYTES_MAX 1280
+#define LONG_FRAME_BYTES_MAX 1536
 
 typedef enum {
     SYNCING = 1,
@@ -111,6 +114,7 @@ typedef enum {
     FEATURE_QUORUM,
     FEATURE_BUS,
     FEATURE_TWO_LEGS,
+    FEATURE_SPARE_LINKS,
 } feature_t;
 
 static const char *const FEATURE_NAMES[] = {
@@ -132,6 +136,9 @@ static const char *const FEATURE_NAMES[] = {
     "quorum",
     "bus",
     "two-legs",
+#if SPARE_LINKS
+    "spare-links",
+#endif
     NULL,
 };
 
@@ -244,6 +251,12 @@ typedef struct {
     double moment_nm;
     struct { int64_t count; double at[PAYLOAD_MAX]; } payload;
     int64_t silent;
+#if SPARE_LINKS
+    int64_t body_heard_tick;
+#endif
+#if SPARE_LINKS
+    struct { uint32_t size; const uint8_t *at; } copies; /* borrowed */
+#endif
 } link_frame_t;
 static const field_t LINK_FRAME[LINK_FRAME_NUMBERS] = {
     {INTEGER, false, 0.0, 0.0},
@@ -442,6 +455,12 @@ typedef struct {
     int64_t holder;
     struct { int64_t count; int64_t at[NEIGHBOURS_MAX]; } other_ankle;
     double integral_leak_rad;
+#if SPARE_LINKS
+    struct { int64_t count; int64_t at[NEIGHBOURS_MAX]; } spare_neighbours;
+#endif
+#if SPARE_LINKS
+    struct { int64_t count; int64_t at[3 * DETOURS_MAX]; } detours;
+#endif
 } board_file_t;
 
 static const struct {
@@ -543,4 +562,10 @@ static const struct {
     {"holder", INTEGER, 0, offsetof(board_file_t, holder), true},
     {"other_ankle", INTEGER, NEIGHBOURS_MAX, offsetof(board_file_t, other_ankle), true},
     {"integral_leak_rad", REAL, 0, offsetof(board_file_t, integral_leak_rad), true},
+#if SPARE_LINKS
+    {"spare_neighbours", INTEGER, NEIGHBOURS_MAX, offsetof(board_file_t, spare_neighbours), true},
+#endif
+#if SPARE_LINKS
+    {"detours", INTEGER, 3 * DETOURS_MAX, offsetof(board_file_t, detours), true},
+#endif
 };

@@ -23,6 +23,7 @@ SERVO_VARIANTS = [
 OFF_AXIS = "board.*.link.com_forward_m=0.02"
 CUT = '{do="cut",at_s=0.08,link="knee-hip",duration_s=0.06}'
 LOAD = '{do="load",at_s=0.05,segment="trunk",mass_kg=5.0}'
+RING = 'network.spare_links=["ankle-hip"]'
 
 QUORUM = [
     "election.protocol=quorum",
@@ -61,6 +62,7 @@ FEATURES = {
     ),
     "quorum": ("paper", QUORUM),
     "quorum-compact": ("paper", [*QUORUM, "run.link_frame=compact"]),
+    "spare-links": ("paper", [*QUORUM, RING, "failsafe.mode=fail-operational"]),
     "bus": ("can-fd", ["bus.background_load=0.5", "link.jitter_ms=2", f"event=[{CUT}]"]),
     "branches": (
         "two-arms",

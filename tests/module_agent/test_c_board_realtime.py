@@ -28,7 +28,7 @@ from tests.module_agent.c_board import (
     record,
     run_messages,
 )
-from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, SERVO_VARIANTS
+from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, RING, SERVO_VARIANTS
 from tests.realtime.robot import MS, Host, RealtimeRobot
 from tests.sim.mutants.mutant import Method, wrap_method
 
@@ -92,6 +92,7 @@ def without_compute_time(entry: TickTrace) -> TickTrace:
         ("bursty", Host(ppm={0: 500.0, 1: -500.0}, loss=0.02), ["board.0.rate_hz=250"]),
         ("lossy", Host(busy=0.05, busy_ns=12 * MS), [*ESTIMATORS, *SERVO_VARIANTS, OFF_AXIS]),
         ("lossy", Host(busy=0.05, busy_ns=15 * MS), ["realtime.missed=catch-up"]),
+        ("lossy", Host(busy=0.05, busy_ns=12 * MS), [RING, "run.duration_s=0.3"]),
         ("two-arms", Host(loss=0.02), ["run.duration_s=0.3"]),
         ("paper", Host(busy=0.02, busy_ns=8 * MS, loss=0.02), failsafe_faults.SETTINGS),
     ],

@@ -9,6 +9,8 @@ from random import Random
 import pytest
 
 from protocol.wire.frames import (
+    LONG_FRAME_BYTES_MAX,
+    NO_TICK,
     LinkFrame,
     ProtocolError,
     Reason,
@@ -18,6 +20,7 @@ from protocol.wire.frames import (
     receive,
     seal,
 )
+from protocol.wire.link_frame import COPIES_BYTES_MAX
 from tests.module_agent.c_board import SOURCES, needs_compiler
 from tests.protocol.wire.test_compact import frame_of
 from tests.protocol.wire.test_link_frame import DOWN, ELECTIONS, UP
@@ -52,7 +55,7 @@ def in_c(tmp_path_factory):
     function = ctypes.CDLL(str(library)).transcode
 
     def transcode(payload, *, compact):
-        out, size = ctypes.create_string_buffer(256), ctypes.c_int()
+        out, size = ctypes.create_string_buffer(LONG_FRAME_BYTES_MAX), ctypes.c_int()
         reason = REASONS[function(payload, len(payload), compact, out, ctypes.byref(size))]
         return reason, out.raw[: size.value]
 
@@ -110,6 +113,23 @@ def test_valid_and_altered_frames_get_the_same_result(in_c, compact):
             reason, transcoded = in_c(altered, compact=False)
             assert reason == in_python(altered, compact=False)[0]
             assert reason or transcoded == in_python(altered, compact=False)[1]
+
+
+@pytest.mark.slow
+def test_frames_with_copies_get_the_same_result(in_c):
+    """The sizes cross the limits of the short form, of bin 8, of the copies and of a frame."""
+    rng, reasons = Random(1), set()
+    for size in (*range(300), *range(COPIES_BYTES_MAX - 1, COPIES_BYTES_MAX + 120)):
+        heard_tick = rng.choice((NO_TICK, 7))
+        payload = encode(DOWN._replace(body_heard_tick=heard_tick, copies=rng.randbytes(size)))
+        assert in_c(payload, compact=False) == in_python(payload, compact=False)
+        body = bytearray(payload[:-4])
+        body[-size - rng.randint(1, 5)] = rng.choice((0, 0xC4, 0xC5, 0xC6, 0xD9, 0xDA, 0xFF))
+        for altered in (seal(bytes(body)), seal(payload[:-5])):
+            reason = in_c(altered, compact=False)[0]
+            assert reason == in_python(altered, compact=False)[0], altered.hex()
+            reasons.add(reason)
+    assert reasons == {None, Reason.SIZE, Reason.MALFORMED, Reason.RANGE}
 
 
 @pytest.mark.parametrize(

@@ -135,8 +135,8 @@ class LinkEnd(LinkInput[LinkFrame]):
         damaged[bit // 8 % len(payload)] ^= 1 << bit % 8
         try:
             decode(LinkFrame, bytes(damaged))
-        except ProtocolError as error:
-            self.rejected[error.reason] += 1
+        except ProtocolError:  # A flip in the long form's header fails the size check first.
+            self.rejected[Reason.CORRUPT] += 1
 
 
 class TickBuffer(LinkInput[Message]):

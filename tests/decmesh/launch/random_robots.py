@@ -2,6 +2,7 @@
 
 import tomllib
 from importlib.resources import files
+from itertools import combinations
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -16,16 +17,48 @@ ATTEMPTS = 50
 PLANAR_EVENTS = ("wrench", "tilt", "translation", "load")
 
 
-def random_scenario(seed: int, *, legs: int = 1) -> Scenario:
+def random_scenario(seed: int, *, legs: int = 1, spare_links: bool = False) -> Scenario:
     """Return the first valid scenario of a seed. Many of them fall, as they should."""
     rng, errors = Random(seed), []
     for _ in range(ATTEMPTS):
         tables = random_tables(rng) if legs == 1 else _biped_tables(rng)
+        if spare_links and not add_spare_links(rng, tables, legs):
+            continue
         try:
             return resolved(WrittenScenario(Path(f"random-{seed}.toml"), tables, []))
         except ScenarioError as error:
             errors.append(str(error))
     raise AssertionError("\n".join(errors))
+
+
+def add_spare_links(rng: Random, tables: Table, legs: int) -> bool:
+    """Add spare links, and faults on any link. Return False if the robot is too small for one."""
+    if legs == 1:
+        body = [f"{board['parent']}-{board['joint']}" for board in tables["board"][1:]]
+        pairs = combinations((board["joint"] for board in tables["board"]), 2)
+        candidates = [link for link in map("-".join, pairs) if link not in body]
+    else:
+        body = ["left_ankle-left_knee", "right_knee-right_hip"]
+        candidates = ["left_ankle-left_hip", "right_ankle-right_hip"]
+    spares = rng.sample(candidates, min(len(candidates), rng.choice((1, 1, 2, 3))))
+    if not spares:
+        return False
+    tables["network"] = {"spare_links": spares}
+    tables["run"]["link_frame"] = "full"
+    tables.pop("bus", None)
+    tables["election"] |= _some(rng, 0.4, incomplete="keep-last")
+    for board in rng.sample(tables["board"], rng.randint(0, 2)):
+        late_s = sorted({_ms(rng, 0, TICKS - 1) for _ in range(40)})
+        board.setdefault("clock", {})["overrun_at_s"] = late_s
+    for link in rng.choices(body + spares, k=rng.randint(1, 4)):
+        if rng.random() < 0.7:
+            fault = {"do": "cut", "one_way": rng.random() < 0.3}
+        else:
+            fault = {"do": "faults", **_link_faults(rng)}
+        timing = {"at_s": _ms(rng, 0, TICKS - 130), "duration_s": _ms(rng, 1, 120)}
+        ends = rng.sample(link.split("-"), 2)
+        tables["event"].append(fault | timing | {"link": "-".join(ends)})
+    return True
 
 
 def _some(rng: Random, share: float, **keys: Any) -> Table:

@@ -61,11 +61,13 @@ def add_custom_parts(rng: Random, tables: dict[str, Any], legs: int) -> None:
         election |= {"protocol": RULE, "params": params}
 
 
-def custom_scenario(seed: int, legs: int = 1) -> Scenario:
+def custom_scenario(seed: int, legs: int = 1, *, spare_links: bool = False) -> Scenario:
     rng, errors = Random(seed), []
     for _ in range(random_robots.ATTEMPTS):
         tables = (random_robots.random_tables if legs == 1 else random_robots._biped_tables)(rng)
         add_custom_parts(rng, tables, legs)
+        if spare_links and not random_robots.add_spare_links(rng, tables, legs):
+            continue
         try:
             return resolved(WrittenScenario(Path("random.toml"), tables, []))
         except ScenarioError as error:
@@ -73,9 +75,10 @@ def custom_scenario(seed: int, legs: int = 1) -> Scenario:
     raise AssertionError("\n".join(errors))
 
 
-def compare(seed: int, legs: int) -> Counter[str]:
+def compare(seed: int, legs: int, *, spare_links: bool = False) -> Counter[str]:
     """Run blocks of random length, and the same ticks on Python boards; return what occurred."""
-    scenario, rng, seen = custom_scenario(seed, legs), Random(seed), Counter[str]()
+    scenario = custom_scenario(seed, legs, spare_links=spare_links)
+    rng, seen = Random(seed), Counter[str]()
     twin, reference = Twin(scenario, build_board), Twin(scenario, assemble)
     loop, plant, all_records = NativeLoop(twin), twin.lockstep.plant, []
     while not plant.over:
@@ -115,6 +118,15 @@ def test_custom_code_has_the_inputs_and_effects_of_a_python_board(
         assert set(seen) >= {
             *("CONTROLLER_RAISED", "CONTROLLER_NO_TORQUE", "ELECTION_RAISED", "ELECTION_NO_VOTE")
         }
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", SEEDS[::8])
+def test_custom_code_with_spare_links_equals_a_python_board(
+    seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(PARTS.parent)
+    assert compare(seed, 1, spare_links=True)["native ticks"]
 
 
 def failing(folder: Path, part: str, kind: str) -> Path:

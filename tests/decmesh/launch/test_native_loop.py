@@ -98,9 +98,10 @@ def plant_state(twin: Twin[Any]) -> bytes:
     return bits((parts, bus, history, plant.latest, plant.outcome(0.0)))
 
 
-def compare(seed: int, legs: int = 1) -> Counter[str]:
+def compare(seed: int, legs: int = 1, *, spare_links: bool = False) -> Counter[str]:
     """Alternate blocks of random length and detail with Python ticks; return what occurred."""
-    scenario, rng, seen = random_scenario(seed, legs=legs), Random(seed), Counter[str]()
+    scenario = random_scenario(seed, legs=legs, spare_links=spare_links)
+    rng, seen = Random(seed), Counter[str]()
     twin, reference = Twin(scenario, build_board), Twin(scenario, build_board)
     loop, plant = NativeLoop(twin), twin.lockstep.plant
     while not plant.over:
@@ -164,6 +165,16 @@ def test_blocks_of_two_legs_equal_the_ticks_of_the_python_plant() -> None:
     assert seen["native ticks"] > 10 * seen["Python ticks"]
     assert set(seen) >= {"complete", "fell", "Tipping", "motor jammed", "DELIVERED"}
     assert "diverged" not in seen
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("legs", "seeds"), [(1, SEEDS[::2]), (2, SEEDS[::16])])
+def test_blocks_with_spare_links_equal_the_python_ticks(legs: int, seeds: range) -> None:
+    seen = Counter[str]()
+    for seed in seeds:
+        print("seed", seed)
+        seen += compare(seed, legs, spare_links=True)
+    assert seen["native ticks"] > 10 * seen["Python ticks"]
 
 
 @pytest.mark.slow
@@ -311,6 +322,9 @@ from tests.decmesh.launch.test_native_loop import compare, random_scenario
 for seed in range(2000, 2012):
     if not random_scenario(seed).run.free_foot:  # MuJoCo is not built for the sanitizers.
         assert compare(seed)["native ticks"]
+for seed in range(2000, 2003):
+    if not random_scenario(seed, spare_links=True).run.free_foot:
+        assert compare(seed, spare_links=True)["native ticks"]
 """
 
 

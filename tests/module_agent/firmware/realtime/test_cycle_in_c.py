@@ -1,5 +1,6 @@
 """The C cycle answers every input as the Python cycle does, in random robots on random hosts."""
 
+import os
 from random import Random
 
 import pytest
@@ -13,12 +14,13 @@ from module_agent.firmware.firmware import RepeatedObservationError, ReplacedErr
 from module_agent.firmware.realtime.cycle import Cycle
 from protocol.wire.frames import LinkFrame, Observation, ProtocolError, decode, encode
 from protocol.wire.trace_differences import decode_trace
-from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, SERVO_VARIANTS
+from tests.module_agent.c_features import ESTIMATORS, OFF_AXIS, RING, SERVO_VARIANTS
 from tests.module_agent.firmware.failsafe.runs import BRAKES, MODE, event, sensor
 from tests.realtime.robot import MS, Host, RealtimeRobot
 
 pytestmark = pytest.mark.skipif(not C_AVAILABLE, reason="the C extension is not built")
 
+RING_SEEDS = range(15, 15 + int(os.environ.get("DECMESH_SPARE_LINK_SEEDS", "4")))
 SOURCES = ("paper", "two-arms", "add-module")
 SETTINGS = (
     ["realtime.rate_hz=1000"],
@@ -139,11 +141,12 @@ def random_scenario(seed):
         written.tree["event"].append(plug | {"at_s": 0.06})
     settings = [setting for group in SETTINGS if random.random() < 0.35 for setting in group]
     settings += ELECTIONS[seed % len(ELECTIONS)]
+    settings += [RING] * (seed in RING_SEEDS)
     return resolved(written, ["run.mode=realtime", "run.duration_s=0.3", *settings])
 
 
 @pytest.mark.sampling
-@pytest.mark.parametrize("seed", range(15))
+@pytest.mark.parametrize("seed", range(RING_SEEDS.stop))
 def test_both_cycles_give_the_same_frames_traces_and_warnings(seed):
     random = Random(seed)
     busy = {"busy": random.choice((0.0, 0.05)), "busy_ns": random.choice((4, 30)) * MS}
