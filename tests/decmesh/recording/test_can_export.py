@@ -101,7 +101,7 @@ def test_cantools_decodes_the_recorded_values(tmp_path, settings, log, frames):
     assert len(messages) == frames
     assert {message.is_extended_id for message in messages} == {"bus.extended_ids=true" in settings}
     signals = set().union(*(assert_recorded_values(database, m, recorded) for m in messages))
-    assert signals >= set(LinkFrame._fields) - {"heard_tick", "felt", "payload", "silent"}
+    assert signals >= set(LinkFrame._fields) - {"heard_tick", "felt", *LinkFrame._field_defaults}
 
 
 def from_binary16(bits):

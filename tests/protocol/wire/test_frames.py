@@ -314,6 +314,8 @@ def _largest(message: Any) -> Any:
             values.append((field.le,) * 2)
         elif field.type is UserFrame:  # They need the long form, which has its own test.
             values.append(())
+        elif field.name in ("body_heard_tick", "copies"):  # So do spare links.
+            values.append(LinkFrame._field_defaults[field.name])
         elif field.repeats:
             values.append((_largest(field.type),) * 2)
         elif field.type is int:
@@ -396,7 +398,7 @@ def test_range_is_checked_last(frame: Any) -> None:
 
 def test_bounded_fields_match_the_specification() -> None:
     bounded = {kind.__name__: [field.name for _, field in _bounded(kind)] for kind in KINDS}
-    assert bounded["LinkFrame"] == ["urgency", "candidate", *LinkFrame._fields[9:]]
+    assert bounded["LinkFrame"] == ["urgency", "candidate", *LinkFrame._fields[9:25]]
     assert bounded["TorqueFrame"] == [
         "state", "enabled", "epoch", "round", "candidate", "counter", "counted",
         "payload", "silent", "estimate", "tolerance",
