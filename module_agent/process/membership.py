@@ -14,7 +14,6 @@ import zenoh
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import EnrolmentClient, EnrolmentTimeoutError, FinishedError
 from module_agent.firmware.firmware import Actuation, Firmware
-from module_agent.process.listener_watch import ListenerWatch
 from module_agent.process.network import END, MATCHING, REPLY, UNPLUG, BoardNetwork, Event
 from protocol.process.addresses import Reach, reach
 from protocol.process.credentials import handshake_problem, likely_cause
@@ -94,8 +93,6 @@ class Membership:
         self._plant_deadline_s = math.inf
         self._reach: Reach | None = None
         """The state of the plant's port when the last wait for its return expired."""
-        self._listeners = ListenerWatch() if rig.datagram else None
-        """None over TCP, and in a session that already waits for blocked listeners."""
         self._last_line = ""
         self.floods = FloodDetector()
         self._waiting_state = State.BOOT
@@ -118,7 +115,6 @@ class Membership:
         """Continue in a new Zenoh session."""
         self.network, self.problem = network, problem
         self.enrolment.sees_plant = False
-        self._listeners = None
         self.waiting_since_s = time.monotonic()
 
     def enrol(self) -> None:
@@ -130,8 +126,8 @@ class Membership:
     def request_enrolment(self) -> None:
         """Send an enrolment request, which also reports the links that are up.
 
-        Raises `EnrolmentTimeoutError` if the reply timeout has expired. A datagram session stays
-        open instead, because the plant drops a dead connection after its short lease.
+        Raises `EnrolmentTimeoutError` if the reply timeout has expired. With datagrams, the
+        board's `Dialler` replaces a lost session instead.
         """
         self.enrolment.round_trip_s = self.network.round_trip_s
         try:
@@ -195,15 +191,12 @@ class Membership:
         self.loop.leave()
         self.board = self.last = self._previous = None
         self.network.clear_inbox()
-        if self._listeners is not None:
-            self._listeners.restart()
         self.request_enrolment()
 
     def on_idle(self) -> None:
         """Repeat the enrolment request if necessary, and log the reason for a long wait."""
         if not self.ticking:
             self.request_enrolment()
-            self._check_listeners()
         now_s = time.monotonic()
         if self.board is None and now_s > self._plant_deadline_s:
             self._wait_longer_or_exit()
@@ -226,22 +219,6 @@ class Membership:
             needed = [joint for joint in down if joints[joint] not in config.sockets]
             others = ", ".join(needed) or "the other boards"
             self.log(f"enrolled; waiting for {others}")
-
-    def _check_listeners(self) -> None:
-        """Raise `EnrolmentTimeoutError` if a peer that this board dials is blocked."""
-        if self._listeners is None:
-            return
-        config = self.config
-        links = zip(
-            config.neighbours, config.neighbour_joints, self.network.links_up(), strict=True
-        )
-        unconnected = {} if self.enrolment.sees_plant else {"the plant": self.rig.address(0)}
-        for other, joint, is_up in links:
-            if other < config.index and not is_up:
-                unconnected[joint] = self.rig.address(1 + other)
-        if peer := self._listeners.blocked_peer(unconnected, time.monotonic()):
-            self.log(f"{peer} accepts no connection over UDP; retrying")
-            raise EnrolmentTimeoutError
 
     def _wait_longer_or_exit(self) -> None:
         """Keep waiting during a network outage. Raises `FinishedError` if the plant is gone."""

@@ -128,7 +128,6 @@ class BoardNetwork:
         boot: int,
         datagram: bool = False,
     ) -> None:
-        self.session = session
         self.connections: Connections | None = None
         """The session's TCP connections, if they are supervised."""
         self._attachment = f"{session.zid()} {config.module}".rstrip()
@@ -138,8 +137,32 @@ class BoardNetwork:
         self._neighbours = config.neighbour_joints
         fingerprint = "" if config.math.portable else libm_fingerprint(BOARD_FUNCTIONS)
         self._enrol_selector = zenoh.Selector(keys.enrol(config.joint), fingerprint)
-        joint, alive = config.joint, session.liveliness()
-        self._torque = publisher(session, keys.torque(rig, joint), datagram=datagram)
+        self._config, self._datagram = config, datagram
+        self._rig, self._joint = rig, config.joint
+        self._links: dict[int, zenoh.Publisher] = {}
+        self._puts: list[tuple[int, Callable[[bytes], None]]] = []
+        self._declared_for_links: dict[int, tuple[object, ...]] = {}
+        for link in range(len(self._neighbours)):
+            self.attach_link(link, session)
+        self.attach_plant(session)
+
+    def attach_link(self, link: int, session: zenoh.Session) -> None:
+        """Exchange one neighbour's frames over a session from now on."""
+        outgoing = keys.link(self._rig, self._joint, self._neighbours[link])
+        incoming = keys.link(self._rig, self._neighbours[link], self._joint)
+        self._links[link] = publisher(session, outgoing, datagram=self._datagram)
+        self._puts = [(index, sender.put) for index, sender in self._links.items()]
+        self._declared_for_links[link] = (
+            session.declare_subscriber(incoming, self.inbox.frame_handler(link)),
+            self._links[link].declare_matching_listener(self._event_handler(MATCHING)),
+        )
+
+    def attach_plant(self, session: zenoh.Session) -> None:
+        """Communicate with the plant over a session from now on."""
+        self.session = session
+        config, rig, joint, inbox = self._config, self._rig, self._joint, self.inbox
+        alive = session.liveliness()
+        self._torque = publisher(session, keys.torque(rig, joint), datagram=self._datagram)
         self._stalled = publisher(session, keys.stalled(rig, joint))
         self._reports: dict[type, zenoh.Publisher] = {
             kind: publisher(session, keys.report(rig, joint, kind))
@@ -150,30 +173,14 @@ class BoardNetwork:
         self._fault = publisher(session, keys.fault(rig, joint))
         sends_trace = config.cadence is not None or config.foreign_links
         self._trace = publisher(session, keys.trace(rig, joint)) if sends_trace else None
-        self._links = [
-            publisher(session, keys.link(rig, joint, neighbour), datagram=datagram)
-            for neighbour in config.neighbour_joints
-        ]
-        self._puts = [(link, link_publisher.put) for link, link_publisher in enumerate(self._links)]
         self._declared = [
             session.declare_subscriber(keys.observation(rig, joint), inbox.observation_handler()),
             session.declare_subscriber(keys.end(rig), self._event_handler(END)),
             session.declare_subscriber(keys.unplug(rig, joint), self._event_handler(UNPLUG)),
-            *[
-                session.declare_subscriber(
-                    keys.link(rig, neighbour, joint), inbox.frame_handler(link)
-                )
-                for link, neighbour in enumerate(config.neighbour_joints)
-            ],
-            *[
-                link.declare_matching_listener(self._event_handler(MATCHING))
-                for link in self._links
-            ],
             alive.declare_subscriber(
                 keys.plant_alive(rig), self._event_handler(PLANT), history=True
             ),
         ]
-        self._rig, self._joint = rig, joint
         self._token = alive.declare_token(keys.alive(rig, joint, self.boot))
 
     def reboot(self) -> None:
@@ -243,7 +250,7 @@ class BoardNetwork:
 
     def links_up(self) -> list[bool]:
         """Return for each link whether the neighbour subscribes to it."""
-        return [is_up(link) for link in self._links]
+        return [is_up(link) for link in self._links.values()]
 
     def clear_inbox(self) -> None:
         """Discard all unprocessed input."""

@@ -114,6 +114,8 @@ class BoardRealtimeLoop:
         self.inbox = inbox
         self.membership = Membership(self, network, config, rig, problem=problem)
         self.cycle: MonitoredCycle | None = None
+        self.calls = deque[Callable[[], None]]()
+        """Functions that other threads have queued, to be called between two iterations."""
         self._requested_ns = self._observed_ns = self._checked_ns = inbox.now_ns()
         self._iterations = 0
 
@@ -210,6 +212,8 @@ class BoardRealtimeLoop:
         inbox = self.inbox
         while not inbox.events.empty():
             self._handle(inbox.events.get())
+        while self.calls:
+            self.calls.popleft()()
         cycle = self.cycle
         if cycle is None:
             return

@@ -2,10 +2,7 @@
 
 import json
 import sys
-import threading
-import time
-from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, closing, nullcontext
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import zenoh
@@ -14,10 +11,11 @@ from module_agent.assembly import build_board
 from module_agent.custom import sandbox
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import EnrolmentTimeoutError, FinishedError
+from module_agent.process.datagram_sessions import DatagramSessions
 from module_agent.process.lockstep import BoardLockstepLoop
 from module_agent.process.network import BoardNetwork, LockstepInbox, new_boot
 from module_agent.process.realtime import BoardRealtimeLoop, RealtimeInbox
-from protocol.process.addresses import listen_problem, udp_port_in_use
+from protocol.process.addresses import listen_problem
 from protocol.process.connections import Connections
 from protocol.process.credentials import handshake_problem, with_credentials
 from protocol.process.exit_codes import ExitCode
@@ -25,16 +23,11 @@ from protocol.process.priority import check_priority, realtime_priority
 from protocol.process.stop_signals import ignore_signals, restarted_when_stuck
 from protocol.process.streams import one_line
 from protocol.wire.access import board_access
-from protocol.wire.datagrams import HANDSHAKE_MS, LEASE_MS, QUEUED_HANDSHAKE_MS, with_datagrams
-from protocol.wire.wiring import ProcessAddress, Rig, board_session, set_runtime_threads
+from protocol.wire.datagrams import with_datagrams
+from protocol.wire.wiring import Rig, board_session, set_runtime_threads
 
 if TYPE_CHECKING:
     from module_agent.process.gdb_server import GdbServer
-
-DRAIN_S_MAX = 40.0
-"""Longer than QUIC's idle timeout of 30 s."""
-DRAIN_POLL_S = 0.05
-CLOSE_S_MAX = 2e-3 * LEASE_MS
 
 
 def serve(
@@ -101,16 +94,16 @@ def _run_sessions(
     loop: BoardLockstepLoop | BoardRealtimeLoop | None = None
     while True:
         boot = new_boot() if loop is None else loop.membership.network.boot
-        if loop is not None and rig.datagram:
-            _wait_for_own_port(rig.address(1 + config.index))
-        handshake_ms = HANDSHAKE_MS if loop is None else QUEUED_HANDSHAKE_MS
         with restarted_when_stuck():
-            session, problem = _join(config, rig, handshake_ms)
-        with _closed_on_exit(session) if rig.datagram else session:
+            session, problem = _join(config, rig)
+        with closing(DatagramSessions(session)) if rig.datagram else session as sessions:
             try:
                 loop = _attach_loop(loop, session, config, rig, boot=boot, problem=problem, gdb=gdb)
                 loop.membership.network.connections = connections
                 loop.membership.by_hand = by_hand
+                if isinstance(sessions, DatagramSessions):
+                    assert isinstance(loop, BoardRealtimeLoop), "datagrams need realtime"
+                    sessions.dial(loop, _session_config(config, rig, listens=False))
                 with realtime_priority(config.joint, requested=priority):
                     loop.run()
             except EnrolmentTimeoutError:
@@ -120,34 +113,6 @@ def _run_sessions(
             except BaseException:
                 ignore_signals()  # A signal must not interrupt the closing of the session.
                 raise
-
-
-@contextmanager
-def _closed_on_exit(session: zenoh.Session) -> Iterator[None]:
-    """Close a datagram session. If the process is ending, wait only until its data has left.
-
-    Zenoh's close waits for every connection attempt, including those to peers that have exited.
-    """
-
-    def close() -> None:
-        with suppress(zenoh.ZError):
-            session.close()  # type: ignore[no-untyped-call]
-
-    try:
-        yield
-    except BaseException:
-        closing = threading.Thread(target=close, name="closing", daemon=True)
-        closing.start()
-        closing.join(CLOSE_S_MAX)
-        raise
-    close()
-
-
-def _wait_for_own_port(address: ProcessAddress) -> None:
-    """Wait until the previous session's QUIC connections have drained and released the port."""
-    deadline_s = time.monotonic() + DRAIN_S_MAX
-    while udp_port_in_use(address.listens_on, address.port) and time.monotonic() < deadline_s:
-        time.sleep(DRAIN_POLL_S)
 
 
 def _attach_loop(
@@ -180,24 +145,26 @@ def _attach_loop(
     return BoardRealtimeLoop(network, realtime_inbox, config, rig, problem=problem)
 
 
-def _join(config: BoardConfig, rig: Rig, handshake_ms: int) -> tuple[zenoh.Session, str | None]:
+def _join(config: BoardConfig, rig: Rig) -> tuple[zenoh.Session, str | None]:
     """Open a session. If the board cannot listen for its neighbours, also return the error."""
     try:
-        session = board_session(rig, config.index, config.neighbours)
-        return _open(session, config, rig, handshake_ms), None
+        return _open(_session_config(config, rig, listens=True)), None
     except zenoh.ZError as error:
         # Another process may already drive this joint, so ask the plant.
         address = rig.address(1 + config.index)
         problem = listen_problem(address.listens_on, address.port, str(error))
-        session = board_session(rig, config.index, config.neighbours, listens=False)
-        return _open(session, config, rig, handshake_ms), problem
+        return _open(_session_config(config, rig, listens=False)), problem
 
 
-def _open(
-    session: dict[str, Any], config: BoardConfig, rig: Rig, handshake_ms: int
-) -> zenoh.Session:
+def _session_config(config: BoardConfig, rig: Rig, *, listens: bool) -> dict[str, Any]:
+    session = board_session(rig, config.index, config.neighbours, listens=listens)
     access = board_access(rig.name, config.joint, config.neighbour_joints)
     session = with_credentials(session, rig, access)
     if rig.datagram:
-        session = with_datagrams(session, keeps_stream=False, handshake_ms=handshake_ms)
+        session = with_datagrams(session, keeps_stream=False)
+        session["connect"]["endpoints"] = []  # `DatagramSessions` dials them.
+    return session
+
+
+def _open(session: dict[str, Any]) -> zenoh.Session:
     return zenoh.open(zenoh.Config.from_json5(json.dumps(session)))

@@ -94,17 +94,6 @@ def is_free(address: Address, port: int) -> bool:
     return True
 
 
-def udp_port_in_use(host: str, port: int) -> bool:
-    """Return whether a socket is bound to a UDP port of a local address."""
-    try:
-        family, (ip, _, *rest) = addresses(host)[0]
-        with socket.socket(family, socket.SOCK_DGRAM) as probe:
-            probe.bind((ip, port, *rest))
-    except OSError as error:
-        return error.errno == errno.EADDRINUSE
-    return False
-
-
 def listen_problem(host: str, port: int, detail: str) -> str:
     """Return one line on why a process could not listen, with a remedy.
 

@@ -194,6 +194,17 @@ def _configure(connection: Connection) -> None:
         tcp.setsockopt(socket.IPPROTO_TCP, _TCP_RTO_MAX_MS, PROBE_EVERY_S * 1000)
 
 
+def hold_udp_port(port: int) -> socket.socket | None:
+    """Duplicate this process's UDP socket on a port, so that the port stays bound. Linux only."""
+    for descriptor, inode in _sockets():
+        with suppress(OSError), _borrowed(descriptor, inode) as udp:
+            is_ip = udp.family in (socket.AF_INET, socket.AF_INET6)
+            if is_ip and udp.type == socket.SOCK_DGRAM and udp.getsockname()[1] == port:
+                # `socket.dup` would make Zenoh's socket blocking.
+                return socket.socket(fileno=os.dup(udp.fileno()))
+    return None
+
+
 def _sockets() -> Iterator[tuple[int, int]]:
     """Yield the descriptor and inode of each socket of this process."""
     if sys.platform != "linux":

@@ -9,8 +9,8 @@ Zenoh calls such a link `quic` with mutual TLS, and `udp` with `rel=1` without i
 
 Zenoh's QUIC listener completes one handshake at a time (eclipse-zenoh/zenoh#2719). If a client
 abandons a handshake and its closing packet is lost, the listener is blocked until QUIC's idle
-timeout. Attempts that queue up and time out meanwhile can block it again, without end. A board
-that finds a peer blocked therefore switches to attempts that wait in the queue.
+timeout. Zenoh's own redialling causes this in an outage. A board therefore dials only a peer that
+has just answered a probe, and never abandons an attempt.
 """
 
 from copy import deepcopy
@@ -19,27 +19,27 @@ from typing import Any
 LOCATORS = {"tcp": "udp/{}?rel=1;mixed_rel=1", "tls": "quic/{}?mixed_rel=1"}
 """The replacement for each stream protocol."""
 LEASE_MS = 1000
-"""UDP has no connection reset, so this is also the time to detect a killed process."""
+"""UDP has no connection reset, so this is also the time to detect a killed process.
+
+A longer lease would prolong outages: QUIC doubles the interval of its retransmissions, so a
+connection that survives an outage can stay silent for as long again. It would also keep a board
+from dialling a killed neighbour's replacement.
+"""
 KEEP_ALIVES = 20
 """Keep-alives per lease. They can be lost, and on an idle link they drive QUIC's loss detection."""
 HANDSHAKE_MS = 4000
 """QUIC retransmits its first packet after 1 s and again after 3 s."""
 QUEUED_HANDSHAKE_MS = 120_000
-"""An attempt then ends only by QUIC's idle timeout of 30 s, when the listener discards it too.
-
-It is not the default, because the retransmissions to an absent peer back off to 15 s.
-"""
+"""An attempt then ends only by QUIC's idle timeout of 30 s, when the listener discards it too."""
+DAY_MS = 86_400_000
 QUEUED_FRAMES = 16
 """Zenoh's maximum. With its default of 2, a busy host drops frames before they are sent."""
 
 
-def with_datagrams(
-    session: dict[str, Any], *, keeps_stream: bool, handshake_ms: int = HANDSHAKE_MS
-) -> dict[str, Any]:
+def with_datagrams(session: dict[str, Any], *, keeps_stream: bool) -> dict[str, Any]:
     """Convert a Zenoh configuration, including its credentials, to the datagram transport.
 
     With `keeps_stream`, the process also listens on TCP or TLS, as the plant does for clients.
-    `handshake_ms` limits the connection attempts that this process makes.
     """
     config = deepcopy(session)
     listen, connect = config["listen"], config["connect"]
@@ -48,13 +48,32 @@ def with_datagrams(
     connect["endpoints"] = [*map(_datagram_endpoint, connect["endpoints"])]
     unicast, link = config["transport"]["unicast"], config["transport"]["link"]
     unicast["lowlatency"] = False  # That mode has one link per peer and no datagrams.
-    unicast["open_timeout"], unicast["accept_timeout"] = handshake_ms, HANDSHAKE_MS
+    unicast["open_timeout"] = unicast["accept_timeout"] = HANDSHAKE_MS
     link["protocols"] = [*link["protocols"], "quic" if "tls" in link else "udp"]
     link["tx"] |= {"lease": LEASE_MS, "keep_alive": KEEP_ALIVES}
     link["tx"]["queue"] = {
         "size": {"data": QUEUED_FRAMES},
         "congestion_control": {"block": {"wait_before_close": 1000 * LEASE_MS}},
     }
+    return config
+
+
+def with_single_attempt(session: dict[str, Any], endpoint: str, source: str) -> dict[str, Any]:
+    """Convert a datagram configuration to one that dials a peer once, when the session opens.
+
+    `endpoint` is the peer's stream endpoint. Zenoh redials a lost connection at once, whatever its
+    settings. That fails without sending a packet while `source`, the local `HOST:PORT`, is still
+    bound, and the next retry is a day later.
+    """
+    config = deepcopy(session)
+    config["listen"]["endpoints"] = []
+    config["connect"] = {
+        "endpoints": [f"{_datagram_endpoint(endpoint)}#bind={source}"],
+        "timeout_ms": 0,
+        "exit_on_failure": True,
+        "retry": {"period_init_ms": DAY_MS, "period_max_ms": DAY_MS},
+    }
+    config["transport"]["unicast"]["open_timeout"] = QUEUED_HANDSHAKE_MS
     return config
 
 

@@ -6,6 +6,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from selectors import EVENT_READ, DefaultSelector
 from threading import Event, Thread
 
+from module_agent.process.dialler import PROBE
+
 Address = tuple[str, int]
 DATAGRAM_BYTES_MAX = 65536
 
@@ -24,6 +26,7 @@ class HandshakeRelay:
         self._front.bind(front)
         self._upstream: dict[Address, socket.socket] = {}
         self._answered: set[Address] = set()
+        self._half_open: Address | None = None
 
     def forward(self, stop: Event) -> None:
         while not stop.is_set():
@@ -38,11 +41,13 @@ class HandshakeRelay:
         is_first = client not in self._upstream
         if is_first:
             self._upstream[client] = self._open_socket(client)
-        if is_first or client in self._answered:
+        if self._half_open is None and packet != PROBE:
+            self._half_open = client
+        if is_first or packet == PROBE or client in self._answered:
             self._upstream[client].sendto(packet, self._server)
 
     def _to_client(self, packet: bytes, client: Address) -> None:
-        if client != next(iter(self._upstream)):
+        if client != self._half_open:
             self._answered.add(client)
             self._front.sendto(packet, client)
 

@@ -1,0 +1,34 @@
+"""The probe that precedes each handshake."""
+
+import socket
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from module_agent.process import dialler
+from protocol.wire.wiring import ProcessAddress
+
+
+@pytest.fixture
+def udp(monkeypatch):
+    monkeypatch.setattr(dialler, "PROBE_EVERY_S", 0.01)
+    with socket.socket(type=socket.SOCK_DGRAM) as bound:
+        bound.bind(("127.0.0.1", 0))
+        bound.settimeout(60)
+        yield bound
+
+
+def test_neither_a_silent_nor_a_closed_port_is_listening(udp):
+    peer = ProcessAddress(*udp.getsockname(), "127.0.0.1")
+    assert not dialler.is_listening(peer, probes=2)
+    udp.close()
+    assert not dialler.is_listening(peer, probes=2)
+
+
+def test_a_late_answer_to_the_first_probe_counts(udp):
+    peer = ProcessAddress(*udp.getsockname(), "127.0.0.1")
+    with ThreadPoolExecutor() as pool:
+        listening = pool.submit(dialler.is_listening, peer, probes=6000)
+        senders = [udp.recvfrom(len(dialler.PROBE))[1] for _ in range(3)]
+        udp.sendto(b"versions", senders[0])
+        assert listening.result()
