@@ -199,6 +199,6 @@ def _guarded(
         io.BufferedWriter(outlet),
         encoding="utf-8" if original is None else original.encoding,
         errors=original.errors if original is not None and keeps_handler else errors,
-        line_buffering=original is not None and original.line_buffering,
+        line_buffering=original is not None and (original.line_buffering or original.isatty()),
         write_through=original is not None and original.write_through,
     )
