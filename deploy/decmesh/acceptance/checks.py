@@ -9,7 +9,7 @@ from decmesh.acceptance.specification import Specification
 from decmesh.metrics.judging.judgement import Status, worst
 from decmesh.tolerance.claim_text import claim_result, election_text
 from decmesh.tolerance.faults import seconds
-from decmesh.tolerance.result_text import duration
+from decmesh.tolerance.result_text import duration, failure_kinds
 from decmesh.tolerance.results import ClaimResult, Finding
 from protocol.counts import counted
 
@@ -47,6 +47,13 @@ def claim_check(spec: Specification, claim: ClaimResult, obstacle: Finding | Non
         return check
     check = check._replace(reasons=finding.messages)
     return _with_commands(check, str(finding.scenario))
+
+
+def late_failure_check(spec: Specification, claim: ClaimResult, failure: Finding) -> Check:
+    """Return the check of a claim whose longer run fails even without added faults."""
+    message = f"a longer run fails without added faults: {failure_kinds(failure)}"
+    check = Check(spec.name, "claim", claim.claim, Status.FAIL, message, failure.messages)
+    return _with_commands(check._replace(claim=claim), str(failure.scenario))
 
 
 def _extent(spec: Specification, result: OwnResult) -> str:

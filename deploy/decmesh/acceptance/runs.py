@@ -7,7 +7,6 @@ import msgspec
 
 from decmesh.launch.workers import LostWorkError
 from decmesh.metrics.analysis import RunAnalysis
-from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason, Status
 from decmesh.recording.trajectory import simulated
@@ -44,9 +43,9 @@ class OwnResult(msgspec.Struct, frozen=True):
 
 
 def _judge(run: OwnRun) -> OwnResult:
-    analysis = RunAnalysis(simulated(run.scenario), follow_up=FollowUpPolicy.GATE, allow=run.allow)
+    analysis = RunAnalysis(simulated(run.scenario), follow_up=FollowUpPolicy.TEST, allow=run.allow)
     return OwnResult(
-        analysis.judgement.counted(gates.DEFAULT.allowing(run.allow)),
+        analysis.judgement.counted(analysis.test_gate),
         {each.requirement: (each.status, each.message) for each in analysis.requirements},
         faults=sum(not fault.without_effect for fault in analysis.ledger.applied),
         elections=analysis.election_count,

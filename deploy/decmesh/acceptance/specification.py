@@ -38,7 +38,7 @@ class Specification:
         check_in_process(self.scenario)
         options = StressOptions(allow=self.allow, claims=self.claims)
         try:
-            self.search = StressTest(source, options) if self.claims else None
+            self.search = StressTest(source, options, is_test=True) if self.claims else None
         except ClaimError as error:
             raise ScenarioError(_claim_line(name, error)) from error
         if self.search is None:

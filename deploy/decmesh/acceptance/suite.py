@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from decmesh.acceptance.checks import claim_check, own_checks, untested_checks
+from decmesh.acceptance.checks import claim_check, late_failure_check, own_checks, untested_checks
 from decmesh.acceptance.results import Check, TestResult
 from decmesh.acceptance.runs import OwnResult, OwnRun
 from decmesh.acceptance.specification import Specification
@@ -111,7 +111,10 @@ class Suite:
 
     def _add_claims(self, spec: Specification, result: StressResult) -> None:
         for claim in result.claims:
-            self._add(spec, claim_check(spec, claim, result.baseline or result.late_baseline))
+            if result.late_baseline and not claim.finding:
+                self._add(spec, late_failure_check(spec, claim, result.late_baseline))
+            else:
+                self._add(spec, claim_check(spec, claim, result.baseline))
         notes = (*claims_meaning(result), *result.notes)
         self._notes += [f"{spec.name}: {note}" for note in notes if note not in self._notes]
 

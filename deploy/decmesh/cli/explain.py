@@ -1,6 +1,7 @@
 """`decmesh explain`: the events that make a run fail."""
 
 from pathlib import Path
+from shlex import quote
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -98,8 +99,8 @@ def explain(
         print(f"Smallest failing scenario, from {count} run{'s' * (count != 1)}: {target}")
     if failed.strict:
         log("the run was judged with --strict; use it for this scenario too")
-    if controllers and failed.file is None:
-        log("to run this scenario, put it beside the custom code")
+    if folders := failed.python_path(target.parent):
+        log(f"to run this scenario, set PYTHONPATH={quote(folders)}")
 
 
 def _scenario(path: Path) -> "tuple[Outcome, FailedRun | None]":

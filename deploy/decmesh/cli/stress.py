@@ -302,7 +302,9 @@ def _run(
     from decmesh.tolerance.trial import TRIALS
 
     with (
-        open_sweep(TRIALS, out_folder, folder_name(test), scheduler, workers) as sweep,
+        open_sweep(
+            TRIALS, out_folder, folder_name(test), scheduler, workers, counts_runs=False
+        ) as sweep,
         preloading(_import_page),
     ):
         return run_with_progress(

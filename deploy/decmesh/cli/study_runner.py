@@ -195,14 +195,20 @@ def open_sweep(
     name: str,
     scheduler: str | None,
     workers: int | None,
+    *,
+    counts_runs: bool = True,
 ) -> Iterator[Sweep[Work, Result]]:
-    """Yield a sweep on local workers or a cluster, in a locked folder that is new or resumed."""
+    """Yield a sweep on local workers or a cluster, in a locked folder that is new or resumed.
+
+    `counts_runs` is false if the journal can have several entries for one reported run.
+    """
     with (
         worker_pool(experiment.work, scheduler, workers, may_fork=experiment.may_fork) as pool,
         Journal(study_folder(out_folder, name, exclusive=True)) as journal,
     ):
         if len(journal):
-            log(f"{journal.folder} has {len(journal)} runs already; matching runs are reused")
+            stored = f"{len(journal)} runs" if counts_runs else "results"
+            log(f"{journal.folder} has {stored} already; matching runs are reused")
         yield Sweep(experiment, journal, pool, _report_change)
 
 

@@ -70,7 +70,9 @@ def test(
     note_overridden(overrides)
     specs = _specifications(scenarios, overrides)
     _protect_inputs(specs, junit)
-    with open_sweep(TEST_RUNS, out_folder, folder_name(specs), scheduler, workers) as sweep:
+    with open_sweep(
+        TEST_RUNS, out_folder, folder_name(specs), scheduler, workers, counts_runs=False
+    ) as sweep:
         suite = Suite(specs, sweep, partial(_print_check, err if as_json else out))
         result = suite.run(deadline)
     if not result.complete:

@@ -20,14 +20,15 @@ from decmesh.metrics.judging.follow_up import (
     OpenFault,
     StoredJudging,
     awaits_leader,
+    can_continue,
     open_faults,
     stored_judging,
 )
 from decmesh.metrics.judging.follow_up_run import simulate_follow_up
-from decmesh.metrics.judging.gates import verdict_gate
+from decmesh.metrics.judging.gates import binding_follow_up, verdict_gate
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
-from decmesh.metrics.judging.kinds import RunVerdict
-from decmesh.metrics.judging.late_faults import late_reason
+from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.judging.late_faults import late_reason, obstacle_reason
 from decmesh.metrics.judging.reasons import run_reasons
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import leader_wait_s, requirement_results
@@ -64,6 +65,7 @@ class RunAnalysis(RunMetrics):
         self.allow = self._stored.allow if allow is None else tuple(sorted(map(str, allow)))
         self._policy, self._custom = follow_up, custom
         self._follows_faults = follow_up is not FollowUpPolicy.REQUIREMENTS
+        self._is_test = follow_up is FollowUpPolicy.TEST
         self._measures: dict[str, float | None] = {}
 
     @cached_property
@@ -77,11 +79,21 @@ class RunAnalysis(RunMetrics):
         if not self._policy.covers(run.scenario):
             return None
         faults = self._open_faults if self._follows_faults else []
-        ticks = max([self._leader_horizon_tick(), *(fault.decided_tick for fault in faults)])
+        horizons = [fault.decided_tick for fault in faults]
+        if self._is_test and can_continue(self):
+            horizons.append(run.end_tick + round(FOLLOW_UP_S / run.tick_s))
+        ticks = max([self._leader_horizon_tick(), *horizons])
         if ticks <= run.end_tick:
             return None
-        known = self._observed_verdicts if faults else None
-        return simulate_follow_up(self, self._facts, ticks=ticks, known=known, custom=self._custom)
+        known = self._observed_verdicts if horizons else None
+        return simulate_follow_up(
+            self,
+            self._facts,
+            ticks=ticks,
+            known=known,
+            custom=self._custom,
+            needs_fault=not self._is_test,
+        )
 
     def _leader_horizon_tick(self) -> int:
         """Return the tick up to which the follow-up looks for a leader; 0 if it need not."""
@@ -102,7 +114,10 @@ class RunAnalysis(RunMetrics):
     def late_reason(self) -> Reason | None:
         """The failure of the follow-up, or the lack of one that the run needs."""
         follow_up = self.follow_up if self._follows_faults else None
-        return late_reason(self.trajectory, self._open_faults, follow_up, self.allow)
+        reason = late_reason(self.trajectory, self._open_faults, follow_up, self.allow)
+        if self._is_test and VerdictKind.LATE_FAULT not in self.allow:
+            return reason or obstacle_reason(follow_up)
+        return reason
 
     @cached_property
     def _open_faults(self) -> list[OpenFault]:
@@ -152,6 +167,12 @@ class RunAnalysis(RunMetrics):
         if isinstance(self.whole, RunAnalysis):
             return self.whole.gate
         return verdict_gate(strict=self.strict, allow=self.allow)
+
+    @property
+    def test_gate(self) -> Gate:
+        """The gate of `test` and `explain`, which a fall or crash in the follow-up never passes."""
+        is_fatal = self.follow_up is not None and self.follow_up.is_fatal
+        return binding_follow_up(self.gate) if is_fatal else self.gate
 
     @property
     def status(self) -> Status:

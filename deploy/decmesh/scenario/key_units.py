@@ -7,6 +7,7 @@ import re
 from contextlib import suppress
 from typing import Any
 
+from decmesh.scenario.specification import TOLERATE
 from protocol.process.durations import exact_seconds
 from protocol.process.shares import fraction
 
@@ -22,7 +23,7 @@ _PER_SECOND = {"s": 1, "ms": 1000, "us": 1_000_000}
 
 def in_key_unit(key: str, value: Any) -> Any:
     """Return the value of a dotted key with its times and percentages as numbers."""
-    if not USER_TABLES.isdisjoint(key.split(".")):
+    if not USER_TABLES.isdisjoint(key.split(".")) or key.partition(".")[0] == TOLERATE:
         return value
     if isinstance(value, dict):
         return {name: in_key_unit(f"{key}.{name}", inner) for name, inner in value.items()}

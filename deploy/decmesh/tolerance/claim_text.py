@@ -23,20 +23,23 @@ def claim_result(claim: ClaimResult) -> str:
     """Give the evidence for a claim's status."""
     if (finding := claim.finding) is not None:
         return f"{'; '.join(finding.faults)}: {failure_kinds(finding)}"
+    text = f"no failure in {counted(claim.runs, 'run')}"
+    opening = f"{text}, but" if claim.runs else "not tested, because"
+    needed = f"confirming it takes {counted(claim.runs_to_confirm, 'run')}"
     if not claim.complete:
-        return f"no failure in {counted(claim.runs, 'run')}, but the test was stopped"
+        rest = f"; {needed}" if claim.runs < claim.runs_to_confirm else ""
+        return f"{opening} the test was stopped{rest}"
     if not claim.runs_to_confirm and not claim.impossible:
         return "not tested, because the scenario fails without added faults"
     if claim.rested and claim.status == "unconfirmed":
         total = counted(claim.runs + claim.rested, "run")
         return f"the robot rested exactly in {claim.rested:,} of {total}; start it off balance"
-    text = f"no failure in {counted(claim.runs, 'run')}"
     if claim.impossible:
-        return f"{text}, but the scenario leaves no time for {', '.join(claim.impossible)}"
+        return f"{opening} the scenario leaves no time for {', '.join(claim.impossible)}"
     if claim.status == "unconfirmed" and claim.runs >= claim.runs_to_confirm:
         text += ", but the robot later falls without added faults"
     elif claim.status == "unconfirmed":
-        text += f", but confirming it takes {claim.runs_to_confirm:,}"
+        text = f"{opening} {needed}"
     else:
         text += _coverage(claim)
     return text

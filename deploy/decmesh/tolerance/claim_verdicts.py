@@ -18,7 +18,9 @@ class ClaimVerdicts:
         execution: Execution,
         tick_s: float,
         on_claim: Callable[[ClaimResult], object],
+        late_failure: Callable[[], object],
     ) -> None:
+        self._late_failure = late_failure
         self._budget, self._execution = budget, execution
         self._tick_s, self._on_claim = tick_s, on_claim
         self._results: dict[ClaimTest, ClaimResult] = {}
@@ -29,8 +31,8 @@ class ClaimVerdicts:
             execution = self._execution
             result = self._with_coverage(execution.findings.claim(test, self._budget), test)
             with execution.until_stopped():
-                # A later fall of the scenario itself would hide one that an added fault causes.
-                if result.status == "holds" and execution.runner.late_fall() is not None:
+                # A later failure of the scenario itself would hide one that an added fault causes.
+                if result.status == "holds" and self._late_failure() is not None:
                     result = result._replace(status="unconfirmed")
             if execution.is_stopped and not test.failures:
                 result = result._replace(status="unconfirmed", complete=False)

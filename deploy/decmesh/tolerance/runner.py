@@ -16,6 +16,8 @@ outcome is used only for a trial with the same journal key.
 from collections.abc import Callable, Iterable, Iterator
 
 from decmesh.metrics.injected.rest import moves_at_once
+from decmesh.metrics.judging.follow_up_run import FAILURES
+from decmesh.metrics.judging.kinds import Category, VerdictKind
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import Checkpoints
@@ -64,7 +66,8 @@ class PlanRunner:
         """Return the outcome of the scenario itself, which later runs are compared with."""
         plans = [Plan(), Plan(length="extended")]
         baseline, extended = self._run(plans, (), lambda *_: self._on_run())
-        self._fault_free = {"own": baseline, "extended": extended}
+        self._add_fault_free("own", baseline)
+        self._add_fault_free("extended", extended)
         self._subject.extends = extended.complete
         if not baseline.failed:
             self._unperturbed = self._without_velocity({Plan(): baseline})[Plan()]
@@ -76,9 +79,25 @@ class PlanRunner:
             self._without_faults("follow-up")
         return next((run for run in self._fault_free.values() if not run.complete), None)
 
+    def late_failure(self) -> TrialResult | None:
+        """Like `late_fall`, but also for a crash, a lost posture or an exceeded limit."""
+        fall = self.late_fall()
+        categories = (Category.FATAL,) if VerdictKind.LATE_FAULT in self._allowed else FAILURES
+        failed = (
+            run
+            for run in self._fault_free.values()
+            if any(problem.reason.category in categories for problem in run.problems)
+        )
+        return fall or next(failed, None)
+
+    def _add_fault_free(self, length: Length, outcome: TrialResult) -> None:
+        self._fault_free[length] = outcome
+        if outcome.complete:
+            self._subject.energies[length] = outcome.energies
+
     def _without_faults(self, length: Length) -> TrialResult:
         if length not in self._fault_free:
-            (self._fault_free[length],) = self._run([Plan(length=length)], ())
+            self._add_fault_free(length, self._run([Plan(length=length)], ())[0])
         return self._fault_free[length]
 
     def run(self, plans: list[Plan], on_failure: OnOutcome = _ignore) -> list[TrialResult]:
@@ -150,10 +169,10 @@ class PlanRunner:
         undiluted = not outcome.beyond(longer).problems and not self._fault_free["extended"].failed
         return longer if undiluted or not longer.complete else outcome
 
-    def notes(self) -> Iterator[str]:
+    def notes(self, *, with_fault_free: bool = True) -> Iterator[str]:
         """Yield the reasons why a late failure may have been missed."""
         for length, outcome in self._fault_free.items():
-            if outcome.failed:
+            if outcome.failed and with_fault_free:
                 yield self._fault_free_note(length, outcome)
         scenario = self._subject.scenario
         holders = sum(hits_only_holders(plan, scenario) for plan in self.rested_plans)
@@ -244,7 +263,8 @@ class PlanRunner:
         subject = self._subject
         scenario = subject.scenario_of(plan)
         if plan.length != "own":
-            return Trial(scenario, plan, expected, subject.ticks)
+            added = subject.added_energies(plan)
+            return Trial(scenario, plan, expected, subject.ticks, added_energies=added)
         is_extended = subject.extends and subject.is_late(plan)
         continuation = self._continuation("extended" if is_extended else "follow-up")
         return Trial(scenario, plan, expected, None, is_extended, continuation)

@@ -1,6 +1,7 @@
 """A stress test: check the scenario without faults, then run the requested searches."""
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
@@ -46,10 +47,15 @@ from protocol.robot.scenario import ScenarioError, lockstep_overrides
 class StressTest:
     """The stress test of one scenario. Its searches are seeded by the scenario's `run.seed`."""
 
-    def __init__(self, source: WrittenScenario, options: StressOptions) -> None:
-        """Validate scenario and options. Raises `ScenarioError` or `FailedError`."""
+    def __init__(
+        self, source: WrittenScenario, options: StressOptions, *, is_test: bool = False
+    ) -> None:
+        """Validate scenario and options. Raises `ScenarioError` or `FailedError`.
+
+        With `is_test`, any late failure without added faults counts, and not only a fall.
+        """
         options.validate()
-        self.options = options
+        self.options, self._is_test = options, is_test
         self.subject = Subject(source, options.fault_limit_s)
         self.scenario = scenario = self.subject.scenario
         if scenario.realtime is not None:
@@ -134,6 +140,9 @@ class StressTest:
                 ClaimResult(text, kind, limit, "unconfirmed", complete=baseline is not None)
                 for kind, limit, text in self.options.claims
             ]
+            if baseline is None:
+                pairs = zip(claims, self._claims, strict=True)
+                claims = [each._replace(runs_to_confirm=len(test.required)) for each, test in pairs]
             finding = baseline and execution.findings.save("no-fault", Plan(), baseline)
             result = result._replace(baseline=finding, claims=claims)
             for claim in claims:
@@ -176,12 +185,16 @@ class StressTest:
             legs=len(self.scenario.legs),
         )
 
+    def _late_failure(self, execution: Execution) -> TrialResult | None:
+        return execution.runner.late_failure() if self._is_test else execution.runner.late_fall()
+
     def _with_limitations(self, result: StressResult, execution: Execution) -> StressResult:
         runner, fall = execution.runner, None
         with execution.until_stopped():
-            fall = runner.late_fall()
-        notes = list(runner.notes())
-        if not execution.is_stopped:  # Otherwise, a larger budget is the wrong advice.
+            fall = self._late_failure(execution)
+        has_failed = self._is_test and fall is not None
+        notes = list(runner.notes(with_fault_free=not has_failed))
+        if not (execution.is_stopped or has_failed):  # Otherwise, more runs would not help.
             notes += [*_budget_notes(result, self.options), *self._share_notes()]
         counted = [plan for plan, outcome in execution.outcomes.items() if not outcome.rested]
         searched = self._searched_types()
@@ -217,7 +230,8 @@ class StressTest:
         tests, given = self._claims, self.options.runs is not None
         runs = self.shares.total - BASELINE_RUNS if given else runs_to_confirm(tests)
         budget, seed = Budget(runs, self.subject.permits), self.scenario.run.seed
-        verdicts = ClaimVerdicts(budget, execution, self.subject.tick_s, on_claim)
+        late_failure = partial(self._late_failure, execution)
+        verdicts = ClaimVerdicts(budget, execution, self.subject.tick_s, on_claim, late_failure)
         decide = verdicts.decide
         with execution.until_stopped():
             drive(refute_claims(tests, budget, times, decide), execution.run)
@@ -226,7 +240,8 @@ class StressTest:
             search = search_claims(tests, budget, times, seed, spend_all=given, on_decided=decide)
             if not execution.is_stopped:
                 with execution.until_stopped():
-                    drive(search, execution.run)
+                    if not (self._is_test and late_failure()):
+                        drive(search, execution.run)
             budget.outcomes.update(execution.outcomes)
             for test in tests:
                 test.collect(budget)

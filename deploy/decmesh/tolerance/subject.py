@@ -21,6 +21,7 @@ from decmesh.scenario.writing import scenario_text
 from decmesh.tolerance.fault_tables import event_tables, link_tables
 from decmesh.tolerance.faults import Fault, Length, Plan, seconds
 from decmesh.tolerance.start_times import EARLY_S, StartTimes
+from decmesh.tolerance.totals import Energies, longer_requirements
 from protocol.robot.events import MotorFault, Plug, Unplug
 from protocol.robot.link_traces import written_events
 from protocol.robot.modules import Attach
@@ -44,6 +45,8 @@ class Subject:
         self._tail_ticks = ceil(TAIL_S / self.tick_s)
         self.extends = True
         """Whether runs may be longer than the scenario, which needs a body that stands so long."""
+        self.energies: dict[Length, Energies] = {}
+        """The required energies of the complete fault-free runs."""
         self._event_ticks = [event.tick for event in written_events(self.scenario)]
         self.busy_ticks = frozenset(_execution_ticks(self._event_ticks))
         """The ticks in which the plant executes the scenario's own commands."""
@@ -78,6 +81,16 @@ class Subject:
         )
         return max([extended_ticks + ceil(FOLLOW_UP_S / self.tick_s), *slow_falls])
 
+    def added_energies(self, plan: Plan) -> Energies:
+        """Return the fault-free energies between the end of the scenario and that of a plan's run.
+
+        The cost of a lasting fault grows without bound, so its follow-up has no limit on energy.
+        """
+        if plan.is_fault_free or (plan.length == "follow-up" and not plan.ends):
+            return {}
+        own, longer = self.energies.get("own", {}), self.energies.get(plan.length, {})
+        return {name: longer[name] - own[name] for name in own if name in longer}
+
     def is_late(self, plan: Plan) -> bool:
         """Return whether the scenario ends too soon after an outage or a lasting fault's onset."""
         last_tick = max((fault.end_tick for fault in plan.faults), default=0)
@@ -102,7 +115,10 @@ class Subject:
 
     def file_text(self, plan: Plan, folder: Path) -> str:
         """Return the scenario file of a plan, to be saved in `folder`."""
-        return scenario_text(without_claims(self._tables(plan)), self.file, folder)
+        tables = without_claims(self._tables(plan))
+        if plan.length != "own" and (texts := self.scenario.requirements):
+            tables["require"] = longer_requirements(texts, self.added_energies(plan))
+        return scenario_text(tables, self.file, folder)
 
     def _tables(self, plan: Plan) -> dict[str, Any]:
         tables = deepcopy(self._source.tree)

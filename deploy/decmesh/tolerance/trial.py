@@ -20,7 +20,7 @@ from decmesh.recording.trajectory import Simulation, Trajectory, simulated
 from decmesh.sweep.journal import Entry
 from decmesh.sweep.runner import Experiment, journal_key
 from decmesh.tabular.columns import Floats
-from decmesh.tolerance.faults import Length, Plan
+from decmesh.tolerance.faults import Length, Plan, seconds
 from decmesh.tolerance.recovery import (
     Checkpoints,
     can_end_early,
@@ -31,6 +31,7 @@ from decmesh.tolerance.recovery import (
     trial_warnings,
 )
 from decmesh.tolerance.stance import stance_load
+from decmesh.tolerance.totals import Energies, longer_results, required_energies
 from plant_server.body.mujoco_profiler import profiler_paused
 from plant_server.session.record import COMPLETE, CUT_OFF, FELL
 from protocol.robot.scenario import Scenario
@@ -38,7 +39,7 @@ from protocol.robot.sole import plausible_sole
 
 REQUIREMENT, ERROR = "requirement", "error"
 """Kinds of problems besides the verdicts: a violated requirement, and a run that crashed."""
-RULES = 7
+RULES = 8
 """Part of each journal key. Increase it when a stored outcome could differ from a new one."""
 MOTION_BINS = 200
 LOAD_MAX = 1e3
@@ -70,6 +71,8 @@ class Trial(NamedTuple):
     """Whether the plan also gets the extended run, unless this one fails."""
     continuation: Continuation | None = None
     """Lets the worker continue this run, which saves repeating it. No outcome depends on this."""
+    added_energies: Energies = {}  # noqa: RUF012 - a read-only mapping
+    """For a lengthened run, the amounts by which its limits on energy rise."""
 
 
 class Problem(NamedTuple):
@@ -123,6 +126,8 @@ class TrialResult(NamedTuple):
     failed_elections: int = 0
     continued: "tuple[str, TrialResult] | None" = None
     """The journal key and result of the `Continuation`, if it was run."""
+    energies: Energies = {}  # noqa: RUF012 - a read-only mapping
+    """In a fault-free run, the energies that requirements limit."""
 
     @property
     def failed(self) -> bool:
@@ -209,6 +214,9 @@ def _evaluate(trial: Trial, simulate: Callable[[], RunAnalysis]) -> TrialResult:
         requirements = _measurable_requirements(trial, analysis)
     except Exception as error:  # noqa: BLE001 - a crash is a finding, and the search continues
         return _crash(trial, f"{type(error).__name__}: {error}")
+    if plan.length != "own":
+        duration_s = seconds(trial.scenario.run.ticks, trial.scenario.run.tick_s)
+        requirements = longer_results(requirements, trial.added_energies, duration_s)
     problems += [
         Problem(REQUIREMENT, result.message, result.requirement)
         for result in requirements
@@ -239,6 +247,7 @@ def _evaluate(trial: Trial, simulate: Callable[[], RunAnalysis]) -> TrialResult:
         holders_move_from_tick=first_holder_motion_tick(run),
         elections=analysis.election_count,
         failed_elections=analysis.failed_elections,
+        energies=required_energies(analysis) if plan.is_fault_free else {},
     )
 
 
@@ -296,6 +305,8 @@ def _encode(outcome: TrialResult) -> Entry | None:
     for name in ("holders_move_from_tick", "continued"):
         if entry[name] is None:
             del entry[name]
+    if not outcome.energies:
+        del entry["energies"]
     if outcome.continued is not None:
         key, longer = outcome.continued
         entry["continued"] = key, _encode(longer)

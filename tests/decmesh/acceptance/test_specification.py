@@ -77,3 +77,10 @@ def test_a_pass_of_any_kind_names_its_tested_limit_and_failed_elections() -> Non
         text = claim_result(claim._replace(tested_limit=0.75, elections=8, failed_elections=2))
         assert "75" in text
         assert "25 % of 8 elections" in text
+
+
+@pytest.mark.parametrize(("runs", "start"), [(0, "not tested"), (37, "no failure in 37 runs")])
+def test_an_unfinished_claim_names_the_runs_that_it_needs(runs: int, start: str) -> None:
+    text = claim_result(ClaimResult("loss", "loss", 0.1, "unconfirmed", runs, 68, complete=False))
+    assert text.startswith(start)
+    assert text.endswith("takes 68 runs")

@@ -71,3 +71,12 @@ def test_custom_code_needs_consent_and_its_late_fall_needs_no_event(tmp_path: Pa
     assert not (tmp_path / "executed").exists()
     done = decmesh("explain", "run", "--controllers", ".", cwd=tmp_path)
     assert "The robot falls without any event" in done.stdout
+
+
+def test_the_saved_scenario_finds_the_firmware_of_a_recording(tmp_path: Path) -> None:
+    decmesh("firmware", "code", "--template", "minimal", cwd=tmp_path)
+    options = "--twin", "--set", "run.duration_s=0.1", "--require", "energy_j < 0", "--out", "run"
+    decmesh("run", "code/robot.toml", *options, cwd=tmp_path)
+    decmesh("explain", "run", "--controllers", "code", cwd=tmp_path)
+    assert '"../code' in (tmp_path / "run/explained.toml").read_text()
+    assert decmesh("run", "explained.toml", "--twin", cwd=tmp_path / "run").returncode == 24

@@ -102,3 +102,26 @@ def test_the_extended_run_measures_the_recovery_from_a_late_outage(tmp_path, lim
         cut = next(target for target in outage_targets(subject.scenario) if target.kind == "cut")
         (outcome,) = runner.run([Plan(faults=(Fault(cut, 480, 50),))])
     assert (outcome.failed, outcome.length) == (fails, "extended")
+
+
+def test_the_added_time_of_a_longer_run_violates_no_total(tmp_path):
+    required = 'require=["energy_j <= 17.6", "epochs <= 5"]'
+    with running(tmp_path, "run.duration_s=0.5", required) as (subject, runner):
+        plan = Plan(loss=0.1)
+        longer = RunAnalysis(simulated(subject.scenario_of(plan._replace(length="extended"))))
+        assert not any(result.met for result in longer.requirements)
+        assert not runner.run([plan])[0].failed
+        assert not any(runner.notes())
+
+
+def test_the_energy_that_a_fault_costs_after_the_end_counts(tmp_path):
+    plan = Plan((Fault(Target("unplug", "knee", (1,)), 495, 200),))
+    settings = "run.duration_s=0.5", 'require=["energy_j <= 17.2"]'
+    with running(tmp_path, *settings, allowed={"sole-exceeded"}) as (subject, runner):
+        (problem,) = runner.run([plan])[0].problems
+    assert problem.subject == "energy_j <= 17.2"
+    assert "in a run of 4.9 s" in problem.message
+    file = tmp_path / "finding.toml"
+    file.write_text(subject.file_text(plan._replace(length="extended"), tmp_path))
+    for changes, met in (([], False), (["event=[]"], True)):
+        assert RunAnalysis(simulated(load(str(file), changes))).requirements[0].met == met

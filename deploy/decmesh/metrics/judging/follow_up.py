@@ -9,6 +9,7 @@ continues it. It changes no tick, measure or hash of the run.
    its loss, because the other leg delays the fall.
 4. A load-bearing joint that ends at its torque limit is followed for `TAIL_S`.
 5. So is a run whose last election failed, to find its next leader.
+6. In a test, every run is followed for at least `FOLLOW_UP_S`, because it may fail without a fault.
 """
 
 from dataclasses import replace
@@ -24,7 +25,7 @@ from decmesh.metrics.injected.event_timeline import (
     motor_spans,
 )
 from decmesh.metrics.injected.faults import Fault, outages
-from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict, VerdictKind
 from decmesh.metrics.posture.loose_joints import joints_at_limit
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.continuation import queued_at_end
@@ -47,6 +48,8 @@ class FollowUpPolicy(Enum):
     """Those with only built-in boards, which are fast and have no side effects."""
     GATE = auto()
     """Also those with custom code or emulated chips."""
+    TEST = auto()
+    """Also those without an open fault. A failure counts even if no fault causes it."""
     REQUIREMENTS = auto()
     """Only those with a requirement that awaits the next leader. The caller follows the faults."""
 
@@ -63,7 +66,7 @@ class FollowUp(Struct, frozen=True):
     simulated_s: float
     """The time from the end of the run to the end of the follow-up, or to its fall."""
     problems: tuple[RunVerdict, ...] = ()
-    """Its failures, except those that the run itself or the robot without faults has too."""
+    """Its failures, except those of the run itself and, outside a test, of the fault-free robot."""
     obstacle: str | None = None
     """The reason why it has decided nothing; None if it has."""
     withdrawn: tuple[str, ...] = ()
@@ -75,6 +78,11 @@ class FollowUp(Struct, frozen=True):
     def fell(self) -> bool:
         """Whether the body fell or collapsed."""
         return any(problem.kind == VerdictKind.FALL for problem in self.problems)
+
+    @property
+    def is_fatal(self) -> bool:
+        """Whether the body fell, the integration diverged, or a board died or crashed."""
+        return any(CATEGORIES.get(problem.kind) is Category.FATAL for problem in self.problems)
 
 
 class StoredJudging(Struct, frozen=True, omit_defaults=True):
@@ -116,7 +124,7 @@ def is_built_in(scenario: Scenario) -> bool:
 def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
     """Return the faults that need a follow-up; none after a stop, a fall or a crash."""
     run, scenario = metrics.trajectory, metrics.trajectory.scenario
-    if not _can_continue(metrics):
+    if not can_continue(metrics):
         return []
     tail_ticks, lasting_ticks, two_legs_ticks = (
         round(duration_s / run.tick_s) for duration_s in (TAIL_S, FOLLOW_UP_S, TWO_LEGS_S)
@@ -159,10 +167,11 @@ def last_open_epoch(leg: RunMetrics) -> int | None:
 def awaits_leader(metrics: RunMetrics) -> bool:
     """Return whether only a follow-up can show the time to leader of the last epochs."""
     legs = metrics.legs.values() or [metrics]
-    return _can_continue(metrics) and any(last_open_epoch(leg) is not None for leg in legs)
+    return can_continue(metrics) and any(last_open_epoch(leg) is not None for leg in legs)
 
 
-def _can_continue(metrics: RunMetrics) -> bool:
+def can_continue(metrics: RunMetrics) -> bool:
+    """Return whether a run has reached its end without a fall or a crash."""
     run = metrics.trajectory
     has_crashed = run.lost.deaths or run.lost.faults
     return run.ending == COMPLETE and run.ticks > 0 and not (metrics.collapse or has_crashed)

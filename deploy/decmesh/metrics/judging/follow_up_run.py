@@ -34,14 +34,16 @@ def simulate_follow_up(
     ticks: int,
     known: Iterable[RunVerdict] | None,
     custom: CustomParts,
+    needs_fault: bool,
 ) -> FollowUp:
     """Repeat a run that has the `known` warnings, and continue it to `ticks` in total.
 
     If `known` is None, no fault is followed, and the result has only the next leaders.
+    With `needs_fault`, a failure that the fault-free robot has too counts only if it is fatal.
     Custom code runs in a fork, so that it can neither print, hang nor end this process.
     """
     run = metrics.trajectory
-    work = partial(_simulate, metrics, facts, ticks, known, custom)
+    work = partial(_simulate, metrics, facts, ticks, known, custom, needs_fault=needs_fault)
     if is_built_in(run.scenario):
         return work()
     timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
@@ -54,6 +56,8 @@ def _simulate(
     ticks: int,
     known: Iterable[RunVerdict] | None,
     custom: CustomParts,
+    *,
+    needs_fault: bool,
 ) -> FollowUp:
     run = metrics.trajectory
     try:
@@ -64,7 +68,7 @@ def _simulate(
         problems = [] if known is None else _beyond(_failures(longer), known)
         if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
             problems = fatal
-        elif problems and (scenario.events or scenario.link_faults):
+        elif needs_fault and problems and (scenario.events or scenario.link_faults):
             fault_free = streamed(replace(scenario, events=(), link_faults=()), custom)
             problems = _beyond(problems, _failures(RunMetrics(fault_free)))
     except (ConflictError, ScenarioError, OSError) as error:

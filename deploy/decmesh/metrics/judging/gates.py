@@ -60,3 +60,8 @@ SERVO_CHOICE = STRICT_EXIT_CODE
 def verdict_gate(*, strict: bool = False, allow: Iterable[str] = ()) -> Gate:
     """Return the gate of the verdict that a command with these options shows."""
     return (STRICT if strict else DEFAULT).allowing(allow)
+
+
+def binding_follow_up(gate: Gate) -> Gate:
+    """Return the gate of `test` and `explain` after a fatal follow-up, which cannot be allowed."""
+    return gate._replace(binding=gate.binding | {Category.LATER_FAILURE})

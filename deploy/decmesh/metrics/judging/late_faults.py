@@ -35,8 +35,8 @@ def late_reason(
         return Reason(Category.UNTESTED, line, KIND)
     if KIND in allow:
         return None
-    if follow_up is not None and follow_up.obstacle:
-        fix = f"the follow-up failed: {one_line(follow_up.obstacle)}"
+    if obstacle := obstacle_reason(follow_up):
+        fix = obstacle.message
     elif can_follow(run.scenario):
         fix = "run with --strict (in Python, follow_up=True) to simulate it"
     else:
@@ -45,6 +45,13 @@ def late_reason(
     subject = _names(run, faults) if len(faults) == 1 else f"{len(faults):,} faults"
     message = f"the run ended before the outcome of {subject} was known; {fix}"
     return Reason(Category.UNDECIDED, message)
+
+
+def obstacle_reason(follow_up: FollowUp | None) -> Reason | None:
+    """Return the reason that a follow-up gives if it has decided nothing."""
+    if follow_up is None or follow_up.obstacle is None:
+        return None
+    return Reason(Category.UNDECIDED, f"the follow-up failed: {one_line(follow_up.obstacle)}")
 
 
 def _later_failure(

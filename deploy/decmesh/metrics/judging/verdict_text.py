@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from decmesh.metrics.judging.judgement import Reason, worst
-from decmesh.metrics.judging.kinds import RunVerdict
+from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from protocol.counts import counted
 
 SHOWN_PER_KIND = 8
@@ -23,8 +23,10 @@ def main_reason(
     """Explain a status by the reasons that its gate counts, or a pass by what was checked."""
     if not reasons:
         met = f" and met {counted(requirements, 'requirement')}" if requirements else ""
-        kinds = ", ".join(dict.fromkeys(warning.kind for warning in warnings))
-        return f"the robot stood{met}" + (f" (not counted: {kinds})" if kinds else "")
+        messages = {warning.kind: warning.message for warning in warnings}
+        late, kinds = messages.get(VerdictKind.LATE_FAULT), ", ".join(messages)
+        caveat = f", but {late.partition('; ')[0]}" if late else ""
+        return f"the robot stood{met}{caveat}" + (f" (not counted: {kinds})" if kinds else "")
     first, *others = reasons
     text = first.message
     if first.kind is not None:  # The warning's own line has its causes and its fix.

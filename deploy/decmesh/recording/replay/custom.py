@@ -175,6 +175,15 @@ class RecordedParts:
         self._executed = SandboxedParts()
         self._answers = RecordedAnswers(spool.scenario)
 
+    def firmware_file(self, sha256: str) -> Path:
+        """Return the permitted source or ELF file with this hash."""
+        return self._files[_firmware_key(sha256)]
+
+    def import_folder(self, named: NamedController) -> Path:
+        """Return the folder from which a permitted class is imported."""
+        parents = self._files[named.sha256].parents
+        return parents[min(named.reference.count("."), len(parents) - 1)]
+
     def preview(self, chunk: RecordChunk) -> None:
         """Store the recorded output of a chunk, some time before the chunk is replayed."""
         if self.substituted:

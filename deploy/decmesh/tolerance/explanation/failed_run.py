@@ -1,5 +1,6 @@
 """The run to explain, from a scenario file or a recording, and its repeats with fewer events."""
 
+import os
 from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import dataclass, field
@@ -25,6 +26,7 @@ from decmesh.metrics.judging.follow_up_run import SLOWDOWN_MAX, TIMEOUT_S_MIN
 from decmesh.metrics.judging.judgement import Status
 from decmesh.recording.continuation import streamed
 from decmesh.recording.replay.custom import (
+    SHIPPED,
     RecordedParts,
     named_controllers,
     permitted_files,
@@ -43,6 +45,7 @@ from decmesh.stability.redundancy import Suggestion
 from decmesh.tolerance.explanation.factors import Factors, Selection
 from decmesh.tolerance.explanation.outcome import Outcome
 from decmesh.tolerance.explanation.recorded_events import recorded_tables
+from decmesh.tolerance.totals import longer_requirements
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import SANDBOXED, CustomParts
 from plant_server.session.record import NATURAL_ENDINGS
@@ -88,12 +91,15 @@ class FailedRun:
     def lengthened(self, later_s: float) -> "FailedRun":
         """Return a run that contains a failure of the follow-up.
 
-        A run without events gets no follow-up, so a robot that falls late by itself would pass.
+        A recording gets no follow-up without its events, so a late fall without them would pass.
         """
         run = self.scenario.run
         run = replace(run, ticks=run.ticks + round(ceil(later_s + TAIL_S) / run.tick_s))
         keys = self.tree.get("run", {}) | {"duration_s": duration(run.ticks, run.tick_s)}
         scenario, tree = replace(self.scenario, run=run, events=()), self.tree | {"run": keys}
+        if scenario.requirements:
+            tree["require"] = texts = longer_requirements(scenario.requirements, {})
+            scenario = replace(scenario, rig=replace(scenario.rig, requirements=tuple(texts)))
         resolve = self.resolve if self.file else partial(_with_events, scenario)
         return FailedRun(scenario, tree, resolve, self.file, self.strict, self.custom)
 
@@ -111,8 +117,18 @@ class FailedRun:
         tables = self.factors.tables(selection)
         tree = self.tree | {key: value for key, value in tables.items() if key in self.tree}
         if self.file is None:
+            if isinstance(self.custom, RecordedParts) and self.scenario.has_step_boards:
+                tree["board"] = _located_boards(self.scenario, self.custom, folder)
             return toml({key: value for key, value in tree.items() if value})
         return scenario_text(without_claims(tree), self.file, folder)
+
+    def python_path(self, folder: Path) -> str:
+        """Return the `PYTHONPATH` with which a file in `folder` finds a recording's classes."""
+        if not isinstance(self.custom, RecordedParts):
+            return ""
+        needed = set(map(self.custom.import_folder, named_controllers(self.scenario)))
+        searched = {path.resolve() for path in (SHIPPED, folder, Path.cwd())}
+        return os.pathsep.join(os.path.relpath(path) for path in sorted(needed - searched))
 
     def _isolated(self, scenario: Scenario) -> Outcome:
         if is_built_in(scenario):
@@ -125,7 +141,7 @@ class FailedRun:
     def _judged(self, scenario: Scenario) -> Outcome:
         analysis = RunAnalysis(
             streamed(scenario, self.custom),
-            follow_up=FollowUpPolicy.GATE,
+            follow_up=FollowUpPolicy.TEST if self.file else FollowUpPolicy.GATE,
             strict=self.strict,
             allow=allowed_in(self.tree),
             custom=self.custom,
@@ -180,6 +196,17 @@ def permitted_parts(head: Spool, controllers: Path | None) -> CustomParts:
         line = f"{own[0]} ran custom firmware, which the recording lacks; explain the scenario file"
         raise FailedError(ExitCode.BAD_INPUT, line)
     return custom
+
+
+def _located_boards(scenario: Scenario, custom: RecordedParts, folder: Path) -> list[Table]:
+    """Return the board tables with the paths of their firmware as seen from `folder`."""
+    paths = {
+        board.joint: os.path.relpath(custom.firmware_file(step.sha256).resolve(), folder.resolve())
+        for board in scenario.boards
+        if (step := board.step) is not None
+    }
+    located = replace(scenario, rig=replace(scenario.rig, firmware=paths))
+    return list(scenario_tables(located)["board"])
 
 
 def _has_own_image(board: BoardSettings) -> bool:

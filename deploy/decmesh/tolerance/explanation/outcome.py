@@ -32,13 +32,14 @@ class Outcome(NamedTuple):
 
     @classmethod
     def of(cls, run: RunAnalysis) -> Self:
-        """Judge a run by its own gate."""
-        reasons, follow_up = run.judgement.counted(run.gate), run.follow_up
+        """Judge a run as a test does."""
+        gate = run.test_gate
+        reasons, follow_up = run.judgement.counted(gate), run.follow_up
         measured = {each.requirement: each.value is not None for each in run.requirements}
         failures = list[Failure]()
         for reason in (reason for reason in reasons if reason.status is Status.FAIL):
             if reason.category is Category.LATER_FAILURE and follow_up is not None:
-                later = filter(run.gate.counts, map(Reason.of, follow_up.problems))
+                later = filter(gate.counts, map(Reason.of, follow_up.problems))
                 failures += (Failure(each.kind) for each in later)
             elif reason.kind is None:
                 failures.append(Failure(None, reason.subject, measured[reason.subject or ""]))
@@ -46,7 +47,7 @@ class Outcome(NamedTuple):
                 failures.append(Failure(reason.kind))
         is_later = bool(reasons) and reasons[0].category is Category.LATER_FAILURE
         return cls(
-            run.status,
+            run.judgement.status(gate),
             tuple(failures),
             reasons[0].message if reasons else "",
             run.trajectory.state_sha256,

@@ -1,0 +1,58 @@
+"""Requirements on measures that grow with the duration, in runs that outlast their scenario.
+
+Such a limit is meant for the scenario's own duration. In a longer run, a limit on energy rises by
+the energy that the fault-free robot uses in the added time, so the whole cost of a late fault still
+counts. A count of elections or seconds is judged only in the run of the scenario's duration.
+"""
+
+from collections.abc import Iterable, Mapping
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.requirement_result import RequirementResult
+from decmesh.metrics.judging.requirements import judged
+from decmesh.metrics.posture.indices import split_side
+from decmesh.scenario.requirements import Requirement, parse_requirement
+
+ENERGIES = frozenset({"energy_j", "energy_absolute_j", "energy_net_j"})
+TOTALS = ENERGIES | {"ended_s", "epochs", "latency_elections", "decision_elections"}
+Energies = Mapping[str, float]
+"""Values by the name of their measure."""
+
+
+def required_energies(run: RunAnalysis) -> Energies:
+    """Return the energies that the requirements of a run limit."""
+    results = (result for result in run.requirements if result.measure in ENERGIES)
+    return {result.measure: result.value for result in results if result.value is not None}
+
+
+def longer_requirements(texts: Iterable[str], added: Energies) -> list[str]:
+    """Return the requirements of a longer run. A total without `added` energy is left out."""
+    return [str(longer) for text in texts if (longer := _adjusted(text, added))]
+
+
+def longer_results(
+    results: Iterable[RequirementResult], added: Energies, duration_s: float
+) -> list[RequirementResult]:
+    """Judge a longer run by its `longer_requirements`, under the names of the original ones."""
+    found = []
+    for result in results:
+        if (requirement := _adjusted(result.requirement, added)) is None:
+            continue
+        longer, message = result, f"{result.message} in a run of {duration_s:g} s"
+        if result.measure in added:
+            longer = judged(requirement, result.value)
+            message = (
+                f"{longer.message} in a run of {duration_s:g} s; this limit is {result.limit:g}"
+                " plus the fault-free energy after the scenario's end"
+            )
+        named = longer._replace(requirement=result.requirement, message=message)
+        named.doubt = result.doubt
+        found.append(named)
+    return found
+
+
+def _adjusted(text: str, added: Energies) -> Requirement | None:
+    requirement = parse_requirement(text)
+    if (added_j := added.get(requirement.measure)) is not None:
+        return requirement._replace(limit=float(f"{requirement.limit + added_j:.6g}"))
+    return None if split_side(requirement.measure)[1] in TOTALS else requirement
