@@ -169,9 +169,7 @@ def run(
     Example: decmesh run paper --duration 2 --loss 20% --out short
     """
     source, shortcuts = named_scenario(scenario), parse_shortcuts(duration, loss, delay)
-    overrides = _overrides(
-        [*trace_settings(link_trace), *(settings or [])], seed, realtime=realtime
-    )
+    overrides = trace_settings(link_trace) + _overrides(settings or [], seed, realtime=realtime)
     load = partial(_load, rate_hz=rate, twin=twin)
     is_test = bool(strict or require or junit)
     loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
@@ -188,10 +186,9 @@ def run(
     options = _plant_options(resolved, patience, zenoh_config, pace, live=live)
     options += _priority_options(resolved) if realtime_priority else []
     folder = new_folder(out_folder, resolved.name)
-    launch = partial(run_and_record, resolved, label=resolved.name)
-    launch = partial(launch, twin=twin, by_hand=by_hand, namespaces=namespaces)
-    launch = partial(launch, cable_losses=losses, plant_options=options, gdb=target)
-    launch = partial(with_junit, partial(launch, gate=gate), gate)
+    launch = partial(run_and_record, resolved, label=resolved.name, twin=twin, by_hand=by_hand)
+    launch = partial(launch, namespaces=namespaces, cable_losses=losses, plant_options=options)
+    launch = partial(with_junit, partial(launch, gdb=target, gate=gate), gate)
     run_once = partial(run_and_print, launch, gate=gate, as_json=as_json, report=report)
     outcome = _run_with_page(run_once, folder) if live else run_once(folder)
     raise typer.Exit(exit_code([outcome], gate))

@@ -6,7 +6,9 @@ from pathlib import Path
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
+from decmesh.scenario.messages.link_notes import SHORTER_BURSTS
 from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.ticks import rounding_notes
 from decmesh.sweep.runner import Sweep
 from decmesh.tolerance.budget import Budget, drive
 from decmesh.tolerance.claim_search import ClaimTest, refute_claims, runs_to_confirm, search_claims
@@ -14,6 +16,7 @@ from decmesh.tolerance.claim_spaces import claim_space
 from decmesh.tolerance.claim_verdicts import ClaimVerdicts
 from decmesh.tolerance.combinations import CombinationSearch
 from decmesh.tolerance.execution import Execution
+from decmesh.tolerance.fault_tables import shortens_bursts
 from decmesh.tolerance.faults import (
     BASIC_KINDS,
     Plan,
@@ -188,6 +191,14 @@ class StressTest:
     def _late_failure(self, execution: Execution) -> TrialResult | None:
         return execution.runner.late_failure() if self._is_test else execution.runner.late_fall()
 
+    def _link_notes(self) -> Iterator[str]:
+        """Yield a note for each link fault that is not tested as it was requested."""
+        for claim in self.options.claims:
+            if claim.unit == "time":
+                yield from rounding_notes(claim.kind, 1e3 * claim.limit, 1e3 * self.subject.tick_s)
+        if not self.options.claims and shortens_bursts(self.scenario):
+            yield SHORTER_BURSTS
+
     def _with_limitations(self, result: StressResult, execution: Execution) -> StressResult:
         runner, fall = execution.runner, None
         with execution.until_stopped():
@@ -200,7 +211,7 @@ class StressTest:
         searched = self._searched_types()
         return result._replace(
             late_baseline=fall and execution.findings.save("no-fault", Plan(), fall),
-            notes=[*notes, *execution.folder.notes()],
+            notes=[*notes, *self._link_notes(), *execution.folder.notes()],
             untested=untested_faults(self.scenario, searched, counted, runner.rested_plans),
         )
 

@@ -1,5 +1,6 @@
 """Rounded delays, and the replay of ping logs and CSV files."""
 
+import tomllib
 from pathlib import Path
 from random import Random
 
@@ -170,8 +171,11 @@ def test_a_path_is_relative_to_the_file_that_contains_it() -> None:
 def test_a_saved_run_contains_its_trace() -> None:
     event = 'event=[{at_s=0.1,do="loss",link="knee-hip",loss=0.2,duration_s=0.15}]'
     scenario = traced(CSV, "run.duration_s=0.65", event)
+    settings = {"link.trace": "log", "run.duration_s": 0.65} | tomllib.loads(event)
+    with pytest.warns(UserWarning, match="trace log"):
+        result = decmesh.run("paper", set=settings)
     Path("log").unlink()
-    decmesh.run(scenario, out="run")
+    result.save("run")
     saved = saved_scenario(Path("run"))
     assert saved.simulable is not None
     assert states(saved.simulable) == states(scenario)

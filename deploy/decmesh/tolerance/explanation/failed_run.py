@@ -25,6 +25,7 @@ from decmesh.metrics.judging.follow_up import (
 from decmesh.metrics.judging.follow_up_run import SLOWDOWN_MAX, TIMEOUT_S_MIN
 from decmesh.metrics.judging.judgement import Status
 from decmesh.recording.continuation import streamed
+from decmesh.recording.recorded_events import recorded_tables
 from decmesh.recording.replay.custom import (
     SHIPPED,
     RecordedParts,
@@ -44,7 +45,6 @@ from decmesh.scenario.writing import EXTENDS, scenario_text, toml
 from decmesh.stability.redundancy import Suggestion
 from decmesh.tolerance.explanation.factors import Factors, Selection
 from decmesh.tolerance.explanation.outcome import Outcome
-from decmesh.tolerance.explanation.recorded_events import recorded_tables
 from decmesh.tolerance.totals import longer_requirements
 from decmesh.upgrade.origin import Origin
 from module_agent.assembly import SANDBOXED, CustomParts

@@ -143,7 +143,7 @@ def test_the_journal_key_of_a_plain_case_is_that_of_earlier_releases():
         (parse_buses, "rs485/arbitration=priority", "slots"),
         (parse_buses, "can/bitrate=1", "bit_rate"),
         (parse_buses, "uart/background_load=nan", "background_load"),
-        (lambda text: parse_delays(text, 10**6), "0.5ms", "--tick"),
+        (lambda text: parse_delays(text, 10**6), "31.5ms", "--tick"),
         (lambda text: parse_delays(text, 10**6), "9" * 100 + "s", "31ms"),
         (lambda text: parse_delays(text, 10**6), "9" * 400 + "s", "invalid --delay"),
     ],
