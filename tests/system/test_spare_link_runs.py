@@ -102,7 +102,7 @@ def test_election_traffic_equals_the_frames_that_were_sent(robot):
 def test_a_realtime_run_with_cuts_and_a_replugged_board_replays(mode, host):
     scenario = load("ring", [*FAULTS, "run.mode=realtime", f"failsafe.mode={mode}"])
     result = replay(RealtimeRobot(scenario, host).spool())
-    assert result.differences == ()
+    assert (result.differences, result.unreplayed) == ((), 0)
 
 
 @pytest.mark.processes
