@@ -34,6 +34,7 @@ FAULTS, FAULT_NAMES = "faults", {"loss": "loss", "delay": "delay_ms"}
 LISTS = ("board", "socket", "link", "event")
 """The top-level lists of tables."""
 LINK, ALL_LINKS = "link", "all"
+SPARE_LINKS = "network.spare_links"
 FREE_TEXT_KEY = "description"
 NUMBER = r"[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?"
 QUOTED = r"""'[^']*'|"(?:\\.|[^"\\])*\""""
@@ -108,7 +109,7 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
     """Set a value in the tables of a scenario. Raises `KeyPathError`."""
     if key == "election" and isinstance(value, str | type):
         key = f"election.{protocol_key(value)}"
-    value = in_key_unit(key, value)
+    value = _link_names(value) if key == SPARE_LINKS else in_key_unit(key, value)
     first, *inner = _stored_path(tree, key)
     if first == "body":
         _check_body_key(tree, inner)
@@ -130,6 +131,11 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
         raise
     except (IndexError, ValueError, TypeError, AttributeError) as error:
         raise KeyPathError from error
+
+
+def _link_names(value: Any) -> Any:
+    """Accept a single name, and a list whose quotes the shell has removed."""
+    return re.findall(r"[^\s,\[\]]+", value) if isinstance(value, str) else value
 
 
 def joints_of(tree: dict[str, Any]) -> list[str]:

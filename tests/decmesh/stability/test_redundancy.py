@@ -49,6 +49,11 @@ def test_an_unsupported_spare_link_is_rejected(name: str, links: list[str], mess
         load(name, [_spares(*links)])
 
 
+@pytest.mark.parametrize("value", ["ankle-hip", "[hip-ankle]"])
+def test_an_override_needs_no_quotes(value: str) -> None:
+    assert load("paper", [f"network.spare_links={value}"]).spare_links == ((0, 2),)
+
+
 @pytest.mark.slow
 def test_an_unsided_name_applies_to_both_legs_and_is_saved(tmp_path: Path) -> None:
     scenario, file = load("biped", [_spares("ankle-hip")]), tmp_path / "saved.toml"

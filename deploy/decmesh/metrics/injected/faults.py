@@ -15,8 +15,10 @@ from decmesh.metrics.injected.event_timeline import (
 )
 from decmesh.metrics.injected.history import fault_history
 from decmesh.recording.trajectory import Trajectory
+from protocol.robot.events import PERFECT, LinkParameters
 
 CAUSES_MAX = 3
+DEAD = PERFECT._replace(cut=1.0)
 DEPARTURES = {"unplugged": "unplugged", "died": "died", "silent": "timed out"}
 
 
@@ -49,6 +51,12 @@ def faults(run: Trajectory) -> list[Fault]:
     commanded = (Fault.of(span) for span in spans if span.kind is not SpanKind.MOMENT)
     found = [fault for fault in (*commanded, *outages(run)) if fault.end_tick > run.start_tick]
     return sorted(found, key=lambda fault: fault.first_tick)
+
+
+def dead_or_perfect(link: LinkParameters) -> LinkParameters:
+    """Reduce the parameters of a link to whether it loses every frame."""
+    endless_burst = link.burst_start > 0.0 and link.burst_end == 0.0 and link.burst_loss == 1.0
+    return DEAD if endless_burst or 1.0 in (link.cut, link.loss, link.corrupt) else PERFECT
 
 
 def part_faults(

@@ -45,6 +45,7 @@ from decmesh.stability.rounds import has_built_in_rounds, round_advice, set_opti
 from decmesh.tabular.column_statistics import matching_spans
 from decmesh.tabular.columns import Flags, Integers, blocks
 from protocol.robot.events import PERFECT, Admission, BoardFault, LinkCommand, LinkParameters
+from protocol.robot.link_traces import LinkTraces
 from protocol.robot.network import diameter, routes_from, without_links
 from protocol.robot.quorum import rounds_min
 from protocol.robot.scenario import Scenario, ScenarioEvent
@@ -171,7 +172,7 @@ class _FailedElections:
         if not scenario.spare_links:
             return None
         pairs = all_pairs(scenario.adjacency)
-        dead = ~self._members[:, pairs].all(axis=2)
+        dead = np.array(~self._members[:, pairs].all(axis=2))
         for cut in cuts:
             first = np.searchsorted(self._latch_tick, cut.fault.first_tick)
             end = np.searchsorted(self._first_tick, cut.fault.end_tick)
@@ -224,7 +225,14 @@ def _only(names: tuple[str, ...]) -> LinkFilter:
 
 def _link_faults(run: Trajectory, names: tuple[str, ...]) -> Iterator[_Suspect]:
     """Yield the faults of some link parameters. One with several values is named by its kind."""
+    traces = LinkTraces(run.scenario)
+    delays = {step.changes.get("delay_ticks", 0.0) for step in traces.steps if names is DELAYS}
+    measured = {PERFECT._replace(delay_ticks=ticks) for ticks in delays if ticks}
+    if measured:
+        yield _Suspect(Fault(0, run.end_tick, "the trace's delays"), pairs=tuple(traces.pairs))
     for span, pairs, parameters in faulty_links(run, _only(names)):
+        if parameters in measured and traces.pairs.issuperset(pairs):
+            continue
         loss = loss_rate(parameters) if names is LOSSES else None
         if loss != 0.0:
             label = span.label if ", " not in span.label else "delay" if loss is None else "loss"

@@ -8,8 +8,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from decmesh.metrics.injected.event_timeline import link_faults
-from decmesh.metrics.injected.faults import outages
-from decmesh.metrics.posture.holders import dead_or_perfect
+from decmesh.metrics.injected.faults import dead_or_perfect, outages
 from decmesh.recording.trajectory import Trajectory
 
 SHOWN_MAX = 4

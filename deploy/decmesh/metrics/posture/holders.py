@@ -10,17 +10,16 @@ from math import degrees, radians
 import numpy as np
 
 from decmesh.metrics.injected.event_timeline import link_faults
+from decmesh.metrics.injected.faults import dead_or_perfect
 from decmesh.metrics.injected.motor_faults import has_fault
 from decmesh.metrics.posture.joint_limits import longest_stay
 from decmesh.metrics.posture.lost_posture import FAR_RAD, Activity, LostPosture, SampledJoints
 from decmesh.recording.trajectory import Trajectory
 from protocol.robot.biped import ANKLES
-from protocol.robot.events import PERFECT, LinkParameters
 from protocol.robot.states import DRIVING
 
 HOLDER_ERROR_RAD = radians(5.0)
 DEAD_LINK_S = 0.5
-DEAD = PERFECT._replace(cut=1.0)
 
 
 def strayed_holders(joints: SampledJoints) -> Iterator[LostPosture]:
@@ -72,9 +71,3 @@ def dead_ankle_link(run: Trajectory) -> tuple[int, int] | None:
         and (end >= run.end_tick or (end - first) * run.tick_s >= DEAD_LINK_S)
     ]
     return min(intervals, default=None)
-
-
-def dead_or_perfect(link: LinkParameters) -> LinkParameters:
-    """Reduce the parameters of a link to whether it loses every frame."""
-    endless_burst = link.burst_start > 0.0 and link.burst_end == 0.0 and link.burst_loss == 1.0
-    return DEAD if endless_burst or 1.0 in (link.cut, link.loss, link.corrupt) else PERFECT
