@@ -2,7 +2,7 @@
 
 Such a limit is meant for the scenario's own duration. In a longer run, a limit on energy rises by
 the energy that the fault-free robot uses in the added time, so the whole cost of a late fault still
-counts. A count of elections or seconds is judged only in the run of the scenario's duration.
+counts. A count of elections or seconds keeps only its lower limits.
 """
 
 from collections.abc import Iterable, Mapping
@@ -26,7 +26,7 @@ def required_energies(run: RunAnalysis) -> Energies:
 
 
 def longer_requirements(texts: Iterable[str], added: Energies) -> list[str]:
-    """Return the requirements of a longer run. A total without `added` energy is left out."""
+    """Return the requirements of a longer run. An energy needs its `added` value."""
     return [str(longer) for text in texts if (longer := _adjusted(text, added))]
 
 
@@ -55,4 +55,6 @@ def _adjusted(text: str, added: Energies) -> Requirement | None:
     requirement = parse_requirement(text)
     if (added_j := added.get(requirement.measure)) is not None:
         return requirement._replace(limit=float(f"{requirement.limit + added_j:.6g}"))
+    if requirement.measure not in ENERGIES and requirement.operator in (">", ">="):
+        return requirement
     return None if split_side(requirement.measure)[1] in TOTALS else requirement

@@ -175,7 +175,7 @@ def test_a_scenario_that_fails_without_faults_is_not_searched(stress):
 def test_a_requirement_that_only_the_extension_violates_fails_no_run(stress):
     result = stress('require=["ended_s <= 0.31"]', runs=10, longest_s=0.05)
     assert not result.has_findings
-    assert "0.45 s" in result.notes[0]
+    assert not any("ended_s" in note for note in result.notes)
 
 
 @pytest.mark.slow
