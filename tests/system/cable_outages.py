@@ -13,6 +13,7 @@ SETTINGS = (
     "realtime.age_max_ms=200",
     "election.period_s=0.5",
     "rig.transport=datagram",
+    "board.*.initial_deg=0",
 )
 CABLES = {"knee-hip": "10.0.2.1", "plant-hip": "10.0.0.1"}
 """The address of each peer that the hip dials."""

@@ -45,7 +45,6 @@ def test_a_board_waits_for_a_plant_as_long_as_its_port_is_open(make_rig):
 @pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
 @pytest.mark.parametrize(("process", "name"), [(0, "the plant"), (1, "ankle")])
 def test_a_robot_starts_although_abandoned_handshakes_block_a_listener(make_rig, process, name):
-    """Boards reopen their sessions meanwhile, and QUIC releases a port only after draining."""
     robot = make_rig(*SETTINGS, "run.duration_s=0.2")
     hosts = [HIDDEN if index == process else FRONT for index in range(4)]
     addresses = {
