@@ -141,7 +141,12 @@ class BodyView:
         """Ticks for which a local measurement replaces missing ones; 0 if none can be missing."""
         self.sample_spacing = sample_spacing
         """Local periods between two samples of the slowest board above; 0 in lockstep."""
+        self.output_was_late = False
+        """Whether the previous tick repeated old frames, so that its samples are still unsent."""
         self._kept_ticks = lumped_delay_ticks + GAP_TICKS_MAX + LATENESS_TICKS_MAX
+        self._init_samples()
+
+    def _init_samples(self) -> None:
         self._joint: dict[int, AngleAndRate] = {}
         self._imu: dict[int, AngleAndRate] = {}
         self._accelerations: dict[int, MeasuredAccelerations] = {}
@@ -152,8 +157,6 @@ class BodyView:
         self._complete: dict[int, BodySample] = {}
         self._just_completed: list[int] = []
         """The ticks of the samples that have become complete since the last punctual output."""
-        self.output_was_late = False
-        """Whether the previous tick repeated old frames, so that its samples are still unsent."""
         self._stores: list[dict[int, Any]] = [self._joint, self._imu, self._accelerations]
         self._stores += self._lower, self._above, self._complete
         self._newest_tick = NO_TICK
