@@ -48,7 +48,10 @@ class ElectionTrafficBuilder:
         self._adjacency = (
             scenario.network.adjacency if scenario.has_two_legs else scenario.adjacency
         )
-        self._copies_bytes = copies_bytes(scenario.network)
+        spares = [ends for link in scenario.spare_links for ends in (link, link[::-1])]
+        sizes = copies_bytes(scenario.network)
+        self._copies_bytes = {link: sizes[link] for link in (*scenario.network.detours, *spares)}
+        """For each link that has a detour. It sends the optional fields even without copies."""
         self._open: dict[int, list[int]] = {}
         """Messages and bytes of the epochs that may continue in the next chunk."""
         self._previous = [NO_FRAME] * len(scenario.boards)
@@ -206,7 +209,7 @@ class ElectionTrafficBuilder:
     def _size(self, link: Link, frame: TorqueFrame, payload: tuple[float, ...]) -> int:
         """Return the size of a frame with its copies. One on a spare link has no sample."""
         return len(
-            _link_frame(frame, payload, self._copies_bytes[link], spare=self._is_spare(link))
+            _link_frame(frame, payload, self._copies_bytes.get(link), spare=self._is_spare(link))
         )
 
     def _payload(self, frame: TorqueFrame) -> tuple[float, ...]:
@@ -231,12 +234,16 @@ def _extra_bytes(integers: Integers) -> Integers:
 
 
 def _link_frame(
-    frame: TorqueFrame, payload: tuple[float, ...], copies: int = 0, *, spare: bool = False
+    frame: TorqueFrame,
+    payload: tuple[float, ...],
+    copies: int | None = None,
+    *,
+    spare: bool = False,
 ) -> bytes:
     """Return a link frame of the size that was sent with a torque frame. `copies` is in bytes."""
     tick = frame.tick
     head = frame.run_id, frame.incarnation, tick, tick - 1
     vote = frame.epoch, frame.round, 0.0, frame.candidate
     body = NO_TICK if spare else tick, 0, *EMPTY_BODY_FIELDS
-    relayed = tick - 1 if copies else NO_TICK, bytes(copies)
+    relayed = (NO_TICK, b"") if copies is None else (tick - 1, bytes(copies))
     return encode(LinkFrame._make((*head, *vote, *body, payload, 0, *relayed)))
