@@ -140,8 +140,8 @@ static const char *unsupported(const board_file_t *file) {
     return "the run requires authentication, which a board on zenoh-pico does not support; set "
            "rig.security=open";
   if (above > 1)
-    return "the body branches above this joint, and zenoh-pico cannot address the neighbours on "
-           "one listening port separately; use a built-in board here";
+    return "a branch or a spare link starts at this joint, and zenoh-pico cannot address the "
+           "neighbours on one listening port separately; use a built-in board here";
   return NULL;
 }
 
