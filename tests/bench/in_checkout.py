@@ -16,6 +16,7 @@ from functools import partial
 from importlib import import_module
 from pathlib import Path
 from random import Random
+from statistics import median
 from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 from typing import Any
@@ -68,6 +69,22 @@ def _trajectory(name: str, cpu_s: str) -> dict[str, float]:
     import_module("decmesh.launch.twin").Twin(scenario, build_board)
     simulated = import_module("decmesh.recording.trajectory").simulated
     return {"trajectory_ticks_per_s": _rate(lambda s: simulated(s).ticks, name, float(cpu_s))}
+
+
+def _ring(chain: str, ring: str, pairs: str) -> dict[str, float]:
+    """Alternate whole runs of two scenarios, so that a change of the host's speed affects both."""
+    scenarios = [*map(import_module("decmesh.scenario.load").load, (chain, ring))]
+
+    def tick_us(scenario: Any) -> float:
+        started_s = time.process_time()
+        ticks = _run_ticks(scenario, "NUMBERS")
+        return 1e6 * (time.process_time() - started_s) / ticks
+
+    _warm_up, *times_us = ([*map(tick_us, scenarios)] for _ in range(1 + int(pairs)))
+    return {
+        "ring_ratio": median(ring_us / chain_us for chain_us, ring_us in times_us),
+        "us_per_tick": median(ring_us for _, ring_us in times_us),
+    }
 
 
 def _children_cpu_s() -> float:
@@ -162,6 +179,7 @@ JOBS = {
     "stress-sample": _stress_sample,
     "study": _study,
     "ticks": _ticks,
+    "ring": _ring,
     "trajectory": _trajectory,
     "recorded-processes": _recorded_processes,
 }

@@ -116,6 +116,7 @@ KINDS = {
     "outcomes_crc": Kind("checksum of the outcomes, equal to the baseline's", 0),
     "shown_share": Kind("share of it until 80 % of the failing rows are shown (goal: 0.03)", 3),
     "ratio": Kind("ratio", 2, more_is_better=True),
+    "ring_ratio": Kind("CPU time per tick, ring over chain (goal: at most 2)", 2),
     "resident_mb": Kind("resident, MB", 1),
     "peak_mb": Kind("peak resident, MB", 0),
     "c_cpu_us": Kind("a board in C, CPU time per tick, µs", 0),
