@@ -6,7 +6,7 @@ backfill. The copies of a spare link have no values; they show that its ends are
 """
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import pairwise
 from struct import Struct, pack, unpack_from
@@ -61,7 +61,8 @@ def pack_copy(link: Link, frame: LinkFrame, flags: int = 0) -> bytes:
     count = 0 if frame.sample_tick == NO_TICK else _value_count(link)
     ticks = frame.tick, frame.body_heard_tick, frame.sample_tick
     header = _HEADER.pack(*link, count, flags | frame.felt, *ticks)
-    return header + pack(f"<{count}d", *frame[BODY_VALUES][:count])
+    values = frame[BODY_VALUES.start : BODY_VALUES.start + count]
+    return header + pack(f"<{count}d", *values)
 
 
 def split_copies(copies: bytes) -> Iterator[tuple[CopyHeader, bytes]]:
@@ -112,7 +113,7 @@ def copies_bytes(network: Network, *, backfill: bool = False) -> Counter[Link]:
     return sizes
 
 
-def capacity_problem(network: Network, joints: tuple[str, ...]) -> str | None:
+def capacity_problem(network: Network, joints: Sequence[str]) -> str | None:
     """Return the reason why the boards cannot forward the copies of a network, if any."""
     for (sender, receiver), size in copies_bytes(network, backfill=True).most_common(1):
         if size > COPIES_BYTES_MAX:
