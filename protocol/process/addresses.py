@@ -83,10 +83,14 @@ def parse_port(text: str) -> int:
     raise ValueError(f"invalid port {text!r}; expected 0 to 65535")
 
 
-def is_free(address: Address, port: int) -> bool:
-    """Return whether a TCP port of a local address is unused."""
+def is_free(address: Address, port: int, *, udp: bool = False) -> bool:
+    """Return whether a TCP port of a local address is unused, and with `udp` also the UDP port."""
     try:
         _bind(address, port)
+        if udp:
+            family, (host, _, *rest) = address
+            with socket.socket(family, socket.SOCK_DGRAM) as probe:
+                probe.bind((host, port, *rest))
     except OSError as error:
         if error.errno == errno.EADDRINUSE:
             return False

@@ -162,7 +162,7 @@ def _free_base_port(rig: Rig, here: Sequence[int], *, fixed: bool) -> int:
         ports = range(base_port, base_port + count)
         local = map(rig._replace(base_port=base_port).address, here)
         free = (
-            is_free(interface, address.port)
+            is_free(interface, address.port, udp=rig.datagram)
             for address in local
             for interface in interfaces[address.listens_on]
         )

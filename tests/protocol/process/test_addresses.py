@@ -56,3 +56,9 @@ def test_port_is_free_only_without_a_listener() -> None:
 def test_zenoh_error_is_shown_without_its_source_location() -> None:
     line = listen_problem("127.0.0.1", 17_700, "it is tired at /build/tcp.rs:61.")
     assert line == "cannot listen at 127.0.0.1:17700: it is tired"
+
+
+def test_a_bound_udp_port_is_not_free_for_datagrams() -> None:
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        udp.bind(("127.0.0.1", 0))
+        assert not is_free((udp.family, udp.getsockname()), udp.getsockname()[1], udp=True)
