@@ -51,7 +51,8 @@ class DatagramSessions:
 
     def close(self) -> None:
         """Close all sessions, but wait only until their data has left: a peer may have exited."""
-        closers = [partial(close_session, self._listener), *(d.close for d in self._diallers)]
+        closers: list[Callable[[], None]] = [dialler.close for dialler in self._diallers]
+        closers.append(partial(close_session, self._listener))
         threads = [threading.Thread(target=close, name="closing", daemon=True) for close in closers]
         for thread in threads:
             thread.start()
