@@ -469,7 +469,9 @@ class Plant:
             self.events += self._undriven_joints.follow_states(self.latest, answers, self.tick)
             return
         for board in sorted(self._undriven_joints.undriven_since):
-            self._undriven_joints.drive_if_ready(board, self.latest[board])
+            # In realtime, an expired frame is not recorded, so replay lacks it.
+            if self.config.cadence is None or answers[board]:
+                self._undriven_joints.drive_if_ready(board, self.latest[board])
 
     def _abandon_joint(self, board: int, why: DepartureCause) -> None:
         if why == "unplugged" and board in self.sockets.boards:

@@ -242,3 +242,16 @@ def test_a_first_frame_that_expired_on_arrival_can_be_replayed() -> None:
     assert StaleTorque(0) in records[0][0].events
     assert FreshTorque(0) in records[-1][0].events
     assert all(first == second for first, second in records)
+
+
+def test_a_frame_that_expired_on_arrival_does_not_release_the_brake() -> None:
+    """No record has that frame, so a replay would keep the joint braked."""
+    live, replayed = (warmed_up(make_driver("unattended.how=braked")) for _ in range(2))
+    for driver in (live, replayed):
+        driver.remove(1, "unplugged")
+        run_tick(driver)
+        driver.plant.admit(1, 2)
+    assert live.receive_torque(1, torque(1, live.plant.tick - 30, 1.0, incarnation=2))
+    replayed.assume_expired(1)
+    for _ in range(3):
+        assert run_tick(live)[1] == run_tick(replayed)[1]
