@@ -16,6 +16,12 @@ from decmesh.bodies.robot_import.contacts import enable_paired_shapes
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.bodies.robot_import.inertia import take_inertia
+from decmesh.bodies.robot_import.mesh_shapes import (
+    MeshShape,
+    add_mesh_sites,
+    mesh_name,
+    urdf_meshes,
+)
 from decmesh.bodies.robot_import.removed_options import update_removed_options
 from decmesh.bodies.robot_import.source import parse_document, read_referenced
 from decmesh.bodies.robot_import.xacro_elements import report_leftovers
@@ -48,6 +54,10 @@ class CompiledRobot(NamedTuple):
     """Some actuators act on tendons or sites instead of joints."""
     unpowered: frozenset[str]
     """Joints that a URDF marks as having no motor."""
+    meshes: dict[int, MeshShape]
+    """The mesh shapes, by the site that has their pose."""
+    keyframes: dict[str, list[float]]
+    """The `qpos` of each named keyframe."""
 
 
 def compile_robot(
@@ -57,6 +67,7 @@ def compile_robot(
     root = parse_document(text, folder)
     report_leftovers(root, notes, warnings)
     armatures_kg_m2 = urdf.armatures_kg_m2(root)
+    link_meshes = list(urdf_meshes(root, folder))
     has_loops = root.tag == "robot" and urdf.simplify(root, notes, warnings)
     unpowered = urdf.unpowered(root)
     attached: dict[str, bytes] = {}
@@ -73,6 +84,11 @@ def compile_robot(
         for joint in spec.joints:
             joint.armature = armatures_kg_m2.get(joint.name, joint.armature)
         enable_paired_shapes(spec, notes)
+        sites = list(add_mesh_sites(spec, folder))
+        sites += [
+            (spec.body(link).add_site(), mesh) for link, mesh in link_meshes if spec.body(link)
+        ]
+        keyframes = {key.name: list(key.qpos) for key in spec.keys if key.name}
         _strip(spec, folder, warnings)
         tensors = [
             (body, take_inertia(body, notes, warnings))
@@ -93,7 +109,10 @@ def compile_robot(
         for body, tensor in tensors
         if body.mass > NEGLIGIBLE_KG
     }
-    return CompiledRobot(model, data, inertias, has_loops, bool(others), unpowered)
+    meshes = {site.id: mesh for site, mesh in sites}
+    return CompiledRobot(
+        model, data, inertias, has_loops, bool(others), unpowered, meshes, keyframes
+    )
 
 
 @contextmanager
@@ -193,7 +212,7 @@ def _strip(spec: Any, folder: Path, warnings: DiagnosticGroups) -> None:
         for element in list(getattr(spec, kind)):
             spec.delete(element)
     for mesh in list(spec.meshes):
-        if _mesh_name(mesh) not in needed:
+        if mesh_name(mesh) not in needed:
             spec.delete(mesh)
     spec.compiler.fusestatic = False  # A body that is fixed to the world may be the trunk.
     spec.compiler.boundmass = max(spec.compiler.boundmass, NEGLIGIBLE_KG)
@@ -202,7 +221,7 @@ def _strip(spec: Any, folder: Path, warnings: DiagnosticGroups) -> None:
 
 def _keep_massive_meshes(spec: Any, folder: Path, warnings: DiagnosticGroups) -> set[str]:
     """Delete the other mesh shapes. Returns the names of the meshes that are still used."""
-    meshes, needed = {_mesh_name(mesh): mesh for mesh in spec.meshes}, set()
+    meshes, needed = {mesh_name(mesh): mesh for mesh in spec.meshes}, set()
     never = spec.compiler.inertiafromgeom == mujoco.mjtInertiaFromGeom.mjINERTIAFROMGEOM_FALSE
     first_group, last_group = spec.compiler.inertiagrouprange
     for index, body in enumerate(spec.bodies):
@@ -222,7 +241,3 @@ def _keep_massive_meshes(spec: Any, folder: Path, warnings: DiagnosticGroups) ->
                 )
             spec.delete(geom)
     return needed
-
-
-def _mesh_name(mesh: Any) -> str:
-    return str(mesh.name or Path(mesh.file).stem)

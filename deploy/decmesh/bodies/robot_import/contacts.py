@@ -10,6 +10,10 @@ import numpy as np
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.tabular.columns import Floats
 
+FLAT_M = 0.005
+"""Points up to this far above the lowest one belong to the sole."""
+MESH_FLAT_M = 0.002
+"""The same for a mesh, whose rounded edges carry no load."""
 UPRIGHT = 0.9
 """A cylinder stands on a cap if the vertical component of its axis is at least this."""
 

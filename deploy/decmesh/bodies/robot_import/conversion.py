@@ -27,10 +27,12 @@ from decmesh.bodies.robot_import.two_legs.body_text import (
     leg_notes,
     leg_warnings,
 )
-from decmesh.bodies.robot_import.two_legs.joints import TO_PLANAR, select_legs
+from decmesh.bodies.robot_import.two_legs.joints import TO_PLANAR, select_legs, with_default_rotors
 from decmesh.bodies.robot_import.two_legs.reference_pose import posed
 from decmesh.scenario.load import resolved
+from decmesh.scenario.messages.body_notes import body_notes
 from decmesh.scenario.reading import WrittenScenario
+from decmesh.scenario.two_legs.holders import default_rotor_kg_m2
 from decmesh.stability.parts import Parts
 from protocol.robot.scenario import Scenario, ScenarioError
 
@@ -89,6 +91,11 @@ def convert_two_legs(
     ]
     warnings = list(leg_warnings(model, legs, body, sole))
     planar = scenario(robot, source, [])
+    draft = _resolved(planar + body_text(legs, body, sole, others, {}))
+    assert draft.body is not None
+    warnings += body_notes(draft)
+    legs, rotor_notes = with_default_rotors(legs, default_rotor_kg_m2(draft.body))
+    notes += rotor_notes
     damping = quiet_damping(lambda kd: _resolved(planar + body_text(legs, body, sole, others, kd)))
     if damping:
         notes.append(f"K_d lowered, to avoid chatter with typical parts: {', '.join(damping)}")

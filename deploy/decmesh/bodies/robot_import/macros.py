@@ -4,7 +4,6 @@ import sys
 from collections.abc import Iterable
 from contextlib import redirect_stdout
 from functools import partial
-from os import environ, pathsep
 from pathlib import Path
 from unittest.mock import patch
 
@@ -12,6 +11,7 @@ import xacro
 from xacro import substitution_args
 
 from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.packages import package_folders
 
 _FIXES = {
     "Undefined substitution arg": "set it with --xacro-arg NAME=VALUE",
@@ -54,22 +54,7 @@ def _problem(error: Exception) -> str:
 
 def _find_package(path: Path, name: str) -> str:
     """Find a ROS package above or beside the file, or on the ROS search paths."""
-    folders = [
-        *(folder for folder in path.parents if folder.name == name or _declares(folder, name)),
-        *(folder / name for folder in path.parents),
-        *(Path(prefix, name) for prefix in _search_path("ROS_PACKAGE_PATH")),
-        *(Path(prefix, "share", name) for prefix in _search_path("AMENT_PREFIX_PATH")),
-    ]
-    for folder in folders:
+    for folder in package_folders(name, path.parent):
         if folder.is_dir():
             return str(folder)
     raise RobotError(f"package {name} not found; add its parent folder to ROS_PACKAGE_PATH")
-
-
-def _declares(folder: Path, name: str) -> bool:
-    manifest = folder / "package.xml"
-    return manifest.is_file() and f"<name>{name}</name>".encode() in manifest.read_bytes()
-
-
-def _search_path(variable: str) -> list[str]:
-    return [entry for entry in environ.get(variable, "").split(pathsep) if entry]

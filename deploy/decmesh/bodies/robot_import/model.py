@@ -16,6 +16,7 @@ from decmesh.bodies.robot_import.compiled import NEGLIGIBLE_KG, CompiledRobot, c
 from decmesh.bodies.robot_import.contacts import contact_points
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError as RobotError  # noqa: PLC0414 - raised by `read`
+from decmesh.bodies.robot_import.feet import FootShapes, foot_shapes, hull
 from decmesh.bodies.robot_import.legs import Limb, find_legs
 from decmesh.bodies.robot_import.motors import torque_limits_nm
 from decmesh.bodies.robot_import.pitch_axes import SAGITTAL, oblique_hinges, pitch_hinges
@@ -48,6 +49,8 @@ class ModelBody(NamedTuple):
     """Moment of inertia about the centre of mass, for rotation in the sagittal plane."""
     contacts: tuple[Place, ...] = ()
     """Points with which its collision shapes can touch level ground."""
+    has_mesh: bool = False
+    """Whether the contacts include those of a mesh."""
 
 
 class ModelJoint(NamedTuple):
@@ -122,15 +125,16 @@ def read(
         series,
         _leg_pitches(robot, legs or (), frame, warnings),
     )
+    feet = foot_shapes(robot, legs or (), frame, notes, warnings)
     return RobotModel(
-        tuple(_bodies(robot, frame)),
+        tuple(_bodies(robot, frame, feet)),
         tuple(joints),
         notes.lines(),
         warnings.lines(),
         tuple(leg.bodies[0] for leg in legs or ()),
         robot.has_loops,
         frame.note,
-        geometry_of(robot, frame),
+        geometry_of(robot, frame, feet),
     )
 
 
@@ -165,20 +169,25 @@ def _joint_name(robot: CompiledRobot, joint: int) -> str:
     return robot.model.joint(joint).name or f"joint {joint}"
 
 
-def _bodies(robot: CompiledRobot, frame: RobotAxes) -> Iterator[ModelBody]:
+def _bodies(robot: CompiledRobot, frame: RobotAxes, feet: FootShapes) -> Iterator[ModelBody]:
     model, data = robot.model, robot.data
     for body in range(model.nbody):
         mass_kg = float(model.body_mass[body])
         axis = data.ximat[body].reshape(3, 3).T @ frame.left
         tensor = robot.inertias.get(body, np.diag(model.body_inertia[body]))
         points = contact_points(model, data, body, frame.ahead, frame.up)
+        contacts = [_place(point, frame) for point in points if body not in feet.ignored]
+        if body in feet.meshes_m:
+            outline_m = hull(feet.meshes_m[body] @ np.c_[frame.ahead, frame.up])
+            contacts += map(Place._make, outline_m.tolist())
         yield ModelBody(
             model.body(body).name or f"body {body}",
             int(model.body_parentid[body]),
             mass_kg if mass_kg > NEGLIGIBLE_KG else 0.0,
             _place(data.xipos[body], frame),
             max(float(axis @ tensor @ axis), NEGLIGIBLE_KG**2) if mass_kg > NEGLIGIBLE_KG else 0.0,
-            tuple(_place(point, frame) for point in points),
+            tuple(contacts),
+            body in feet.meshes_m,
         )
 
 

@@ -1,4 +1,4 @@
-"""The sole of an imported robot: from its feet's collision shapes, or else from its size."""
+"""The sole of an imported robot: from its feet's shapes, or else from its size."""
 
 from collections.abc import Iterable
 from itertools import pairwise
@@ -6,13 +6,12 @@ from math import atan2, cos, degrees, hypot, radians, sin
 from typing import NamedTuple
 
 from decmesh.bodies.robot_import.chain import SagittalChain
-from decmesh.bodies.robot_import.model import Place
+from decmesh.bodies.robot_import.contacts import FLAT_M, MESH_FLAT_M
+from decmesh.bodies.robot_import.model import ModelBody, Place
 from protocol.robot.hardware import FootSpec
 from protocol.robot.scenario import Scenario
 from protocol.robot.sole import plausible_sole
 
-FLAT_M = 0.005
-"""Points up to this far above the lowest one belong to the sole."""
 EXTENT_MIN_M = 0.001
 """A sole must reach at least this far to both sides of the ankle."""
 PITCH_MAX_RAD = radians(75.0)
@@ -34,7 +33,8 @@ def sole_of(chain: SagittalChain, scenario: Scenario) -> Sole:
     pitch_rad = foot_pitch_rad(chain)
     measured = _measured(chain, pitch_rad)
     if measured is not None and _supports(measured):
-        note = f"sole from the collision shapes of the feet: {_extent(measured)}"
+        shapes = "meshes" if any(body.has_mesh for body in chain.feet) else "collision shapes"
+        note = f"sole from the {shapes} of the feet: {_extent(measured)}"
         if pitch_rad:
             note += (
                 f"; the toes were {'raised' if pitch_rad > 0.0 else 'lowered'} by"
@@ -43,7 +43,7 @@ def sole_of(chain: SagittalChain, scenario: Scenario) -> Sole:
         return Sole(measured, note)
     plausible = plausible_sole(scenario.boards)
     reason = (
-        "the feet have no primitive collision shapes"
+        "the feet have no usable collision shapes or meshes"
         if measured is None
         else f"the model's sole ({_extent(measured)}) does not extend to both sides of the joint"
     )
@@ -82,6 +82,11 @@ def with_flat_feet(chain: SagittalChain) -> SagittalChain:
     return chain._replace(segments=(turned, *others))
 
 
+def sole_thickness_m(feet: Iterable[ModelBody]) -> float:
+    """Return how far above the lowest point of the feet a point of the sole may be."""
+    return MESH_FLAT_M if any(body.has_mesh for body in feet) else FLAT_M
+
+
 def _points(chain: SagittalChain) -> list[Place]:
     """Return the feet's contact points, relative to the lowest joint."""
     ankle = chain.segments[0].joints[0].place
@@ -111,8 +116,8 @@ def _measured(chain: SagittalChain, pitch_rad: float) -> FootSpec | None:
     points = [Place(x * c - y * s, x * s + y * c) for x, y in _points(chain)]
     if not points:
         return None
-    ground_m = min(point.up_m for point in points)
-    along_m = [point.forward_m for point in points if point.up_m <= ground_m + FLAT_M]
+    top_m = min(point.up_m for point in points) + sole_thickness_m(chain.feet)
+    along_m = [point.forward_m for point in points if point.up_m <= top_m]
     # Adding 0.0 turns a negative zero into zero.
     return FootSpec(round(max(along_m), 4) + 0.0, round(-min(along_m), 4) + 0.0)
 

@@ -11,6 +11,7 @@ import numpy as np
 from decmesh.bodies.robot_import.axes import RobotAxes
 from decmesh.bodies.robot_import.compiled import NEGLIGIBLE_KG, CompiledRobot
 from decmesh.bodies.robot_import.contacts import contact_points
+from decmesh.bodies.robot_import.feet import FootShapes
 from decmesh.tabular.columns import Floats
 
 THICKNESS_MIN = 1e-4
@@ -39,7 +40,7 @@ class Geometry(NamedTuple):
     """The rotation from the file's axes to the robot's."""
 
 
-def geometry_of(robot: CompiledRobot, frame: RobotAxes) -> Geometry:
+def geometry_of(robot: CompiledRobot, frame: RobotAxes, feet: FootShapes) -> Geometry:
     """Return the geometry of a compiled robot in its own axes."""
     model, data = robot.model, robot.data
     turn = np.array([frame.ahead, frame.left, frame.up])
@@ -53,7 +54,9 @@ def geometry_of(robot: CompiledRobot, frame: RobotAxes) -> Geometry:
             point
             for level in (frame.ahead, frame.left)
             for point in contact_points(model, data, body, level, frame.up)
+            if body not in feet.ignored
         ]
+        points += list(feet.meshes_m.get(body, ()))
         contacts_m.append(np.reshape(points, (-1, 3)) @ turn.T)
     return Geometry(
         tuple(solids), tuple(contacts_m), data.xanchor @ turn.T, data.xaxis @ turn.T, turn

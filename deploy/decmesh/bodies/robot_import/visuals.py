@@ -15,6 +15,7 @@ import numpy as np
 from decmesh.bodies.robot_import.compiled import CompiledRobot, quiet_mujoco
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.packages import mesh_paths
 from decmesh.bodies.robot_import.removed_options import update_removed_options
 from decmesh.bodies.robot_import.source import parse_document
 from decmesh.bodies.shapes import Shape
@@ -23,7 +24,6 @@ MESH_SUFFIXES = (".stl", ".STL", ".obj", ".OBJ")
 """The formats that MuJoCo reads. For any other mesh, a file of the same name in one is used."""
 PRIMITIVES = ("box", "capsule", "cylinder", "ellipsoid", "sphere")
 HIDDEN_FROM_GROUP = 3
-PACKAGE_DEPTH_MAX = 4
 
 
 def visual_shapes(text: str, folder: Path, robot: CompiledRobot) -> tuple[list[Shape], list[str]]:
@@ -47,13 +47,8 @@ def visual_shapes(text: str, folder: Path, robot: CompiledRobot) -> tuple[list[S
 
 
 def _mesh_file(name: str, folder: Path) -> Path | None:
-    """Find a mesh that MuJoCo can read. A ROS package is sought in the folders above the file."""
-    scheme, _, path = name.replace("\\", "/").rpartition("://")
-    places = [folder / path]
-    if scheme in ("package", "model"):
-        roots = [folder.resolve(), *folder.resolve().parents][:PACKAGE_DEPTH_MAX]
-        places = [root / rest for rest in (path, path.partition("/")[2]) for root in roots]
-    for place in (place for place in places if place.name):
+    """Find a mesh that MuJoCo can read."""
+    for place in mesh_paths(name, folder):
         for file in (
             place.with_suffix(suffix)
             for suffix in (*{place.suffix} & {*MESH_SUFFIXES}, *MESH_SUFFIXES)

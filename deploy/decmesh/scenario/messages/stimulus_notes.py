@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from math import degrees
 
+from decmesh.scenario.messages.body_notes import body_notes
 from decmesh.scenario.messages.link_notes import link_notes
 from protocol.robot.events import Tilt, Translation, Wrench
 from protocol.robot.scenario import Scenario
@@ -13,7 +14,8 @@ NEGLIGIBLE = 0.01
 
 
 def stimulus_notes(scenario: Scenario) -> Iterator[str]:
-    """Yield the notes on links, offset support motions, and force files not scaled to 0 to 1."""
+    """Yield the notes on the body, links, offset support motions and unscaled force files."""
+    yield from body_notes(scenario)
     yield from link_notes(scenario)
     for event in scenario.events:
         command, at = event.command, f"at {event.tick * scenario.run.tick_s:g} s"

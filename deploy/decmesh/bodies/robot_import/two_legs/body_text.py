@@ -81,7 +81,7 @@ def leg_notes(legs: Legs, body: PosedBiped, sole: FootSpec, others: Others) -> I
             kind = "boards of the pitch joints" if name in PITCH_JOINTS else f"{held} angle 0"
             groups.add(kind, [f"{side}_{name} ({joint.name})"])
     yield from groups.lines()
-    origin = "from the collision shapes"
+    origin = "from the shapes of the feet"
     if body.sole_width_m is None:
         origin = "assumed, as is the ankles' height"
     yield (

@@ -19,6 +19,8 @@ from decmesh.bodies.robot_import.model import ModelJoint, RobotError, RobotModel
 from protocol.robot.biped import PITCH_JOINTS
 
 TO_PLANAR = "omit --legs 2 for the planar model"
+ROTOR_SHARE_MIN = 0.1
+"""A rotor inertia below this fraction of the default one is a placeholder."""
 LegJoints = dict[str, ModelJoint]
 """The moving joints of a leg from the trunk down, by their name without the side."""
 
@@ -53,6 +55,23 @@ def select_legs(model: RobotModel, names: Sequence[str] | None) -> Legs:
     _check_pose(left, right)
     _check_feet(chain)
     return Legs(chain, (_with_holders(model, left), _with_holders(model, right)))
+
+
+def with_default_rotors(legs: Legs, rotor_kg_m2: float) -> tuple[Legs, list[str]]:
+    """Give a rotor to each holder that has none, and return the notes on that.
+
+    The inertia of a bare foot allows only gains that are too low to hold the joint.
+    """
+    bare = [joint for joint in legs.holders if joint.armature_kg_m2 < ROTOR_SHARE_MIN * rotor_kg_m2]
+    left, right = (
+        {
+            name: joint._replace(armature_kg_m2=rotor_kg_m2) if joint in bare else joint
+            for name, joint in leg.items()
+        }
+        for leg in legs.sides
+    )
+    note = f"rotor inertia missing or negligible, so {rotor_kg_m2:g} kg m² assumed: {_listed(bare)}"
+    return legs._replace(sides=(left, right)), [note] if bare else []
 
 
 def leg_of(model: RobotModel, joint: ModelJoint) -> int | None:

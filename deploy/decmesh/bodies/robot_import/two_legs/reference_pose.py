@@ -12,7 +12,7 @@ import numpy as np
 
 from decmesh.bodies.robot_import.chain import line_between, lump_bodies, path_to_world
 from decmesh.bodies.robot_import.model import RobotError, RobotModel
-from decmesh.bodies.robot_import.sole import FLAT_M, foot_pitch_rad
+from decmesh.bodies.robot_import.sole import foot_pitch_rad, sole_thickness_m
 from decmesh.bodies.robot_import.solids import Geometry, Solid, united
 from decmesh.bodies.robot_import.two_legs.joints import LegJoints, Legs
 from decmesh.scenario.two_legs.shape import ANKLE_PER_LEG_LENGTH
@@ -42,7 +42,7 @@ class PosedBiped(NamedTuple):
     """The hinges of the left and the right leg, from the trunk down."""
     stance_width_m: float
     sole_width_m: float | None
-    """None if the feet have no primitive collision shapes."""
+    """None if the feet have no usable shapes."""
 
 
 class _Placement(NamedTuple):
@@ -169,7 +169,8 @@ def _foot(model: RobotModel, leg: LegJoints, placements: dict[str, _Placement]) 
     points_m = flat.points(np.vstack([geometry.contacts_m[body] for body in bodies]))
     ankle_m, last_m = anchors_m["ankle"], [*anchors_m.values()][-1]
     if len(points_m) and (ground_m := points_m[:, 2].min()) < last_m[2]:
-        across_m = points_m[points_m[:, 2] <= ground_m + FLAT_M, 1]
+        top_m = ground_m + sole_thickness_m(model.bodies[body] for body in bodies)
+        across_m = points_m[points_m[:, 2] <= top_m, 1]
         middle_m = 0.5 * (across_m.min() + across_m.max())
         return _Foot(np.array([ankle_m[0], middle_m, ground_m]), float(np.ptp(across_m)))
     ground_m = last_m[2] - ANKLE_PER_LEG_LENGTH * (anchors_m["hip"][2] - ankle_m[2])
