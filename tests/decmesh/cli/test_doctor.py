@@ -50,7 +50,7 @@ def test_requirements_come_from_pyproject() -> None:
         "pydantic",
         "typer",
     }
-    assert "pytest" not in requirements.packages
+    assert not {"pytest", "mcap", "lz4"} & set(requirements.packages)
 
 
 def test_requirements_fall_back_to_the_installed_metadata(
@@ -60,7 +60,7 @@ def test_requirements_fall_back_to_the_installed_metadata(
     requirements = doctor_checks.read_requirements()
     assert requirements.python == "3.11"
     assert requirements.packages["eclipse-zenoh"] == "1.10.2"
-    assert "pytest" not in requirements.packages
+    assert not {"pytest", "mcap", "lz4"} & set(requirements.packages)
 
 
 @pytest.mark.parametrize(

@@ -1,26 +1,22 @@
 """Sequential reading of an MCAP file's messages, selected by channel and time range.
 
 No length in the file is trusted: a record cannot exceed the rest of the file, and a chunk cannot
-decompress to more than `CHUNK_BYTES_MAX`. The library's reader has no such bounds and is four times
-slower.
+decompress to more than `CHUNK_BYTES_MAX`. The `mcap` library's reader has no such bounds and is
+four times slower.
 """
 
 import os
 import re
 import struct
 from collections.abc import Container, Iterator
-from io import BytesIO
 from typing import IO
 from zlib import crc32
 
-from lz4.frame import LZ4FrameDecompressor  # type: ignore[import-untyped]
-from mcap.data_stream import ReadDataStream
-from mcap.exceptions import McapError
-from mcap.opcode import Opcode
-from mcap.records import Channel, Chunk, Header, Metadata, Schema
+import cramjam
 from zstandard import ZstdDecompressor, ZstdError, frame_content_size
 
 from decmesh.recording.files import MCAP_MAGIC
+from decmesh.recording.mcap.records import RECORD_HEAD, Chunk, FieldReader, Opcode
 from protocol.robot.scenario import SCENARIO_BYTES_MAX
 
 CHUNK_BYTES_MAX = 2 * SCENARIO_BYTES_MAX
@@ -30,8 +26,8 @@ BOMB_BYTES_MIN, BOMB_RATIO_MIN = 8 << 20, 1000
 
 One such chunk per file is accepted, because a scenario may repeat a long stimulus.
 """
-_RECORD = struct.Struct("<BQ")
-"""Opcode and length."""
+_LZ4_RATIO_MAX = 255
+"""One byte of an LZ4 frame adds at most this many bytes to the output."""
 _MESSAGE = struct.Struct("<xQH4xQ8x")
 """Length, channel and log time."""
 _TIME_SPAN = struct.Struct("<QQ")
@@ -77,18 +73,19 @@ class McapContainer:
         """Yield the messages of each chunk. Raises `DamagedError` or `CompressionError`."""
         try:
             for opcode, content in self._records():
+                fields = FieldReader(content)
                 if opcode == Opcode.HEADER:
-                    Header.read(_stream(content))
+                    _profile, _library = fields.string(), fields.string()
                 elif opcode == Opcode.METADATA:
-                    record = Metadata.read(_stream(content))
-                    self.metadata[record.name] = record.metadata
+                    name = fields.string()
+                    self.metadata[name] = fields.string_map()
                 elif opcode == Opcode.CHUNK:
-                    yield self._messages(self._content(Chunk.read(_stream(content))))
+                    yield self._messages(self._content(Chunk.decode(content)))
                 elif opcode in (Opcode.SCHEMA, Opcode.CHANNEL, Opcode.MESSAGE):
-                    yield self._messages(_RECORD.pack(opcode, len(content)) + content)
+                    yield self._messages(RECORD_HEAD.pack(opcode, len(content)) + content)
         except CompressionError:
             raise
-        except (McapError, ZstdError, struct.error, KeyError, OverflowError, ValueError) as error:
+        except (ZstdError, struct.error, KeyError, OverflowError, ValueError) as error:
             raise DamagedError(error) from error
 
     def _content(self, chunk: Chunk) -> bytes:
@@ -110,7 +107,7 @@ class McapContainer:
             content = file.read(length)
             if opcode == Opcode.DATA_END:
                 break
-            checksum = crc32(content, crc32(_RECORD.pack(opcode, length), checksum))
+            checksum = crc32(content, crc32(RECORD_HEAD.pack(opcode, length), checksum))
             yield opcode, content
         if self._span_ns is None and int.from_bytes(content, "little") not in (0, checksum):
             raise ValueError("checksum mismatch in the data section")
@@ -119,7 +116,7 @@ class McapContainer:
             raise ValueError("the end of the file is missing")
 
     def _header(self) -> tuple[int, int]:
-        opcode, length = _RECORD.unpack(self._file.read(_RECORD.size))
+        opcode, length = RECORD_HEAD.unpack(self._file.read(RECORD_HEAD.size))
         if length > self._size - self._file.tell():
             raise ValueError(f"a record of {length} bytes exceeds the file")
         return opcode, length
@@ -134,7 +131,7 @@ class McapContainer:
         end, chunk_topics = file.seek(start + length), []
         while (index := self._header())[0] == Opcode.MESSAGE_INDEX:
             chunk_topics.append(self._topics.get(int.from_bytes(file.read(2), "little")))
-            end = file.seek(end + _RECORD.size + index[1])
+            end = file.seek(end + RECORD_HEAD.size + index[1])
         overlaps = first_ns < span_ns.stop and last_ns >= span_ns.start
         needed = (
             overlaps
@@ -149,7 +146,7 @@ class McapContainer:
         unpack, topics, head, fields = (
             _MESSAGE.unpack_from,
             self._topics,
-            _RECORD.size,
+            RECORD_HEAD.size,
             _MESSAGE.size,
         )
         while offset < size:
@@ -159,7 +156,7 @@ class McapContainer:
                 if topic := topics[number]:
                     messages.append((topic, time_ns, chunk[offset + fields : end]))
             else:
-                opcode, length = _RECORD.unpack_from(chunk, offset)
+                opcode, length = RECORD_HEAD.unpack_from(chunk, offset)
                 end = offset + head + length
                 self._register(opcode, chunk[offset + head : end])
             offset = end
@@ -175,17 +172,17 @@ class McapContainer:
 
     def _register(self, opcode: int, content: bytes) -> None:
         if opcode == Opcode.SCHEMA:
-            schema = Schema.read(_stream(content))
-            self._schema_names[schema.id] = schema.name
+            fields = FieldReader(content)
+            schema, name = fields.integer(2), fields.string()
+            _encoding, _data = fields.string(), fields.prefixed()
+            self._schema_names[schema] = name
         elif opcode == Opcode.CHANNEL:
-            channel = Channel.read(_stream(content))
-            name = self.schemas[channel.topic] = self._schema_names[channel.schema_id]
-            is_skipped = channel.topic in self._skipped or name in self._skipped
-            self._topics[channel.id] = "" if is_skipped else channel.topic
-
-
-def _stream(content: bytes) -> ReadDataStream:
-    return ReadDataStream(BytesIO(content))
+            fields = FieldReader(content)
+            channel, schema, topic = fields.integer(2), fields.integer(2), fields.string()
+            _encoding, _metadata = fields.string(), fields.string_map()
+            name = self.schemas[topic] = self._schema_names[schema]
+            is_skipped = topic in self._skipped or name in self._skipped
+            self._topics[channel] = "" if is_skipped else topic
 
 
 def _decompressed(chunk: Chunk) -> bytes:
@@ -215,12 +212,12 @@ def _is_name(compression: str) -> bool:
 
 
 def _from_lz4(packed: bytes, size: int) -> bytes:
-    """Decompress one frame, stopping as soon as it exceeds its declared size."""
-    decompressor = LZ4FrameDecompressor()
+    """Decompress a chunk, stopping as soon as it exceeds its declared size."""
+    buffer = bytearray(min(size + 1, _LZ4_RATIO_MAX * len(packed)))
     try:
-        data: bytes = decompressor.decompress(packed, max_length=size + 1)
-    except RuntimeError as error:
-        raise ValueError(error) from error
-    if len(data) != size or not decompressor.eof:
+        written = cramjam.lz4.decompress_into(packed, buffer)
+    except cramjam.DecompressionError as error:
+        raise ValueError(f"a chunk is not an LZ4 frame of {size} bytes ({error})") from error
+    if written != size:
         raise ValueError("a chunk has two different sizes")
-    return data
+    return bytes(memoryview(buffer)[:size])

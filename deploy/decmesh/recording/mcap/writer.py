@@ -1,40 +1,33 @@
-"""A fast MCAP writer for many small messages, byte-identical to the library's writer.
+"""A fast MCAP writer for many small messages, byte-identical to the `mcap` library's writer.
 
 The library creates an object and makes seven writes per message, which is a fifth of the time
 needed for a recording of 100,000 messages. This writer packs the headers and indexes of many
-messages as arrays, and uses the library's classes for the other records. A test compares the files
-at the same compression level.
+messages as arrays. A test compares the files at the same compression level.
 """
 
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from struct import Struct
+from struct import pack
 from typing import IO
 from zlib import crc32
 
 import numpy as np
 import zstandard
-from mcap.data_stream import RecordBuilder
-from mcap.opcode import Opcode
-from mcap.records import (
-    Channel,
-    Chunk,
-    ChunkIndex,
-    DataEnd,
-    Footer,
-    Header,
-    McapRecord,
-    Metadata,
-    MetadataIndex,
-    Schema,
-    Statistics,
-    SummaryOffset,
-)
-from mcap.writer import MCAP0_MAGIC
 from numpy.typing import ArrayLike, NDArray
 
+from decmesh.recording.files import MCAP_MAGIC
+from decmesh.recording.mcap.records import (
+    RECORD_HEAD,
+    Chunk,
+    Opcode,
+    channel_map,
+    prefixed,
+    record,
+    string,
+    string_map,
+)
 from decmesh.tabular.columns import Integers
 
 CHUNK_BYTES = 1024 * 1024
@@ -47,8 +40,7 @@ _MESSAGE_FIELDS = [("channel", "<u2"), ("sequence", "<u4"), ("log_ns", "<u8"), (
 _HEADER = np.dtype(_RECORD_FIELDS + _MESSAGE_FIELDS)
 _MESSAGE_HEAD_BYTES = np.dtype(_MESSAGE_FIELDS).itemsize
 _CHANNELS_MAX = 2**16 - 1
-_INDEX = Struct("<BQHI")
-_FOOTER = Struct("<BQQQ")
+_FOOTER_BYTES = 20
 
 
 class MessageWriter:
@@ -58,11 +50,10 @@ class MessageWriter:
         self._compress = zstandard.ZstdCompressor(level).compress
         self._file = file
         self._crc = 0
-        self._schemas: list[Schema] = []
-        self._channels: list[Channel] = []
-        self._metadata: list[MetadataIndex] = []
+        self._schemas: list[bytes] = []
+        self._channels: list[bytes] = []
+        self._metadata_indexes: list[bytes] = []
         self._chunk_indexes = bytearray()
-        """Kept encoded, because an hour of recording has about 16,000."""
         self._spans_ns: list[tuple[int, int]] = []
         self._chunk = bytearray()
         self._first_channels: dict[str, int] = {}
@@ -74,22 +65,24 @@ class MessageWriter:
         self._ended: tuple[Callable[[], Chunk], NDArray[np.uint64]] | None = None
         """The chunk before this one, which is being compressed, and its index."""
         self._counts: defaultdict[int, int] = defaultdict(int)
-        self._write(MCAP0_MAGIC)
-        self._write(_serialised(Header("", library)))
+        self._write(MCAP_MAGIC)
+        self._write(record(Opcode.HEADER, string(""), string(library)))
 
     def add_metadata(self, name: str, metadata: dict[str, str]) -> None:
         """Write a metadata record, which can be read without scanning the messages."""
         self._write_ended_chunk()
-        offset = self._file.tell()
-        record = _serialised(Metadata(name=name, metadata=metadata))
-        self._write(record)
-        self._metadata.append(MetadataIndex(offset=offset, length=len(record), name=name))
+        encoded = record(Opcode.METADATA, string(name), string_map(metadata))
+        extent = pack("<QQ", self._file.tell(), len(encoded))
+        self._write(encoded)
+        self._metadata_indexes.append(record(Opcode.METADATA_INDEX, extent, string(name)))
 
     def add_schema(self, name: str, data: bytes) -> int:
         """Register a JSON schema and return its number."""
-        self._schemas.append(Schema(len(self._schemas) + 1, data, "jsonschema", name))
-        self._chunk += _serialised(self._schemas[-1])
-        return len(self._schemas)
+        number = len(self._schemas) + 1
+        fields = pack("<H", number), string(name), string("jsonschema"), prefixed(data)
+        self._schemas.append(record(Opcode.SCHEMA, *fields))
+        self._chunk += self._schemas[-1]
+        return number
 
     def add_channel(self, topic: str, schema: int) -> int:
         """Register a channel of JSON messages and return its number.
@@ -98,8 +91,9 @@ class MessageWriter:
         """
         number = len(self._channels) + 1
         self._counters.append(self._first_channels.setdefault(topic, number))
-        self._channels.append(Channel(number, topic, "json", {}, schema))
-        self._chunk += _serialised(self._channels[-1])
+        fields = pack("<HH", number, schema), string(topic), string("json"), string_map({})
+        self._channels.append(record(Opcode.CHANNEL, *fields))
+        self._chunk += self._channels[-1]
         return number
 
     def add_messages(self, channels: ArrayLike, times_ns: ArrayLike, data: Sequence[bytes]) -> None:
@@ -131,7 +125,7 @@ class MessageWriter:
         if self._index:
             self._end_chunk()
         self._write_ended_chunk()
-        self._write(_serialised(DataEnd(self._crc)))
+        self._write(record(Opcode.DATA_END, pack("<I", self._crc)))
         self._write_summary()
 
     def _next_sequences(self, channels: NDArray[np.uint16]) -> Integers:
@@ -158,67 +152,60 @@ class MessageWriter:
 
     def _compressed(self, data: bytearray, times_ns: NDArray[np.uint64]) -> Chunk:
         first_ns, last_ns = int(times_ns.min()), int(times_ns.max())
-        return Chunk("zstd", self._compress(data), last_ns, first_ns, crc32(data), len(data))
+        return Chunk(first_ns, last_ns, len(data), crc32(data), "zstd", self._compress(data))
 
     def _write_ended_chunk(self) -> None:
         if self._ended is None:
             return
         (compressed, index), self._ended = self._ended, None
         chunk, start = compressed(), self._file.tell()
-        first_ns, last_ns = chunk.message_start_time, chunk.message_end_time
-        record = _serialised(chunk)
-        self._write(record)
+        self._write(chunk.encode())
         index_start, offsets = self._file.tell(), {}
         for channel, entries in _by_channel(index):
             self._counts[channel] += len(entries)
-            offsets[channel], size = self._file.tell(), entries.nbytes
-            head = _INDEX.pack(Opcode.MESSAGE_INDEX, 6 + size, channel, size)
-            self._write(head + entries.astype("<u8").tobytes())
-        self._spans_ns.append((first_ns, last_ns))
-        self._chunk_indexes += _serialised(
-            ChunkIndex(
-                chunk_length=len(record),
-                chunk_start_offset=start,
-                compression="zstd",
-                compressed_size=len(chunk.data),
-                message_end_time=last_ns,
-                message_index_length=self._file.tell() - index_start,
-                message_index_offsets=offsets,
-                message_start_time=first_ns,
-                uncompressed_size=chunk.uncompressed_size,
-            )
+            offsets[channel] = self._file.tell()
+            fields = pack("<H", channel), prefixed(entries.astype("<u8").tobytes())
+            self._write(record(Opcode.MESSAGE_INDEX, *fields))
+        self._spans_ns.append((chunk.first_ns, chunk.last_ns))
+        self._chunk_indexes += record(
+            Opcode.CHUNK_INDEX,
+            pack("<QQQQ", chunk.first_ns, chunk.last_ns, start, index_start - start),
+            channel_map(offsets),
+            pack("<Q", self._file.tell() - index_start),
+            string(chunk.compression),
+            pack("<QQ", len(chunk.data), chunk.uncompressed_size),
         )
 
     def _write_summary(self) -> None:
-        start, summary = self._file.tell(), bytearray()
-        offsets: list[SummaryOffset] = []
+        start, summary, offsets = self._file.tell(), bytearray(), bytearray()
         groups = {
-            Opcode.SCHEMA: _serialised(*self._schemas),
-            Opcode.CHANNEL: _serialised(*self._channels),
-            Opcode.STATISTICS: _serialised(self._statistics()),
+            Opcode.SCHEMA: b"".join(self._schemas),
+            Opcode.CHANNEL: b"".join(self._channels),
+            Opcode.STATISTICS: self._statistics(),
             Opcode.CHUNK_INDEX: bytes(self._chunk_indexes),
             Opcode.ATTACHMENT_INDEX: b"",
-            Opcode.METADATA_INDEX: _serialised(*self._metadata),
+            Opcode.METADATA_INDEX: b"".join(self._metadata_indexes),
         }
         for opcode, group in groups.items():
-            offsets.append(SummaryOffset(opcode, start + len(summary), len(group)))
+            extent = pack("<BQQ", opcode, start + len(summary), len(group))
+            offsets += record(Opcode.SUMMARY_OFFSET, extent)
             summary += group
         offset_start = start + len(summary)
-        summary += b"".join(map(_serialised, offsets))
-        crc = crc32(_FOOTER.pack(Opcode.FOOTER, 20, start, offset_start), crc32(summary))
-        self._file.write(summary + _serialised(Footer(start, offset_start, crc)) + MCAP0_MAGIC)
+        summary += offsets
+        # The footer's last field is a checksum, which covers the rest of the footer too.
+        summary += RECORD_HEAD.pack(Opcode.FOOTER, _FOOTER_BYTES) + pack("<QQ", start, offset_start)
+        self._file.write(summary + pack("<I", crc32(summary)) + MCAP_MAGIC)
 
-    def _statistics(self) -> Statistics:
-        return Statistics(
-            attachment_count=0,
-            channel_count=len(self._channels),
-            channel_message_counts=dict(self._counts),
-            chunk_count=len(self._spans_ns),
-            message_count=sum(self._counts.values()),
-            message_end_time=max((last for _, last in self._spans_ns), default=0),
-            message_start_time=min((first for first, _ in self._spans_ns), default=0),
-            metadata_count=len(self._metadata),
-            schema_count=len(self._schemas),
+    def _statistics(self) -> bytes:
+        first_ns = min((first for first, _ in self._spans_ns), default=0)
+        last_ns = max((last for _, last in self._spans_ns), default=0)
+        messages, attachments, chunks = sum(self._counts.values()), 0, len(self._spans_ns)
+        return record(
+            Opcode.STATISTICS,
+            pack("<QHI", messages, len(self._schemas), len(self._channels)),
+            pack("<III", attachments, len(self._metadata_indexes), chunks),
+            pack("<QQ", first_ns, last_ns),
+            channel_map(self._counts),
         )
 
 
@@ -243,10 +230,3 @@ def _by_channel(index: NDArray[np.uint64]) -> list[tuple[int, NDArray[np.uint64]
     groups = np.split(order, 1 + np.flatnonzero(np.diff(channels[order])))
     groups.sort(key=lambda rows: rows[0])
     return [(int(channels[rows[0]]), index[rows, 1:]) for rows in groups]
-
-
-def _serialised(*records: McapRecord) -> bytes:
-    builder = RecordBuilder()
-    for record in records:
-        record.write(builder)
-    return bytes(builder.end())

@@ -1,6 +1,8 @@
 """Recordings that an MCAP tool has recompressed."""
 
+import random
 import struct
+import tracemalloc
 from pathlib import Path
 
 import lz4.frame  # type: ignore[import-untyped]
@@ -15,6 +17,7 @@ from decmesh.recording.mcap.container import (
     CHUNK_BYTES_MAX,
     DamagedError,
     McapContainer,
+    _from_lz4,
 )
 from decmesh.recording.replay.custom import RecordedParts
 from decmesh.recording.replay.verification import verify
@@ -79,7 +82,7 @@ ZEROS = lz4.frame.compress(bytes(9000))
         (ZEROS, CHUNK_BYTES_MAX + 1, "claims to hold"),
         (ZEROS, 8999, "two different sizes"),
         (ZEROS, 9001, "two different sizes"),
-        (ZEROS[:-4], 9000, "two different sizes"),
+        (ZEROS[:-4], 9000, "not an LZ4 frame of 9000 bytes"),
         (b"not an lz4 frame", 9000, "LZ4"),
     ],
     ids=["too-large", "understated", "overstated", "truncated", "invalid"],
@@ -88,6 +91,33 @@ def test_an_invalid_lz4_chunk_is_rejected(
     tmp_path: Path, packed: bytes, size: int, problem: str
 ) -> None:
     assert problem in problem_of(chunk(b"lz4", packed, size), tmp_path)
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_lz4_frames_are_read_with_any_options(seed: int) -> None:
+    rng = random.Random(seed)
+    data = b"".join(rng.choices([rng.randbytes(size) for size in range(80)], k=seed * 500))
+    flags = "block_linked", "block_checksum", "content_checksum", "store_size"
+    options = {flag: rng.random() < 0.5 for flag in flags}
+    packed = lz4.frame.compress(data, block_size=rng.randrange(4, 8), **options)
+    assert _from_lz4(packed, len(data)) == data
+
+
+def test_the_densest_lz4_frame_is_read() -> None:
+    data = bytes(4 << 20)
+    packed = lz4.frame.compress(data, block_size=lz4.frame.BLOCKSIZE_MAX4MB, store_size=False)
+    assert _from_lz4(packed, len(data)) == data
+
+
+@pytest.mark.parametrize(("actual", "declared"), [(16 << 20, 9000), (9000, CHUNK_BYTES_MAX)])
+def test_a_false_lz4_size_allocates_little(tmp_path: Path, actual: int, declared: int) -> None:
+    chunks = chunk(b"lz4", lz4.frame.compress(bytes(actual)), declared)
+    tracemalloc.start()
+    try:
+        assert "a chunk" in problem_of(chunks, tmp_path)
+        assert tracemalloc.get_traced_memory()[1] < 1 << 20
+    finally:
+        tracemalloc.stop()
 
 
 @pytest.mark.slow
