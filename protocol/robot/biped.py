@@ -15,6 +15,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
+from protocol.robot.added_keys import ADDED
 from protocol.robot.hardware import FootSpec, Length, Mass, Offset
 from protocol.robot.settings import Name
 from protocol.robot.structure import GROUND, Adjacency
@@ -26,12 +27,15 @@ SEGMENTS = ("shank", "thigh", "trunk")
 LEGS = (range(3), range(3, 6))
 """The boards of each leg, from the ground up."""
 ANKLES = (0, 3)
+KNEES = (1, 4)
 CHAIN_JOINTS = tuple(f"{side}_{joint}" for side in SIDES for joint in PITCH_JOINTS)
 CHAIN_PARENTS = (GROUND, 0, 1, GROUND, 3, 4)
 HINGES_MAX = 9
 """Hinges per leg."""
 UNIT_TOLERANCE = 1e-9
 SPEED_MAX_M_S = 1.0
+SIDEWAYS_GAIN, SIDEWAYS_KD_S = 1.5, 0.15
+SIDEWAYS_GAIN_MAX = 100.0
 
 Vector = tuple[Offset, Offset, Offset]
 _Moment = Annotated[float, Meta(ge=-1e12, le=1e12)]
@@ -82,6 +86,17 @@ class Biped(Struct, frozen=True, forbid_unknown_fields=True):
     """The left leg and the right leg."""
     initial_left_m_s: Annotated[float, Meta(ge=-SPEED_MAX_M_S, le=SPEED_MAX_M_S)] = 0.0
     """The velocity of the whole body to the left at the start."""
+    sideways_gain: Annotated[float, Meta(ge=0, le=SIDEWAYS_GAIN_MAX), ADDED] = SIDEWAYS_GAIN
+    sideways_kd_s: Annotated[float, Meta(ge=0, le=SIDEWAYS_GAIN_MAX), ADDED] = SIDEWAYS_KD_S
+    """The knees' feedback of the roll and of its rate, in m g h (`sideways`)."""
+
+    @property
+    def parts(self) -> list[RigidPart]:
+        """The trunk and the parts of both legs."""
+        return [
+            self.trunk,
+            *(hinge.part for leg in self.legs for hinge in leg.hinges if hinge.part),
+        ]
 
 
 class BipedGeometry(Struct, frozen=True):
@@ -124,8 +139,7 @@ def shape_conflicts(body: Biped, joints: list[str], parents: tuple[int, ...]) ->
             x, y, z = hinge.axis
             if fabs(x * x + y * y + z * z - 1.0) > UNIT_TOLERANCE:
                 yield f"body.{side}: the axis of {hinge.joint} is not a unit vector"
-    parts = [body.trunk, *(hinge.part for leg in body.legs for hinge in leg.hinges if hinge.part)]
-    if not all(is_physical(part.inertia_kg_m2) for part in parts):
+    if not all(is_physical(part.inertia_kg_m2) for part in body.parts):
         yield "body: an inertia tensor is not that of a rigid body"
 
 

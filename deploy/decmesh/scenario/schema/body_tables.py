@@ -5,7 +5,13 @@ from typing import Annotated, Any, Literal, Self
 from pydantic import Field, StringConstraints, model_validator
 
 from decmesh.scenario.schema.strict_table import StrictTable
-from protocol.robot.biped import HINGES_MAX, SPEED_MAX_M_S
+from protocol.robot.biped import (
+    HINGES_MAX,
+    SIDEWAYS_GAIN,
+    SIDEWAYS_GAIN_MAX,
+    SIDEWAYS_KD_S,
+    SPEED_MAX_M_S,
+)
 
 Size = Annotated[float, Field(ge=1e-4, le=100)]
 Coordinate = Annotated[float, Field(ge=-100, le=100)]
@@ -68,6 +74,11 @@ class BodyTable(StrictTable):
     initial_left_m_s: Annotated[float, Field(ge=-SPEED_MAX_M_S, le=SPEED_MAX_M_S)] = 0.005
     """Initial velocity of two legs to the left. With 0, a symmetric robot never moves sideways,
     even if it is unstable in that direction."""
+    sideways_gain: Annotated[float, Field(ge=0, le=SIDEWAYS_GAIN_MAX)] = SIDEWAYS_GAIN
+    """Moment with which bent knees oppose the trunk's roll, as a multiple of gravity's. 0 turns
+    [sideways balance](two-legs.md#sideways-balance) off."""
+    sideways_kd_s: Annotated[float, Field(ge=0, le=SIDEWAYS_GAIN_MAX)] = SIDEWAYS_KD_S
+    """Damping of the roll by bent knees, as a multiple of the body's m g h."""
     trunk: PartTable | None = None
     """The rigid upper body. Default: derived from the boards, as are the hinges."""
     left: Hinges = []

@@ -26,7 +26,7 @@ DELAYS_PER_KD_S = 3.5
 DELAY_S_MIN = 0.0085
 """The delay with typical parts. Using at least this keeps the gains valid if they are added."""
 ROTOR_PER_BODY_INERTIA = 1e-3
-"""The default rotor in a derived body, as a fraction of m h²."""
+"""The default rotor, as a fraction of m h²."""
 INHERITED = ("clock", "sensors", "actuator", "unattended")
 NO_SEGMENT = {"mass_kg": 1e-6, "length_m": 1e-4, "com_m": 1e-4}
 """A holder's servo does not use its segment."""
@@ -53,7 +53,7 @@ def holder_table(joint: str, nearest: dict[str, Any], tick_ms: float) -> dict[st
 
 
 def default_rotor_kg_m2(body: Biped) -> float:
-    """Return the rotor of a holder in a body that was derived from the boards."""
+    """Return the rotor of a holder whose body is derived, or whose source file has none."""
     mass_kg, height_m = _mass_and_height(body)
     return _rounded(ROTOR_PER_BODY_INERTIA * mass_kg * height_m * height_m)
 
@@ -81,7 +81,7 @@ def _rounded(value: float) -> float:
 
 
 def _mass_and_height(body: Biped) -> tuple[float, float]:
-    parts = [body.trunk, *(hinge.part for leg in body.legs for hinge in leg.hinges if hinge.part)]
+    parts = body.parts
     masses_kg = np.array([part.mass_kg for part in parts])
     heights_m = [part.com_m[2] for part in parts]
     return float(masses_kg.sum()), float(np.average(heights_m, weights=masses_kg))

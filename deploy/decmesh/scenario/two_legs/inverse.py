@@ -79,6 +79,7 @@ def _body(body: Biped, others: str) -> Table:
     left, right = body.legs
     table: Table = {"legs": 2, "others": others, "sole_width_m": left.sole_width_m}
     table["initial_left_m_s"] = body.initial_left_m_s
+    table |= {"sideways_gain": body.sideways_gain, "sideways_kd_s": body.sideways_kd_s}
     if any(leg.sole_left_m != leg.hinges[-1].anchor_m[1] for leg in body.legs):
         table["stance_width_m"] = left.sole_left_m - right.sole_left_m
     legs = zip(SIDES, body.legs, strict=True)

@@ -67,7 +67,7 @@ def biped_of(table: BodyTable, segments: Sequence[Segment], sole: FootSpec) -> B
         left_m = hinges[-1].anchor_m[1] if stance_m is None else sign * 0.5 * stance_m
         legs.append(Leg(tuple(hinges), left_m, width_m))
     trunk = _part(table.trunk, "body.trunk")
-    return _fitted(Biped(trunk, (legs[0], legs[1]), table.initial_left_m_s), segments)
+    return _fitted(_assembled(table, trunk, legs), segments)
 
 
 def combined(masses: Sequence[PlanarMass]) -> PlanarMass:
@@ -112,7 +112,12 @@ def _derived(
         legs.append(Leg(hinges, y_m, width_m))
         halves.append(_placed(trunk, hip))
     upper = _rod(combined(halves), 0.0, TRUNK_TWIST_SHARE)
-    return Biped(upper, (legs[0], legs[1]), table.initial_left_m_s)
+    return _assembled(table, upper, legs)
+
+
+def _assembled(table: BodyTable, trunk: RigidPart, legs: list[Leg]) -> Biped:
+    gains = table.sideways_gain, table.sideways_kd_s
+    return Biped(trunk, (legs[0], legs[1]), table.initial_left_m_s, *gains)
 
 
 def _rod(mass: PlanarMass, y_m: float, twist_share: float) -> RigidPart:
