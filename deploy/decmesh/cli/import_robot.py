@@ -15,6 +15,7 @@ from decmesh.atomic_file import atomic_new
 from decmesh.bodies.robot_import.error import RobotError
 from decmesh.cli.options.legs_option import LegsOption, OthersOption, roll_and_yaw
 from decmesh.cli.options.parts_option import PartsOption
+from decmesh.cli.options.pose_option import KneeBendOption
 from decmesh.cli.options.quantities import parse_time
 from decmesh.cli.terminal import JsonOption, out, print_json, print_table
 from decmesh.extras import missing_extra
@@ -46,6 +47,9 @@ XacroOption = Annotated[
 XacroArgOption = Annotated[
     list[str] | None, typer.Option(metavar="NAME=VALUE", help="Set an argument for --xacro.")
 ]
+KeyframeOption = Annotated[
+    str | None, typer.Option(metavar="NAME", help="Stand in this keyframe of a MuJoCo file.")
+]
 OverlayOption = Annotated[
     Path | None, typer.Option(help="Draw source and result into a new PNG, SVG or PDF file.")
 ]
@@ -68,11 +72,13 @@ def import_robot(
     parts: PartsOption = "ideal",
     legs: LegsOption = 1,
     others: OthersOption = None,
+    knee_bend_deg: KneeBendOption = None,
+    keyframe: KeyframeOption = None,
 ) -> None:
     """Create a scenario from a URDF or MuJoCo file.
 
     Imports the joints that rotate in the sagittal plane, merges both legs into
-    one and takes the sole from the feet's collision shapes. Compares mass and
+    one and takes the sole from the feet's shapes or meshes. Compares mass and
     centre of mass with the source, and names everything that is omitted or
     changed. Simulations check that the robot stands, with ideal and with
     typical sensors and motors. With --legs 2, each leg has its own boards, and
@@ -93,13 +99,23 @@ def import_robot(
     delay_ms = None if delay is None else round(1e3 * parse_time(delay, is_short=True), 9)
     with _reading(robot):
         source = _read_source(robot, (xacro_arg or []) if xacro else None)
-        robot_model = model.read(source, forward, up=up, folder=robot.parent)
+        robot_model = model.read(source, forward, up=up, folder=robot.parent, keyframe=keyframe)
         names = None if joints is None else [name.strip() for name in joints.split(",")]
         tuning.require_new(file)
-        result = convert(robot_model, robot.name, names, delay_ms, parts)
-    verdicts = tuning.verify(result.text, file)
+        result = convert(
+            robot_model, robot.name, names, delay_ms, parts, knee_bend_deg=knee_bend_deg
+        )
+    _verify_and_write(robot_model, result, file, overlay, as_json=as_json)
+
+
+def _verify_and_write(
+    model: "RobotModel", result: "Conversion", file: Path, overlay: Path | None, *, as_json: bool
+) -> None:
+    from decmesh.cli import tuning
+
+    verdicts = tuning.verify(result.leaning_text, file)._replace(changes=result.changes)
     if overlay is not None:
-        _write_overlay(robot_model, result, overlay)
+        _write_overlay(model, result, overlay)
     tuning.write_new(file, result.text + COMMENTED_CLAIMS)
     if as_json:
         facts = {"scenario": file, "overlay": overlay, **_json_fields(result), **verdicts.facts()}
@@ -161,6 +177,7 @@ def _json_fields(result: "Conversion") -> dict[str, Any]:
     return {
         "joints": result.robot.joints,
         "remarks": result.notes,
+        "mechanism_changes": result.changes,
         "comparison": result.comparison,
         "links": result.robot.chain.segments,
     }

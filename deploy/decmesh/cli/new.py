@@ -8,6 +8,7 @@ import typer
 from decmesh.bodies.anthropometry.segments import Source
 from decmesh.cli.options.legs_option import LegsOption, OthersName, OthersOption, roll_and_yaw
 from decmesh.cli.options.parts_option import PartsName, PartsOption
+from decmesh.cli.options.pose_option import KneeBendOption
 from decmesh.cli.terminal import JsonOption, print_json
 from decmesh.failure import FailedError
 from decmesh.scenario.specification import COMMENTED_CLAIMS
@@ -47,6 +48,7 @@ def new(
     parts: PartsOption = "ideal",
     legs: LegsOption = 1,
     others: OthersOption = None,
+    knee_bend_deg: KneeBendOption = None,
 ) -> None:
     """Create a scenario for a human body of a given mass and height.
 
@@ -61,22 +63,27 @@ def new(
 
     Example: decmesh new --mass 80 --height 1.80 --joints ankle,knee,hip,neck
     """
-    names = [name.strip() for name in joints.split(",")]
     others = roll_and_yaw(legs, others)
-    if others and names != list(PITCH_JOINTS):
-        line = f"--joints {joints}: two legs need {','.join(PITCH_JOINTS)}; omit --joints or --legs"
-        raise FailedError(ExitCode.BAD_INPUT, line)
     _create(
         file,
         mass_kg,
         stature_m,
-        names,
+        _joint_names(joints, two_legs=others is not None),
         table,
         parts=parts,
         tune=tune,
         as_json=as_json,
         others=others,
+        knee_bend_deg=knee_bend_deg,
     )
+
+
+def _joint_names(joints: str, *, two_legs: bool) -> list[str]:
+    names = [name.strip() for name in joints.split(",")]
+    if two_legs and names != list(PITCH_JOINTS):
+        line = f"--joints {joints}: two legs need {','.join(PITCH_JOINTS)}; omit --joints or --legs"
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    return names
 
 
 def _create(
@@ -90,6 +97,7 @@ def _create(
     tune: bool,
     as_json: bool,
     others: OthersName | None,
+    knee_bend_deg: float | None,
 ) -> None:
     from decmesh.bodies.anthropometry import bodies
     from decmesh.bodies.anthropometry.scaling import scaled_scenario
@@ -98,19 +106,26 @@ def _create(
     source = table or bodies.source_for(joints)
     try:
         links = bodies.body_segments(mass_kg, stature_m, joints, source)
+        tuning.require_new(file)
+        render = scaled_scenario(
+            links,
+            mass_kg=mass_kg,
+            stature_m=stature_m,
+            source=source,
+            parts=parts,
+            knee_bend_deg=knee_bend_deg,
+        )
     except bodies.BodyError as error:
         raise FailedError(ExitCode.BAD_INPUT, str(error)) from error
-    tuning.require_new(file)
-    render = scaled_scenario(
-        links, mass_kg=mass_kg, stature_m=stature_m, source=source, parts=parts
-    )
     body = "" if others is None else bodies.two_legs_table(stature_m, others)
-    text = render() + body
-    result = tuning.tune_with_progress(tuning.parse_generated(text, file)) if tune else None
+    text, leaning = render(lean_deg=0.0) + body, render() + body
+    result = tuning.tune_with_progress(tuning.parse_generated(leaning, file)) if tune else None
     if result is not None:
         gains = {board["joint"]: board["servo"] for board in result.tree["board"]}
-        text = f"{tuning.tuning_comment(result)}\n{render(gains=gains)}{body}"
-    verdicts = tuning.verify(text, file) if result is None else tuning.tuned_verdicts(result)
+        text = f"{tuning.tuning_comment(result)}\n{render(gains=gains, lean_deg=0.0)}{body}"
+        verdicts = tuning.tuned_verdicts(result)
+    else:
+        verdicts = tuning.verify(leaning, file)
     tuning.write_new(file, text + COMMENTED_CLAIMS)
     if as_json:
         facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}

@@ -44,6 +44,8 @@ class Verdicts(NamedTuple):
     written: StandingVerdict
     parts: dict[Parts, PartsVerdict]
     two_legs: bool = False
+    changes: tuple[str, ...] = ()
+    """The changes that an import made to the mechanism."""
 
     @property
     def warnings(self) -> list[str]:
@@ -176,18 +178,20 @@ def _case_lines(result: TuningResult) -> list[str]:
 
 
 def _verdict_lines(verdicts: Verdicts) -> Iterator[str]:
-    written = verdicts.written
+    written, changes = verdicts.written, ", ".join(verdicts.changes)
+    changed = changes and f" (changed mechanism: {changes})"
     if written.stands:
         decay = ", and small deviations decay" if written.stable_with_elections else ""
         feet = " on two legs" if verdicts.two_legs else ""
-        yield f"The robot stands{feet} in a simulation of {written.simulated_s:g} s{decay}."
+        simulation = f"a simulation of {written.simulated_s:g} s"
+        yield f"The robot stands{feet} in {simulation}{decay}{changed}."
         if verdicts.two_legs:
             yield "It also withstands a modest push to each side."
     else:
         if written.status == "inconclusive":
-            yield "The simulation does not show whether the robot stands:"
+            yield f"The simulation does not show whether the robot stands{changed}:"
         else:
-            yield "The robot does not stand safely with these gains:"
+            yield f"The robot does not stand safely with these gains{changed}:"
         yield from (f"- {problem}" for problem in written.problems)
     for parts, verdict in verdicts.parts.items():
         yield f"With {parts} parts: {_outcome(verdict, two_legs=verdicts.two_legs)}."

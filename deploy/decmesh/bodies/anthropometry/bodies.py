@@ -5,6 +5,7 @@ An omitted joint is rigid: the segments above and below it move as one.
 
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
+from math import atan2, cos, degrees, radians, sin
 from typing import Literal, NamedTuple, get_args
 
 from decmesh.bodies.anthropometry.segments import TABLES, SegmentProportions, Source, lumped
@@ -26,6 +27,8 @@ BENT: dict[Joint, float] = {"ankle": -4.0, "knee": -8.0, "hip": 33.0, "neck": 20
 """Initial segment orientations in degrees: the bow of the paper's experiment."""
 LEANING: dict[Joint, float] = {"ankle": 2.0, "knee": 3.0, "neck": 20.0}
 """Initial orientations without a hip, where the bow's legs would put the mass behind the heel."""
+TEST_LEAN_DEG = 2.0
+"""The gains for bent knees are chosen and verified from this forward lean."""
 CONTROLS: dict[Joint, str] = {
     "ankle": "body-sway",
     "knee": "joint-angle",
@@ -122,6 +125,27 @@ def com_height_m(segments: Sequence[BodySegment]) -> float:
     return moment_kg_m / sum(segment.mass_kg for segment in segments)
 
 
+def _bent_knees(
+    segments: Sequence[BodySegment], bend_deg: float, limit_nm: float
+) -> dict[Joint, float]:
+    """Return the segment orientations in balance, with an upright trunk. Raises `BodyError`."""
+    posture = {segment.joint: 0.0 for segment in segments}
+    if "knee" not in posture:
+        raise BodyError(f"--knee-bend {bend_deg:g} needs a knee; add it to --joints")
+    shank_kg_m, thigh_kg_m = (
+        each.mass_kg * each.com_m + each.length_m * sum(s.mass_kg for s in segments[i + 1 :])
+        for i, each in enumerate(segments[:2])
+    )
+    bend_rad = radians(bend_deg)
+    shank_rad = atan2(thigh_kg_m * sin(bend_rad), shank_kg_m + thigh_kg_m * cos(bend_rad))
+    if (needed_nm := GRAVITY_M_S2 * shank_kg_m * sin(shank_rad)) > limit_nm:
+        raise BodyError(
+            f"with --knee-bend {bend_deg:g}, the knees need {needed_nm:.0f} N m, but their limit is"
+            f" {limit_nm:g} N m; choose a smaller angle"
+        )
+    return posture | {"ankle": degrees(shank_rad), "knee": degrees(shank_rad) - bend_deg}
+
+
 def scenario(
     segments: Sequence[BodySegment],
     *,
@@ -132,16 +156,49 @@ def scenario(
     gains: Mapping[str, Mapping[str, float]] | None = None,
     delay_ms: float | None = None,
     parts: Sequence[PartTables] = (),
+    knee_bend_deg: float | None = None,
+    lean_deg: float = TEST_LEAN_DEG,
 ) -> str:
     """Return a scenario in which the body straightens up on its sole; it sets no K_p.
 
     `damping_s` holds K_d/K_p by joint. `gains` holds servo keys by joint and takes precedence.
     `delay_ms` replaces the default lumped delay of all boards.
     `parts` holds further tables for each board.
+    With `knee_bend_deg`, the body keeps that pose, and starts `lean_deg` ahead of its balance.
     """
-    head = f"""\
+    action = "straightens up"
+    sole = sole_for_height(com_height_m(segments))
+    sole_nm = GRAVITY_M_S2 * mass_kg * sole.ahead_m
+    shared = {"ki_per_s": 0.2, "gravity_weight": 0.8}
+    if 2.0 * sole_nm > TORQUE_LIMIT_NM:
+        shared["torque_limit_nm"] = float(f"{2.0 * sole_nm:.3g}")
+    posture = BENT if any(segment.joint == "hip" for segment in segments) else LEANING
+    if knee_bend_deg is not None:
+        action = f"stands with knees bent by {knee_bend_deg:g}°"
+        bent = _bent_knees(segments, knee_bend_deg, shared.get("torque_limit_nm", TORQUE_LIMIT_NM))
+        posture = {joint: round(angle_deg + lean_deg, 2) for joint, angle_deg in bent.items()}
+        shared["gravity_weight"] = 1.0  # With less, a loaded knee sags each time it is disabled.
+    boards = []
+    for segment, tables in zip(segments, parts or [{}] * len(segments), strict=True):
+        damping = {"kd_s": damping_s[segment.joint]} if segment.joint in damping_s else {}
+        servo = {**damping, **shared, **(gains or {}).get(segment.joint, {})}
+        keys: dict[str, float | bool] = {"initial_deg": posture[segment.joint]}
+        if knee_bend_deg and segment.joint == "knee":
+            keys["reference_deg"] = -knee_bend_deg
+        if delay_ms is not None:
+            keys["lumped_delay_ms"] = delay_ms
+        if segment is segments[-1]:
+            keys["imu"] = True
+        boards.append(_board(segment, keys, servo, sole))
+        boards += [f"[board.{name}]\n{toml(table)}" for name, table in tables.items()]
+    description = f"A body of {mass_kg:g} kg and {stature_m:g} m, by segment tables, {action}."
+    return _head(description, source) + "".join(boards)
+
+
+def _head(description: str, source: Source) -> str:
+    return f"""\
 format = 2
-description = "A body of {mass_kg:g} kg and {stature_m:g} m, by segment tables, straightens up."
+description = "{description}"
 
 # Segments are from the table "{source}" (see decmesh new --help). K_p is not set: each board
 # uses m g h of the mass above its joint, as reported by its neighbours.
@@ -156,24 +213,6 @@ rounds = "auto"
 [failsafe]
 mode = "fail-operational"
 """
-    sole = sole_for_height(com_height_m(segments))
-    sole_nm = GRAVITY_M_S2 * mass_kg * sole.ahead_m
-    shared = {"ki_per_s": 0.2, "gravity_weight": 0.8}
-    if 2.0 * sole_nm > TORQUE_LIMIT_NM:
-        shared["torque_limit_nm"] = float(f"{2.0 * sole_nm:.3g}")
-    posture = BENT if any(segment.joint == "hip" for segment in segments) else LEANING
-    boards = []
-    for segment, tables in zip(segments, parts or [{}] * len(segments), strict=True):
-        damping = {"kd_s": damping_s[segment.joint]} if segment.joint in damping_s else {}
-        servo = {**damping, **shared, **(gains or {}).get(segment.joint, {})}
-        keys: dict[str, float | bool] = {"initial_deg": posture[segment.joint]}
-        if delay_ms is not None:
-            keys["lumped_delay_ms"] = delay_ms
-        if segment is segments[-1]:
-            keys["imu"] = True
-        boards.append(_board(segment, keys, servo, sole))
-        boards += [f"[board.{name}]\n{toml(table)}" for name, table in tables.items()]
-    return head + "".join(boards)
 
 
 def two_legs_table(stature_m: float, others: str) -> str:

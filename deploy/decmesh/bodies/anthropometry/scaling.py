@@ -31,6 +31,7 @@ def scaled_scenario(
     stature_m: float,
     source: Source,
     parts: Parts = "ideal",
+    knee_bend_deg: float | None = None,
 ) -> "partial[str]":
     """Return `bodies.scenario` bound to this body, its parts, and the best gains and delay."""
 
@@ -43,6 +44,7 @@ def scaled_scenario(
             mass_kg=mass_kg,
             stature_m=stature_m,
             source=source,
+            knee_bend_deg=knee_bend_deg,
             damping_s=dict(zip(joints, servos.damping_s, strict=True)),
             gains={joint: {"g_servo": factor} for joint, factor in factors if factor != 1.0},
             delay_ms=None if servos.delay_ms == DELAYS_MS[0] else servos.delay_ms,

@@ -11,6 +11,7 @@
 
 from collections.abc import Iterator, Sequence
 from math import atan2, cos, hypot, remainder, sin, tau
+from statistics import fmean
 from typing import NamedTuple
 
 from decmesh.bodies.robot_import.model import (
@@ -65,6 +66,8 @@ class ChainSegment(NamedTuple):
     stops_rad: tuple[float, float] | None
     """The joint's end stops. A positive angle leans the segment forward of the one below."""
     passive: Passive = Passive()
+    to_keyframe_rad: float = 0.0
+    """The mean angle by which the joints must still turn to reach the keyframe."""
 
     @property
     def has_motor(self) -> bool:
@@ -84,12 +87,24 @@ class ChainSegment(NamedTuple):
         return sum(max(joint.armature_kg_m2, 0.0) for joint in self.joints)
 
 
+class Pose(NamedTuple):
+    """A requested standing pose, before it is balanced."""
+
+    name: str
+    """The request, for messages."""
+    joints_rad: tuple[float, ...]
+    """The angle of each segment relative to the one below, on flat feet."""
+    knee: int | None
+    """The index of the joint whose angle must be exact."""
+
+
 class SagittalChain(NamedTuple):
     """The feet and the segments of a standing robot."""
 
     feet: tuple[ModelBody, ...]
     segments: tuple[ChainSegment, ...]
     """The segments, from the ground up."""
+    pose: Pose | None = None
 
 
 def path_to_world(model: RobotModel, body: int) -> list[int]:
@@ -177,6 +192,7 @@ def build_chain(model: RobotModel, joints: Sequence[ModelJoint]) -> SagittalChai
                 inertia_kg_m2=lump.inertia_kg_m2,
                 stops_rad=_common_stops_rad(joint, stops),
                 passive=in_parallel(signs, bent_rad),
+                to_keyframe_rad=fmean(sign * each.to_keyframe_rad for each, sign in signs.items()),
             )
         )
         below_rad = line.leans_rad

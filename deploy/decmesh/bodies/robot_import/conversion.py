@@ -14,7 +14,10 @@ from decmesh.bodies.robot_import.comparison import (
     compare_totals,
     stance_of,
 )
+from decmesh.bodies.robot_import.mechanism import mechanism_changes
 from decmesh.bodies.robot_import.model import RobotError, RobotModel
+from decmesh.bodies.robot_import.pose import pose_notes, with_pose
+from decmesh.bodies.robot_import.posture import standing_posture
 from decmesh.bodies.robot_import.scenario import (
     StandingRobot,
     scenario,
@@ -52,6 +55,10 @@ class Conversion(NamedTuple):
     warnings: list[str]
     stance: RestingBody
     comparison: Comparison
+    leaning_text: str
+    """The scenario that starts from the test lean. Without a requested pose, it equals `text`."""
+    changes: tuple[str, ...]
+    """The changes to the mechanism."""
 
 
 def convert(
@@ -60,11 +67,14 @@ def convert(
     joints: Sequence[str] | None = None,
     delay_ms: float | None = None,
     parts: Parts = "ideal",
+    *,
+    knee_bend_deg: float | None = None,
 ) -> Conversion:
     """Convert a model from the file named `source`. Raises `RobotError`."""
     chain, conflicts = (
         choice.detect_chain(model) if joints is None else (choice.named_chain(model, joints), [])
     )
+    chain = with_pose(model, chain, knee_bend_deg)
     notes = [*conflicts, *diagnostics.import_notes(model, chain)]
     notes += [BOTH_LEGS_ALIKE] if model.legs else []
     return _conversion(model, chain, standing_robot(chain, delay_ms), source, parts, (notes, []))
@@ -78,10 +88,11 @@ def convert_two_legs(
     parts: Parts = "ideal",
     *,
     others: Others = "boards",
+    knee_bend_deg: float | None = None,
 ) -> Conversion:
     """Convert a biped with both of its legs, as `convert` does. Raises `RobotError`."""
     legs = select_legs(model, joints)
-    body, chain = posed(model, legs), legs.chain
+    body, chain = posed(model, legs), with_pose(model, legs.chain, knee_bend_deg)
     robot = standing_robot(chain, delay_ms, two_legs=True)
     assert robot.sole is not None
     sole = robot.sole.extent
@@ -100,7 +111,12 @@ def convert_two_legs(
     if damping:
         notes.append(f"K_d lowered, to avoid chatter with typical parts: {', '.join(damping)}")
     result = _conversion(model, chain, robot, source, parts, (notes, warnings))
-    return result._replace(text=f"{result.text}\n{body_text(legs, body, sole, others, damping)}")
+    table = body_text(legs, body, sole, others, damping)
+    return result._replace(
+        text=f"{result.text}\n{table}",
+        leaning_text=f"{result.leaning_text}\n{table}",
+        changes=tuple(mechanism_changes(model, chain, legs.holders if others == "boards" else ())),
+    )
 
 
 def _resolved(text: str) -> Scenario:
@@ -120,13 +136,16 @@ def _conversion(
     remarks: tuple[list[str], list[str]],
 ) -> Conversion:
     """Return the planar scenario. `remarks` are the first notes and the first warnings."""
-    notes = [*remarks[0], *simplifications(chain)]
+    notes = [*remarks[0], *pose_notes(model, chain, robot.posture), *simplifications(chain)]
     notes += [] if robot.sole is None else [robot.sole.note]
     notes += robot.notes
-    stance = stance_of(scenario(robot, source, []))
+    # The source's legs are in their zero pose, so the comparison omits a requested pose.
+    unposed = robot._replace(posture=standing_posture(robot.chain._replace(pose=None)))
+    stance = stance_of(scenario(unposed, source, []))
     comparison = compare_totals(model, chain, stance)
     warnings = [*remarks[1], *diagnostics.import_warnings(model, chain)]
     warnings += [*comparison.warnings(), *robot.warnings]
     notes += [f"Warning: {warning}" for warning in warnings]
-    text = scenario(robot, source, notes, parts)
-    return Conversion(robot, text, notes, warnings, stance, comparison)
+    text = scenario(robot._replace(leans=chain.pose is None), source, notes, parts)
+    leaning, changes = scenario(robot, source, notes, parts), tuple(mechanism_changes(model, chain))
+    return Conversion(robot, text, notes, warnings, stance, comparison, leaning, changes)

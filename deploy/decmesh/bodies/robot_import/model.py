@@ -17,6 +17,7 @@ from decmesh.bodies.robot_import.contacts import contact_points
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.bodies.robot_import.error import RobotError as RobotError  # noqa: PLC0414 - raised by `read`
 from decmesh.bodies.robot_import.feet import FootShapes, foot_shapes, hull
+from decmesh.bodies.robot_import.keyframes import apply_keyframe
 from decmesh.bodies.robot_import.legs import Limb, find_legs
 from decmesh.bodies.robot_import.motors import torque_limits_nm
 from decmesh.bodies.robot_import.pitch_axes import SAGITTAL, oblique_hinges, pitch_hinges
@@ -79,6 +80,8 @@ class ModelJoint(NamedTuple):
     """Angle at which the spring is at rest, from the zero pose."""
     is_sagittal: bool = False
     """Whether it is a hinge that counts as rotating in the sagittal plane."""
+    to_keyframe_rad: float = 0.0
+    """The angle by which a hinge must still turn to reach the keyframe."""
 
 
 class RobotModel(NamedTuple):
@@ -99,10 +102,17 @@ class RobotModel(NamedTuple):
     """A note on the forward and up directions."""
     geometry: Geometry | None = None
     """The same bodies and joints in 3D."""
+    keyframe: str | None = None
+    """The keyframe to stand in. For the upper body of a biped, it replaces the zero pose."""
 
 
 def read(
-    text: str, forward: Axis | None = None, *, up: Axis | None = None, folder: Path = Path()
+    text: str,
+    forward: Axis | None = None,
+    *,
+    up: Axis | None = None,
+    folder: Path = Path(),
+    keyframe: str | None = None,
 ) -> RobotModel:
     """Read a robot from the text of a file in `folder`. Raises `RobotError`.
 
@@ -120,8 +130,11 @@ def read(
     gravity_m_s2 = float(np.linalg.norm(robot.model.opt.gravity))
     if abs(gravity_m_s2 / GRAVITY_M_S2 - 1.0) > 0.01:  # noqa: PLR2004 - one per cent
         warnings.add("the file's gravity is replaced by Earth's", [f"{gravity_m_s2:g} m/s²"])
+    qpos = robot.data.qpos
+    if keyframe is not None:
+        qpos = apply_keyframe(robot, legs or (), keyframe, folder)
     joints = _with_roles(
-        list(_joints(robot, frame, middle)),
+        list(_joints(robot, frame, middle, qpos)),
         series,
         _leg_pitches(robot, legs or (), frame, warnings),
     )
@@ -135,6 +148,7 @@ def read(
         robot.has_loops,
         frame.note,
         geometry_of(robot, frame, feet),
+        keyframe,
     )
 
 
@@ -191,14 +205,16 @@ def _bodies(robot: CompiledRobot, frame: RobotAxes, feet: FootShapes) -> Iterato
         )
 
 
-def _joints(robot: CompiledRobot, frame: RobotAxes, middle: Floats) -> Iterator[ModelJoint]:
+def _joints(
+    robot: CompiledRobot, frame: RobotAxes, middle: Floats, qpos: Floats
+) -> Iterator[ModelJoint]:
     model, data = robot.model, robot.data
     has_springs, has_dampers, has_friction = (
         not model.opt.disableflags & getattr(mujoco.mjtDisableBit, f"mjDSBL_{name}").value
         for name in ("SPRING", "DAMPER", "FRICTIONLOSS")
     )
     for joint, limit_nm in enumerate(torque_limits_nm(robot)):
-        kind, at_rad = _KINDS[model.jnt_type[joint]], model.qpos0[model.jnt_qposadr[joint]]
+        kind, at_rad = _KINDS[model.jnt_type[joint]], data.qpos[model.jnt_qposadr[joint]]
         low, high = (model.jnt_range[joint] - at_rad).tolist()
         dof = model.jnt_dofadr[joint]
         motors = model.actuator_trnid[:, 0] == joint
@@ -226,6 +242,9 @@ def _joints(robot: CompiledRobot, frame: RobotAxes, middle: Floats) -> Iterator[
             friction_nm=float(model.dof_frictionloss[dof]) if has_friction else 0.0,
             armature_kg_m2=armature,
             rest_rad=float(model.qpos_spring[model.jnt_qposadr[joint]] - at_rad),
+            to_keyframe_rad=float(qpos[model.jnt_qposadr[joint]] - at_rad)
+            if kind == "hinge"
+            else 0.0,
         )
 
 

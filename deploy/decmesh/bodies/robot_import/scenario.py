@@ -58,6 +58,8 @@ class StandingRobot(NamedTuple):
     """Notes on the choice of delay and gains, with remedies if they miss a requirement."""
     warnings: tuple[str, ...] = ()
     """Motors, sole and stops that leave too little margin to stand."""
+    leans: bool = True
+    """Whether the run starts from the test lean, and not in balance."""
 
 
 def standing_robot(
@@ -134,6 +136,8 @@ def scenario(
     lines = "".join(f"{_comment(one_line(line))}\n" for line in head)
     lean = f"{lean_deg(robot.chain, robot.posture):g}°"
     description = f"The robot of {one_line(source)} stands up from a lean of {lean}."
+    if not robot.leans and (pose := robot.chain.pose):
+        description = one_line(f"The robot of {source} stands in the pose of {pose.name}.")
     tables = _tables(robot)
     if parts == "typical":
         add_typical_parts(tables, _resolved(robot))
@@ -252,7 +256,9 @@ def _tables(robot: StandingRobot) -> dict[str, Any]:
 def _board(robot: StandingRobot, order: int) -> dict[str, Any]:
     segment, is_top = robot.chain.segments[order], order == len(robot.joints) - 1
     limit_nm, g_servo = segment.torque_limit_nm, robot.servos.g_servo[order]
-    initial_deg = degrees(robot.posture.segments_rad[order]) + lean_deg(robot.chain, robot.posture)
+    initial_deg = degrees(robot.posture.segments_rad[order])
+    if robot.leans:
+        initial_deg += lean_deg(robot.chain, robot.posture)
     controls, reference_rad = _controlled(robot.posture, order)
     if order == 0:
         reference_rad += _lean_against_spring_rad(robot)

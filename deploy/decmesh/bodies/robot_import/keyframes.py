@@ -1,0 +1,57 @@
+"""Apply a named keyframe of a MuJoCo file.
+
+A biped's upper body is moved into the keyframe, so its joints are locked at those angles. The legs
+stay in the zero pose, where their axes and soles are measured. The floating base is ignored.
+"""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import mujoco
+import numpy as np
+
+from decmesh.bodies.robot_import.compiled import CompiledRobot
+from decmesh.bodies.robot_import.diagnostic_groups import NAMES_MAX
+from decmesh.bodies.robot_import.error import RobotError
+from decmesh.bodies.robot_import.legs import Limb, ancestors
+from decmesh.bodies.robot_import.source import file_text, parse_document
+from decmesh.tabular.columns import Floats
+
+SEARCHED_FILES_MAX, SEARCHED_BYTES_MAX = 30, 1 << 20
+
+
+def apply_keyframe(robot: CompiledRobot, legs: Sequence[Limb], name: str, folder: Path) -> Floats:
+    """Move the upper body in `robot.data`; return the keyframe's `qpos`. Raises `RobotError`."""
+    model, data = robot.model, robot.data
+    if name not in robot.keyframes:
+        raise RobotError(_unknown(name, list(robot.keyframes), folder))
+    qpos: Floats = np.array(robot.keyframes[name] or model.qpos0)
+    if len(qpos) != model.nq or not np.isfinite(qpos).all():
+        raise RobotError(
+            f"keyframe {name!r} has {np.isfinite(qpos).sum()} finite values in qpos, but the model"
+            f" needs {model.nq}; correct it, or use --knee-bend"
+        )
+    lower = {body for leg in legs for body in (*leg.bodies, *ancestors(model, leg.bodies[0]))}
+    ends = [*model.jnt_qposadr[1:], model.nq]
+    for body, start, end in zip(model.jnt_bodyid, model.jnt_qposadr, ends, strict=True):
+        if legs and body not in lower:
+            data.qpos[start:end] = qpos[start:end]
+    mujoco.mj_kinematics(model, data)
+    mujoco.mj_comPos(model, data)
+    return qpos
+
+
+def _unknown(name: str, known: list[str], folder: Path) -> str:
+    """Return an error that lists the keyframes, also those of scene files in the same folder."""
+    line = f"no keyframe {name!r:.40}; this file has {', '.join(known[:NAMES_MAX]) or 'none'}"
+    others = []
+    for file in sorted(folder.glob("*.xml"))[:SEARCHED_FILES_MAX]:
+        with suppress(OSError, RobotError):
+            if file.is_file() and file.stat().st_size <= SEARCHED_BYTES_MAX:
+                keys = parse_document(file_text(file), folder).findall("keyframe/key[@name]")
+                names = [key.attrib["name"] for key in keys if key.attrib["name"] not in known]
+                if name in names:
+                    return f"{line}; import {file}, which has it"
+                others += [f"{file.name} has {', '.join(names[:NAMES_MAX])}"] if names else []
+    return "; ".join([line, *others, "name one of these" if known else "use --knee-bend"])
