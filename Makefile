@@ -8,6 +8,7 @@
 # make board        build the standalone C board; ZENOH_C or ZENOH_PICO is the library's installation prefix
 # make firmware     build the Cortex-M firmware into build/ and print its sizes
 # make docs         regenerate documentation tables, test vectors and C tables
+# make site         build the manual into build/site; fails on a broken link
 # make lock         update the lock files (needs uv)
 # make clean        delete .venv, build output and runs/
 
@@ -20,7 +21,7 @@ PYTEST := $(BIN)/pytest --dist worksteal -n $(CORES) $(TEST_OPTIONS)
 INSTALL := $(BIN)/pip install --quiet --disable-pip-version-check --no-compile
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: board firmware run paper check test test-slow bench docs lint lock clean libraries extensions
+.PHONY: board firmware run paper check test test-slow bench docs site lint lock clean libraries extensions
 
 run: .venv/run
 	$(BIN)/decmesh run tour --report
@@ -84,6 +85,12 @@ bench: .venv/bench
 
 docs: .venv/run
 	$(BIN)/python -m deploy.codegen --write
+
+# An incremental build would not check the links of unchanged pages.
+site: .venv/dev
+	rm -rf build/site build/doctrees
+	$(BIN)/python -m sphinx --quiet --fail-on-warning -c deploy/site -d build/doctrees . build/site
+	@echo "open build/site/index.html"
 
 .venv/bin/python:
 	$(PYTHON) -m venv .venv
