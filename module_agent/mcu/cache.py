@@ -10,7 +10,6 @@ cannot pair a record with the wrong file.
 
 import hashlib
 import json
-import os
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -30,10 +29,9 @@ from module_agent.mcu.file_states import (
 )
 from module_agent.mcu.linking import link
 from module_agent.mcu.preprocessing import Preprocessed, preprocess
+from protocol.process.cache_folder import CACHE, cache_folder
 
-CACHE = "DECMESH_CACHE"
-"""Environment variable: the cache folder, instead of ~/.cache/decmesh."""
-RECORD_VERSION = 1
+RECORD_VERSION = 2
 Result = TypeVar("Result")
 
 
@@ -128,7 +126,8 @@ def _write(record: Path, result: object, states: FileStates) -> None:
 
 
 def _folder() -> Path:
-    if chosen := os.environ.get(CACHE):
-        return Path(chosen).absolute() / "firmware"
-    home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    return home.absolute() / "decmesh/firmware"
+    try:
+        return cache_folder() / "firmware"
+    except OSError as error:
+        line = f"cannot create a cache folder: {error.strerror}; set {CACHE} to a writable folder"
+        raise BuildResourceError(line) from None

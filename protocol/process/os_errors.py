@@ -94,6 +94,8 @@ def run_main_with_hard_exit(main: Callable[[], int]) -> NoReturn:
         code = ExitCode.FAILED
     for stream in streams:
         stream.flush()
+    if cache := sys.modules.get("protocol.process.cache_folder"):  # Most boards never load it.
+        cache.remove_temporary_cache()
     os._exit(int(code or ExitCode.OK))
 
 

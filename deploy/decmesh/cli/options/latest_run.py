@@ -16,6 +16,7 @@ from decmesh.failure import FailedError
 from decmesh.launch.folders import CLAIM, RUNS
 from decmesh.launch.processes import SCENARIO, SPOOL
 from decmesh.recording.files import MCAP
+from protocol.process.cache_folder import NO_CACHE, lasting_cache_folder
 from protocol.process.exit_codes import ExitCode
 
 _started: list[Path | None] = []
@@ -25,7 +26,7 @@ _started: list[Path | None] = []
 def remember_run(recording: Path | None) -> None:
     """Note the folder or spool of a run that starts now; None if the run is not recorded."""
     _started.append(recording)
-    with suppress(OSError, RuntimeError):  # Without a cache, only the search remains.
+    with suppress(OSError):  # Without a cache, only the search remains.
         note = _note()
         note.parent.mkdir(parents=True, exist_ok=True)
         if recording is not None and recording.name == SPOOL:
@@ -38,7 +39,7 @@ def remember_failure(command: str, code: int) -> None:
     """Note that a command which runs a robot has failed, unless it got as far as its run."""
     if _started:
         return
-    with suppress(OSError, RuntimeError):
+    with suppress(OSError):
         note = _rejection_note()
         note.parent.mkdir(parents=True, exist_ok=True)
         ending = "stopped" if code == ExitCode.STOPPED else "rejected"
@@ -53,8 +54,10 @@ def latest_run() -> Path:
     folders = [*RUNS.glob("*"), *RUNS.glob("*/original"), *RUNS.glob("*/distributed")]
     folders += (file.parent for name in (MCAP, SPOOL) for file in Path().glob(f"*/{name}"))
     starts = {folder: start for folder in folders if (start := _start(folder)) is not None}
+    if lasting_cache_folder() is None:
+        log(f"{NO_CACHE}, so only runs below this folder are found")
     skipped = []
-    with suppress(OSError, RuntimeError):
+    with suppress(OSError):
         noted, noted_ns = _noted_run()
         if noted is not None and noted.exists():
             starts[noted] = max(starts.get(noted, 0), noted_ns)
@@ -64,7 +67,7 @@ def latest_run() -> Path:
                 if noted is None
                 else f"{noted}, which was moved or deleted"
             )
-    with suppress(OSError, RuntimeError):
+    with suppress(OSError):
         if _rejection_note().stat().st_mtime_ns >= max(starts.values(), default=0):
             skipped.insert(0, _rejection_note().read_bytes().decode(errors="replace"))
     for description in skipped:
@@ -106,5 +109,6 @@ def _rejection_note() -> Path:
 
 
 def _note() -> Path:
-    cache = Path(os.environ.get("DECMESH_CACHE") or Path.home() / ".cache" / "decmesh")
+    if (cache := lasting_cache_folder()) is None:
+        raise FileNotFoundError(NO_CACHE)
     return cache / "latest-run" / hashlib.sha256(os.fsencode(Path.cwd())).hexdigest()[:32]

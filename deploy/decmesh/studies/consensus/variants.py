@@ -164,7 +164,7 @@ def _firmware(label: str) -> ProtocolChoice | None:
     while len(parts) > 1 and "=" in parts[-1]:
         key, _, value = parts.pop().partition("=")
         params[key.strip()] = value.strip()
-    path = Path("/".join(parts)).expanduser()
+    path = Path(os.path.expanduser("/".join(parts)))  # noqa: PTH111 - never raises without a home
     if len(parts) == 1 and path.suffix not in FILE_SUFFIXES and not os.path.isdir(path):  # noqa: PTH112 - never raises
         return None
     return ProtocolChoice(label, label, firmware=find_step_firmware(path, params))
