@@ -49,9 +49,11 @@ def missing_permission(permissions: Permissions) -> str:
     missing = []
     if not permissions.cap_sys_nice and 0 <= permissions.rtprio < GUARD_PRIORITY:
         missing.append(
-            f"RLIMIT_RTPRIO is {permissions.rtprio} and the process lacks CAP_SYS_NICE; add"
-            f" 'USER - rtprio {GUARD_PRIORITY}' to /etc/security/limits.conf and log in again, or"
-            " start the container with --cap-add SYS_NICE"
+            f"RLIMIT_RTPRIO is {permissions.rtprio} and the process lacks CAP_SYS_NICE; for a"
+            f" login, add 'USER - rtprio {GUARD_PRIORITY}' to /etc/security/limits.conf and log in"
+            f" again; for a systemd unit, set LimitRTPRIO={GUARD_PRIORITY}; for a container, use"
+            f" --ulimit rtprio={GUARD_PRIORITY}, or 'ulimits: {{rtprio: {GUARD_PRIORITY}}}' in"
+            " compose.yaml"
         )
     if permissions.empty_budget is not None:
         missing.append(

@@ -29,6 +29,9 @@ with priority.realtime_priority("knee", requested=True):
 def test_a_denial_names_only_what_is_missing():
     limit = missing_permission(Permissions(0, cap_sys_nice=False, empty_budget=None))
     assert "RLIMIT_RTPRIO is 0 and the process lacks CAP_SYS_NICE" in limit
+    for setting in ("LimitRTPRIO=2", "--ulimit rtprio=2", "ulimits: {rtprio: 2}"):
+        assert setting in limit
+    assert "--cap-add" not in limit  # It has no effect for the user of a deployed container.
     assert "cgroup" not in limit
     budget = missing_permission(Permissions(0, cap_sys_nice=True, empty_budget="a/rt"))
     assert budget.startswith("the cgroup has no realtime budget; raise a/rt")
