@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from module_agent.mcu.cores import BuildResourceError, McuError
+from module_agent.mcu.initial_values import check_initial_values
 
 INSTALL = "on Debian: apt install gcc-arm-none-eabi libnewlib-arm-none-eabi"
 INSTALL_CXX = "on Debian: apt install g++ libstdc++-arm-none-eabi-newlib"
@@ -126,6 +127,8 @@ class Compilation(NamedTuple):
         arguments = [*inputs, *self.libraries, *assembler, *linker, "-o", str(output)]
         result = self.run(arguments, output.parent)
         result.stdout, result.stderr = stdout + result.stdout, stderr + result.stderr
+        if result.returncode == 0 and self.target != HOST:
+            check_initial_values(output)
         return result
 
     def path(self, name: str) -> str:

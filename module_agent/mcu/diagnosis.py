@@ -58,7 +58,7 @@ def function_ranges(image: FirmwareImage) -> list[FunctionSymbol]:
 
 
 def _in_library(image: FirmwareImage, address: int) -> bool:
-    return LIBRARY_NAME.match(image.function_at(address)) is not None
+    return LIBRARY_NAME.match(image.symbol_at(address)) is not None
 
 
 def _saved_words(position: Position, read: MemoryReader) -> Iterator[int]:

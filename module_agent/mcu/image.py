@@ -5,12 +5,13 @@ import io
 import struct
 from bisect import bisect_right
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from itertools import pairwise
 from pathlib import Path, PurePosixPath
 from typing import Any, NamedTuple
 
 from module_agent.mcu.cores import CORE_FLAGS, ELF_MAGIC, CoreName, McuError, require_extra
+from module_agent.mcu.demangling import demangled
 from module_agent.mcu.mailbox import MAILBOX_BYTES_MIN, MAILBOX_SYMBOL
 from module_agent.mcu.memory_map import (
     MEMORY_BYTES_MAX,
@@ -91,8 +92,17 @@ class FirmwareImage:
     """Sorted by address."""
     elf: bytes = field(repr=False)
 
+    @cached_property
+    def _source_names(self) -> dict[str, str]:
+        return demangled(function.name for function in self.functions)
+
     def function_at(self, address: int) -> str:
-        """Return the name of the function that contains `address`, or the address in hex."""
+        """Return `symbol_at`, with a C++ name as the source writes it."""
+        symbol = self.symbol_at(address)
+        return self._source_names.get(symbol, symbol)
+
+    def symbol_at(self, address: int) -> str:
+        """Return the symbol of the function that contains `address`, or the address in hex."""
         place = bisect_right(self.functions, address, key=lambda function: function.start) - 1
         for function in reversed(self.functions[: place + 1]):  # Assembly routines can nest.
             if address < function.end:

@@ -17,6 +17,8 @@ SECTIONS {
     *(.rodata .rodata.*)
   } > FLASH
   .ARM.exidx : { *(.ARM.exidx*) } > FLASH
+  . = ALIGN(8);
+  __data_load = .;
 
   /* The stack is at the start of RAM, so an overflow faults instead of overwriting variables. */
   .stack (NOLOAD) : {
@@ -26,12 +28,14 @@ SECTIONS {
     __stack_top = .;
   } > RAM
 
-  .data : ALIGN(8) {
+  .data : AT(__data_load) ALIGN(8) {
     __data_start = .;
     *(.data .data.*)
-    __data_end = .;
-  } > RAM AT > FLASH
-  __data_load = LOADADDR(.data);
+  } > RAM
+  /* The linker inserts other sections of variables, such as .ccmram, before this assignment, so the
+   * start-up code copies them with .data. */
+  . = .;
+  __data_end = .;
 
   .bss (NOLOAD) : ALIGN(8) {
     __bss_start = .;
@@ -39,3 +43,6 @@ SECTIONS {
     __bss_end = .;
   } > RAM AT > RAM
 }
+
+ASSERT(__data_load + (__data_end - __data_start) <= ORIGIN(FLASH) + LENGTH(FLASH),
+       "region FLASH overflowed with the initial values of variables")
