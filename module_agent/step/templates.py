@@ -30,6 +30,12 @@ TEMPLATES = {
     ),
 }
 """The files of each template, relative to `SUPPORT`. They are written side by side."""
+STM32F405_MEMORY = {
+    b"at the addresses of an STM32.": b"of an STM32F405RG, without its CCM.",
+    b"LENGTH = 2M": b"LENGTH = 1024K",
+    b"LENGTH = 1M": b"LENGTH = 128K",
+}
+"""The changes to the emulator's linker script for the chip of the template `serial`."""
 HEADER_NAMES = (b"decmesh.h", b"decmesh_chip.h")
 
 
@@ -38,6 +44,11 @@ def write_template(name: str, folder: Path) -> None:
     folder.mkdir(exist_ok=True)
     for file in map(SUPPORT.joinpath, TEMPLATES[name]):
         (folder / file.name).write_bytes(file.read_bytes())
+    if name == "serial":
+        script = (folder / "chip.ld").read_bytes()
+        for emulated, real in STM32F405_MEMORY.items():
+            script = script.replace(emulated, real)
+        (folder / "chip.ld").write_bytes(script)
 
 
 def missing_file(name: str, folder: Path) -> str | None:

@@ -10,12 +10,14 @@ from module_agent.mcu.cores import McuError
 from module_agent.step.serial_chip.handshake import SOURCE_MACRO, source_id
 from module_agent.step.sources import Sources, read_sources
 from protocol.robot.scenario import Scenario
+from protocol.robot.serial_port import BAUD_DEFAULT
 
 SERIAL_HEADER = "decmesh_serial.h"
+BAUD_MACRO = "DECMESH_BAUD"
 
 
 class SerialBuild(NamedTuple):
-    """The inputs of one firmware, the macro that names its source, and the boards that it suits."""
+    """The inputs of one firmware, the macros for its source and baud rate, and its boards."""
 
     sources: Sources
     macros: dict[str, int]
@@ -45,7 +47,22 @@ def serial_builds(folder: Path, scenario: Scenario) -> Iterator[SerialBuild]:
             units=(*sources.units, *(os.path.relpath(file, base) for file in files)),
             linker_script=os.path.relpath(script, base),
         )
-        yield SerialBuild(complete, {SOURCE_MACRO: source_id(spec.sha256)}, joints)
+        for baud, group in _by_baud(scenario, joints).items():
+            macros = {SOURCE_MACRO: source_id(spec.sha256), BAUD_MACRO: baud}
+            yield SerialBuild(complete, macros, group)
+
+
+def _by_baud(scenario: Scenario, joints: list[str]) -> dict[int, list[str]]:
+    """Group boards by baud rate. If the rates differ, only boards with a port get a build."""
+    ports = scenario.rig.serial
+    rates = {joint: ports[joint].baud for joint in joints if joint in ports}
+    default = next(iter(rates.values()), BAUD_DEFAULT)
+    if len(set(rates.values())) <= 1:
+        return {default: joints}
+    groups: dict[int, list[str]] = {}
+    for joint, baud in rates.items():
+        groups.setdefault(baud, []).append(joint)
+    return groups
 
 
 def _unit_files(sources: Sources) -> list[Path]:

@@ -28,7 +28,7 @@ COUNT = Struct("<I")
 FRAME_HEAD = Struct("<II")
 REPLY_BYTES_MAX = 2 * (STATUS.size + COUNT.size + SENT_MAX * FRAME.size)
 """The largest outputs, with every byte escaped."""
-CHECK_LINE = "check the cable and serial.baud"
+CHECK_LINE = "check the cable and serial.baud, and close any serial monitor"
 
 
 def check_chip(joint: str, spec: SerialSpec, sha256: str) -> None:
@@ -97,10 +97,12 @@ class SerialChip:
                 raise LineError(_problem(reply))
             self.log.write(reply.body)
         if line.received_bytes:
-            raise LineError(f"the chip's reply was corrupt or incomplete; {CHECK_LINE}")
-        raise LineError(
-            f"the chip did not reply within {self._spec.timeout_s:g} s; check the cable, look for"
-            " an endless loop, or raise serial.timeout_s"
+            raise line.transmission_error(
+                f"the chip's reply was corrupt or incomplete; {CHECK_LINE}"
+            )
+        raise line.transmission_error(
+            f"the chip did not reply within {self._spec.timeout_s:g} s; check the cable, close any"
+            " serial monitor, look for an endless loop, or raise serial.timeout_s"
         )
 
     def _unpack(self, outputs: bytes) -> StepOutputs:

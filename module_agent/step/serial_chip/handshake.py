@@ -74,10 +74,10 @@ def _greet(line: Line, limit_s: float) -> Packet:
         waited_s += wait_s
         wait_s = min(2 * wait_s, LONGEST_WAIT_S)
     if has_noise:
-        raise LineError(
+        raise line.transmission_error(
             "the chip sends no valid packet; check serial.baud, and that it has the serial firmware"
         )
-    raise LineError(
+    raise line.transmission_error(
         f"the chip did not answer within {limit_s:g} s; check the cable, serial.baud and the"
-        " firmware, and reset the chip if it hangs"
+        " firmware, close any serial monitor, and reset the chip if it hangs"
     )

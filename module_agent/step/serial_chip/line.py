@@ -8,11 +8,13 @@ from collections import deque
 from pathlib import Path
 
 from module_agent.step.serial_chip.packets import Decoder, Packet, encode
+from protocol.process.device_users import other_programs
 from protocol.process.timed_stream import TimedStream
 from protocol.robot.serial_port import SerialSpec
 
 REQUIREMENT = "pyserial>=3.5"
 BITS_PER_BYTE = 10
+PROGRAMS_SHOWN = 3
 OPEN_PROBLEMS = {
     errno.ENOENT: "does not exist; connect the chip, or correct serial.port",
     errno.EACCES: "is not accessible; join the group that owns it, often dialout",
@@ -30,7 +32,7 @@ class LineError(Exception):
 
 
 class Line:
-    """An open port, which other processes cannot use meanwhile. Methods raise `LineError`.
+    """An open port, which other runs cannot use meanwhile. Methods raise `LineError`.
 
     Within a process, the newest line takes the port over, since an abandoned run may still hold it.
     """
@@ -45,7 +47,7 @@ class Line:
                 f"a serial port needs the extra [serial]; install it with: pip install"
                 f" '{REQUIREMENT}'"
             ) from None
-        device = Path(os.path.realpath(spec.port))
+        self._device = device = Path(os.path.realpath(spec.port))
         if (previous := _open_lines.get(device)) is not None:
             previous.close()
         try:
@@ -73,7 +75,7 @@ class Line:
         try:
             self._stream.write(data)
         except OSError:
-            raise LineError(DISCONNECTED) from None
+            raise self.transmission_error(DISCONNECTED) from None
 
     def receive(self) -> Packet | None:
         """Return the next valid packet, or None after the timeout of the last request."""
@@ -81,12 +83,25 @@ class Line:
             try:
                 data = self._stream.read()
             except OSError:
-                raise LineError(DISCONNECTED) from None
+                raise self.transmission_error(DISCONNECTED) from None
             if data is None:
                 return None
             self._packets += self._decoder.feed(data)
             self.received_bytes = 0 if self._packets else self.received_bytes + len(data)
         return self._packets.popleft()
+
+    def transmission_error(self, problem: str) -> LineError:
+        """Return the error for lost or damaged bytes, with any program that may have taken them.
+
+        The port's lock is advisory, so a serial monitor can ignore it. An open port alone is no
+        error, because a bridge such as socat keeps its pseudo-terminal open without reading it.
+        """
+        if not (programs := other_programs(self._device)):
+            return LineError(problem)
+        names = ", ".join(map(ascii, programs[:PROGRAMS_SHOWN]))
+        return LineError(
+            f"the port is in use by another program ({names}); close it. Otherwise, {problem}"
+        )
 
     def close(self) -> None:
         """Release the port. Discarding the line does so too."""

@@ -4,8 +4,12 @@
  */
 #include "decmesh_serial.h"
 
+/* decmesh firmware defines DECMESH_BAUD as the board's serial.baud in the scenario. */
+#ifndef DECMESH_BAUD
+#define DECMESH_BAUD 115200
+#endif
 #ifndef BAUD
-#define BAUD 115200 /* Must equal the board's serial.baud in the scenario. */
+#define BAUD DECMESH_BAUD
 #endif
 
 #define REGISTER(address) (*(volatile uint32_t *)(address))
@@ -24,6 +28,7 @@
 
 enum {
   CLOCK_HZ = 16000000,
+  DIVISOR = (CLOCK_HZ + BAUD / 2) / BAUD,
   GPIOA_CLOCK = 1 << 0,
   USART1_CLOCK = 1 << 4,
   PINS_ALTERNATE = 2 << 18 | 2 << 20,
@@ -38,6 +43,8 @@ enum {
   USART1_IRQ = 1 << (37 - 32),
 };
 
+_Static_assert(DIVISOR >= 16, "serial.baud is too high for this clock; use at most 1000000");
+
 /* Runs before main. */
 __attribute__((constructor)) static void set_up_uart(void) {
   RCC_AHB1ENR |= GPIOA_CLOCK;
@@ -46,7 +53,7 @@ __attribute__((constructor)) static void set_up_uart(void) {
   GPIOA_AFRH |= PINS_USART1;
   GPIOA_PUPDR |= RX_PULL_UP;
   GPIOA_MODER |= PINS_ALTERNATE;
-  USART_BRR = (CLOCK_HZ + BAUD / 2) / BAUD;
+  USART_BRR = DIVISOR;
   USART_CR1 = CR1_ENABLE | CR1_TRANSMITTER | CR1_RECEIVER | CR1_RECEIVE_INTERRUPT;
 }
 
