@@ -7,7 +7,7 @@ from scipy.spatial.transform import Rotation
 
 from decmesh.tabular.columns import Floats
 
-ELEMENTS_MAX, VERTICES_MAX = 20_000, 3_000_000
+DEPTH_MAX, ELEMENTS_MAX, VERTICES_MAX = 100, 20_000, 3_000_000
 """Limits on the expanded scene, whose nodes can instantiate each other."""
 
 
@@ -28,21 +28,22 @@ def _scene_vertices(root: Element) -> Floats:
         for geometry in root.iterfind(".//{*}geometry")
         for mesh in geometry.iterfind("{*}mesh")
     }
-    pending = [(root.findall(".//{*}visual_scene")[0], np.eye(4))]
+    pending = [(root.findall(".//{*}visual_scene")[0], np.eye(4), 0)]
     parts, elements, vertices = [], 0, 0
     while pending:
-        node, matrix = pending.pop()
+        node, matrix, depth = pending.pop()
         for child in node:
             tag = child.tag.rpartition("}")[2]
             if tag in ("matrix", "translate", "rotate", "scale"):
                 matrix = matrix @ _transform(tag, _numbers(child))
             elif tag in ("node", "instance_node"):
-                pending.append((child if tag == "node" else nodes[child.attrib["url"]], matrix))
+                inner = child if tag == "node" else nodes[child.attrib["url"]]
+                pending.append((inner, matrix, depth + 1))
             elif tag == "instance_geometry":
                 parts.append(meshes[child.attrib["url"]] @ matrix[:3, :3].T + matrix[:3, 3])
                 vertices += len(parts[-1])
             elements += 1
-            if elements > ELEMENTS_MAX or vertices > VERTICES_MAX:
+            if depth > DEPTH_MAX or elements > ELEMENTS_MAX or vertices > VERTICES_MAX:
                 raise ValueError("the scene is too large")
     return np.vstack(parts)
 
