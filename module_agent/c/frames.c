@@ -115,12 +115,23 @@ bool is_out_of_range(const link_frame_t *frame) {
 }
 #endif
 
+static bool read_roll_readings(reader_t *from, roll_reading_t *roll) {
+    uint32_t count;
+    if (!read_array(from, &count)) return false;
+    roll->present = count == ROLL_READINGS;
+    if (!roll->present) return count == 0;
+    return read_float(from, &roll->rad) && read_float(from, &roll->rad_s);
+}
+
 refusal_t read_observation(const uint8_t *payload, size_t size, seen_t *seen) {
     reader_t from;
     const uint8_t *command;
     bool wrong = false;
-    refusal_t refusal = open_frame(payload, size, OBSERVATION_KIND, OBSERVATION_FIELDS, &from);
+    uint32_t optional;
+    refusal_t refusal =
+        open_fields(payload, size, OBSERVATION_KIND, OBSERVATION_FIELDS, &from, &optional);
     if (refusal != FINE) return refusal;
+    if (optional > 1) return REFUSED_MALFORMED;
     bool read = read_numbers(&from, OBSERVATION, OBSERVATION_NUMBERS, &seen->about, &wrong) &&
                 read_part(&from, READINGS, READINGS_NUMBERS, &seen->readings, &wrong) &&
                 read_bytes(&from, false, &command, &seen->command_size) &&
@@ -131,6 +142,8 @@ refusal_t read_observation(const uint8_t *payload, size_t size, seen_t *seen) {
     for (uint32_t i = 0; read && i < seen->neighbour_count; i++) {
         read = read_part(&from, NEIGHBOUR, NEIGHBOUR_NUMBERS, &seen->neighbours[i], &wrong);
     }
+    seen->roll = (roll_reading_t){0};
+    read = read && (optional == 0 || read_roll_readings(&from, &seen->roll));
     return !read || from.at != from.end ? REFUSED_MALFORMED : wrong ? REFUSED_RANGE : FINE;
 }
 

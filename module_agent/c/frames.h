@@ -18,12 +18,20 @@ typedef struct {
     size_t size;
 } frame_t;
 
+#define ROLL_READINGS 2
+
+typedef struct { /* `RollReadings`; 0 unless present */
+    bool present;
+    double rad, rad_s;
+} roll_reading_t;
+
 typedef struct { /* an observation with all its parts */
     observation_t about;
     readings_t readings;
     uint8_t command[FRAME_BYTES_MAX];
     uint32_t command_size, neighbour_count;
     neighbour_t neighbours[NEIGHBOURS_MAX];
+    roll_reading_t roll;
 } seen_t;
 
 typedef struct { /* The optional fields of a torque frame, which describe the board's vote. */

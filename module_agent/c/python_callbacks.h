@@ -77,6 +77,10 @@ static PyObject *roster_of(const callbacks_t *self, const seen_t *now) {
   return roster;
 }
 
+static PyObject *roll_tuple(const roll_reading_t *roll) {
+  return roll->present ? Py_BuildValue("(dd)", roll->rad, roll->rad_s) : PyTuple_New(0);
+}
+
 static PyObject *servo_input_of(const callbacks_t *self, const servo_input_t *input,
                                 angle_t controlled) {
   const board_t *board = self->board;
@@ -90,7 +94,7 @@ static PyObject *servo_input_of(const callbacks_t *self, const servo_input_t *in
       RECORD(OBSERVATION_TYPE, INT(board->run_id), INT(board->incarnation), INT(now->about.tick),
              NUMBERS(READINGS_TYPE, now->readings),
              PyBytes_FromStringAndSize((const char *)now->command, now->command_size),
-             roster_of(self, now));
+             roster_of(self, now), roll_tuple(&now->roll));
   PyObject *state = PyTuple_GetItem(PyTuple_GET_ITEM(self->types, STATE_MEMBERS), input->state);
   return RECORD(INPUT_TYPE, INT(input->tick), PyBool_FromLong(board_is_enabled(board)),
                 FLOAT(board->reference_rad), FLOAT(input->error.rad), FLOAT(input->error.rad_s),

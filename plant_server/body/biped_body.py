@@ -5,7 +5,7 @@ It implements `SimulatedBody`. After each step it converts the readings of the m
 """
 
 from collections.abc import Sequence
-from math import atan2, isfinite, nan
+from math import atan2, isfinite, nan, sqrt
 
 from plant_server.body.biped_model import (
     ACCELEROMETER,
@@ -117,6 +117,16 @@ class BipedBody(MujocoBody[BipedModel]):
         readings, imu = self.model.readings, self._imus[segment]
         pitch_rad = atan2(-readings[imu + FORWARD_AXIS + Z], readings[imu + UP_AXIS + Z])
         return pitch_rad, float(readings[imu + GYRO + Y])
+
+    def roll(self, segment: int) -> tuple[float, float]:
+        """Return the tilt of an IMU's lateral axis to the right, and the rate of that tilt."""
+        first = self._imus[segment]
+        imu = self.model.readings[first : first + IMU_READINGS].tolist()
+        forward, up, gyro = imu[FORWARD_AXIS:], imu[UP_AXIS:], imu[GYRO:]
+        sine = up[X] * forward[Y] - up[Y] * forward[X]
+        cosine = sqrt(forward[Z] * forward[Z] + up[Z] * up[Z])
+        sine_per_s = gyro[X] * up[Z] - gyro[Z] * forward[Z]
+        return atan2(sine, cosine), sine_per_s / cosine if cosine else 0.0
 
     def specific_force_m_s2(self, segment: int, _at_m: float, /) -> tuple[float, float]:
         """Return acceleration minus gravity at a segment's IMU: across it and along it."""

@@ -24,17 +24,17 @@ from protocol.robot.sensors import (
     FAULTS,
     FULL_SCALES,
     READING_INDICES,
+    READING_NAMES,
     SHIFTED_READINGS,
     SHIFTS,
     FaultKind,
-    Readings,
     SensorName,
 )
 
 NAN = float("nan")
 NEVER_TICK = 2**63 - 1
-IMU_RAD_S = Readings._fields.index("imu_rad_s")
-SHIFTED_INDICES = frozenset(map(Readings._fields.index, SHIFTED_READINGS.values()))
+IMU_RATES = frozenset(map(READING_NAMES.index, ("imu_rad_s", "imu_roll_rad_s")))
+SHIFTED_INDICES = frozenset(map(READING_NAMES.index, SHIFTED_READINGS.values()))
 
 Values = tuple[float, ...]
 
@@ -98,7 +98,7 @@ class SensorFaults:
         """Return the kind of fault that applies to each sensor that is faulty in a tick."""
         return {name: faults[-1].kind for name, faults in self.stack.active(tick).items()}
 
-    def apply(self, tick: int, readings: Readings) -> Readings:
+    def apply(self, tick: int, readings: Values) -> list[float]:
         """Return the readings with the faults applied. Call this once per sample."""
         faulty = list(readings)
         for name, faults in self.stack.active(tick).items():
@@ -107,7 +107,7 @@ class SensorFaults:
             results = [self._faulty_values(tick, fault, indices, values) for fault in faults]
             for index, value in zip(indices, results[-1], strict=True):
                 faulty[index] = value
-        return Readings(*faulty)
+        return faulty
 
     def _faults(self) -> Iterator[tuple[SensorName, ActiveFault]]:
         for name, faults in self.stack.contents().items():
@@ -159,7 +159,7 @@ class SensorFaults:
             return kind, amount
         if index in SHIFTED_INDICES:
             return kind, amount * self._tick_s if kind == "drift" else amount
-        return ("offset", amount) if (kind, index) == ("drift", IMU_RAD_S) else ("ok", 0.0)
+        return ("offset", amount) if kind == "drift" and index in IMU_RATES else ("ok", 0.0)
 
     def _shifted(self, tick: int, fault: ActiveFault, index: int, value: float) -> float:
         kind, amount = self._effect(fault, index)

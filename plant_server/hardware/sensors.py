@@ -14,7 +14,7 @@ Rule 3: the sensors are read once per tick, or once per board period in realtime
 from array import array
 from collections.abc import Collection, Sequence
 from math import isfinite, sqrt
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar, cast
 
 from plant_server.body.interface import SimulatedBody
 from plant_server.hardware.accelerometer import specific_force_m_s2
@@ -27,16 +27,24 @@ from protocol.robot.hardware import STEADY, ClockSpec
 from protocol.robot.random_hash import RandomStream
 from protocol.robot.sensors import (
     EXACT,
+    READING_NAMES,
     READINGS,
+    ROLL,
     SENSORS,
     SHIFTS,
     FaultKind,
     Readings,
+    RollReadings,
     SensorName,
     SensorSpec,
     noises,
 )
 
+if TYPE_CHECKING:
+    from plant_server.body.biped_body import BipedBody
+
+Group = TypeVar("Group", Readings, RollReadings)
+JOINT_RAD, JOINT_RAD_S = map(READING_NAMES.index, ("joint_rad", "joint_rad_s"))
 IMU: Final[SensorName] = "imu"
 FOOT: Final[SensorName] = "foot"
 
@@ -46,6 +54,7 @@ class BoardSensors(NamedTuple):
 
     has_imu: bool
     has_foot: bool
+    has_roll: bool
     imu_height_m: float
     noise_start: int
     noise_stop: int
@@ -211,19 +220,29 @@ class Instruments:
                 imu_rad_s=truth.imu_rad_s + spec.imu_rate_bias_rad_s,
                 imu_across_m_s2=truth.imu_across_m_s2 + spec.imu_force_bias_m_s2,
             )
+        return self._with_noise(tick, readings)
+
+    def measure_roll(self, tick: int, rad: float, rad_s: float) -> RollReadings:
+        """Apply the IMU's clock error, bias and noise to the true roll."""
+        spec, age_s = self.spec, self._clock.age_ticks(tick) * self._tick_s
+        biased = rad - age_s * rad_s + spec.imu_bias_rad, rad_s + spec.imu_rate_bias_rad_s
+        return self._with_noise(tick, RollReadings(*biased))
+
+    def _with_noise(self, tick: int, readings: Group) -> Group:
         if not self._noises:
             return readings
         noisy = {
             field: getattr(readings, field)
             + deviation * self._random.normal(tick, purpose, self._arithmetic)
             for field, deviation, purpose in self._noises
+            if field in readings._fields
         }
         return readings._replace(**noisy)
 
     def export_noises(self) -> list[ReadingNoise]:
         """Return the noise of each noisy reading."""
         return [
-            ReadingNoise(Readings._fields.index(field), purpose, deviation)
+            ReadingNoise(READING_NAMES.index(field), purpose, deviation)
             for field, deviation, purpose in self._noises
         ]
 
@@ -294,20 +313,23 @@ class Sensors:
         )
 
     def read(self, body: SimulatedBody, board: int, tick: int) -> tuple[float, ...]:
-        """Return a board's readings in a tick, as the fields of `Readings`."""
-        exact = truth(body, board, self._has[board], self._imu_heights_m[board])
+        """Return the fields of a board's `Readings` in a tick, and of any `RollReadings`."""
+        has = self._has[board]
+        exact = truth(body, board, has, self._imu_heights_m[board])
+        roll = cast("BipedBody", body).roll(board) if ROLL in has else ()
+        readings = exact + roll
         if board not in self._inexact:
-            return exact
-        readings = Readings._make(exact)
+            return readings
         instruments = self._instruments.get(board)
         if instruments is not None:
-            readings = instruments.measure(tick, readings)
-        if board in self._faults:
-            readings = self._faults[board].apply(tick, readings)
+            readings = instruments.measure(tick, Readings._make(exact))
+            if roll:
+                readings += instruments.measure_roll(tick, *roll)
+        faults = self._faults.get(board)
+        values = list(readings) if faults is None else faults.apply(tick, readings)
         if instruments is not None and instruments.differentiator is not None:
-            rate_rad_s = instruments.differentiator.rate_rad_s(tick, readings.joint_rad)
-            readings = readings._replace(joint_rad_s=rate_rad_s)
-        return readings
+            values[JOINT_RAD_S] = instruments.differentiator.rate_rad_s(tick, values[JOINT_RAD])
+        return tuple(values)
 
     def restart(self, board: int) -> None:
         """Reset the state of a joint's sensors for a new board."""
@@ -354,7 +376,9 @@ class Sensors:
             if board in self._faults:
                 state.faults.extend(self._faults[board].export_state(state.fault_memory))
             slices = noise_start, len(state.noises), fault_start, len(state.faults)
-            exact = BoardSensors(IMU in has, FOOT in has, self._imu_heights_m[board], *slices)
+            exact = BoardSensors(
+                IMU in has, FOOT in has, ROLL in has, self._imu_heights_m[board], *slices
+            )
             state.boards.append(exact if instruments is None else instruments.export_state(exact))
         return state
 

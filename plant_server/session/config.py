@@ -125,7 +125,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         adjacency=scenario.adjacency,
         spare_links=scenario.spare_links,
         cadence=cadence,
-        sensors=tuple(board.sensor_names for board in boards),
+        sensors=tuple(map(scenario.sensor_names, range(len(boards)))),
         sensor_specs=tuple(board.sensors for board in boards),
         clock_specs=tuple(_clock(board.clock, cadence) for board in boards),
         motor_specs=tuple(board.actuator for board in boards),

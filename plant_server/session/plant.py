@@ -77,6 +77,7 @@ from protocol.robot.failsafe import FailsafeSettings
 from protocol.robot.hardware import Segment
 from protocol.robot.link_stack import LinkStack
 from protocol.robot.modules import PLACEHOLDER, Attach, Module, ModuleError, ModuleRejection
+from protocol.robot.sensors import ROLL_START
 from protocol.wire.frames import (
     FRAME_BYTES_MAX,
     Observation,
@@ -289,18 +290,19 @@ class Plant:
             self.sensors.read(self.body, board, tick),
             roster.neighbours_of(board),
         )
-        head = self.run_id, roster.incarnations[board], tick, readings
+        head = self.run_id, roster.incarnations[board], tick, readings[:ROLL_START]
+        tail = (neighbours, roll) if (roll := readings[ROLL_START:]) else (neighbours,)
         if isinstance(self.bus, UserBus) and (tick > 0 or self._broadcast):
             source = self._broadcast or self.bus
             order = encode_board_command(source.order(board, roster.command_for(board)))
-            return encode_fields(Observation, (*head, order, neighbours))
+            return encode_fields(Observation, (*head, order, *tail))
         if self.bus is None or set(delivered := self.bus.delivered_to(board)) <= {1}:
-            return encode_fields(Observation, (*head, roster.command_for(board), neighbours))
+            return encode_fields(Observation, (*head, roster.command_for(board), *tail))
         order = encode_board_command(BusOrder(delivered, b""))
-        payload = encode_fields(Observation, (*head, order, neighbours))
+        payload = encode_fields(Observation, (*head, order, *tail))
         if command := roster.command_for(board, FRAME_BYTES_MAX - len(payload)):
             order = encode_board_command(BusOrder(delivered, command))
-            return encode_fields(Observation, (*head, order, neighbours))
+            return encode_fields(Observation, (*head, order, *tail))
         return payload
 
     def decode_torque(self, board: int, payload: bytes, tick: int | None) -> TorqueFrame:

@@ -77,6 +77,7 @@ SHIFT_UNITS = {
     "gyroscope": ("°/s", "°/s²"),
     "torque": (" N m", " N m/s"),
     "imu": ("°", "°/s"),
+    "roll": ("°", "°/s"),
     "foot": (" m", " m/s"),
 }
 """The units in which each sensor's offset and drift are shown."""

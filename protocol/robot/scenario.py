@@ -45,9 +45,11 @@ from protocol.robot.events import (
 )
 from protocol.robot.failsafe import BASIC, FailsafeSettings
 from protocol.robot.hardware import BOARDS_MAX
+from protocol.robot.leg_rules import FIRST_LEG_RULES, LegRules
 from protocol.robot.network import Link, Network, network_of, with_links
 from protocol.robot.network_conflicts import placement_conflicts
 from protocol.robot.quorum import quorum_conflicts, rounds_min
+from protocol.robot.sensors import SensorName, sensors_of
 from protocol.robot.settings import (
     FRICTION_MAX,
     FRICTION_MIN,
@@ -168,6 +170,8 @@ class Scenario(
     """The 3D body of a robot with two legs; None for a planar one."""
     spare_links: Annotated[tuple[Link, ...], ADDED] = ()
     """Cables in addition to the body's links, as sorted pairs of board indices."""
+    leg_rules: Annotated[LegRules, ADDED] = FIRST_LEG_RULES
+    """The version of the rules for two legs. It is not part of the digest."""
 
     def __post_init__(self) -> None:
         """Raise ValueError for the first conflict between values."""
@@ -232,6 +236,17 @@ class Scenario(
     def has_two_legs(self) -> bool:
         """Whether the robot has two legs in 3D, and not the planar body."""
         return self.body is not None
+
+    @property
+    def measures_roll(self) -> bool:
+        """Whether the hips' IMUs also measure the trunk's roll."""
+        return self.has_two_legs and self.leg_rules != FIRST_LEG_RULES
+
+    def sensor_names(self, board: int) -> tuple[SensorName, ...]:
+        """Return the names of a board's sensors, including the roll axis of a hip's IMU."""
+        own = self.boards[board]
+        roll = self.measures_roll and any(board == leg[-1] for leg in LEGS)
+        return sensors_of(own.sensors, imu=own.imu, force_plate=own.force_plate, roll=roll)
 
     @cached_property
     def has_step_boards(self) -> bool:
@@ -302,9 +317,10 @@ def canonical(scenario: Scenario) -> bytes:
 
 
 def digest_input(scenario: Scenario) -> bytes:
-    """Return the input of the digest: the canonical JSON without the `rig` table."""
+    """Return the input of the digest: the canonical JSON without `rig` and `leg_rules`."""
     tables = to_tables(scenario)
     del tables["rig"]
+    tables.pop("leg_rules", None)
     return canonical_json(tables)
 
 

@@ -11,7 +11,7 @@ from msgspec.structs import astuple
 
 from protocol.robot.events import ProtectedSensorFault, SensorFault, StackedSensorFault
 from protocol.robot.fault_stack import FaultStack, end_tick
-from protocol.robot.sensors import ALL, OK, SensorName
+from protocol.robot.sensors import ALL, OK, ROLL, SensorName
 
 T = TypeVar("T")
 
@@ -42,4 +42,6 @@ class SensorStack(FaultStack[SensorName, T]):
                 self.add(name, content(), end_tick(tick, command.ticks), protected=protected)
 
     def _targets(self, command: SensorFault) -> Sequence[SensorName]:
+        if command.sensor == "imu" and ROLL in self._sensors:
+            return "imu", ROLL
         return self._sensors if command.sensor == ALL else (command.sensor,)

@@ -1,7 +1,8 @@
 """A board's sensors: their readings, specification and faults.
 
 `Readings` is the part of an observation that holds one tick's sensor values. Each field is
-annotated with its meaning, unit, sensor, full scale and noise.
+annotated with its meaning, unit, sensor, full scale and noise. The hips of two legs also have
+`RollReadings`.
 
 Plant and board use the same `SensorSpec`. The plant generates readings from it. The board uses it
 to allow for quantisation steps and to avoid mistaking noise for motion.
@@ -16,7 +17,9 @@ from msgspec import Meta, field
 
 from protocol.robot.hardware import NotNegative, Spec
 
-SensorName = Literal["encoder", "gyroscope", "torque", "imu", "foot"]
+SensorName = Literal["encoder", "gyroscope", "torque", "imu", "foot", "roll"]
+ROLL: Final = "roll"
+"""The roll axis of an IMU. It can fail alone, and it shares every fault of its IMU."""
 ALL: Final = "all"
 Faultable = Literal[SensorName, "all"]
 """The target of a fault: one sensor, or all sensors of a board."""
@@ -40,6 +43,7 @@ SHIFTED_READINGS: dict[SensorName, str] = {
     "torque": "joint_torque_nm",
     "imu": "imu_rad",
     "foot": "foot_cop_m",
+    "roll": "imu_roll_rad",
 }
 
 
@@ -49,7 +53,7 @@ class Noise(NamedTuple):
     density: str
     """The `SensorSpec` field that holds the noise density, in the reading's unit per √Hz."""
     purpose: int
-    """The purpose number of its draws (`protocol.robot.random_hash`); 12 to 15 are unused."""
+    """The purpose number of its draws (`protocol.robot.random_hash`); 14 and 15 are unused."""
 
 
 class Reading(NamedTuple):
@@ -62,10 +66,7 @@ class Reading(NamedTuple):
 
 
 class Readings(NamedTuple):
-    """A board's sensor values at the start of a tick; 0 for sensors that it lacks.
-
-    Append new fields at the end, because garbage values are drawn by field index.
-    """
+    """A board's sensor values at the start of a tick; 0 for sensors that it lacks."""
 
     joint_rad: Annotated[
         float,
@@ -141,7 +142,29 @@ class Readings(NamedTuple):
     ]
 
 
-_METADATA = {name: hint.__metadata__ for name, hint in Readings.__annotations__.items()}
+class RollReadings(NamedTuple):
+    """The further readings of a hip's IMU on two legs."""
+
+    imu_roll_rad: Annotated[
+        float,
+        Meta(
+            description="tilt of the trunk's lateral axis from the horizontal, to the right",
+            extra={"unit": "rad"},
+        ),
+        Reading("roll", full_scale=3.2, noise=Noise("imu_noise_rad_per_sqrt_hz", 12)),
+    ]
+    imu_roll_rad_s: Annotated[
+        float,
+        Meta(description="rate of that tilt", extra={"unit": "rad/s"}),
+        Reading("roll", full_scale=35.0, noise=Noise("imu_rate_noise_rad_s_per_sqrt_hz", 13)),
+    ]
+
+
+ROLL_START = len(Readings._fields)
+READING_NAMES = (*Readings._fields, *RollReadings._fields)
+"""All readings. Append new ones at the end, because garbage values are drawn by index."""
+_HINTS = Readings.__annotations__ | RollReadings.__annotations__
+_METADATA = {name: hint.__metadata__ for name, hint in _HINTS.items()}
 MEANINGS: dict[str, str] = {name: metadata[0].description for name, metadata in _METADATA.items()}
 UNITS: dict[str, str] = {name: metadata[0].extra["unit"] for name, metadata in _METADATA.items()}
 READINGS: dict[str, Reading] = {name: metadata[1] for name, metadata in _METADATA.items()}
@@ -201,7 +224,9 @@ def noises(spec: SensorSpec) -> list[tuple[str, float, int]]:
     return noisy
 
 
-def sensors_of(spec: SensorSpec, *, imu: bool, force_plate: bool) -> tuple[SensorName, ...]:
+def sensors_of(
+    spec: SensorSpec, *, imu: bool, force_plate: bool, roll: bool = False
+) -> tuple[SensorName, ...]:
     """Return the names of the sensors of a board with this equipment."""
 
     def has(sensor: SensorName) -> bool:
@@ -214,6 +239,8 @@ def sensors_of(spec: SensorSpec, *, imu: bool, force_plate: bool) -> tuple[Senso
                 return imu
             case "foot":
                 return force_plate
+            case "roll":
+                return imu and roll
             case _:
                 assert_never(sensor)
 

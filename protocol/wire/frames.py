@@ -23,7 +23,7 @@ from zlib import crc32
 
 import msgspec
 
-from protocol.robot.sensors import Readings
+from protocol.robot.sensors import Readings, RollReadings
 from protocol.robot.states import COUNTERS, ON_WIRE, FaultCode
 from protocol.wire.compact import is_compact, pack_compact, unpack_compact
 from protocol.wire.errors import ProtocolError as ProtocolError  # noqa: PLC0414 - re-export
@@ -96,6 +96,20 @@ class Observation(NamedTuple):
     neighbours: Annotated[
         tuple[Neighbour, ...], field("roster: one entry per neighbour, by ascending index")
     ]
+    roll: Annotated[
+        tuple[float, ...],
+        field("optional, only for a hip of two legs: `imu_roll_rad` and `imu_roll_rad_s`"),
+    ] = ()
+
+    @property
+    def imu_roll_rad(self) -> float:
+        """The trunk's roll, positive to the right; 0 if the board does not measure it."""
+        return self.roll[0] if self.roll else 0.0
+
+    @property
+    def imu_roll_rad_s(self) -> float:
+        """The rate of that roll."""
+        return self.roll[1] if self.roll else 0.0
 
     # Controllers written for wire 1 read the sensors directly from the observation.
     joint_rad = property(attrgetter("readings.joint_rad"))  # type: ignore[misc]
@@ -426,6 +440,8 @@ def encode(frame: AnyFrame) -> bytes:
         return encode_link(frame, compact=False)
     if isinstance(frame, TorqueFrame):
         return encode_torque(frame.sent_fields())
+    if isinstance(frame, Observation) and not frame.roll:
+        return encode_fields(Observation, frame[:-1])
     return encode_fields(type(frame), frame)
 
 
@@ -485,6 +501,8 @@ def receive(expected: type[Frame], payload: bytes) -> tuple[Frame, ProtocolError
         return out_of_range, rejection
     if isinstance(frame, TorqueFrame) and frame.state not in _STATES_ON_WIRE:
         return frame, ProtocolError(Reason.RANGE, f"TorqueFrame: state {frame.state} is never sent")
+    if isinstance(frame, Observation) and len(frame.roll) not in (0, len(RollReadings._fields)):
+        raise ProtocolError(Reason.MALFORMED, f"Observation: {len(frame.roll)} roll readings")
     return frame, None
 
 

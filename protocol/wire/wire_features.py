@@ -18,7 +18,7 @@ class WireFeature(NamedTuple):
     """One bit of `EnrolmentRequest.features`."""
 
     bit: int
-    name: Feature
+    name: str
     setting: str
     """The part of a scenario that requires it."""
 
@@ -28,7 +28,8 @@ BUS = WireFeature(2, Feature.BUS, "[bus]")
 QUORUM = WireFeature(4, Feature.QUORUM, "election.protocol")
 CUSTOM_RULE = WireFeature(8, Feature.CUSTOM_RULE, "election.protocol")
 SPARE_LINKS = WireFeature(64, Feature.SPARE_LINKS, "network.spare_links")
-WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE, SPARE_LINKS)
+ROLL = WireFeature(128, "roll", "body.legs")
+WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE, SPARE_LINKS, ROLL)
 FAIL_OPERATIONAL_BIT = 16
 """Optional: the board implements `failsafe.mode = "fail-operational"`."""
 REVISED_RULES_BIT = 32
@@ -49,6 +50,7 @@ def required_features(scenario: Scenario) -> int:
         QUORUM: election.has_quorum,
         CUSTOM_RULE: election.enabled and new_rule,
         SPARE_LINKS: bool(scenario.spare_links),
+        ROLL: scenario.measures_roll,
     }
     return reduce(or_, (feature.bit for feature, is_used in used.items() if is_used), 0)
 

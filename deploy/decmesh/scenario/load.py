@@ -74,6 +74,7 @@ from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
 from protocol.robot.biped import Biped
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
+from protocol.robot.leg_rules import CURRENT_LEG_RULES, FIRST_LEG_RULES
 from protocol.robot.network import Network, network_of, with_links
 from protocol.robot.quorum import default_rounds, rounds_min
 from protocol.robot.scenario import (
@@ -159,7 +160,7 @@ def event_context_of(scenario: Scenario) -> EventContext:
         joints=scenario.joints,
         adjacency=scenario.adjacency,
         segments=scenario.link_names,
-        sensors=[board.sensor_names for board in scenario.boards],
+        sensors=[*map(scenario.sensor_names, range(len(scenario.boards)))],
         links=[board.link for board in scenario.boards],
         tick_ms=tick_ms,
         ticks=scenario.run.ticks,
@@ -319,6 +320,7 @@ def _resolve(
         bus=resolve_bus(table.bus),
         failsafe=table.failsafe.resolved(),
         body=body,
+        leg_rules=FIRST_LEG_RULES if body is None else CURRENT_LEG_RULES,
         spare_links=network.spare_links,
     )
 

@@ -42,6 +42,8 @@ def journal_key(scenario: Scenario, **inputs: object) -> str:
         inputs["mujoco"] = version("mujoco")
     if scenario.failsafe.operational and scenario.failsafe.rules != FIRST_RULES:
         inputs["failsafe_rules"] = scenario.failsafe.rules
+    if scenario.measures_roll:
+        inputs["leg_rules"] = scenario.leg_rules
     inputs["firmware"] = built_in_firmware_hashes(scenario) or None
     given = {name: value for name, value in sorted(inputs.items()) if value is not None}
     if not given:

@@ -80,6 +80,14 @@ bool biped_body_step(simulated_body_t *public, int64_t tick, const double *torqu
 imu_truth_t biped_body_imu(simulated_body_t *public, int segment, double Py_UNUSED(at_m)) {
   const biped_body_t *body = (const biped_body_t *)public;
   const imu_readings_t *imu = (const imu_readings_t *)&body->readings[body->imus[segment]];
-  return (imu_truth_t){atan2(-imu->forward_axis.z, imu->up_axis.z), imu->gyro.y,
-                       imu->accelerometer.x, imu->accelerometer.z};
+  vector_t forward = imu->forward_axis, up = imu->up_axis;
+  double sine = up.x * forward.y - up.y * forward.x;
+  double cosine = sqrt(forward.z * forward.z + up.z * up.z);
+  double sine_per_s = imu->gyro.x * up.z - imu->gyro.z * forward.z;
+  return (imu_truth_t){.rad = atan2(-forward.z, up.z),
+                       .rad_s = imu->gyro.y,
+                       .across_m_s2 = imu->accelerometer.x,
+                       .along_m_s2 = imu->accelerometer.z,
+                       .roll_rad = atan2(sine, cosine),
+                       .roll_rad_s = cosine != 0.0 ? sine_per_s / cosine : 0.0};
 }

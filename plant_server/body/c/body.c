@@ -215,5 +215,5 @@ imu_truth_t body_imu(simulated_body_t *public, int segment, double at_m) {
   pair_t orientation = linkage_orientation(chain, q, v, segment);
   if (chain->error)
     force = (pair_t){NAN, NAN};
-  return (imu_truth_t){orientation.x, orientation.y, canonical(force.x), canonical(force.y)};
+  return (imu_truth_t){orientation.x, orientation.y, canonical(force.x), canonical(force.y), 0, 0};
 }

@@ -176,8 +176,12 @@ imu_truth_t free_body_imu(simulated_body_t *public, int segment, double at_m) {
   pair_t force = linkage_specific_force(chain, q, v, a, body->ankle->m_s2.x, segment, at_m);
   pair_t orientation = linkage_orientation(chain, q, v, segment);
   sincos_t axis = arithmetic_sincos(chain->portable, orientation.x);
-  return (imu_truth_t){orientation.x, orientation.y, force.x - up_m_s2 * axis.sine,
-                       force.y + up_m_s2 * axis.cosine};
+  return (imu_truth_t){orientation.x,
+                       orientation.y,
+                       force.x - up_m_s2 * axis.sine,
+                       force.y + up_m_s2 * axis.cosine,
+                       0,
+                       0};
 }
 
 double free_body_passive_nm(const simulated_body_t *public, int joint) {

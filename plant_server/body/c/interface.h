@@ -54,6 +54,7 @@ typedef struct { /* `ImpactRow` */
 
 typedef struct {
   double rad, rad_s, across_m_s2, along_m_s2;
+  double roll_rad, roll_rad_s; /* 0 for a planar body. */
 } imu_truth_t;
 
 /* Callers only read the fields. The arrays have one entry per joint and never move. */

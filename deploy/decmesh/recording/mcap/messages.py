@@ -23,7 +23,7 @@ from protocol.robot.scenario import Scenario, canonical
 from protocol.robot.states import COUNTERS
 from protocol.wire.compact import is_compact
 from protocol.wire.fields import fields
-from protocol.wire.frames import LinkFrame, LinkUse, Neighbour, receive
+from protocol.wire.frames import LinkFrame, LinkUse, Neighbour, Observation, receive
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import encode_trace
 from protocol.wire.user_frames import UserFrame
@@ -125,11 +125,13 @@ def event_message(tick: int, event: Event, scenario: Scenario) -> Any:
 
 
 def observation_messages(payloads: Iterable[bytes]) -> list[Any]:
-    """Return the messages of one or more valid observation frames."""
-    *head, readings, commands, rosters = zip(*unchecked_fields(payloads), strict=True)
+    """Return the messages of one or more valid observation frames of one board."""
+    fields = [*zip(*unchecked_fields(payloads), strict=True)]
+    rolls = fields.pop() if len(fields) == len(Observation._fields) else ()
+    *head, readings, commands, rosters = fields
     neighbours = [[*starmap(_Neighbour, roster)] for roster in rosters]
     columns = *head, *zip(*readings, strict=True), map(bytes.hex, commands), neighbours
-    return [*map(channels.OBSERVATION.message, *columns)]
+    return [*map(channels.OBSERVATION.message, *columns, *zip(*rolls, strict=True))]
 
 
 def link_messages(frames: LinkColumns) -> list[Any]:

@@ -31,6 +31,7 @@ _SHIFTS: dict[SensorName, tuple[Amount, Amount]] = {
     "gyroscope": (Amount("offset_deg_s", 5.0), Amount("drift_deg_s2", 1.0)),
     "torque": (Amount("offset_nm", 5.0), Amount("drift_nm_s", 1.0)),
     "imu": _ANGLE,
+    "roll": _ANGLE,
     "foot": (Amount("offset_m", 0.02), Amount("drift_m_s", 0.01)),
 }
 """The parameters of each sensor's offset and drift."""

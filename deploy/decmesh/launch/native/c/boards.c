@@ -12,7 +12,7 @@ static void observe(loop_t *loop, int index) {
   board_t *board = loop->boards[index];
   seen_t *now = &board->now;
   now->about.tick = loop->progress->tick;
-  now->readings = sensors_read(&loop->sensors, loop->body, index, now->about.tick);
+  now->readings = sensors_read(&loop->sensors, loop->body, index, now->about.tick, &now->roll);
   now->command_size = 0;
   for (uint32_t i = 0; i < now->neighbour_count; i++) {
     int64_t other = loop->cables[index][i].neighbour;

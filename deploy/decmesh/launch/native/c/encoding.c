@@ -49,7 +49,7 @@ FLATTEN void encode_observation(const board_t *board, frame_t *frame) {
   write_array(&to, 3);
   write_int(&to, WIRE_VERSION);
   write_int(&to, OBSERVATION_KIND);
-  write_array(&to, OBSERVATION_FIELDS);
+  write_array(&to, OBSERVATION_FIELDS + now->roll.present);
   write_int(&to, now->about.run_id);
   write_int(&to, now->about.incarnation);
   write_int(&to, now->about.tick);
@@ -63,6 +63,11 @@ FLATTEN void encode_observation(const board_t *board, frame_t *frame) {
     write_int(&to, now->neighbours[i].incarnation);
     write_int(&to, now->neighbours[i].completed_tick);
     write_int(&to, now->neighbours[i].waits);
+  }
+  if (now->roll.present) {
+    write_array(&to, ROLL_READINGS);
+    write_float(&to, now->roll.rad);
+    write_float(&to, now->roll.rad_s);
   }
   frame->size = write_crc32(&to);
 }

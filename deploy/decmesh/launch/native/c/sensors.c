@@ -3,16 +3,20 @@
 #include "quantise.h"
 
 typedef union {
-  readings_t named;
-  double at[READINGS_NUMBERS];
+  struct {
+    readings_t named;
+    double roll_rad, roll_rad_s;
+  };
+  double at[READINGS_NUMBERS + ROLL_READINGS];
 } indexed_readings_t;
 
-static readings_t truth(const board_sensors_t *own, simulated_body_t *body, int board) {
+static indexed_readings_t truth(const board_sensors_t *own, simulated_body_t *body, int board) {
   readings_t readings = {.joint_rad = body->angles_rad[board],
                          .joint_rad_s = body->rates_rad_s[board],
                          .joint_torque_nm = body->torques_nm[board] - body->rotors_nm[board]};
+  imu_truth_t imu = {0};
   if (own->has_imu) {
-    imu_truth_t imu = body->imu(body, board, own->imu_height_m);
+    imu = body->imu(body, board, own->imu_height_m);
     readings.imu_rad = imu.rad;
     readings.imu_rad_s = imu.rad_s;
     readings.imu_across_m_s2 = imu.across_m_s2;
@@ -23,7 +27,7 @@ static readings_t truth(const board_sensors_t *own, simulated_body_t *body, int 
     readings.foot_force_n = plate.force_n;
     readings.foot_cop_m = plate.cop_m;
   }
-  return readings;
+  return (indexed_readings_t){{readings, imu.roll_rad, imu.roll_rad_s}};
 }
 
 /* `Clock.age_ticks` */
@@ -36,7 +40,8 @@ static double age_ticks(const board_sensors_t *own, random_stream_t random) {
 }
 
 /* Apply clock error, quantisation and bias. */
-static void measure(const board_sensors_t *own, double age_s, readings_t *readings) {
+static void measure(const board_sensors_t *own, double age_s, indexed_readings_t *all) {
+  readings_t *readings = &all->named;
   double joint_rad = readings->joint_rad - age_s * readings->joint_rad_s + own->encoder_offset_rad;
   if (own->encoder_step_rad != 0.0 && isfinite(joint_rad))
     joint_rad = quantise(joint_rad, own->encoder_step_rad);
@@ -45,6 +50,10 @@ static void measure(const board_sensors_t *own, double age_s, readings_t *readin
     readings->imu_rad = readings->imu_rad - age_s * readings->imu_rad_s + own->imu_bias_rad;
     readings->imu_rad_s += own->imu_rate_bias_rad_s;
     readings->imu_across_m_s2 += own->imu_force_bias_m_s2;
+  }
+  if (own->has_roll) {
+    all->roll_rad = all->roll_rad - age_s * all->roll_rad_s + own->imu_bias_rad;
+    all->roll_rad_s += own->imu_rate_bias_rad_s;
   }
 }
 
@@ -66,12 +75,13 @@ static double differentiate(const sensors_t *sensors, board_sensors_t *own, int6
   return own->rate_rad_s;
 }
 
-readings_t sensors_read(sensors_t *sensors, simulated_body_t *body, int board, int64_t tick) {
+readings_t sensors_read(sensors_t *sensors, simulated_body_t *body, int board, int64_t tick,
+                        roll_reading_t *roll) {
   board_sensors_t *own = &sensors->boards[board];
   random_stream_t random = {sensors->seed, board, tick};
-  indexed_readings_t readings = {truth(own, body, board)};
+  indexed_readings_t readings = truth(own, body, board);
   if (own->modelled)
-    measure(own, age_ticks(own, random) * sensors->tick_s, &readings.named);
+    measure(own, age_ticks(own, random) * sensors->tick_s, &readings);
   for (int64_t i = own->noise_start; i < own->noise_stop; i++) {
     const reading_noise_t *noise = &sensors->noises[i];
     double normal = random_normal(random, noise->purpose, sensors->portable);
@@ -87,5 +97,8 @@ readings_t sensors_read(sensors_t *sensors, simulated_body_t *body, int board, i
   }
   if (own->differentiates)
     readings.named.joint_rad_s = differentiate(sensors, own, tick, readings.named.joint_rad);
+  if (roll != NULL)
+    *roll = own->has_roll ? (roll_reading_t){true, readings.roll_rad, readings.roll_rad_s}
+                          : (roll_reading_t){0};
   return readings.named;
 }

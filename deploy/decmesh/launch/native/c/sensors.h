@@ -1,12 +1,12 @@
 /* Sensor models: plant_server/hardware/sensors.py. */
 #pragma once
 
-#include "module_agent/c/wire_tables.h"
+#include "module_agent/c/frames.h"
 #include "plant_server/body/c/interface.h"
 #include "sensor_faults.h"
 
 typedef struct { /* `BoardSensors` */
-  int64_t has_imu, has_foot;
+  int64_t has_imu, has_foot, has_roll;
   double imu_height_m;
   int64_t noise_start, noise_stop, fault_start, fault_stop;
   int64_t modelled;
@@ -34,4 +34,6 @@ typedef struct {
   double *fault_memory;
 } sensors_t;
 
-readings_t sensors_read(sensors_t *sensors, simulated_body_t *body, int board, int64_t tick);
+/* `roll`, unless NULL, receives the roll readings. */
+readings_t sensors_read(sensors_t *sensors, simulated_body_t *body, int board, int64_t tick,
+                        roll_reading_t *roll);

@@ -19,7 +19,7 @@ static void copy_sensors(loop_t *loop, bool restore) {
 
 static void read_sensors(loop_t *loop, int board) {
   decmesh_readings *readings = &loop->steps->stations[board].request.inputs.readings;
-  readings_t measured = sensors_read(&loop->sensors, loop->body, board, loop->progress->tick);
+  readings_t measured = sensors_read(&loop->sensors, loop->body, board, loop->progress->tick, NULL);
   double wide[READINGS_NUMBERS];
   float narrow[READINGS_NUMBERS];
   _Static_assert(sizeof narrow == sizeof *readings - offsetof(decmesh_readings, joint_rad),
