@@ -45,12 +45,14 @@ from decmesh.scenario.sockets import socket_conflicts, with_sockets
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.user_code.step_firmware import source_conflicts
 from protocol.process.certificates import certificate_name_conflicts
-from protocol.robot.biped import ANKLES, CHAIN_JOINTS, with_ankle_link
+from protocol.robot.biped import ANKLES, CHAIN_JOINTS, LEGS, with_ankle_link
 from protocol.robot.body_changes import BodyCommand, LoadError, apply_body_command
 from protocol.robot.events import Command
 from protocol.robot.hardware import Segment
+from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.network import Link, Network, network_of, with_links
 from protocol.robot.network_conflicts import placement_conflicts
+from protocol.robot.sensors import ROLL
 from protocol.robot.structure import Structure
 from protocol.wire.access import PLANT
 
@@ -103,7 +105,10 @@ def find_conflicts(
         context = event_context(run, with_all_sockets, folders, reach=reach, sockets=sockets)
         if two_legs:
             failsafe = _if_valid(FailsafeTable, tree.get("failsafe", {}))
-            context = with_two_legs(context, failsafe or FailsafeTable(mode="fail-operational"))
+            roll = tree["body"].get("rules") != FIRST_LEG_RULES
+            context = with_two_legs(
+                context, failsafe or FailsafeTable(mode="fail-operational"), roll=roll
+            )
         context = context._replace(adjacency=with_links(context.adjacency, spare_links))
         yield from _event_conflicts(tree, context)
     yield from _posture_conflicts(valid_boards, run or RunTable())
@@ -349,11 +354,18 @@ def event_context(
     )
 
 
-def with_two_legs(context: EventContext, failsafe: FailsafeTable) -> EventContext:
+def with_two_legs(
+    context: EventContext, failsafe: FailsafeTable, *, roll: bool = True
+) -> EventContext:
     """Return the context of a robot whose boards are the result of `split_legs`."""
     has_link = failsafe.resolved().operational
     adjacency = with_ankle_link(context.adjacency) if has_link else context.adjacency
-    return context._replace(adjacency=adjacency, two_legs=True)
+    hips = [leg[-1] for leg in LEGS]
+    sensors = [
+        (*names, ROLL) if roll and board in hips and "imu" in names else names
+        for board, names in enumerate(context.sensors)
+    ]
+    return context._replace(adjacency=adjacency, sensors=sensors, two_legs=True)
 
 
 def _joint_conflicts(entries: list[Any]) -> Iterator[str]:

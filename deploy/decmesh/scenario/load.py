@@ -74,7 +74,7 @@ from plant_server.session.step_check import check_steps, with_enough_steps
 from protocol.process import scenario_loader
 from protocol.robot.biped import Biped
 from protocol.robot.hardware import BOARDS_MAX, EstimatorSpec, FootSpec, UnattendedJoint
-from protocol.robot.leg_rules import CURRENT_LEG_RULES, FIRST_LEG_RULES
+from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.network import Network, network_of, with_links
 from protocol.robot.quorum import default_rounds, rounds_min
 from protocol.robot.scenario import (
@@ -320,7 +320,7 @@ def _resolve(
         bus=resolve_bus(table.bus),
         failsafe=table.failsafe.resolved(),
         body=body,
-        leg_rules=FIRST_LEG_RULES if body is None else CURRENT_LEG_RULES,
+        leg_rules=FIRST_LEG_RULES if body is None else table.body.rules,
         spare_links=network.spare_links,
     )
 

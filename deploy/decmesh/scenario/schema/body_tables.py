@@ -12,6 +12,7 @@ from protocol.robot.biped import (
     SIDEWAYS_KD_S,
     SPEED_MAX_M_S,
 )
+from protocol.robot.leg_rules import CURRENT_LEG_RULES, LegRules
 
 Size = Annotated[float, Field(ge=1e-4, le=100)]
 Coordinate = Annotated[float, Field(ge=-100, le=100)]
@@ -79,6 +80,8 @@ class BodyTable(StrictTable):
     [sideways balance](two-legs.md#sideways-balance) off."""
     sideways_kd_s: Annotated[float, Field(ge=0, le=SIDEWAYS_GAIN_MAX)] = SIDEWAYS_KD_S
     """Damping of the roll by bent knees, as a multiple of the body's m g h."""
+    rules: LegRules = CURRENT_LEG_RULES
+    """Version of the rules for two legs. 1 repeats release 0.4.0, which measures no roll."""
     trunk: PartTable | None = None
     """The rigid upper body. Default: derived from the boards, as are the hinges."""
     left: Hinges = []
