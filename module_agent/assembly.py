@@ -17,6 +17,7 @@ from module_agent.firmware.config import BoardConfig, Source
 from module_agent.firmware.control.compensation import estimated_support, with_compensation
 from module_agent.firmware.control.servo import Servo, plain_servo
 from module_agent.firmware.control.servo_variants import with_variants
+from module_agent.firmware.control.sideways_balance import SidewaysBalance
 from module_agent.firmware.controller import Controller, ElectionRule
 from module_agent.firmware.election.epochs import Election
 from module_agent.firmware.election.lease import LeasedElection
@@ -204,6 +205,7 @@ def _build_parts(
         if isinstance(view, ReconstructingView)
         else None,
         relay=relay,
+        sideways=None if config.sideways is None else SidewaysBalance(config),
     )
 
 

@@ -48,6 +48,8 @@ CAPACITIES = {
 """Capacity of each array that does not have one entry per neighbour."""
 SPARE_LINK_NAMES = (Feature.SPARE_LINKS, "spare_neighbours", "detours", "body_heard_tick", "copies")
 """The feature, keys and fields that a build without `SPARE_LINKS` omits."""
+SIDEWAYS_PREFIXES = ("sideways", "roll_")
+"""The start of the names that a build without `SIDEWAYS_BALANCE` omits."""
 MESSAGES = (Observation, Readings, Neighbour, LinkFrame, TorqueFrame, LinkUse, StallReport, End)
 ONES = 0xFFFFFFFF
 PREAMBLE = """\
@@ -105,6 +107,8 @@ def _enums() -> Iterator[str]:
 
 def _line(name: str, text: str) -> str:
     """Indent the declaration of a name, and make it conditional if only some builds have it."""
+    if name.startswith(SIDEWAYS_PREFIXES):
+        return f"#if SIDEWAYS_BALANCE\n    {text}\n#endif"
     return f"#if SPARE_LINKS\n    {text}\n#endif" if name in SPARE_LINK_NAMES else f"    {text}"
 
 

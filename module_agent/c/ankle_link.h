@@ -10,6 +10,7 @@
 #define PAUSE_REQUEST 1.0 /* `mass_kg` of an upward frame */
 #define TRIM_PER_S 0.1
 #define TRIM_RAD_MAX 0.02
+#define HOLD_DOWN_TIMEOUTS 25
 
 typedef struct {
   double tick_s;
@@ -19,6 +20,10 @@ typedef struct {
   double followed_nm; /* the last torque of a healthy leg */
   double share;       /* of the other ankle's torque in this one's */
   double trim_rad;
+#if SIDEWAYS_BALANCE
+  int64_t hold_down_ticks, degraded_tick;
+  bool flaps; /* The leg has degraded again soon after a recovery, so it goes on following. */
+#endif
 } ankle_link_t;
 
 /* Consume a frame of the other ankle, unless a newer one has overtaken it. */
@@ -57,7 +62,16 @@ static inline void ankle_stop(ankle_link_t *link) {
 static inline void ankle_trim(ankle_link_t *link, int64_t tick, sample_t *sample,
                               double previous_nm, bool healthy) {
   bool recent = link->report_tick > 0 && tick - link->report_tick <= link->timeout_ticks;
-  bool usable = recent && link->other_healthy, unequal = recent && link->other_healthy != healthy;
+  bool usable = recent && link->other_healthy;
+#if SIDEWAYS_BALANCE
+  int64_t elapsed_ticks = tick - link->degraded_tick;
+  bool relapses = !healthy && elapsed_ticks > 1;
+  link->flaps = (link->flaps || relapses) && elapsed_ticks <= link->hold_down_ticks;
+  if (!healthy)
+    link->degraded_tick = tick;
+  healthy &= !(link->flaps && link->follows && usable);
+#endif
+  bool unequal = recent && link->other_healthy != healthy;
   link->unequal_ticks = unequal ? link->unequal_ticks + (link->unequal_ticks < PAUSE_TICKS) : 0;
   link->healthy = healthy;
   link->follows = usable && !healthy;

@@ -19,6 +19,9 @@ void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64
     for (int i = 0; i < file->neighbours.count; i++) link_begin(&board->links[i], file, i, run_id);
     view_begin(&board->view, file);
     sensing_begin(&board->sensing, file);
+#if SIDEWAYS_BALANCE
+    sideways_begin(&board->sideways, file, &board->sensing);
+#endif
     election_begin(&board->election, file);
     estimators_begin(&board->estimators, file);
     servo_begin(&board->servo, file);
@@ -97,6 +100,9 @@ static void hear(board_t *board, int64_t slot) {
         for (int j = 0; j < count; j++) {
             bool has_vote = board->view.positions[i] != OTHER_ANKLE;
             receive_body_and_copies(board, i, arrived[j]);
+#if SIDEWAYS_BALANCE
+            sideways_receive(&board->sideways, slot, i, arrived[j]);
+#endif
             if (!has_vote) continue;
             if (has_custom_election(board)) {
                 board->custom->arrivals[board->custom->arrival_count++] = (arrival_t){i, arrived[j]};
@@ -189,6 +195,9 @@ void board_play(board_t *board, int64_t slot) {
     ground_advance(&board->failsafe.ground, slot);
     bool safe = sensing_read(&board->sensing, seen_slot, &now->readings);
     if (safe) view_sense(&board->view, seen_slot, &board->sensing.selected, board->estimators.tilt);
+#if SIDEWAYS_BALANCE
+    sideways_advance(&board->sideways, slot, now, board->sensing.imu_plausible);
+#endif
     hear(board, slot);
 
     if (take_sample(board, slot, safe, &sample)) {
@@ -203,6 +212,9 @@ void board_play(board_t *board, int64_t slot) {
         }
         if (board->failsafe.paused && board->file->period_ticks != 0) election->enabled = false;
         if (!has_failed(board)) torque = drive(board, slot, controlled, &sample);
+#if SIDEWAYS_BALANCE
+        if (!has_failed(board)) torque = sideways_torque_nm(&board->sideways, torque, sample.joint.rad);
+#endif
     } else if (board->state == SAFE || has_failed(board)) {
         elect(board, slot, 0.0);
         election->enabled = false;

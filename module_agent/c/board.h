@@ -12,6 +12,7 @@
 #include "estimators.h"
 #include "failsafe.h"
 #include "sensing.h"
+#include "sideways_balance.h"
 
 #define BOARD_CAPSULE "module_agent.firmware.board_t" /* names a `board_t *` in Python */
 
@@ -54,6 +55,9 @@ typedef struct {
     election_t election;
     estimators_t estimators;
     failsafe_t failsafe;
+#if SIDEWAYS_BALANCE
+    sideways_t sideways;
+#endif
     view_t view;
     link_t links[LINKS_MAX];
     int64_t refused[REASONS], state_ticks[STATES];

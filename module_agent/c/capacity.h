@@ -53,6 +53,9 @@
 #define SPARE_LINKS (!BOARD_ON_CHIP && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__)
 #endif
 
+/* The feature `sideways-balance`, whose frame fields follow those of spare links. */
+#define SIDEWAYS_BALANCE SPARE_LINKS
+
 /* 1: support only `run.arithmetic = "portable"`, so that libm's trigonometry is not linked. */
 #ifndef PORTABLE_ONLY
 #define PORTABLE_ONLY BOARD_ON_CHIP

@@ -4,7 +4,9 @@
 #include <math.h>
 #include <string.h>
 
-#define MARK 0x60
+#define MARK 0x40
+#define WITHOUT_ROLL 0x20
+#define ROLL_BYTES 5
 #define HEADER_BYTES 13
 #define COMPACT_BYTES_MAX 64
 #define AGE_NONE 255
@@ -24,14 +26,14 @@ static const int BODY_COUNTS[] = {0, 2, 7, 13};
 #define BODY_OFFSET(i) (offsetof(link_frame_t, lower_link_rad) + (size_t)(i) * sizeof(double))
 _Static_assert(BODY_OFFSET(12) == offsetof(link_frame_t, moment_nm), "13 body values");
 
-static size_t size_of(int election, int body) {
+static size_t size_of(int election, int body, bool roll) {
   int part = election == NO_ELECTION ? 0 : election == SILENT ? 4 : 9 + 4 * (election - VOTE);
-  return (size_t)(HEADER_BYTES + part + 2 * BODY_COUNTS[body]);
+  return (size_t)(HEADER_BYTES + part + 2 * BODY_COUNTS[body] + roll * ROLL_BYTES);
 }
 
 /* A full payload leaves no room for the forces. */
-static int fitting(int election, int body) {
-  return size_of(election, body) + CRC_BYTES <= COMPACT_BYTES_MAX ? body : MASS;
+static int fitting(int election, int body, bool roll) {
+  return size_of(election, body, roll) + CRC_BYTES <= COMPACT_BYTES_MAX ? body : MASS;
 }
 
 /* Rounds once, in integers: a conversion through float would round twice. */
@@ -104,10 +106,14 @@ void write_compact(frame_t *frame, const link_frame_t *link) {
   if (link->epoch < 0)
     election = NO_ELECTION;
   uint32_t sample_age = age(link->tick, link->sample_tick);
+  bool roll = false;
+#if SIDEWAYS_BALANCE
+  roll = age(link->tick, link->roll_tick) != AGE_NONE;
+#endif
   int body = link->felt ? FORCES : link->mass_kg != 0.0 ? MASS : ORIENTATION;
-  body = sample_age == AGE_NONE ? NO_SAMPLE : fitting(election, body);
+  body = sample_age == AGE_NONE ? NO_SAMPLE : fitting(election, body, roll);
   frame->size = 0;
-  put(frame, (uint32_t)(MARK | election << 2 | body), 1);
+  put(frame, (uint32_t)(MARK | (roll ? 0 : WITHOUT_ROLL) | election << 2 | body), 1);
   put(frame, (uint32_t)link->run_id, 4);
   put(frame, saturated(link->incarnation, 0xFFFF), 2);
   put(frame, (uint32_t)link->tick, 4);
@@ -128,6 +134,13 @@ void write_compact(frame_t *frame, const link_frame_t *link) {
     memcpy(&value, (const char *)link + BODY_OFFSET(i), sizeof value);
     put(frame, to_half(value), 2);
   }
+#if SIDEWAYS_BALANCE
+  if (roll) {
+    put(frame, age(link->tick, link->roll_tick), 1);
+    put(frame, to_half(link->roll_rad), 2);
+    put(frame, to_half(link->roll_rad_s), 2);
+  }
+#endif
   put(frame, crc32_of(frame->bytes, frame->size), CRC_BYTES);
 }
 
@@ -145,11 +158,13 @@ static int64_t tick_before(int64_t now, uint32_t age_ticks) {
 
 refusal_t read_compact(const uint8_t *payload, size_t size, link_frame_t *link, bool *wrong) {
   int election = payload[0] >> 2 & 7, body = payload[0] & 3;
-  bool valid = election <= VOTE + PAYLOAD_MAX && body == fitting(election, body);
-  if (!valid || size != size_of(election, body))
+  bool roll = SIDEWAYS_BALANCE && !(payload[0] & WITHOUT_ROLL);
+  bool valid = election <= VOTE + PAYLOAD_MAX && body == fitting(election, body, roll);
+  if (!valid || size != size_of(election, body, roll))
     return REFUSED_MALFORMED;
   const uint8_t *at = payload + 1;
   *link = (link_frame_t){.epoch = NO_EPOCH, .felt = body == FORCES, .silent = election == SILENT};
+  clear_copies_and_roll(link);
   link->run_id = take(&at, 4);
   link->incarnation = take(&at, 2);
   link->tick = (int64_t)(take(&at, 4) ^ 0x80000000u) + INT32_MIN;
@@ -177,6 +192,14 @@ refusal_t read_compact(const uint8_t *payload, size_t size, link_frame_t *link, 
     memcpy((char *)link + BODY_OFFSET(i), &value, sizeof value);
     *wrong |= (half & HALF_EXPONENT) == HALF_EXPONENT;
   }
+#if SIDEWAYS_BALANCE
+  if (roll) {
+    link->roll_tick = tick_before(link->tick, take(&at, 1));
+    link->roll_rad = from_half(take(&at, 2));
+    link->roll_rad_s = from_half(take(&at, 2));
+    *wrong |= !isfinite(link->roll_rad) || !isfinite(link->roll_rad_s);
+  }
+#endif
   *wrong |= link->mass_kg < 0.0;
   return FINE;
 }

@@ -4,7 +4,9 @@
 #include "frames.h"
 
 /* Whether the first byte is that of a compact frame. */
-static inline bool is_compact(const uint8_t *payload) { return (payload[0] & 0xE0) == 0x60; }
+static inline bool is_compact(const uint8_t *payload) {
+  return SIDEWAYS_BALANCE ? (payload[0] & 0xC0) == 0x40 : (payload[0] & 0xE0) == 0x60;
+}
 
 /* Round an urgency as the frame does. A board must enter an election with this value. */
 double compact_urgency(double urgency);

@@ -25,6 +25,11 @@ void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view
                            .complete_tick = NO_TICK};
   failsafe->ankle_link = (ankle_link_t){
       .tick_s = view->tick_s, .timeout_ticks = ground.timeout_ticks, .report_tick = NO_TICK};
+#if SIDEWAYS_BALANCE
+  failsafe->ankle_link.degraded_tick = NO_TICK;
+  if (has_feature(file, FEATURE_SIDEWAYS_BALANCE))
+    failsafe->ankle_link.hold_down_ticks = HOLD_DOWN_TIMEOUTS * ground.timeout_ticks;
+#endif
 }
 
 bool waits_braked(const failsafe_t *failsafe) {

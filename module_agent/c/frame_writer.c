@@ -116,7 +116,10 @@ void write_output(board_t *board, double torque_nm, double controlled_rad) {
     } else {
       state_link(board, i, frame);
     }
-    clear_copies(frame);
+    clear_copies_and_roll(frame);
+#if SIDEWAYS_BALANCE
+    sideways_send(&board->sideways, i, frame);
+#endif
   }
   statement->torque = (torque_frame_t){.run_id = board->run_id,
                                        .incarnation = board->incarnation,

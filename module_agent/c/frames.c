@@ -5,7 +5,9 @@
 
 #include "compact.h"
 
-#define OPTIONAL_LINK_FIELDS (SPARE_LINKS ? 4 : 2)
+#define FIELDS_TO_COPIES 4 /* the optional fields of a link frame, up to `copies` */
+#define OPTIONAL_LINK_FIELDS (SPARE_LINKS ? FIELDS_TO_COPIES + 3 : 2)
+#define ROLL_MAX 1e6
 
 static const uint8_t LONG_HEADER[] = {0xDC, 0x00, 0x03};
 
@@ -78,9 +80,7 @@ refusal_t read_link_frame(const uint8_t *payload, size_t size, link_frame_t *sai
     refusal_t refusal =
         open_fields(payload, size, LINK_FRAME_KIND, LINK_FRAME_FIELDS, &from, &optional);
     if (refusal == REFUSED_MALFORMED && is_compact(payload)) {
-        refusal = read_compact(payload, size - CRC_BYTES, said, wrong);
-        clear_copies(said);
-        return refusal;
+        return read_compact(payload, size - CRC_BYTES, said, wrong);
     }
     if (refusal != FINE) return refusal;
     said->payload.count = said->silent = 0;
@@ -89,9 +89,13 @@ refusal_t read_link_frame(const uint8_t *payload, size_t size, link_frame_t *sai
                 (optional < 1 || read_payload(&from, said, wrong)) &&
                 (optional < 2 || read_int(&from, &said->silent));
 #if SPARE_LINKS
-    clear_copies(said);
+    clear_copies_and_roll(said);
     read = read && (optional < 3 || read_int(&from, &said->body_heard_tick)) &&
-           (optional < 4 || read_bytes(&from, false, &said->copies.at, &said->copies.size));
+           (optional < 4 || read_bytes(&from, false, &said->copies.at, &said->copies.size)) &&
+           (optional < 5 || read_int(&from, &said->roll_tick)) &&
+           (optional < 6 || read_float(&from, &said->roll_rad)) &&
+           (optional < 7 || read_float(&from, &said->roll_rad_s));
+    *wrong |= !(fabs(said->roll_rad) <= ROLL_MAX && fabs(said->roll_rad_s) <= ROLL_MAX);
     *wrong |= said->copies.size > COPIES_BYTES_MAX;
 #endif
     *wrong |= said->silent != 0 && said->silent != 1;
@@ -197,11 +201,16 @@ void write_frame(frame_t *frame, int kind, const field_t *of, uint32_t count, co
 }
 
 #if SPARE_LINKS
-/* Write the last two fields of a link frame, and convert it to the long form if it needs that. */
-static void write_copies(writer_t *to, const link_frame_t *link) {
+/* Write a link frame from `body_heard_tick` on, and convert it to the long form if it needs that. */
+static void write_copies_and_roll(writer_t *to, const link_frame_t *link) {
     to->room = LINK_BYTES_MAX;
     write_int(to, link->body_heard_tick);
     write_bytes(to, link->copies.at, link->copies.size);
+    if (link->roll_tick != NO_TICK) {
+        write_int(to, link->roll_tick);
+        write_float(to, link->roll_rad);
+        write_float(to, link->roll_rad_s);
+    }
     size_t long_size = to->size - 1 + sizeof LONG_HEADER;
     if (to->size + CRC_BYTES <= FRAME_BYTES_MAX || long_size > to->room) return;
     memmove(to->bytes + sizeof LONG_HEADER, to->bytes + 1, to->size - 1);
@@ -213,7 +222,8 @@ static void write_copies(writer_t *to, const link_frame_t *link) {
 FLATTEN void write_link_frame(frame_t *frame, const link_frame_t *said) {
     uint32_t optional = said->silent ? 2 : said->payload.count > 0;
 #if SPARE_LINKS
-    if (said->copies.size > 0 || said->body_heard_tick != NO_TICK) optional = OPTIONAL_LINK_FIELDS;
+    if (said->copies.size > 0 || said->body_heard_tick != NO_TICK) optional = FIELDS_TO_COPIES;
+    if (said->roll_tick != NO_TICK) optional = OPTIONAL_LINK_FIELDS;
 #endif
     writer_t to = begin(frame, LINK_FRAME_KIND, LINK_FRAME_FIELDS + optional);
     write_numbers(&to, LINK_FRAME, LINK_FRAME_NUMBERS, said);
@@ -221,7 +231,7 @@ FLATTEN void write_link_frame(frame_t *frame, const link_frame_t *said) {
     for (int i = 0; i < said->payload.count; i++) write_float(&to, said->payload.at[i]);
     if (optional > 1) write_int(&to, said->silent);
 #if SPARE_LINKS
-    if (optional > 2) write_copies(&to, said);
+    if (optional > 2) write_copies_and_roll(&to, said);
 #endif
     frame->size = write_crc32(&to);
 }

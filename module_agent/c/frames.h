@@ -40,12 +40,14 @@ typedef struct { /* The optional fields of a torque frame, which describe the bo
     bool silent;
 } vote_details_t;
 
-/* Give the optional fields of the feature `spare-links` their defaults. */
-static inline void clear_copies(link_frame_t *frame) {
+/* Give the optional fields of the features `spare-links` and `sideways-balance` their defaults. */
+static inline void clear_copies_and_roll(link_frame_t *frame) {
 #if SPARE_LINKS
     frame->body_heard_tick = NO_TICK;
     frame->copies.size = 0;
     frame->copies.at = NULL;
+    frame->roll_tick = NO_TICK;
+    frame->roll_rad = frame->roll_rad_s = 0.0;
 #else
     (void)frame;
 #endif

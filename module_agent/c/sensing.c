@@ -1,8 +1,5 @@
 #include "sensing.h"
 
-#define HELD_TICKS_MAX 10
-#define BACK_TICKS 50
-
 /* The joint torque is the encoder's cross-check signal, and the joint angle is the IMU's. */
 void sensing_begin(sensing_t *sensing, const board_file_t *file) {
   bool uneven = has_feature(file, FEATURE_UNEVEN_CLOCK);
@@ -101,6 +98,9 @@ bool sensing_read(sensing_t *sensing, int64_t slot, const readings_t *readings) 
   if (slot != sensing->sensed_slot) { /* In realtime, one observation can serve several periods. */
     bool follows = slot == sensing->sensed_slot + 1;
     verdicts_t verdicts = check(sensing, slot, readings);
+#if SIDEWAYS_BALANCE
+    sensing->imu_plausible = verdicts.imu == PLAUSIBLE;
+#endif
     readings_t now = *readings;
     sensing->sensed_slot = slot;
     if (sensing->selects)

@@ -7,11 +7,15 @@
 #include "plausibility.h"
 #include "sensor_trust.h"
 
+#define HELD_TICKS_MAX 10
+#define BACK_TICKS 50
+
 typedef struct {
   double tick_s;
   bool has_imu, selects;
-  own_t own;      /* the last good readings */
-  own_t selected; /* the same, unless one sensor is suspect */
+  bool imu_plausible; /* the latest pitch reading; set only with SIDEWAYS_BALANCE */
+  own_t own;          /* the last good readings */
+  own_t selected;     /* the same, unless one sensor is suspect */
   selector_t selector;
   judge_t joint, imu;
   int64_t sensed_slot, held_ticks, good_ticks;

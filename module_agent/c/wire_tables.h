@@ -115,6 +115,7 @@ typedef enum {
     FEATURE_BUS,
     FEATURE_TWO_LEGS,
     FEATURE_SPARE_LINKS,
+    FEATURE_SIDEWAYS_BALANCE,
 } feature_t;
 
 static const char *const FEATURE_NAMES[] = {
@@ -138,6 +139,9 @@ static const char *const FEATURE_NAMES[] = {
     "two-legs",
 #if SPARE_LINKS
     "spare-links",
+#endif
+#if SIDEWAYS_BALANCE
+    "sideways-balance",
 #endif
     NULL,
 };
@@ -256,6 +260,15 @@ typedef struct {
 #endif
 #if SPARE_LINKS
     struct { uint32_t size; const uint8_t *at; } copies; /* borrowed */
+#endif
+#if SIDEWAYS_BALANCE
+    int64_t roll_tick;
+#endif
+#if SIDEWAYS_BALANCE
+    double roll_rad;
+#endif
+#if SIDEWAYS_BALANCE
+    double roll_rad_s;
 #endif
 } link_frame_t;
 static const field_t LINK_FRAME[LINK_FRAME_NUMBERS] = {
@@ -461,6 +474,15 @@ typedef struct {
 #if SPARE_LINKS
     struct { int64_t count; int64_t at[3 * DETOURS_MAX]; } detours;
 #endif
+#if SIDEWAYS_BALANCE
+    double sideways_kp_nm_rad;
+#endif
+#if SIDEWAYS_BALANCE
+    double sideways_kd_nm_s_rad;
+#endif
+#if SIDEWAYS_BALANCE
+    double sideways_limit_nm;
+#endif
 } board_file_t;
 
 static const struct {
@@ -567,5 +589,14 @@ static const struct {
 #endif
 #if SPARE_LINKS
     {"detours", INTEGER, 3 * DETOURS_MAX, offsetof(board_file_t, detours), true},
+#endif
+#if SIDEWAYS_BALANCE
+    {"sideways_kp_nm_rad", REAL, 0, offsetof(board_file_t, sideways_kp_nm_rad), true},
+#endif
+#if SIDEWAYS_BALANCE
+    {"sideways_kd_nm_s_rad", REAL, 0, offsetof(board_file_t, sideways_kd_nm_s_rad), true},
+#endif
+#if SIDEWAYS_BALANCE
+    {"sideways_limit_nm", REAL, 0, offsetof(board_file_t, sideways_limit_nm), true},
 #endif
 };

@@ -24,6 +24,7 @@ from typing import NamedTuple, assert_never
 
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.control.estimators import TiltEstimate
+from module_agent.firmware.control.sideways_balance import SidewaysBalance
 from module_agent.firmware.controller import Candidate, Controller, FaultError, ServoInput
 from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGossip
 from module_agent.firmware.failsafe.supervisor import Supervisor
@@ -72,6 +73,8 @@ class Parts(NamedTuple):
     """None: the basic failsafe mode."""
     relay: Relay | None = None
     """None: the robot has no spare links."""
+    sideways: SidewaysBalance | None = None
+    """None: the board is in neither of two legs."""
 
 
 class Board(Firmware):
@@ -91,6 +94,7 @@ class Board(Firmware):
         self.support = parts.support
         self.supervisor = parts.supervisor
         self.relay = parts.relay
+        self.sideways = parts.sideways
         self._ankle_link = None if parts.supervisor is None else parts.supervisor.ankle_link
         self._voting_links = [
             link for link, other in enumerate(config.neighbours) if other != config.other_ankle
@@ -233,6 +237,9 @@ class Board(Firmware):
         if self._sockets:
             self._note_empty_sockets(observation)
         measured = self.sensing.read(observation)
+        if self.sideways is not None:
+            plausible = self.sensing.imu_plausible
+            self.sideways.advance(tick, observation, pitch_plausible=plausible)
         if self.support is not None:
             measured = measured._replace(support=AngleAndRate(*self.support.now))
         if self.sensing.safe:
@@ -306,6 +313,8 @@ class Board(Firmware):
             self.relay.advance(tick, round_)
         for link, neighbour in enumerate(observation.neighbours):
             for frame in self.receivers[link].take(tick, neighbour):
+                if self.sideways is not None:
+                    self.sideways.receive(tick, link, frame)
                 if self.relay is None:
                     self._body_handlers[link](frame)
                 else:
@@ -375,11 +384,15 @@ class Board(Firmware):
         servo_input = ServoInput(*control_fields, controlled, body, self._sample_state, observation)
         try:
             if supervisor is not None:
-                return supervisor.torque_nm(self.servo, servo_input)
-            return self.servo.torque_nm(servo_input)
+                torque_nm = supervisor.torque_nm(self.servo, servo_input)
+            else:
+                torque_nm = self.servo.torque_nm(servo_input)
         except FaultError as fault:
             self._fail(tick, fault)
             return 0.0
+        if self.sideways is None or getattr(self.servo, "gives_final_torque", False):
+            return torque_nm
+        return self.sideways.torque_nm(torque_nm, body.joint.rad)
 
     def _fail(self, tick: int, fault: FaultError) -> None:
         """Enter the fault state. The board still forwards its neighbours' votes."""
@@ -401,8 +414,9 @@ class Board(Firmware):
             report = AnkleReport(tick, torque_nm, self._ankle_link.healthy and self.fault is None)
             bodies[self.writer.ankle_link] = tick, 0, report.body_values
         gossip, sent_gossip = self._gossip()
+        rolls = () if self.sideways is None else self.sideways.sent_rolls()
         output = TickOutput(
-            gossip, sent_gossip, bodies, torque_nm, self.state, enabled, controlled_rad
+            gossip, sent_gossip, bodies, torque_nm, self.state, enabled, controlled_rad, rolls
         )
         if self.missed_deadline is not None:
             computed, output = output, self.missed_deadline.output(tick, output, received)

@@ -33,6 +33,7 @@ from protocol.robot.occupancy import with_module
 from protocol.robot.scenario import Controls, CustomClass, Params, ProtocolName, Scenario
 from protocol.robot.sensors import EXACT, SensorSpec
 from protocol.robot.serial_port import SerialSpec
+from protocol.robot.sideways import SidewaysGains, sideways_gains
 from protocol.robot.step import StepSpec
 from protocol.wire.board_file import BoardFile, Feature, encode_board_file
 from protocol.wire.copies import Detour, detours_of
@@ -183,6 +184,8 @@ class BoardConfig:
     spare_neighbours: tuple[int, ...] = ()
     """The neighbours on spare links, which are neither the parent nor a child."""
     detours: tuple[Detour, ...] = ()
+    sideways: SidewaysGains | None = None
+    """None: the board neither sends nor uses the trunk's roll."""
 
     @property
     def grounded(self) -> bool:
@@ -308,6 +311,7 @@ def _on_two_legs(config: BoardConfig, scenario: Scenario) -> BoardConfig:
         leg=tuple(leg),
         other_ankle=next((other for other in config.neighbours if other not in leg), None),
         integral_leak_rad=integral_leak_rad(scenario),
+        sideways=sideways_gains(scenario, config.index) if scenario.measures_roll else None,
     )
 
 
@@ -374,6 +378,7 @@ def extra_features(config: BoardConfig) -> list[Feature]:
         Feature.QUORUM: config.election is not None and config.election.voters > 0,
         Feature.TWO_LEGS: config.holder or config.leg is not None,
         Feature.SPARE_LINKS: config.relays,
+        Feature.SIDEWAYS_BALANCE: config.sideways is not None,
     }
     return [feature for feature, is_used in used.items() if is_used]
 
@@ -458,6 +463,8 @@ def _feature_fields(config: BoardConfig) -> dict[str, Any]:
     }
     if Feature.LOAD_GRAVITY in features:
         values["gravity_weight"] = config.gains.gravity_weight
+    if config.sideways is not None:
+        values |= _prefixed("sideways", config.sideways._asdict())
     if config.air is not None:
         values |= _prefixed("wireless", config.air._asdict())
     if config.estimators is not None:

@@ -26,6 +26,8 @@ class BusLayout(NamedTuple):
     """The frame size that each link's time slot holds, in order of priority."""
     user_frames: bool = False
     """Whether the bus carries the frames of step boards, which have no fixed size or priority."""
+    roll: bool = False
+    """Whether link frames can contain the trunk's roll."""
 
 
 def bus_layout(scenario: Scenario) -> BusLayout | None:
@@ -34,8 +36,10 @@ def bus_layout(scenario: Scenario) -> BusLayout | None:
         return None
     spare = 0 if scenario.run.link_frame == "compact" else LONG_INTEGERS_BYTES
     sizes = {link: size + spare for link, size in election_frame_sizes(scenario).items()}
-    tick_s = scenario.run.tick_s
-    return BusLayout(scenario.bus, tick_s, scenario.adjacency, sizes, scenario.has_step_boards)
+    tick_s, roll = scenario.run.tick_s, scenario.measures_roll
+    return BusLayout(
+        scenario.bus, tick_s, scenario.adjacency, sizes, scenario.has_step_boards, roll
+    )
 
 
 def election_frame_sizes(scenario: Scenario) -> dict[Link, int]:
@@ -53,6 +57,7 @@ def election_frame_sizes(scenario: Scenario) -> dict[Link, int]:
             downward=link[0] > link[1] and set(link) != ankles,
             election="vote" if scenario.election.enabled and set(link) != ankles else "none",
             payload=_payload_numbers(scenario),
+            roll=scenario.measures_roll,
         )
         for link in (*down, *sorted(link for link in pairs if link[0] < link[1]))
     }
@@ -65,10 +70,11 @@ def largest_frame_sizes(scenario: Scenario) -> dict[Link, int]:
         return dict.fromkeys(sizes, _largest_full_frame(scenario))
     if not election.enabled or election.rule is None:
         return sizes
+    roll = scenario.measures_roll
     # The longest payload displaces the forces, so a shorter one can give a larger frame.
     return {
         link: max(
-            link_frame_bytes(compact=True, downward=link[0] > link[1], payload=numbers)
+            link_frame_bytes(compact=True, downward=link[0] > link[1], payload=numbers, roll=roll)
             for numbers in range(PAYLOAD_MAX + 1)
         )
         for link in sizes
@@ -86,7 +92,9 @@ def _largest_full_frame(scenario: Scenario) -> int:
     # Each event can replace a board. NO_TICK, sent after a fault, is as long as any tick.
     head = RUN_ID_MAX, 1 + len(scenario.events), ticks, NO_TICK
     body = NO_TICK, 1, *(0.0,) * (BODY_VALUES.stop - BODY_VALUES.start)
-    frame = LinkFrame._make((*head, *vote, *body, (0.0,) * payload, int(silent), NO_TICK, b""))
+    optional = (0.0,) * payload, int(silent), NO_TICK, b""
+    roll = ticks if scenario.measures_roll else NO_TICK, 0.0, 0.0
+    frame = LinkFrame._make((*head, *vote, *body, *optional, *roll))
     return len(encode_link(frame, compact=False))
 
 

@@ -34,6 +34,7 @@ class Feature(StrEnum):
     BUS = "bus"
     TWO_LEGS = "two-legs"
     SPARE_LINKS = "spare-links"
+    SIDEWAYS_BALANCE = "sideways-balance"
 
 
 class BoardFile(NamedTuple):
@@ -237,6 +238,13 @@ class BoardFile(NamedTuple):
         tuple[int, ...],
         field("for each detour that includes this board: sender, receiver and next board"),
     ] = ()
+    sideways_kp_nm_rad: Annotated[
+        float, field("a knee's gain on the roll; negative on the left", unit="N m/rad")
+    ] = 0.0
+    sideways_kd_nm_s_rad: Annotated[float, field("its gain on the roll rate", unit="N m s/rad")] = (
+        0.0
+    )
+    sideways_limit_nm: Annotated[float, field("limit of the sum of both terms", unit="N m")] = 0.0
 
 
 FEATURE_KEYS = BoardFile._fields[BoardFile._fields.index("features") :]

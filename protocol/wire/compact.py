@@ -24,16 +24,21 @@ from protocol.wire.link_frame import (
     FLOAT32_MAX,
     MAGNITUDE_MAX,
     NO_EPOCH,
+    NO_ROLL,
     NO_TICK,
     PAYLOAD_MAX,
     LinkFrame,
+    Roll,
 )
 
 COMPACT_BYTES_MAX = 64
 FLOAT16_MAX = 65504.0
 
 _CRC_BYTES = 4
-_MARK, _MARK_MASK = 0x60, 0xE0
+_MARK, _MARK_MASK = 0x40, 0xC0
+_WITHOUT_ROLL = 0x20
+_ROLL = Struct("<B2e")
+"""The age of the roll, its angle and its rate. They follow the body values."""
 _NO_ELECTION, _SILENT, _VOTE = range(3)
 """Election codes. A vote with n payload numbers has `_VOTE + n`."""
 _NO_SAMPLE, _ORIENTATION, _MASS, _FORCES = range(4)
@@ -51,13 +56,19 @@ def _layout(election: int, body: int) -> Struct:
     return Struct(f"<BIHiBB{part}{_BODY_COUNTS[body]}e")
 
 
-def _fitting(election: int, body: int) -> int:
+def _fitting(election: int, body: int, roll_bytes: int) -> int:
     """Return the body code that fits: a full payload leaves no room for the forces."""
-    return body if _layout(election, body).size + _CRC_BYTES <= COMPACT_BYTES_MAX else _MASS
+    size = _layout(election, body).size + roll_bytes + _CRC_BYTES
+    return body if size <= COMPACT_BYTES_MAX else _MASS
 
 
 def link_frame_bytes(
-    *, compact: bool, downward: bool = True, election: ElectionPart = "vote", payload: int = 0
+    *,
+    compact: bool,
+    downward: bool = True,
+    election: ElectionPart = "vote",
+    payload: int = 0,
+    roll: bool = False,
 ) -> int:
     """Return the size of a link frame on the wire, CRC included; `payload` counts numbers.
 
@@ -67,9 +78,11 @@ def link_frame_bytes(
     """
     if not compact:
         added = {"none": 0, "silent": 2, "vote": payload and 1 + 9 * payload}
-        return 155 + added[election]
+        return 185 + 9 * payload * (election == "vote") if roll else 155 + added[election]
     code = {"none": _NO_ELECTION, "silent": _SILENT, "vote": _VOTE + payload}[election]
-    return _layout(code, _fitting(code, _FORCES if downward else _ORIENTATION)).size + _CRC_BYTES
+    roll_bytes = roll * _ROLL.size
+    body = _fitting(code, _FORCES if downward else _ORIENTATION, roll_bytes)
+    return _layout(code, body).size + roll_bytes + _CRC_BYTES
 
 
 def layout_parts(layout: int) -> tuple[ElectionPart, int, int]:
@@ -98,15 +111,21 @@ def is_compact(body: bytes) -> bool:
     return body[0] & _MARK_MASK == _MARK
 
 
+def has_roll(body: bytes) -> bool:
+    """Return whether a compact frame contains the trunk's roll."""
+    return not body[0] & _WITHOUT_ROLL
+
+
 def pack_compact(frame: LinkFrame) -> bytes:
     """Encode a link frame. Decoding the result and encoding it again gives the same bytes."""
     election, votes = _election_part(frame)
+    roll = _packed_roll(frame)
     sample_age = _age(frame.tick, frame.sample_tick)
     body = _FORCES if frame.felt else _MASS if frame.mass_kg else _ORIENTATION
-    body = _NO_SAMPLE if sample_age == AGE_NONE else _fitting(election, body)
+    body = _NO_SAMPLE if sample_age == AGE_NONE else _fitting(election, body, len(roll))
     sample: Any = frame[BODY_VALUES]
-    return _layout(election, body).pack(
-        _MARK | election << 2 | body,
+    packed = _layout(election, body).pack(
+        _MARK | (0 if roll else _WITHOUT_ROLL) | election << 2 | body,
         frame.run_id,
         min(frame.incarnation, INCARNATION_MAX),
         frame.tick,
@@ -115,6 +134,22 @@ def pack_compact(frame: LinkFrame) -> bytes:
         *votes,
         *[_saturated(value, FLOAT16_MAX) for value in sample[: _BODY_COUNTS[body]]],
     )
+    return packed + roll
+
+
+def _packed_roll(frame: LinkFrame) -> bytes:
+    age = _age(frame.tick, frame.roll_tick)
+    if age == AGE_NONE:
+        return b""
+    values = frame.roll_rad, frame.roll_rad_s
+    return _ROLL.pack(age, *(_saturated(value, FLOAT16_MAX) for value in values))
+
+
+def _unpacked_roll(tick: int, packed: bytes) -> Roll:
+    if not packed:
+        return NO_ROLL
+    age, rad, rad_s = _ROLL.unpack(packed)
+    return Roll(NO_TICK if age == AGE_NONE else tick - age, rad, rad_s)
 
 
 def _election_part(frame: LinkFrame) -> tuple[int, tuple[float, ...]]:
@@ -144,12 +179,12 @@ def unpack_compact(body: bytes) -> tuple[LinkFrame, ProtocolError | None]:
     Raises `ProtocolError` if the length contradicts the first byte.
     """
     election, code = body[0] >> 2 & 7, body[0] & 3
-    layout = _layout(election, code)
-    valid = election <= _VOTE + PAYLOAD_MAX and code == _fitting(election, code)
-    if not valid or len(body) != layout.size:
+    layout, roll_bytes = _layout(election, code), has_roll(body) * _ROLL.size
+    valid = election <= _VOTE + PAYLOAD_MAX and code == _fitting(election, code, roll_bytes)
+    if not valid or len(body) != layout.size + roll_bytes:
         detail = f"compact link frame of {len(body)} bytes with layout {body[0]:#04x}"
         raise ProtocolError(Reason.MALFORMED, detail)
-    values: tuple[Any, ...] = layout.unpack(body)
+    values: tuple[Any, ...] = layout.unpack_from(body)
     _, run_id, incarnation, tick, echo_age, sample_age = values[:_HEADER_VALUES]
     end = len(values) - _BODY_COUNTS[code]
     votes, sample = values[_HEADER_VALUES:end], values[end:]
@@ -161,8 +196,9 @@ def unpack_compact(body: bytes) -> tuple[LinkFrame, ProtocolError | None]:
         run_id, incarnation, tick, echo_tick, *epoch_and_round, urgency, candidate,
         sample_tick, int(code == _FORCES), *sample, *(0.0,) * (_BODY_COUNTS[-1] - len(sample)),
         tuple(payload), int(election == _SILENT), NO_TICK, b"",
+        *_unpacked_roll(tick, body[layout.size :]),
     ))  # fmt: skip
-    finite = all(map(isfinite, (*sample, *payload)))
+    finite = all(map(isfinite, (*sample, *payload, frame.roll_rad, frame.roll_rad_s)))
     if finite and 0 <= urgency <= MAGNITUDE_MAX and frame.mass_kg >= 0:
         return frame, None
     return frame, ProtocolError(Reason.RANGE, "compact link frame: a value is out of range")

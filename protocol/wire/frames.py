@@ -29,7 +29,7 @@ from protocol.wire.compact import is_compact, pack_compact, unpack_compact
 from protocol.wire.errors import ProtocolError as ProtocolError  # noqa: PLC0414 - re-export
 from protocol.wire.errors import Reason as Reason  # noqa: PLC0414 - re-export
 from protocol.wire.fields import field, without_bounds
-from protocol.wire.link_frame import BODY_VALUES, FLOAT64_MAX, RunId, SenderIncarnation
+from protocol.wire.link_frame import BODY_VALUES, FLOAT64_MAX, ROLL_FIELDS, RunId, SenderIncarnation
 from protocol.wire.link_frame import MAGNITUDE_MAX as MAGNITUDE_MAX  # noqa: PLC0414 - re-export
 from protocol.wire.link_frame import NO_EPOCH as NO_EPOCH  # noqa: PLC0414 - re-export
 from protocol.wire.link_frame import NO_TICK as NO_TICK  # noqa: PLC0414 - re-export
@@ -456,8 +456,10 @@ def encode_link(frame: LinkFrame, *, compact: bool) -> bytes:
     """Encode a link frame in either form. The full one omits unused optional fields."""
     if compact:
         return seal(pack_compact(frame))
-    if frame.copies or frame.body_heard_tick != NO_TICK:
+    if frame.roll_tick != NO_TICK:
         return encode_fields(LinkFrame, frame)
+    if frame.copies or frame.body_heard_tick != NO_TICK:
+        return encode_fields(LinkFrame, frame[: ROLL_FIELDS.start])
     optional = 2 if frame.silent else 1 if frame.payload else 0
     return encode_fields(LinkFrame, frame[: BODY_VALUES.stop + optional])
 

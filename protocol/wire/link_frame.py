@@ -16,10 +16,22 @@ COPIES_BYTES_MAX = 1280
 """With these copies, a link frame still fits the long form of a `HeardFrame`."""
 BODY_VALUES = slice(10, 23)
 """The fields of a `LinkFrame` from `lower_link_rad` to `moment_nm`."""
+ROLL_FIELDS = slice(27, 30)
 
 RunId = Annotated[int, field("run identifier from enrolment; 2**31 to 2**32 - 1")]
 SenderIncarnation = Annotated[int, field("sender's incarnation, from 1")]
 _MAGNITUDE = {"ge": -MAGNITUDE_MAX, "le": MAGNITUDE_MAX}
+
+
+class Roll(NamedTuple):
+    """A reading of the trunk's roll: the last three fields of a `LinkFrame`."""
+
+    tick: int
+    rad: float
+    rad_s: float
+
+
+NO_ROLL = Roll(NO_TICK, 0.0, 0.0)
 
 
 class LinkFrame(NamedTuple):
@@ -149,3 +161,13 @@ class LinkFrame(NamedTuple):
             max_length=COPIES_BYTES_MAX,
         ),
     ] = b""
+    roll_tick: Annotated[
+        int,
+        field(
+            "optional, with `sideways-balance`: tick of the roll reading; NO_TICK: there is none"
+        ),
+    ] = NO_TICK
+    roll_rad: Annotated[
+        float, field("optional: roll of the trunk, to the right", unit="rad", **_MAGNITUDE)
+    ] = 0.0
+    roll_rad_s: Annotated[float, field("optional: its rate", unit="rad/s", **_MAGNITUDE)] = 0.0

@@ -102,13 +102,14 @@ def test_rounding_is_identical_around_binary16_ties(in_c):
 def test_valid_and_altered_frames_get_the_same_result(in_c, compact):
     rng = Random(1)
     frames = [template._replace(**values) for template in (UP, DOWN) for _, values in ELECTIONS]
+    frames += [f._replace(roll_tick=f.tick - 2, roll_rad=0.01, roll_rad_s=-0.3) for f in frames]
     for frame in frames:
         payload = encode_link(frame, compact=compact)
         assert in_c(payload, compact=compact) == (None, payload)
         for _ in range(200 * compact):
             body = bytearray(checked_body(payload))
             body[rng.randrange(len(body))] = rng.choice((0x7C, 0xFF, rng.randrange(256)))
-            body[0] = body[0] & 0x1F | 0x60
+            body[0] = body[0] & 0x3F | 0x40
             altered = seal(bytes(body))
             reason, transcoded = in_c(altered, compact=False)
             assert reason == in_python(altered, compact=False)[0]

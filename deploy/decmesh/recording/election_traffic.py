@@ -139,17 +139,26 @@ class ElectionTrafficBuilder:
         ]
         variant = (votes["round"] >= vote_round(scenario.election.rounds)).astype(np.int64)
         if scenario.run.link_frame == "compact":
-            size = partial(link_frame_bytes, compact=True)
             down, up = (
-                np.array([size(downward=downward, payload=len(payload)) for payload in payloads])
+                np.array([self._compact_size(payload, downward=downward) for payload in payloads])
                 for downward in (True, False)
             )
             return neighbours, below * down[variant] + (neighbours - below) * up[variant]
         shortest = NO_FRAME._replace(tick=1, epoch=0, candidate=0)
-        names = "run_id", "incarnation", "tick", "tick", "epoch", "round", "candidate"
+        names: tuple[str, ...] = (
+            "run_id",
+            "incarnation",
+            "tick",
+            "tick",
+            "epoch",
+            "round",
+            "candidate",
+        )
+        names += ("tick",) * self._roll
         echo = _extra_bytes(votes["tick"] - 1)
         extra = sum((_extra_bytes(votes[name]) for name in names), echo)
-        sizes = np.array([len(_link_frame(shortest, each)) for each in payloads])[variant] + extra
+        plain = [len(_link_frame(shortest, each, roll=self._roll)) for each in payloads]
+        sizes = np.array(plain)[variant] + extra
         totals = neighbours * sizes
         for link in self._copies_bytes:
             sender, receiver = link
@@ -196,12 +205,22 @@ class ElectionTrafficBuilder:
         first = 2 * (board not in self._scenario.legs[0])
         sums[first] += len(receivers)
         if self._scenario.run.link_frame == "compact":
-            size = partial(link_frame_bytes, compact=True, payload=len(payload))
+            size = partial(self._compact_size, payload)
             sums[first + 1] += sum(size(downward=other < board) for other in receivers)
         elif self._copies_bytes:
             sums[first + 1] += sum(self._size((board, to), frame, payload) for to in receivers)
         else:
-            sums[first + 1] += len(receivers) * len(origin.link_frame(_link_frame(frame, payload)))
+            sent = origin.link_frame(_link_frame(frame, payload, roll=self._roll))
+            sums[first + 1] += len(receivers) * len(sent)
+
+    @property
+    def _roll(self) -> bool:
+        return self._scenario.measures_roll
+
+    def _compact_size(self, payload: tuple[float, ...], *, downward: bool) -> int:
+        """Return the size of a compact frame. Without faults, the roll travels only downwards."""
+        roll = downward and self._roll
+        return link_frame_bytes(compact=True, downward=downward, payload=len(payload), roll=roll)
 
     def _is_spare(self, link: Link) -> bool:
         return (min(link), max(link)) in self._scenario.spare_links
@@ -209,7 +228,13 @@ class ElectionTrafficBuilder:
     def _size(self, link: Link, frame: TorqueFrame, payload: tuple[float, ...]) -> int:
         """Return the size of a frame with its copies. One on a spare link has no sample."""
         return len(
-            _link_frame(frame, payload, self._copies_bytes.get(link), spare=self._is_spare(link))
+            _link_frame(
+                frame,
+                payload,
+                self._copies_bytes.get(link),
+                spare=self._is_spare(link),
+                roll=self._roll,
+            )
         )
 
     def _payload(self, frame: TorqueFrame) -> tuple[float, ...]:
@@ -239,6 +264,7 @@ def _link_frame(
     copies: int | None = None,
     *,
     spare: bool = False,
+    roll: bool = False,
 ) -> bytes:
     """Return a link frame of the size that was sent with a torque frame. `copies` is in bytes."""
     tick = frame.tick
@@ -246,4 +272,5 @@ def _link_frame(
     vote = frame.epoch, frame.round, 0.0, frame.candidate
     body = NO_TICK if spare else tick, 0, *EMPTY_BODY_FIELDS
     relayed = (NO_TICK, b"") if copies is None else (tick - 1, bytes(copies))
-    return encode(LinkFrame._make((*head, *vote, *body, payload, 0, *relayed)))
+    reading = tick if roll else NO_TICK, 0.0, 0.0
+    return encode(LinkFrame._make((*head, *vote, *body, payload, 0, *relayed, *reading)))

@@ -7,6 +7,8 @@
    ask the boards above them to pause while exactly one leg is degraded.
 3. Two healthy legs measure one body with different sensors. Each ankle slowly trims its measured
    lean until the torques agree. The trims are opposite, so the body sees the mean of both errors.
+4. A link that flaps would switch the ankle between the two torques in every period. A leg that
+   degrades again soon after a recovery therefore goes on following for a hold-down time.
 """
 
 from module_agent.firmware.sensing.body_view import BodySample
@@ -21,17 +23,22 @@ PAUSE_TICKS = 3
 TRIM_PER_S = 0.1
 """The trim's rate, as a multiple of the lean at which the load needs the torque difference."""
 TRIM_RAD_MAX = 0.02
+HOLD_DOWN_TIMEOUTS = 25
+"""The hold-down time, and the time after a recovery within which a fault counts as a flap."""
 
 
 class AnkleLink:
     """The newest report of the other ankle, and the blend and the trim that follow from it."""
 
-    def __init__(self, tick_s: float, timeout_ticks: int) -> None:
+    def __init__(self, tick_s: float, timeout_ticks: int, *, damps_flaps: bool = False) -> None:
         self._tick_s, self._timeout_ticks = tick_s, timeout_ticks
         self._report = AnkleReport(NO_TICK, 0.0, healthy=False)
         self._followed_nm = 0.0
         """The last torque of a healthy leg."""
         self._follows = False
+        self._hold_down_ticks = damps_flaps * HOLD_DOWN_TIMEOUTS * timeout_ticks
+        self._degraded_tick = NO_TICK
+        self._flaps = False
         self._unequal_ticks = 0
         self.healthy = False
         """The health of this ankle's own leg."""
@@ -65,7 +72,10 @@ class AnkleLink:
         """Start a tick in which the board drives. Return its sample, turned by the trim."""
         report = self._report
         recent = report.tick > 0 and tick - report.tick <= self._timeout_ticks
-        usable, unequal = recent and report.healthy, recent and report.healthy != healthy
+        usable = recent and report.healthy
+        self._note_health(tick, healthy=healthy)
+        healthy = healthy and not (self._flaps and self._follows and usable)
+        unequal = recent and report.healthy != healthy
         self._unequal_ticks = min(self._unequal_ticks + 1, PAUSE_TICKS) if unequal else 0
         self.healthy, self._follows = healthy, usable and not healthy
         mass = body.supported
@@ -77,6 +87,13 @@ class AnkleLink:
             link=body.link._replace(rad=body.link.rad + self.trim_rad),
             supported=mass._replace(x_m=mass.x_m + self.trim_rad * mass.y_m),
         )
+
+    def _note_health(self, tick: int, *, healthy: bool) -> None:
+        elapsed_ticks = tick - self._degraded_tick
+        relapses = not healthy and elapsed_ticks > 1
+        self._flaps = (self._flaps or relapses) and elapsed_ticks <= self._hold_down_ticks
+        if not healthy:
+            self._degraded_tick = tick
 
     def blended_nm(self, own_nm: float) -> float:
         """Advance the change between the two torques by one tick, and return their blend."""

@@ -75,7 +75,11 @@ class Supervisor:
         self.ankle_link = None
         if config.other_ankle is not None:
             self._other_link = config.neighbours.index(config.other_ankle)
-            self.ankle_link = AnkleLink(config.tick_s, config.failsafe.timeout_ticks)
+            self.ankle_link = AnkleLink(
+                config.tick_s,
+                config.failsafe.timeout_ticks,
+                damps_flaps=config.sideways is not None,
+            )
 
     @property
     def waits_braked(self) -> bool:

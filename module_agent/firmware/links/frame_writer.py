@@ -32,6 +32,7 @@ from protocol.wire.frames import (
     encode,
     encode_link,
 )
+from protocol.wire.link_frame import NO_ROLL, Roll
 
 EMPTY_BODY_FIELDS = (0.0, 0.0, *NO_MASS, *UNLOADED)
 NO_VOTE = (NO_EPOCH, 0, 0.0, 0)
@@ -59,6 +60,8 @@ class TickOutput(NamedTuple):
     enabled: bool
     controlled_rad: float
     """The controlled variable alpha that the servo used."""
+    rolls: tuple[Roll, ...] = ()
+    """For each neighbour, the trunk's roll; empty without sideways balance."""
 
 
 class FrameWriter:
@@ -107,21 +110,26 @@ class FrameWriter:
     def to_neighbours(self, tick: int, output: TickOutput) -> tuple[bytes, ...]:
         """Encode one frame for each neighbour."""
         gossip, bodies = output.sent_gossip, output.bodies
-        frames = [self._frame(tick, link, gossip, body) for link, body in enumerate(bodies)]
+        rolls = output.rolls or (NO_ROLL,) * len(bodies)
+        frames = [
+            self._frame(tick, link, gossip, body, rolls[link]) for link, body in enumerate(bodies)
+        ]
         if self.relay is not None:
             frames = self.relay.with_copies(frames, self._backfill(tick, output))
         return tuple([encode_link(frame, compact=self._compact) for frame in frames])
 
-    def _frame(self, tick: int, link: int, gossip: Gossip, body: BodyData) -> LinkFrame:
+    def _frame(
+        self, tick: int, link: int, gossip: Gossip, body: BodyData, roll: Roll = NO_ROLL
+    ) -> LinkFrame:
         head = self.run_id, self.incarnation, tick, self._links[link].newest_tick
         epoch = NO_EPOCH if gossip.round == self._decided_round else gossip.epoch
         vote, optional = (epoch, gossip.round, *gossip.best), (gossip.payload, int(gossip.silent))
         if link == self.ankle_link:
             vote, optional = NO_VOTE, ((), 0)
         sample_tick, has_dynamics, values = body
-        body_heard_tick = NO_TICK if self.relay is None else self.relay.body_heard_tick(link)
+        relayed = NO_TICK if self.relay is None else self.relay.body_heard_tick(link), b""
         frame = LinkFrame._make(
-            (*head, *vote, sample_tick, has_dynamics, *values, *optional, body_heard_tick, b"")
+            (*head, *vote, sample_tick, has_dynamics, *values, *optional, *relayed, *roll)
         )
         return frame if self._translator is None else self._translator.outgoing(frame)
 

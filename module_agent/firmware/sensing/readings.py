@@ -52,6 +52,8 @@ class Sensing:
         self.inconsistent_samples = 0
         """Number of readings whose angle and rate contradicted each other."""
         self.stuck_samples = 0
+        self.imu_plausible = True
+        """Whether the latest pitch reading has passed its check."""
         self._joint = AngleChecker(encoder_spec(spec, uneven=uneven), tick_s=tick_s)
         self._imu = AngleChecker(imu_spec(spec, uneven=uneven), tick_s=tick_s) if has_imu else None
         self._last = MeasuredAngles(UNKNOWN, UNKNOWN)
@@ -89,6 +91,7 @@ class Sensing:
             self._joint.check(tick, joint[0], joint[1], readings.joint_torque_nm),
             FINE if self._imu is None else self._imu.check(tick, imu[0], imu[1], joint[0]),
         )
+        self.imu_plausible = verdicts[1] is FINE
         if selector is not None:
             plausible = verdicts[0] is FINE
             joint = selector.rate_check.filtered(

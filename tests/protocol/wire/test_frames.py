@@ -314,7 +314,7 @@ def _largest(message: Any) -> Any:
             values.append((field.le,) * 2)
         elif field.type is UserFrame:  # They need the long form, which has its own test.
             values.append(())
-        elif field.name in ("body_heard_tick", "copies"):  # So do spare links.
+        elif field.name in LinkFrame._fields[25:]:  # So do spare links and the roll.
             values.append(LinkFrame._field_defaults[field.name])
         elif field.repeats:
             values.append((_largest(field.type),) * 2)
@@ -398,7 +398,13 @@ def test_range_is_checked_last(frame: Any) -> None:
 
 def test_bounded_fields_match_the_specification() -> None:
     bounded = {kind.__name__: [field.name for _, field in _bounded(kind)] for kind in KINDS}
-    assert bounded["LinkFrame"] == ["urgency", "candidate", *LinkFrame._fields[9:25]]
+    assert bounded["LinkFrame"] == [
+        "urgency",
+        "candidate",
+        *LinkFrame._fields[9:25],
+        "roll_rad",
+        "roll_rad_s",
+    ]
     assert bounded["TorqueFrame"] == [
         "state", "enabled", "epoch", "round", "candidate", "counter", "counted",
         "payload", "silent", "estimate", "tolerance",

@@ -8,9 +8,11 @@ from collections.abc import Container, Iterator, Sequence
 from typing import NamedTuple
 
 from decmesh.recording.can.identifiers import (
+    CODES,
     UNKNOWN,
     are_extended,
     background_identifier,
+    codes_per_link,
     first_identifiers,
 )
 from plant_server.bus.links import BusLayout
@@ -70,6 +72,11 @@ HEADER = (
 )
 ROUND = Signal("epoch", 24), Signal("round", 8)
 VOTE = Signal("candidate", 8), Signal("urgency", 32, "float", "rad")
+ROLL = (
+    Signal("roll_age_ticks", 8),
+    Signal("roll_rad", 16, "float", "rad"),
+    Signal("roll_rad_s", 16, "float", "rad/s"),
+)
 BODY = tuple(
     Signal(field.name, 16, "float", field.unit.replace("²", "^2"))
     for field in fields(LinkFrame)[BODY_VALUES]
@@ -148,8 +155,8 @@ def _messages(
         yield Message(background, "background", BACKGROUND_BYTES)
     for (sender, receiver), first in first_identifiers(layout).items():
         body = ANKLE_REPORT if sender in ankles and receiver in ankles else BODY
-        for code in range(UNKNOWN):
-            if first + code in identifiers:
+        for code in range(codes_per_link(layout)):
+            if code % CODES < UNKNOWN and first + code in identifiers:
                 ends, signals = (joints[sender], joints[receiver]), _signals(code, body)
                 name = f"{'_to_'.join(ends)}_{code:02X}"
                 if len(name) > NAME_LENGTH_MAX:
@@ -165,6 +172,7 @@ def _signals(code: int, body: Sequence[Signal]) -> list[Signal]:
         *{"none": (), "silent": ROUND, "vote": ROUND + VOTE}[election],
         *(Signal(f"payload_{index}", 32, "float") for index in range(payload_numbers)),
         *body[:body_values],
+        *(ROLL if code >= CODES else ()),
         Signal("crc", 32),
     ]
 

@@ -1,12 +1,13 @@
 """CAN identifiers for link frames, which have only a priority in the simulation.
 
 The upper bits number the links by priority, from 1. The lowest five are the layout of a compact
-frame. Each identifier so has one length and one set of signals, as a DBC message must.
+frame. Each identifier so has one length and one set of signals, as a DBC message must. With
+sideways balance, a sixth bit marks the frames that contain the roll.
 """
 
 from plant_server.bus.links import BusLayout
 from plant_server.bus.scheduler import Link
-from protocol.wire.compact import is_compact
+from protocol.wire.compact import has_roll, is_compact
 from protocol.wire.user_frames import STANDARD_ID_MAX
 
 EXTENDED_BASE = 0x100000
@@ -16,6 +17,11 @@ UNKNOWN, OPAQUE = 30, 31
 """Codes that no compact layout has: content that is not recorded; a full frame or a fragment."""
 
 
+def codes_per_link(layout: BusLayout) -> int:
+    """Return the number of identifiers that each link has."""
+    return 2 * CODES if layout.roll else CODES
+
+
 def background_identifier(layout: BusLayout) -> int:
     """Return the identifier of background traffic, which precedes all others."""
     return EXTENDED_BASE if are_extended(layout) and not layout.user_frames else 0
@@ -23,13 +29,13 @@ def background_identifier(layout: BusLayout) -> int:
 
 def first_identifiers(layout: BusLayout) -> dict[Link, int]:
     """Return the lowest identifier of each link."""
-    base = background_identifier(layout)
-    return {link: base + CODES * number for number, link in enumerate(layout.sizes, 1)}
+    base, codes = background_identifier(layout), codes_per_link(layout)
+    return {link: base + codes * number for number, link in enumerate(layout.sizes, 1)}
 
 
 def code_of(payload: bytes) -> int:
     """Return the lowest bits of the identifier of a link frame that is not split."""
-    return payload[0] % CODES if is_compact(payload) else OPAQUE
+    return payload[0] % CODES + CODES * has_roll(payload) if is_compact(payload) else OPAQUE
 
 
 def are_extended(layout: BusLayout) -> bool:

@@ -18,7 +18,7 @@ from protocol.robot.bus import AGE_TICKS_MAX
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import all_pairs
 from protocol.wire.frames import LinkFrame, encode_link
-from protocol.wire.link_frame import BODY_VALUES
+from protocol.wire.link_frame import BODY_VALUES, ROLL_FIELDS
 
 Payloads = dict[tuple[Link, int], bytes]
 """Link frames by link and sending tick."""
@@ -69,7 +69,9 @@ class LinkPayloads:
             yield forwarded
         if message.run_id is not None:
             values = *_required_values(message), message.payload or (), message.silent or 0
-            yield encode_link(LinkFrame(*values), compact=self._compact)
+            names = () if message.roll_tick is None else LinkFrame._fields[ROLL_FIELDS]
+            roll = {name: getattr(message, name) for name in names}
+            yield encode_link(LinkFrame(*values, **roll), compact=self._compact)
 
 
 def _since(tick: int, payloads: Payloads) -> Payloads:

@@ -21,9 +21,10 @@ from protocol.robot.host_paths import without_host_paths
 from protocol.robot.named_events import fields_with_names
 from protocol.robot.scenario import Scenario, canonical
 from protocol.robot.states import COUNTERS
-from protocol.wire.compact import is_compact
+from protocol.wire.compact import has_roll, is_compact
 from protocol.wire.fields import fields
 from protocol.wire.frames import LinkFrame, LinkUse, Neighbour, Observation, receive
+from protocol.wire.link_frame import BODY_VALUES, ROLL_FIELDS
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import encode_trace
 from protocol.wire.user_frames import UserFrame
@@ -164,8 +165,10 @@ def _link_contents(payloads: list[bytes]) -> list[list[Any]]:
 def _link_content(payload: bytes) -> list[Any]:
     content: list[Any] = []
     if payload and is_compact(payload):
-        *content, numbers, silent, _body_heard_tick, _copies = receive(LinkFrame, payload)[0]
-        content += [numbers or None, silent or None]
+        frame = receive(LinkFrame, payload)[0]
+        content = [*frame[: BODY_VALUES.stop], frame.payload or None, frame.silent or None]
+        if has_roll(payload):
+            content += [None, None, *frame[ROLL_FIELDS]]  # A compact frame has no copies.
     elif payload:
         (content,) = unchecked_fields([payload])
     return content

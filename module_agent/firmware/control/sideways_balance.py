@@ -1,0 +1,73 @@
+"""The trunk's roll on its way through the boards of two legs, and the knees' use of it (S37).
+
+1. A hip accepts its roll reading if that and the IMU's pitch are plausible. After more than 10
+   rejected readings in a row, it needs 50 good ones.
+2. Each board keeps the newest roll that it knows, and sends it to its neighbours. A knee therefore
+   uses its own hip's IMU while that works, and else any other that a path of links connects it to.
+3. A roll that is more than 25 ticks old is neither used nor sent.
+4. The knee's term does not wait for the lumped delay, because it combines no samples of several
+   boards, and its stability depends on a short delay.
+"""
+
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX
+from module_agent.firmware.sensing.plausibility import FINE, AngleChecker
+from module_agent.firmware.sensing.readings import HOLD_TICKS_MAX, RECOVERY_TICKS, imu_spec
+from protocol.wire.frames import Observation
+from protocol.wire.link_frame import NO_ROLL, LinkFrame, Roll
+
+OWN_IMU = -1
+
+
+class SidewaysBalance:
+    """The newest roll that one board knows."""
+
+    def __init__(self, config: BoardConfig) -> None:
+        assert config.sideways is not None
+        self._config, self._gains = config, config.sideways
+        spec = imu_spec(config.sensor_sheet, uneven=not config.clock.even)
+        self._checker = AngleChecker(spec, tick_s=config.tick_s)
+        self._rejected_ticks = self._good_ticks = 0
+        self._roll = NO_ROLL
+        self._source = OWN_IMU
+        """The link on which the roll arrived."""
+
+    def advance(self, tick: int, observation: Observation, *, pitch_plausible: bool) -> None:
+        """Start a tick: drop a stale roll, and read the IMU if the board is on the trunk."""
+        if tick - self._roll.tick > GAP_TICKS_MAX:
+            self._roll = NO_ROLL
+        if not observation.roll:
+            return
+        roll = Roll(tick, observation.imu_roll_rad, observation.imu_roll_rad_s)
+        failed = self._rejected_ticks > HOLD_TICKS_MAX
+        # A trunk does not pitch with a bit-identical roll, so the pitch is the cross-check signal.
+        verdict = self._checker.check(tick, roll.rad, roll.rad_s, observation.imu_rad)
+        good = verdict is FINE and pitch_plausible
+        self._good_ticks = self._good_ticks + 1 if good else 0
+        if good and (not failed or self._good_ticks >= RECOVERY_TICKS):
+            self._roll, self._source, self._rejected_ticks = roll, OWN_IMU, 0
+        elif not failed:
+            self._rejected_ticks += 1
+        elif not good:
+            self._checker.restart()
+
+    def receive(self, tick: int, link: int, frame: LinkFrame) -> None:
+        """Keep the roll of a frame if it is newer than the known one, and recent."""
+        if frame.roll_tick > self._roll.tick and tick - GAP_TICKS_MAX <= frame.roll_tick < tick:
+            self._roll, self._source = Roll(frame.roll_tick, frame.roll_rad, frame.roll_rad_s), link
+
+    def sent_rolls(self) -> tuple[Roll, ...]:
+        """Return the roll for each neighbour. To save bus time, no compact frame echoes it."""
+        omitted = self._source if self._config.compact_frames else None
+        links = range(len(self._config.neighbours))
+        return tuple(NO_ROLL if link == omitted else self._roll for link in links)
+
+    def torque_nm(self, servo_nm: float, joint_rad: float) -> float:
+        """Return the servo's torque plus a knee's term, within the motor's limit."""
+        gains, roll, limit_nm = self._gains, self._roll, self._config.gains.torque_limit_nm
+        if not gains.limit_nm or roll is NO_ROLL:
+            return servo_nm
+        shift_nm = gains.kp_nm_rad * roll.rad + gains.kd_nm_s_rad * roll.rad_s
+        shift_nm = min(max(shift_nm, -gains.limit_nm), gains.limit_nm)
+        torque_nm = servo_nm - shift_nm * self._config.math.sin(0.5 * joint_rad)
+        return min(max(torque_nm, -limit_nm), limit_nm)
