@@ -11,7 +11,7 @@ analysis need not distinguish them.
 """
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from math import isnan, nan
 from typing import assert_never
@@ -109,7 +109,7 @@ class StepBoard(Firmware):
             return self._encode_output(tick, self._stopped())
         try:
             outputs = self.engine.step(inputs)
-            validate_outputs(outputs, self._limits, self.config.boards)
+            validate_outputs(outputs, self._limits, self.config)
         except FaultError as fault:
             self.fault, self.state = fault.with_traceback(None), State.FAULT
             report = fault_frames(self.run_id, self.incarnation, tick, fault.code, fault.summary)
@@ -164,7 +164,9 @@ class StepBoard(Firmware):
             self._deliver(self._without_bus() if order is None else order.frames, inbox)
         if self.config.bus is not None:  # The sizes of classical CAN need no padding.
             inbox = [UserFrame(identifier, padded_data(data), ns) for identifier, data, ns in inbox]
-        return StepInputs(self._commanded, tick, observation.readings, present, inbox)
+        return StepInputs(
+            self._commanded, tick, observation.readings, present, inbox, observation.roll
+        )
 
     def _deliver(self, deliveries: Deliveries, inbox: list[UserFrame]) -> None:
         for link, age, index in deliveries:
@@ -245,15 +247,20 @@ class StepBoard(Firmware):
         return counted
 
 
-def validate_outputs(outputs: StepOutputs, limits: FrameLimits, boards: int) -> None:
+def possible_leaders(config: BoardConfig) -> Sequence[int]:
+    """Return the consecutive boards among which a board elects."""
+    return config.leg or range(config.boards)
+
+
+def validate_outputs(outputs: StepOutputs, limits: FrameLimits, config: BoardConfig) -> None:
     """Raise `FaultError` for an output that no torque frame or bus can carry."""
     for frame in outputs.frames:
         if problem := limits.problem(frame):
             raise FaultError(FaultCode.CONTROLLER_RAISED, summary=problem, trace=problem)
-    if not NO_LEADER <= outputs.leader < boards:
+    if outputs.leader != NO_LEADER and outputs.leader not in (boards := possible_leaders(config)):
         problem = (
-            f"leader {outputs.leader} is not a board;"
-            f" use 0 to {boards - 1}, or {NO_LEADER} for none"
+            f"leader {outputs.leader} is not a board{' of this leg' if config.leg else ''};"
+            f" use {boards[0]} to {boards[-1]}, or {NO_LEADER} for none"
         )
         raise FaultError(FaultCode.ELECTION_NO_VOTE, summary=problem, trace=problem)
 

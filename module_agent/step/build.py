@@ -24,6 +24,8 @@ HEADERS = (SUPPORT / "decmesh.h", SUPPORT / "decmesh_chip.h")
 EARLIER_HEADERS = (
     "2cc3aeb249bb4eebdb316f881444d965302727b608844d9b43f6639348dc05f3",
     "c5606e04b398ff96f3454d2f2b677ac7aa330721b79dcbd60fab173e364e26e2",
+    "12f51d3884c11be5a4b73fedcaa1857a78c2ec234ab32cd4b6e6c1b2d425ebb0",
+    "3cb3c823c449e4335d4a3d5a187384567eff98adaec02640865c0bc57162715a",
 )
 """Hashes of earlier versions of `HEADERS`, of which existing projects have copies."""
 PORT_SOURCES = (SUPPORT / "port/main.c", SUPPORT / "port/startup.c")

@@ -13,7 +13,13 @@ from module_agent.mcu.image import FirmwareImage
 from module_agent.mcu.probe import connect_probe
 from module_agent.mcu.step_chip import StepChip, StepResult
 from module_agent.step.engine import StepInputs, StepOutputs
-from module_agent.step.layout import PRESET_STATUS, pack_config, pack_readings, unpack_outputs
+from module_agent.step.layout import (
+    PRESET_STATUS,
+    pack_config,
+    pack_readings,
+    pack_roll,
+    unpack_outputs,
+)
 from protocol.robot.states import FaultCode
 from protocol.wire.user_frames import UserFrame
 
@@ -48,7 +54,7 @@ class ChipEngine:
             self._config = inputs.config
             self._chip.configure(pack_config(inputs.config))
         try:
-            result = self._chip.step(pack_readings(inputs), inputs.frames)
+            result = self._chip.step(pack_readings(inputs) + pack_roll(inputs), inputs.frames)
             if inputs.tick >= 0:
                 self._check_watchdog(result)
         except ChipFaultError as error:

@@ -27,6 +27,8 @@ class StepInputs(NamedTuple):
     """Bit i: `config.neighbours[i]` has a board."""
     frames: Sequence[UserFrame]
     """At most `RECEIVED_MAX` frames of the neighbours, in their order of arrival."""
+    roll: Sequence[float] = ()
+    """The trunk's roll and its rate, if the board measures them."""
 
 
 class StepOutputs(NamedTuple):

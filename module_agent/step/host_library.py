@@ -20,23 +20,20 @@ from module_agent.mcu.cores import McuError
 from module_agent.step.build import cached_runner
 from module_agent.step.engine import StepInputs, StepOutputs
 from module_agent.step.layout import (
-    CONFIG,
     FRAME,
-    PARAM,
     STATUS,
     pack_config,
     pack_readings,
+    pack_roll,
     unpack_outputs,
 )
 from protocol.robot.states import FaultCode
-from protocol.robot.step import STEP_PARAMS_MAX
 from protocol.wire.user_frames import SENT_MAX, USER_DATA_BYTES_MAX, UserFrame
 
 COUNT = Struct("<I")
 REPLY_HEAD = Struct("<IIQ")
 """The signal that ends the runner, the size of the outputs that follow, and the number of bytes
 printed. Up to `TEXT_BYTES_MAX` of those follow the outputs."""
-CONFIG_BYTES = CONFIG.size + STEP_PARAMS_MAX * PARAM.size
 FRAMES_START = STATUS.size + COUNT.size
 READ_BYTES = 4096
 TEXT_BYTES_MAX = 16 << 10
@@ -103,9 +100,8 @@ class HostLibrary:
         self._started_reply = reply
 
     def _send(self, inputs: StepInputs) -> None:
-        request = (
-            self.packed(inputs.config) + pack_readings(inputs) + COUNT.pack(len(inputs.frames))
-        )
+        request = self.packed(inputs.config) + pack_roll(inputs) + pack_readings(inputs)
+        request += COUNT.pack(len(inputs.frames))
         for identifier, data, _queued_ns in inputs.frames:
             request += FRAME.pack(identifier, len(data), data)
         try:

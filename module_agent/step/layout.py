@@ -6,8 +6,10 @@ from struct import Struct
 
 from module_agent.firmware.config import BoardConfig
 from module_agent.step.engine import NO_LEADER, StepInputs, StepOutputs
+from protocol.robot.biped import CHAIN_JOINTS, LEGS
 from protocol.robot.scenario import Controls
 from protocol.robot.sensors import Readings
+from protocol.robot.sideways import SidewaysGains
 from protocol.robot.step import STEP_PARAM_NAME_MAX, STEP_PARAMS_MAX
 from protocol.robot.structure import NEIGHBOURS_MAX
 from protocol.wire.user_frames import USER_DATA_BYTES_MAX, UserFrame, frame_limits
@@ -19,6 +21,11 @@ PRESET_STATUS = STATUS.pack(0.0, 1, 0.0, NO_LEADER, nan)
 CONFIG = Struct(f"<{12 + NEIGHBOURS_MAX}i14fi")
 """`decmesh_config` up to its parameters."""
 PARAM = Struct(f"<{STEP_PARAM_NAME_MAX + 1}sf")
+LEG = Struct("<i3f")
+"""The end of `decmesh_config`, which earlier firmware lacks and does not read."""
+CONFIG_BYTES = CONFIG.size + STEP_PARAMS_MAX * PARAM.size + LEG.size
+ROLL = Struct("<2f")
+LEFT, RIGHT = -1, 1
 CONTROLS = (Controls.BODY_SWAY, Controls.JOINT_ANGLE, Controls.LINK_ORIENTATION)
 FLOAT_MAX = 3.4028234663852886e38
 
@@ -28,7 +35,7 @@ def pack_config(config: BoardConfig) -> bytes:
     params = config.controller_params
     table = b"".join(PARAM.pack(name.encode(), _float(params[name])) for name in sorted(params))
     head = CONFIG.pack(*_integers(config), *map(_float, _floats(config)), len(params))
-    return head + table.ljust(STEP_PARAMS_MAX * PARAM.size, b"\0")
+    return head + table.ljust(STEP_PARAMS_MAX * PARAM.size, b"\0") + _pack_leg(config)
 
 
 def pack_readings(inputs: StepInputs) -> bytes:
@@ -39,10 +46,22 @@ def pack_readings(inputs: StepInputs) -> bytes:
         return READINGS.pack(inputs.tick, inputs.present, *map(_float, inputs.readings))
 
 
+def pack_roll(inputs: StepInputs) -> bytes:
+    """Return the `decmesh_roll` of a tick."""
+    return ROLL.pack(*map(_float, inputs.roll)) if inputs.roll else bytes(ROLL.size)
+
+
 def unpack_outputs(status: bytes, frames: Sequence[UserFrame]) -> StepOutputs:
     """Combine the `decmesh_status` at the start of `status` with the frames of its tick."""
     torque_nm, enabled, urgency, leader, controlled_rad = STATUS.unpack_from(status)
     return StepOutputs(torque_nm, enabled != 0, urgency, leader, controlled_rad, frames)
+
+
+def _pack_leg(config: BoardConfig) -> bytes:
+    if config.leg is None:
+        return bytes(LEG.size)
+    side = LEFT if config.index in LEGS[0] else RIGHT
+    return LEG.pack(side, *map(_float, config.sideways or SidewaysGains()))
 
 
 def _integers(config: BoardConfig) -> tuple[int, ...]:
@@ -50,7 +69,7 @@ def _integers(config: BoardConfig) -> tuple[int, ...]:
     assert step is not None
     return (
         config.index,
-        config.boards,
+        config.boards if config.leg is None else len(CHAIN_JOINTS),
         step.parent,
         len(children),
         *children,

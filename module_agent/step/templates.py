@@ -5,8 +5,10 @@ from pathlib import Path
 from module_agent.mcu.compiler import CXX_SUFFIXES
 from module_agent.step.build import SUPPORT
 
+TWO_LEGS = "minimal for two legs"
 TEMPLATES = {
     "minimal": ("minimal/board.c", "minimal/robot.toml", "decmesh.h"),
+    TWO_LEGS: ("two_legs/board.c", "two_legs/robot.toml", "decmesh.h"),
     "interrupts": (
         "minimal/board.c",
         "interrupts/main.c",

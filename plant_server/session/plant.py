@@ -292,7 +292,8 @@ class Plant:
         )
         head = self.run_id, roster.incarnations[board], tick, readings[:ROLL_START]
         tail = (neighbours, roll) if (roll := readings[ROLL_START:]) else (neighbours,)
-        if isinstance(self.bus, UserBus) and (tick > 0 or self._broadcast):
+        is_holder = self.config.body is not None and not neighbours
+        if isinstance(self.bus, UserBus) and (tick > 0 or self._broadcast) and not is_holder:
             source = self._broadcast or self.bus
             order = encode_board_command(source.order(board, roster.command_for(board)))
             return encode_fields(Observation, (*head, order, *tail))

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from protocol.robot.biped import CHAIN_JOINTS
 from protocol.robot.body_changes import BodyCommand
 from protocol.robot.events import Scheduled, SidewaysPush, SupportCommand, Wrench
 from protocol.robot.modules import Attach
@@ -39,11 +40,16 @@ def feature_conflicts(
         "run.mode: realtime mode": in_realtime,
         "election.medium: a wireless election": election.air is not None,
         "election.protocol: a quorum election": election.has_quorum,
-        "board.source: step firmware": any(board.step for board in boards),
-        "board.mcu: an emulated microcontroller": any(board.mcu for board in boards),
+        "board.mcu: mailbox firmware": any(board.mcu and not board.step for board in boards),
+        "board.serial: a real chip": bool(rig.serial),
         "board.command: an external program": bool(rig.commands),
         "socket: a socket": any(board.socket for board in boards),
     }
     for feature, is_used in features.items():
         if is_used:
             yield f"{feature} is not supported with two legs; remove it, or {TO_ONE_LEG}"
+    for holder in boards[len(CHAIN_JOINTS) :]:
+        if holder.step:
+            yield f"board.{holder.joint}: a holder cannot be a step board; remove its firmware"
+        if holder.controller and any(board.step for board in boards):
+            yield f"board.{holder.joint}.controller: not supported beside step boards; remove it"

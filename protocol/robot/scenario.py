@@ -224,6 +224,8 @@ class Scenario(
     @property
     def has_ankle_link(self) -> bool:
         """Whether a cable connects the ankles of two legs."""
+        if self.has_step_boards:
+            return self.body is not None and self.bus is not None and self.bus.broadcast
         return self.body is not None and self.failsafe.operational
 
     @cached_property
@@ -250,8 +252,8 @@ class Scenario(
 
     @cached_property
     def has_step_boards(self) -> bool:
-        """Whether the boards have their own CAN protocol. Either all of them do, or none."""
-        return any(board.step is not None for board in self.boards)
+        """Whether the boards have their own CAN protocol. All but the holders do, or none."""
+        return any(board.step is not None for board in self.boards[: self.holders.start])
 
     @cached_property
     def emulated(self) -> frozenset[int]:
@@ -534,7 +536,7 @@ def _mcu_conflicts(scenario: Scenario) -> Iterator[str]:
 def _step_conflicts(scenario: Scenario) -> Iterator[str]:
     if scenario.has_step_boards:
         yield from step_conflicts(
-            scenario.boards,
+            scenario.boards[: scenario.holders.start],
             rig=scenario.rig,
             election=scenario.election,
             bus=scenario.bus,

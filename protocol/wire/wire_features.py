@@ -55,12 +55,12 @@ def required_features(scenario: Scenario) -> int:
     return reduce(or_, (feature.bit for feature, is_used in used.items() if is_used), 0)
 
 
-def declared_features(scenario: Scenario) -> int:
+def declared_features(scenario: Scenario, board: int = 0) -> int:
     """Return the mask that a built-in board declares: all features that the scenario uses.
 
     A step board runs none of the built-in firmware, so it does not declare fail-operational mode.
     """
-    if scenario.has_step_boards:
+    if scenario.boards[board].step is not None:
         return required_features(scenario)
     return required_features(scenario) | failsafe_features(scenario.failsafe)
 

@@ -13,6 +13,7 @@ from rich.table import Table
 from rich.text import Text
 
 from decmesh.atomic_file import atomic_new
+from decmesh.cli.firmware_template import Template, choose_template
 from decmesh.cli.terminal import JsonOption, SetOption, log, print_json, print_table
 from decmesh.failure import FailedError, writing
 from module_agent.mcu.cores import CORE_FLAGS, BuildResourceError, CoreName, McuError, require_extra
@@ -40,6 +41,19 @@ TemplateOption = Annotated[
         "function), interrupts (bare metal) or serial (a real chip in the loop).",
     ),
 ]
+LegsOption = Annotated[
+    int | None,
+    typer.Option("--legs", min=1, max=2, help="Legs of the minimal template's robot. Default: 1."),
+]
+ScenarioOption = Annotated[
+    str | None,
+    typer.Option(
+        "--scenario",
+        help="Build this scenario's step boards as a run does, or enlarge the built-in "
+        "firmware's buffers to fit its boards. With --template minimal: use its robot, which "
+        "has two legs.",
+    ),
+]
 
 
 class Target(NamedTuple):
@@ -55,17 +69,11 @@ class Target(NamedTuple):
 def firmware(
     folder: FolderArgument = None,
     template: TemplateOption = None,
+    legs: LegsOption = None,
     core: Annotated[
         str | None, typer.Option("--core", help="cortex-m4f or cortex-m7. Default: both.")
     ] = None,
-    scenario: Annotated[
-        str | None,
-        typer.Option(
-            "--scenario",
-            help="Build this scenario's step boards as a run does, or enlarge the built-in "
-            "firmware's buffers to fit its boards.",
-        ),
-    ] = None,
+    scenario: ScenarioOption = None,
     definitions: Annotated[
         list[str] | None,
         typer.Option("--define", help="Compile-time option, e.g. STACK_BYTES=4096. Repeatable."),
@@ -90,8 +98,10 @@ def firmware(
         raise typer.BadParameter(message, param_hint="--core")
     options, built = _parse_definitions(definitions or []), []
     out_folder = out_folder or (folder or Path()) / "build"
+    chosen = choose_template(template, legs, scenario, folder)
+    scenario_options = None if chosen else scenario, settings or []
     try:
-        targets = _targets(folder, template, (scenario, settings or []), options, core)
+        targets = _targets(folder, chosen, scenario_options, options, core)
         for target in targets:
             for source_folder in target.folders:
                 _report_skipped(source_folder, [target.build(name) for name in cores])
@@ -116,7 +126,7 @@ def firmware(
 
 def _targets(
     folder: Path | None,
-    template: str | None,
+    template: Template | None,
     scenario_options: tuple[str | None, list[str]],
     options: dict[str, int],
     core: str | None,
@@ -127,11 +137,11 @@ def _targets(
     from module_agent.mcu.build import has_sources
 
     name, settings = scenario_options
-    if template is not None and (name or settings):
+    if template is not None and settings:
         message = "cannot be combined with --template; write the template first"
-        raise typer.BadParameter(message, param_hint="--scenario" if name else "--set")
+        raise typer.BadParameter(message, param_hint="--set")
     if folder is not None and (
-        is_serial_folder(folder) if template is None else template == "serial"
+        is_serial_folder(folder) if template is None else template.name == "serial"
     ):
         can_build = _step_build(folder, template, options, optional=core is None) is not None
         return _serial_targets(folder, scenario_options, options) if can_build else []
@@ -206,7 +216,7 @@ def _mailbox_build(folder: Path | None, options: dict[str, int]) -> Build:
 
 
 def _step_build(
-    folder: Path | None, template: str | None, options: dict[str, int], *, optional: bool
+    folder: Path | None, template: Template | None, options: dict[str, int], *, optional: bool
 ) -> Build | None:
     """Provide the sources of a step board, and return their build.
 
@@ -217,9 +227,7 @@ def _step_build(
     from module_agent.step.sources import read_sources
 
     if folder is None:
-        raise McuError(
-            f"--template needs a folder, e.g. decmesh firmware DIR --template {template}"
-        )
+        raise McuError("--template needs a folder, e.g. decmesh firmware DIR --template minimal")
     if template is not None:
         _provide_template(folder, template)
     try:
@@ -233,19 +241,16 @@ def _step_build(
     return partial(step_compilation, read_sources(folder), options=options)
 
 
-def _provide_template(folder: Path, template: str) -> None:
-    from module_agent.step.templates import TEMPLATES, missing_file, write_template
+def _provide_template(folder: Path, template: Template) -> None:
+    from module_agent.step.templates import missing_file
 
-    if template not in TEMPLATES:
-        message = f"unknown template {template!r}; choose from {', '.join(TEMPLATES)}"
-        raise typer.BadParameter(message, param_hint="--template")
     with writing(folder, "FOLDER"):
-        missing = missing_file(template, folder)
+        missing = missing_file(template.name, folder)
     if missing is None:
-        log(f"{folder} already has the template's files; they were kept")
+        log(f"{folder} already has the template's files; they were kept, and so was its robot")
         return
-    _create(folder, partial(write_template, template), missing)
-    log(f"Wrote the template {template} to {folder}")
+    _create(folder, template.write, missing)
+    log(f"Wrote the template {template.name} to {folder}")
 
 
 def _buffer_sizes(scenario: "Scenario | None") -> dict[str, int]:

@@ -61,6 +61,7 @@ def leg_scenario(scenario: Scenario, leg: int) -> Scenario:
     joints = scenario.joints[boards.start : boards.stop]
     commands = ((event.tick, _leg_event(event.command, boards)) for event in scenario.events)
     addresses = {joint: at for joint, at in scenario.rig.addresses.items() if joint in joints}
+    firmware = {joint: path for joint, path in scenario.rig.firmware.items() if joint in joints}
     return structs.replace(
         scenario,
         body=None,
@@ -78,6 +79,7 @@ def leg_scenario(scenario: Scenario, leg: int) -> Scenario:
         rig=structs.replace(
             scenario.rig,
             addresses=addresses,
+            firmware=firmware,
             requirements=(),
             link_schedule=_leg_schedule(scenario, boards),
             late_plugs=(),

@@ -51,9 +51,9 @@ class StepColumns(BlockColumns):
         messages, sizes = np.zeros((2, *arrays["state"].shape), np.int64)
         messages[: self._messages.rows] = self._messages.snapshot()
         sizes[: self._bytes.rows] = self._bytes.snapshot()
-        arrays["silent"] = np.where(
-            arrays["state"] == NO_FRAME.state, NO_FRAME.silent, messages == 0
-        )
+        silent = messages == 0
+        silent[:, self._scenario.holders.start :] = False
+        arrays["silent"] = np.where(arrays["state"] == NO_FRAME.state, NO_FRAME.silent, silent)
         arrays["election_traffic"] = self._election_traffic(arrays, messages, sizes)
         if bus is not None:
             senders = {board: replace(tally) for board, tally in bus.senders.items()}
@@ -82,8 +82,9 @@ class StepColumns(BlockColumns):
         votes = (arrays["epoch"] >= 0) & (arrays["round"] < self._scenario.election.rounds)
         epochs = arrays["epoch"][votes]
         totals = np.zeros((epochs.max(initial=-1) + 1, 2 * len(self._scenario.legs)), np.int64)
+        legs = np.nonzero(votes)[1] // len(self._scenario.legs[0])
         for column, values in enumerate((messages, sizes)):
-            np.add.at(totals[:, column], epochs, values[votes])
+            np.add.at(totals, (epochs, 2 * legs + column), values[votes])
         return totals
 
 

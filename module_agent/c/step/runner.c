@@ -34,6 +34,7 @@ enum { INTERRUPTED_CALL = 2 }; /* A handler's stack starts with itself and the k
 
 typedef struct {
   decmesh_config config;
+  decmesh_roll roll;
   decmesh_inputs inputs; /* Only the frames in use are sent. */
 } request_t;
 
@@ -100,6 +101,7 @@ static int receive_request(request_t *request) {
       return 0;
     size += count;
   }
+  request->inputs.roll = request->roll;
   return 1;
 }
 

@@ -11,8 +11,10 @@ enum {
   CAN_RECEIVE = 0x10,
   CAN_SEND = 0x14,
   CAN_FREE = 0x18,
+  ROLL_COPY = 0x1C,
   STATUS = 0x40,
 };
+enum { ROLL_ADDRESS = 0x4F00142C, ROLL_BYTES = 8 };
 enum { IRQ_TICK = FIRST_IRQ, IRQ_CAN };
 
 uint32_t board_read(processor_t *cpu, uint32_t offset) {
@@ -60,6 +62,13 @@ static void send_frame(processor_t *cpu, uint32_t address) {
   }
 }
 
+static void set_roll_copy(processor_t *cpu, uint32_t address) {
+  if (address != 0 && ram_at(cpu, address, ROLL_BYTES) == NULL)
+    fail(cpu, "invalid address for roll_copy (0x%08x; expected a decmesh_roll in RAM)", address);
+  else
+    cpu->board.roll_copy = address;
+}
+
 void board_write(processor_t *cpu, uint32_t offset, uint32_t value, uint32_t mask) {
   board_registers_t *board = &cpu->board;
   if (offset - STATUS < sizeof board->status) {
@@ -72,6 +81,8 @@ void board_write(processor_t *cpu, uint32_t offset, uint32_t value, uint32_t mas
     take_frame(cpu, value);
   } else if (offset == CAN_SEND) {
     send_frame(cpu, value);
+  } else if (offset == ROLL_COPY) {
+    set_roll_copy(cpu, value);
   } else if (offset == START && !board->started && cpu->stop == RUNNING) {
     board->started = true;
     cpu->stop = STARTED;
@@ -89,6 +100,9 @@ void receive_frame(processor_t *cpu, const can_frame_t *frame) {
 
 void begin_tick(processor_t *cpu) {
   cpu->board.torque_written = cpu->board.slept = false;
+  if (cpu->board.roll_copy != 0)
+    memcpy(ram_at(cpu, cpu->board.roll_copy, ROLL_BYTES), memory_at(cpu, ROLL_ADDRESS, ROLL_BYTES),
+           ROLL_BYTES);
   set_pending(cpu, IRQ_TICK);
   if (cpu->board.waiting)
     set_pending(cpu, IRQ_CAN);

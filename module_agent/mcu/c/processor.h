@@ -201,6 +201,7 @@ typedef struct {
   can_frame_t sent[SENT_MAX];
   uint64_t sent_at[SENT_MAX];
   uint32_t sent_count;
+  uint32_t roll_copy; /* An address in RAM, or 0. */
 } board_registers_t;
 
 typedef struct {

@@ -50,7 +50,7 @@ class SerialChip:
         self._ready_ns = 0 if config.bus is None else round(config.bus.ready_s * 1e9)
         self._line: Line | None = None
         self._sent_config: BoardConfig | None = None
-        self._session = self._sequence = 0
+        self._session = self._sequence = self._config_bytes = 0
 
     def step(self, inputs: StepInputs) -> StepOutputs:
         """Let the chip call `decmesh_step`. Raises `FaultError`."""
@@ -69,7 +69,8 @@ class SerialChip:
 
     def _connect(self) -> Line:
         self._line = Line(self._spec)
-        self._session, verified = start_session(self._line, self._sha256, self._spec.timeout_s)
+        session = start_session(self._line, self._sha256, self._spec.timeout_s)
+        self._session, verified, self._config_bytes = session
         self.log.note("runs on a chip at a serial port")
         if not verified:
             self.log.note(
@@ -82,7 +83,7 @@ class SerialChip:
         kind, parts = Kind.STEP, [pack_readings(inputs), COUNT.pack(len(inputs.frames))]
         if inputs.config is not self._sent_config:
             kind, self._sent_config = Kind.CONFIGURED_STEP, inputs.config
-            parts.insert(0, pack_config(inputs.config))
+            parts.insert(0, pack_config(inputs.config)[: self._config_bytes])
         for identifier, data, _queued_ns in inputs.frames:
             parts += FRAME_HEAD.pack(identifier, len(data)), data
         self._sequence = self._sequence % 0xFFFF_FFFF + 1

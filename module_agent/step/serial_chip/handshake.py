@@ -2,18 +2,18 @@
 
 import os
 from struct import Struct
+from typing import NamedTuple
 
-from module_agent.step.layout import CONFIG, FRAME, PARAM, READINGS, STATUS
+from module_agent.step.layout import CONFIG, CONFIG_BYTES, FRAME, LEG, READINGS, STATUS
 from module_agent.step.serial_chip.line import Line, LineError
 from module_agent.step.serial_chip.packets import Kind, Packet
-from protocol.robot.step import STEP_PARAMS_MAX
 from protocol.wire.user_frames import RECEIVED_MAX, SENT_MAX, USER_DATA_BYTES_MAX
 
 VERSION = 1
-IDENTITY = Struct("<II")
-"""The protocol version and the source ID. The layout follows."""
-LAYOUT = Struct("<8If").pack(
-    CONFIG.size + STEP_PARAMS_MAX * PARAM.size,
+IDENTITY = Struct("<III")
+"""The protocol version, the source ID and the size of `decmesh_config`. The layout follows."""
+CONFIG_SIZES = (CONFIG_BYTES, CONFIG_BYTES - LEG.size)
+LAYOUT = Struct("<7If").pack(
     CONFIG.size,
     READINGS.size,
     STATUS.size,
@@ -31,24 +31,29 @@ FIRST_WAIT_S, LONGEST_WAIT_S = 0.05, 1.0
 REPLY_BYTES = 128
 
 
+class Session(NamedTuple):
+    """The result of a handshake."""
+
+    number: int
+    names_source: bool
+    config_bytes: int
+
+
 def source_id(sha256: str) -> int:
     """Return the number by which firmware names the source with this hash."""
     return int(sha256[:8], 16) or 1
 
 
-def start_session(line: Line, sha256: str, timeout_s: float) -> tuple[int, bool]:
-    """Restart the chip. Return the session, and whether the firmware names its source.
-
-    Raises `LineError`.
-    """
+def start_session(line: Line, sha256: str, timeout_s: float) -> Session:
+    """Restart the chip. Raises `LineError`."""
     identity = _greet(line, START_S + timeout_s)
-    version, source = IDENTITY.unpack_from(identity.body.ljust(IDENTITY.size, b"\0"))
+    version, source, config_bytes = IDENTITY.unpack_from(identity.body.ljust(IDENTITY.size, b"\0"))
     if version != VERSION:
         raise LineError(
             f"the chip has protocol version {version} instead of {VERSION}; take serial.c from a"
             " new template, then build and flash the firmware"
         )
-    if identity.body[IDENTITY.size :] != LAYOUT:
+    if identity.body[IDENTITY.size :] != LAYOUT or config_bytes not in CONFIG_SIZES:
         raise LineError(
             "the chip's structs have another layout than the host's; take decmesh.h from a new"
             " template, then build and flash the firmware"
@@ -58,7 +63,7 @@ def start_session(line: Line, sha256: str, timeout_s: float) -> tuple[int, bool]
             f"the chip's firmware was built from another source ({SOURCE_MACRO} is {source:#010x}"
             f" instead of {source_id(sha256):#010x}); build and flash it again"
         )
-    return identity.session, source != UNKNOWN_SOURCE
+    return Session(identity.session, source != UNKNOWN_SOURCE, config_bytes)
 
 
 def _greet(line: Line, limit_s: float) -> Packet:

@@ -44,9 +44,7 @@ def choose_loop(scenario: Scenario) -> BackendChoice:
     """Return the tick loop of an in-process run with the initial boards, and the reason."""
     if obstacle := loop_obstacle(scenario):
         return BackendChoice("Python", obstacle)
-    if scenario.has_step_boards:
-        return choice_of_c(LOOP_VARIABLE)
-    joints = [scenario.joints[board] for board in scenario.built_in]
+    joints = [scenario.joints[i] for i in scenario.built_in if scenario.boards[i].step is None]
     in_python = [
         joint for joint in joints if choose_backend(board_config(scenario, joint)).backend != "C"
     ]

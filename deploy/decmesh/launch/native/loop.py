@@ -115,28 +115,44 @@ class NativeLoop:
 
     def _run_steps(self, steps: "StepTransfer", ticks_max: int, detail: Detail) -> Block | None:
         """Run step boards, up to the first tick that needs Python."""
-        plant, run = self._plant, self._plant.config.run
-        if not (ticks_max := min(ticks_max, self._ticks_max, steps.ticks_possible())):
+        plant, holders = self._plant, self._twin.boards[self._twin.scenario.holders.start :]
+        ticks_max = min(ticks_max, self._ticks_max, steps.ticks_possible())
+        if not ticks_max or not all(map(self._can_step, holders)):
             return None
         block = Block(plant.tick, plant.size, None if plant.bus is None else plant.bus.layout)
         plant.start_tick()
+        exported = steps.export()
+        if self._run_step_stretch(block, exported, ticks_max, detail, is_open=False):
+            self._run_step_stretch(block, exported, 1, detail, is_open=True)
+        block.ticks = plant.tick - block.first_tick
+        if block.ticks and plant.bus is not None and block.bus is not None:
+            plant.bus.last = block.bus.last()
+        steps.store(exported, block.ticks)
+        return block if block.ticks else None
+
+    def _run_step_stretch(
+        self, block: Block, steps: tuple[Any, ...], ticks: int, detail: Detail, *, is_open: bool
+    ) -> bool:
+        """Like `_run_stretch`. Only a holder leaves a tick open; the next call just closes it."""
+        plant, run, first_tick = self._plant, self._plant.config.run, self._plant.tick
         body = NativeBody(plant.body, plant.disturbances, plant.platform)
-        tables, boards = export_plant(plant, self._cables, is_open=False), steps.export()
-        settings, stop_tick = (run.seed, run.tick_s, run.math.portable), plant.tick + ticks_max
+        holders = [one.capsule if isinstance(one, BoardInC) else None for one in self._twin.boards]
+        tables = export_plant(plant, self._cables, is_open=is_open)
+        settings, stop_tick = (run.seed, run.tick_s, run.math.portable), first_tick + ticks
         stretch = Stretch._make(
-            loop_core.run(body.capsule, [], tables, (), settings, stop_tick, detail, boards)
+            loop_core.run(body.capsule, holders, tables, (), settings, stop_tick, detail, steps)
         )
         if stretch.frames:
-            body.store()
-            import_plant(plant, tables)
             plant.latest = [decode(TorqueFrame, one) if one else None for one in stretch.latest]
-            block.extend(stretch)
-            block.ticks = plant.tick - block.first_tick
-            self._record_events(block, block.first_tick, unpack(EventRow, stretch.events))
-            if plant.bus is not None and block.bus is not None:
-                plant.bus.last = block.bus.last()
-        steps.store(boards, block.ticks)
-        return block if block.ticks else None
+        elif not is_open:
+            return False
+        body.store()
+        is_open = import_plant(plant, tables)
+        block.extend(stretch)
+        self._record_events(block, first_tick, unpack(EventRow, stretch.events))
+        if is_open:
+            plant.update_joint_modes(stretch.latest)
+        return is_open
 
     def _can_step(self, board: Firmware | None) -> bool:
         """A board is ahead of the plant if an exception has interrupted a block or a tick."""

@@ -16,8 +16,9 @@ from decmesh.launch.native import step_bus, step_links
 from decmesh.launch.native.step_links import FLIGHT_ROW
 from decmesh.launch.native.user_frames import sent_frames
 from module_agent.firmware.firmware import Firmware
-from module_agent.step.board import StepBoard
-from module_agent.step.host_library import CONFIG_BYTES, HostLibrary
+from module_agent.step.board import StepBoard, possible_leaders
+from module_agent.step.host_library import HostLibrary
+from module_agent.step.layout import CONFIG_BYTES
 from module_agent.step.receiver import ReceiverState, UserFrameReceiver
 from plant_server.body.table import pack, unpack
 from plant_server.bus.user_bus import UserBus
@@ -61,6 +62,8 @@ class BoardRow(NamedTuple):
     reference_rad: float = 0.0
     state: int = 0
     elects: bool = False
+    first_leader: int = 0
+    last_leader: int = 0
 
 
 class StepTables(NamedTuple):
@@ -87,13 +90,18 @@ class StepTransfer:
     def __init__(self, scenario: Scenario, plant: Plant, boards: Sequence[Any]) -> None:
         """Keep a reference to `boards`, the run's own list, which changes with every plug."""
         self._plant, self._adjacency = plant, scenario.adjacency
-        self._boards: Sequence[StepBoard | None] = boards
+        self._all_boards, self._holders = boards, scenario.holders
         self._bus = plant.bus if isinstance(plant.bus, UserBus) else None
         self._limits = frame_limits(scenario.bus, scenario.run.tick_s)
         self._ready_ns = 0 if self._bus is None else self._bus.rules.ready_ns
         sizes = range(USER_DATA_BYTES_MAX + 1)
         self._padded_sizes = array("q", sizes if self._bus is None else map(padded_length, sizes))
         self._pause_ticks, self._resume_tick = 0, plant.tick
+
+    @property
+    def _boards(self) -> list[StepBoard | None]:
+        """The step boards. Holders are built in, so their places are empty in these tables."""
+        return [*self._all_boards[: self._holders.start], *[None] * len(self._holders)]
 
     def ticks_possible(self) -> int:
         """Return how many of the next ticks C can run at most. The bus starts in Python."""
@@ -221,7 +229,7 @@ def _packed_config(board: StepBoard | None) -> bytes:
 def _board_row(board: StepBoard | None) -> BoardRow:
     if board is None:
         return BoardRow()
-    election = board.config.election
+    election, leaders = board.config.election, possible_leaders(board.config)
     return BoardRow(
         board.incarnation,
         *_library(board).pipes,
@@ -231,4 +239,6 @@ def _board_row(board: StepBoard | None) -> BoardRow:
         board._commanded.reference_rad,
         board.state,
         board._elects,
+        leaders[0],
+        leaders[-1],
     )

@@ -17,7 +17,7 @@ _LEG_BOARDS = slice(LEGS[0].start, LEGS[-1].stop)
 
 def paused(run: Trajectory, joint: str, rows: Integers) -> Flags:
     """Return whether a joint's board pauses in some rows of the whole robot's trajectory."""
-    if not run.scenario.has_ankle_link:
+    if not run.scenario.has_ankle_link or run.scenario.has_step_boards:
         return np.zeros(len(rows), bool)
     degraded = ~np.isin(run.state[rows, _LEG_BOARDS], _HEALTHY).all(axis=1)
     epoch_rows = np.maximum(rows - (run.start_tick + rows) % run.scenario.election.period_ticks, 0)

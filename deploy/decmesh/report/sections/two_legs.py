@@ -15,7 +15,10 @@ from decmesh.tabular.columns import Floats
 from protocol.robot.biped import ANKLES, SIDES
 from protocol.robot.states import DRIVING
 
-NO_ANKLE_LINK = "There is no link between the ankles; only the fail-operational mode has one."
+NO_ANKLE_LINK = (
+    "There is no link between the ankles; only the fail-operational mode has one, or step boards"
+    " with bus.broadcast."
+)
 NO_HOLDERS = "There are no holders: the roll and yaw joints are rigid."
 
 

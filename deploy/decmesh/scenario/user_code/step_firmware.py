@@ -25,7 +25,11 @@ def resolve_firmware_paths(tree: dict[str, Any], folder: Path) -> None:
         return str((folder / path).absolute()) if isinstance(path, str) and path else path
 
     boards = tree.get("board")
-    for board in boards if isinstance(boards, list) else []:
+    boards = boards if isinstance(boards, list) else []
+    match tree:
+        case {"body": {"board": dict(single_boards)}}:
+            boards = [*boards, *single_boards.values()]
+    for board in boards:
         mcu = board.get("mcu") if isinstance(board, dict) else None
         serial = board.get("serial") if isinstance(board, dict) else None
         paths = (board, "source"), (board, "include_dirs"), (mcu, "elf"), (serial, "port")

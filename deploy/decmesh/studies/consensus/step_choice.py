@@ -64,6 +64,8 @@ def _check_boards(scenario: Scenario) -> None:
     """Raise `ScenarioError` unless one board stands for all, so that there can be any number."""
     if not scenario.has_step_boards:
         raise ScenarioError("the scenario has no step boards; name its protocol instead")
+    if scenario.has_two_legs:
+        raise ScenarioError("body.legs: a consensus measurement needs one leg; set body.legs=1")
     reject_serial_chips(scenario, "a consensus measurement")
     first = scenario.boards[0]
     for board in scenario.boards:

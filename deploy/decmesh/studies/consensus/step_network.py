@@ -177,7 +177,7 @@ class _StepNetwork:
             inputs = StepInputs(config, tick, readings[board], present, inbox)
             try:
                 outputs.append(self._engines[board].step(inputs))
-                validate_outputs(outputs[-1], self._limits, config.boards)
+                validate_outputs(outputs[-1], self._limits, config)
             except FaultError as fault:
                 epoch, round_ = divmod(tick, self._case.period_ticks)
                 time = "warm-up" if tick < 0 else f"epoch {epoch}, round {round_}"

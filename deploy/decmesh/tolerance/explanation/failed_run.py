@@ -118,7 +118,7 @@ class FailedRun:
         tree = self.tree | {key: value for key, value in tables.items() if key in self.tree}
         if self.file is None:
             if isinstance(self.custom, RecordedParts) and self.scenario.has_step_boards:
-                tree["board"] = _located_boards(self.scenario, self.custom, folder)
+                tree |= _located_boards(self.scenario, self.custom, folder)
             return toml({key: value for key, value in tree.items() if value})
         return scenario_text(without_claims(tree), self.file, folder)
 
@@ -198,7 +198,7 @@ def permitted_parts(head: Spool, controllers: Path | None) -> CustomParts:
     return custom
 
 
-def _located_boards(scenario: Scenario, custom: RecordedParts, folder: Path) -> list[Table]:
+def _located_boards(scenario: Scenario, custom: RecordedParts, folder: Path) -> Table:
     """Return the board tables with the paths of their firmware as seen from `folder`."""
     paths = {
         board.joint: os.path.relpath(custom.firmware_file(step.sha256).resolve(), folder.resolve())
@@ -206,7 +206,8 @@ def _located_boards(scenario: Scenario, custom: RecordedParts, folder: Path) -> 
         if (step := board.step) is not None
     }
     located = replace(scenario, rig=replace(scenario.rig, firmware=paths))
-    return list(scenario_tables(located)["board"])
+    tables = scenario_tables(located)
+    return {key: tables[key] for key in ("board", "body") if key in tables}
 
 
 def _has_own_image(board: BoardSettings) -> bool:

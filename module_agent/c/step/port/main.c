@@ -2,6 +2,8 @@
 #include "decmesh_chip.h"
 
 #define NVIC_ISER0 (*(volatile uint32_t *)0xE000E100)
+/* A project can have earlier copies of the headers, without roll_copy or without the roll. */
+#define ROLL_COPY (*(void *volatile *)0x4F00001C)
 
 static decmesh_inputs inputs;
 static decmesh_outputs outputs = DECMESH_OUTPUTS_INIT;
@@ -17,6 +19,9 @@ void Tick_IRQHandler(void) {
 }
 
 int main(void) {
+#ifdef DECMESH_HAS_LEGS
+  ROLL_COPY = &inputs.roll;
+#endif
   NVIC_ISER0 = 1u << DECMESH_TICK_IRQ;
   DECMESH_DEVICE->start = 1;
   for (;;)

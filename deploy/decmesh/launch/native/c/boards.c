@@ -93,32 +93,34 @@ static void log_links(loop_t *loop, int index) {
   }
 }
 
+void step_place(loop_t *loop, int index) {
+  const board_t *board = loop->boards[index];
+  if (board != NULL)
+    step_board(loop, index);
+  else if (loop->detail == FRAMES)
+    log_frame(&loop->logs[OBSERVATION_LOG], &ABSENT);
+  const torque_frame_t *torque = board == NULL ? &NO_FRAME : &current_output(board)->torque;
+  log_append(&loop->logs[TORQUE_FRAME_LOG], torque, sizeof *torque);
+  if (loop->detail != NUMBERS)
+    log_frame(&loop->logs[ANSWER_LOG], board == NULL ? &ABSENT : &board->torque);
+  if (loop->detail == FRAMES)
+    log_links(loop, index);
+}
+
 void step_boards(loop_t *loop) {
   announce_bus_arrivals(loop);
   for (int i = 0; i < loop->size; i++) {
-    const board_t *board = loop->boards[i];
-    if (board != NULL)
-      step_board(loop, i);
-    else if (loop->detail == FRAMES)
-      log_frame(&loop->logs[OBSERVATION_LOG], &ABSENT);
-    const torque_frame_t *torque = board == NULL ? &NO_FRAME : &current_output(board)->torque;
-    log_append(&loop->logs[TORQUE_FRAME_LOG], torque, sizeof *torque);
-    if (loop->detail != NUMBERS)
-      log_frame(&loop->logs[ANSWER_LOG], board == NULL ? &ABSENT : &board->torque);
-    if (loop->detail == FRAMES)
-      log_links(loop, i);
-    if (is_interrupted(board))
+    step_place(loop, i);
+    if (is_interrupted(loop->boards[i]))
       return;
   }
 }
 
-void log_latest_frames(loop_t *loop) {
-  for (int i = 0; i < loop->size; i++) {
-    board_t *board = loop->boards[i];
-    if (board != NULL) {
-      encode_links(board);
-      encode_answer(board);
-    }
-    log_frame(&loop->logs[LATEST_LOG], board == NULL ? &ABSENT : &board->torque);
+void log_latest_frame(loop_t *loop, int index) {
+  board_t *board = loop->boards[index];
+  if (board != NULL) {
+    encode_links(board);
+    encode_answer(board);
   }
+  log_frame(&loop->logs[LATEST_LOG], board == NULL ? &ABSENT : &board->torque);
 }

@@ -67,6 +67,10 @@ static void step_bus(loop_t *loop) {
   bus_end_tick(bus);
 }
 
+static bool is_step_board(const loop_t *loop, int index) {
+  return loop->steps != NULL && is_present(loop, index);
+}
+
 static bool close_tick(loop_t *loop) {
   simulated_body_t *body = loop->body;
   int64_t tick = loop->progress->tick;
@@ -77,7 +81,7 @@ static bool close_tick(loop_t *loop) {
     memset(applied_nm, 0, sizeof applied_nm);
   log_joints(loop, applied_nm);
   for (int i = 0; i < loop->size; i++) {
-    if (loop->steps == NULL ? loop->boards[i] != NULL : is_present(loop, i))
+    if (loop->boards[i] != NULL || is_step_board(loop, i))
       loop->joints[i].completed_tick = tick;
   }
   if (loop->bus.rules != NULL && tick >= 0)
@@ -99,30 +103,20 @@ static bool continues(const loop_t *loop, int64_t stop_tick) {
   return loop->progress->tick < stop_tick && !body->status->fallen && !body->status->diverged;
 }
 
-static bool run_step_boards(loop_t *loop, int64_t stop_tick) {
-  while (continues(loop, stop_tick) && step_user_boards(loop)) {
-    log_state(loop);
-    if (!close_tick(loop))
-      return false;
-  }
-  for (int i = 0; i < loop->size && !PyErr_Occurred(); i++)
-    log_user_torque(loop, i, &loop->logs[LATEST_LOG]);
-  return !PyErr_Occurred();
-}
-
 bool loop_run(loop_t *loop, int64_t stop_tick) {
   progress_t *progress = loop->progress;
   size_t rows = (size_t)(stop_tick - progress->tick + 1) * (size_t)loop->size;
   log_resize(&loop->logs[MOTION_LOG], rows * 3 * sizeof(double));
   log_resize(&loop->logs[TORQUE_FRAME_LOG], rows * sizeof(torque_frame_t));
-  if (loop->steps != NULL)
-    return run_step_boards(loop, stop_tick);
   if (progress->is_open && !close_tick(loop))
     return false;
   progress->is_open = false;
   while (continues(loop, stop_tick)) {
+    if (loop->steps != NULL && !step_user_boards(loop))
+      break;
     log_state(loop);
-    step_boards(loop);
+    if (loop->steps == NULL)
+      step_boards(loop);
     if (PyErr_Occurred())
       return false;
     progress->is_open = needs_mode_change(loop);
@@ -131,6 +125,11 @@ bool loop_run(loop_t *loop, int64_t stop_tick) {
     if (!close_tick(loop))
       return false;
   }
-  log_latest_frames(loop);
-  return true;
+  for (int i = 0; i < loop->size && !PyErr_Occurred(); i++) {
+    if (is_step_board(loop, i))
+      log_user_torque(loop, i, &loop->logs[LATEST_LOG]);
+    else
+      log_latest_frame(loop, i);
+  }
+  return !PyErr_Occurred();
 }

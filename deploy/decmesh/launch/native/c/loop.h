@@ -55,7 +55,7 @@ typedef struct {
   const cable_t (*cables)[NEIGHBOURS_MAX]; /* by board; unused ones have a negative neighbour */
   joint_t *joints;
   simulated_body_t *body;
-  steps_t *steps; /* NULL unless the boards are step boards, which are not in `boards` */
+  steps_t *steps; /* NULL without step boards. With them, `boards` has only the holders. */
   sensors_t sensors;
   size_t sensor_bytes[SENSOR_TABLES];
   motor_t *motors;
@@ -75,5 +75,7 @@ static inline int64_t incarnation_of(const board_t *board) {
 
 /* Step every board through the tick, deliver its link frames and pass its torque to the motor. */
 void step_boards(loop_t *loop);
-/* Log each board's torque frame of its last tick. */
-void log_latest_frames(loop_t *loop);
+/* The same for one place, which may be empty. */
+void step_place(loop_t *loop, int index);
+/* Log a board's torque frame of its last tick. */
+void log_latest_frame(loop_t *loop, int index);

@@ -89,8 +89,7 @@ static PyObject *run(PyObject *module, PyObject *arguments) {
   loop.bus.tick_log = &loop.logs[BUS_TICK_LOG];
   loop.bus.settled_log = &loop.logs[SETTLED_LOG];
   loop.bus.transmission_log = &loop.logs[TRANSMISSION_LOG];
-  if (steps == NULL)
-    take_boards(&loop, boards);
+  take_boards(&loop, boards);
   take_plant(&loop, plant);
   if (PyTuple_GET_SIZE(bus) > 0)
     take_bus(&loop, bus);

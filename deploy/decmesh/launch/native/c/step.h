@@ -25,7 +25,7 @@ typedef struct { /* `StepRules` */
 typedef struct { /* `BoardRow` */
   int64_t incarnation, requests, replies, first_tick, synced_tick, period_ticks, rounds;
   double reference_rad;
-  int64_t state, elects;
+  int64_t state, elects, first_leader, last_leader;
 } step_board_t;
 
 typedef struct { /* `ReceiverState` */
@@ -59,6 +59,7 @@ typedef struct { /* `UserFrameReceiver` */
 
 typedef struct { /* the request of `runner.c` */
   decmesh_config config;
+  decmesh_roll roll;
   decmesh_inputs inputs;
 } request_t;
 

@@ -4,8 +4,6 @@
 
 enum { ENCODED_BYTES_MAX = FRAME_BYTES_MAX + DECMESH_SENT_MAX * (DECMESH_DATA_MAX + 32) };
 
-static const torque_frame_t NO_FRAME = {.tick = NO_TICK, .epoch = NO_EPOCH, .candidate = -1};
-
 /* Copy the part of the sensors that reading them changes, to `sensors_before` or back. */
 static void copy_sensors(loop_t *loop, bool restore) {
   sensors_t *sensors = &loop->sensors;
@@ -19,7 +17,10 @@ static void copy_sensors(loop_t *loop, bool restore) {
 
 static void read_sensors(loop_t *loop, int board) {
   decmesh_readings *readings = &loop->steps->stations[board].request.inputs.readings;
-  readings_t measured = sensors_read(&loop->sensors, loop->body, board, loop->progress->tick, NULL);
+  roll_reading_t roll = {0};
+  readings_t measured =
+      sensors_read(&loop->sensors, loop->body, board, loop->progress->tick, &roll);
+  loop->steps->stations[board].request.roll = (decmesh_roll){(float)roll.rad, (float)roll.rad_s};
   double wide[READINGS_NUMBERS];
   float narrow[READINGS_NUMBERS];
   _Static_assert(sizeof narrow == sizeof *readings - offsetof(decmesh_readings, joint_rad),
@@ -34,13 +35,16 @@ static void read_sensors(loop_t *loop, int board) {
     readings->present |= (uint32_t)is_present(loop, loop->cables[board][link].neighbour) << link;
 }
 
-static bool is_valid(const loop_t *loop, const decmesh_outputs *outputs) {
+static bool is_valid(const loop_t *loop, int index) {
+  const decmesh_outputs *outputs = &loop->steps->stations[index].reply.outputs;
+  const step_board_t *board = &loop->steps->boards[index];
   const step_rules_t *rules = loop->steps->rules;
   for (uint32_t i = 0; i < outputs->frame_count; i++) {
     if (outputs->frames[i].id > rules->identifier_max || outputs->frames[i].size > rules->bytes_max)
       return false;
   }
-  return outputs->leader >= DECMESH_NO_BOARD && outputs->leader < loop->size;
+  return outputs->leader == DECMESH_NO_BOARD ||
+         (outputs->leader >= board->first_leader && outputs->leader <= board->last_leader);
 }
 
 static int64_t state_in(const step_board_t *board, int64_t tick) {
@@ -127,7 +131,7 @@ static bool call_libraries(loop_t *loop) {
   if (!exchange_with_libraries(loop))
     return false;
   for (int i = 0; i < loop->size; i++) {
-    if (runs_library(loop, i) && !is_valid(loop, &loop->steps->stations[i].reply.outputs))
+    if (runs_library(loop, i) && !is_valid(loop, i))
       return false;
   }
   return true;
@@ -145,9 +149,12 @@ bool step_user_boards(loop_t *loop) {
     return false;
   }
   for (int i = 0; i < loop->size; i++) {
-    if (is_present(loop, i))
-      accept_outputs(loop, i);
-    const torque_frame_t *torque = is_present(loop, i) ? &steps->stations[i].torque : &NO_FRAME;
+    if (!is_present(loop, i)) {
+      step_place(loop, i); /* A holder runs last, because its tick cannot be undone. */
+      continue;
+    }
+    accept_outputs(loop, i);
+    const torque_frame_t *torque = &steps->stations[i].torque;
     log_append(&loop->logs[TORQUE_FRAME_LOG], torque, sizeof *torque);
     if (loop->detail != NUMBERS)
       log_user_torque(loop, i, &loop->logs[ANSWER_LOG]);

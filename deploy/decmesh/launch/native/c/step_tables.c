@@ -96,6 +96,7 @@ static void store_station(loop_t *loop, int board, PyObject *tables) {
     }
   }
   append(tables, QUEUED, station->queue, station->queued_count * sizeof(queued_t));
+  append(tables, SENT, station->sent, station->sent_count * sizeof(user_frame_t));
   if (!loop->steps->is_undone || !station->is_requested || PyErr_Occurred())
     return;
   PyObject *reply =
@@ -107,7 +108,7 @@ static void store_station(loop_t *loop, int board, PyObject *tables) {
 
 void store_steps(loop_t *loop, PyObject *tables) {
   const steps_t *steps = loop->steps;
-  for (int index = FLIGHTS; index <= DELIVERIES; index++) {
+  for (int index = FLIGHTS; index <= SENT; index++) {
     if (PyByteArray_Resize(PyTuple_GET_ITEM(tables, index), 0) < 0)
       return;
   }
