@@ -64,6 +64,8 @@ class LinkSchedule(Struct, frozen=True, forbid_unknown_fields=True):
     """Each action with its tick, in order."""
     notes: Annotated[tuple[str, ...], ADDED] = ()
     """The delays that were rounded, and the part of each trace that the run uses."""
+    untested: Annotated[tuple[str, ...], ADDED] = ()
+    """A warning for each trace whose worst part lies after the run."""
 
 
 def timed_fault(

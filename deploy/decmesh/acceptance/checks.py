@@ -7,6 +7,7 @@ from decmesh.acceptance.results import Check
 from decmesh.acceptance.runs import OwnResult
 from decmesh.acceptance.specification import Specification
 from decmesh.metrics.judging.judgement import Status, worst
+from decmesh.stability.rounds import election_remedy
 from decmesh.tolerance.claim_text import claim_result, election_text
 from decmesh.tolerance.faults import seconds
 from decmesh.tolerance.result_text import duration, failure_kinds
@@ -64,6 +65,7 @@ def _extent(spec: Specification, result: OwnResult) -> str:
     parts = (
         text,
         election_text(result.failed_elections, result.elections),
+        election_remedy(spec.scenario, after_fault=True) if result.failed_elections else "",
         f"allowed: {', '.join(sorted(spec.allow))}" if spec.allow else "",
         "" if result.faults or spec.claims else "no fault was tested",
     )

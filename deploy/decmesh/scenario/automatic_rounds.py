@@ -1,19 +1,26 @@
 """Resolve `election.rounds = "auto"`, which suits every election protocol.
 
 The tables are validated with the fewest rounds that cross any network of their size. A bus or a
-wireless channel then gets more, as far as they fit into an epoch.
+wireless channel then gets more, as far as they fit into an epoch. So does a robot with spare links
+and standing delays, even by default.
 
 A wireless election has no useful bound: the averages approach the maximum at a pace that depends on
 the fading. In simulations of chains of 3 to 40 boards with random urgencies and the default fading,
 six rounds per board left fewer than one election in 1,000 without agreement.
 """
 
+from functools import lru_cache
+from heapq import heappop, heappush
 from typing import Any
 
 from msgspec.structs import replace
 
 from protocol.robot.compact_limits import ROUND_MAX
+from protocol.robot.link_conditions import late_ticks_max, standing_links
+from protocol.robot.network import Link, Network
+from protocol.robot.quorum import default_rounds
 from protocol.robot.scenario import Scenario
+from protocol.robot.structure import Adjacency
 
 WIRELESS_ROUNDS_PER_BOARD = 6
 FEW_BOARDS = 3
@@ -21,7 +28,15 @@ FEW_BOARDS = 3
 
 
 def has_automatic_rounds(tree: dict[str, Any]) -> bool:
-    """Return whether a scenario's tables contain `rounds = "auto"`."""
+    """Return whether the rounds depend on the links: "auto", or the default with spare links."""
+    election, network = tree.get("election", {}), tree.get("network")
+    has_spares = isinstance(network, dict) and bool(network.get("spare_links"))
+    return _is_auto(tree) or (
+        has_spares and isinstance(election, dict) and "rounds" not in election
+    )
+
+
+def _is_auto(tree: dict[str, Any]) -> bool:
     election = tree.get("election")
     return isinstance(election, dict) and election.get("rounds") == "auto"
 
@@ -33,7 +48,7 @@ def with_automatic_rounds(tree: dict[str, Any]) -> dict[str, Any]:
     boards and sockets, which no diameter exceeds. Each of two legs elects alone, so this precedes
     their split. Invalid tables are left to the validation.
     """
-    if not has_automatic_rounds(tree):
+    if not _is_auto(tree):
         return tree
     boards, sockets = tree.get("board"), tree.get("socket", [])
     election = {key: value for key, value in tree["election"].items() if key != "rounds"}
@@ -47,9 +62,9 @@ def with_automatic_rounds(tree: dict[str, Any]) -> dict[str, Any]:
 
 
 def with_rounds_for_medium(scenario: Scenario) -> Scenario:
-    """Raise the rounds of `with_automatic_rounds` to those that the bus or the radio needs."""
+    """Raise the rounds of `with_automatic_rounds` to those that the bus, radio or ring needs."""
     election = scenario.election
-    if election.has_quorum:
+    if election.has_quorum and not scenario.spare_links:
         return scenario  # Its default includes the bus.
     needed = election.rounds if election.air is None else _wireless_rounds(scenario)
     needed *= 1 if scenario.bus is None else scenario.bus.every_ticks
@@ -57,8 +72,41 @@ def with_rounds_for_medium(scenario: Scenario) -> Scenario:
     fitting = election.period_ticks // round_ticks - 1
     if scenario.run.link_frame == "compact":
         fitting = min(fitting, ROUND_MAX)
+    if scenario.spare_links:
+        crossing = _crossing_after_fault(scenario.network, _hop_rounds(scenario, round_ticks))
+        needed = default_rounds(crossing, fitting) if election.has_quorum else crossing
     rounds = max(election.rounds, min(needed, fitting))
     return replace(scenario, election=replace(election, rounds=rounds))
+
+
+def _hop_rounds(scenario: Scenario, round_ticks: int) -> tuple[tuple[Link, int], ...]:
+    """Return the most rounds that a vote takes on each directed link."""
+    frame_ticks = max(board.ticks_per_period or 1 for board in scenario.boards)
+    return tuple(
+        (pair, -(-(int(late_ticks_max(link)) + frame_ticks) // round_ticks))
+        for pair, link in standing_links(scenario).items()
+    )
+
+
+@lru_cache(maxsize=16)
+def _crossing_after_fault(network: Network, hop_rounds: tuple[tuple[Link, int], ...]) -> int:
+    lengths = dict(hop_rounds)
+    if len(distinct := set(lengths.values())) == 1:
+        return network.hops_after_fault * distinct.pop()
+    boards = range(len(network.adjacency))
+    return max(_eccentricity(left, lengths, i) for left in network.after_faults() for i in boards)
+
+
+def _eccentricity(adjacency: Adjacency, lengths: dict[Link, int], source: int) -> int:
+    """Return the distance to the farthest reachable board, by Dijkstra's algorithm."""
+    distances, queue = dict[int, int](), [(0, source)]
+    while queue:
+        distance, board = heappop(queue)
+        if board not in distances:
+            distances[board] = distance
+            for other in adjacency[board]:
+                heappush(queue, (distance + lengths[board, other], other))
+    return max(distances.values())
 
 
 def _wireless_rounds(scenario: Scenario) -> int:

@@ -17,6 +17,7 @@ from decmesh.scenario.schema.event_tables import (
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import read_trace
 from decmesh.scenario.traces.steps import trace_steps
+from decmesh.scenario.traces.unused_part import untested_part
 from protocol.robot.events import Command, LinkCommand, Plug
 from protocol.robot.link_stack import FaultStart, LinkSchedule, LinkStack, TraceStep
 from protocol.robot.scenario import ConflictError, LinkFaults, ScenarioEvent
@@ -45,7 +46,7 @@ def resolve_events(
         initial += [change] if change else []
         for pair in pairs or all_pairs(context.adjacency):
             names.setdefault(pair, {}).update(change.changes if change else {})
-    steps, notes = _traces(links, context)
+    steps, notes, untested = _traces(links, context)
     notes += _rounding_notes([*links, *tables], context.tick_ms)
     for step in (step for step in steps if not step.due_tick):
         initial.append(step)
@@ -69,8 +70,10 @@ def resolve_events(
     stacks = any(
         isinstance(action, FaultStart) for action in (*initial, *(action for _, action in actions))
     )
-    schedule = LinkSchedule(tuple(initial), actions, tuple(notes)) if stacks or notes else None
-    return ResolvedEvents(link_faults, tuple(events), schedule, tuple(late_plugs))
+    schedule = LinkSchedule(tuple(initial), actions, tuple(notes), tuple(untested))
+    return ResolvedEvents(
+        link_faults, tuple(events), schedule if stacks or notes else None, tuple(late_plugs)
+    )
 
 
 def _rounding_notes(
@@ -84,8 +87,8 @@ def _rounding_notes(
 
 def _traces(
     links: Sequence[InitialLinkFaultTable], context: EventContext
-) -> tuple[list[TraceStep], list[str]]:
-    """Return the steps and notes of the traces. A directed link replays the last that names it."""
+) -> tuple[list[TraceStep], list[str], list[str]]:
+    """Return steps, notes and warnings. A directed link replays the last trace that names it."""
     sources = {number: link.trace for number, link in enumerate(links) if link.trace is not None}
     owners: dict[tuple[int, int], int] = {}
     for number in sources:
@@ -94,7 +97,7 @@ def _traces(
         first = next(other for other in sources if sources[other] == link.trace)
         owners |= dict.fromkeys(pairs or all_pairs(context.adjacency), first)
     distance_ticks = 2 * len(set(owners.values())) + 2  # Most ticks stay free for other commands.
-    actions, notes = list[TraceStep](), list[str]()
+    actions, notes, untested = list[TraceStep](), list[str](), list[str]()
     for number, source in sources.items():
         if any(sources[owner] == source for owner in set(owners.values()) - {number}):
             continue  # Tables with the same trace share their commands.
@@ -104,14 +107,15 @@ def _traces(
             notes.append(f"trace {name} has no effect, because {reason}")
             continue
         try:
-            steps, lines = trace_steps(
-                read_trace(source), context.ticks, context.tick_ms, distance_ticks
-            )
+            trace = read_trace(source)
+            steps, lines = trace_steps(trace, context.ticks, context.tick_ms, distance_ticks)
         except ResolutionError as error:
             raise ConflictError(f"link.{number}.{error}") from error
         actions += (TraceStep(pairs, state._asdict(), tick) for tick, state in steps)
         notes += (f"trace {name}: {line}" for line in lines)
-    return actions, list(dict.fromkeys(notes))
+        if part := untested_part(trace, context.ticks, context.tick_ms):
+            untested.append(f"trace {name}: {part}")
+    return actions, list(dict.fromkeys(notes)), untested
 
 
 def _with_steps(

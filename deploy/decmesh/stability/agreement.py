@@ -23,7 +23,6 @@ from decmesh.stability.election_network import (
     Deliveries,
     Links,
     deliveries,
-    late_ticks_max,
     loss_rate,
 )
 from decmesh.stability.linear_plant import standing_posture_rad
@@ -31,6 +30,7 @@ from decmesh.stability.rounds import WIRELESS_ROUNDS_MAX, has_built_in_rounds, r
 from decmesh.stability.switched import LARGE_STATES, not_modelled, postures_rad
 from decmesh.stability.switched_loop import SwitchedLoop
 from protocol.robot.gains import with_upright_gains
+from protocol.robot.link_conditions import late_ticks_max
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario
 

@@ -34,6 +34,7 @@ from module_agent.firmware.failsafe.parameters import FailsafeConfig
 from module_agent.firmware.failsafe.view import HINGED_VELOCITY_SHARE
 from module_agent.firmware.sensing.body_view import HOLD_TICKS_MAX
 from protocol.robot.hardware import GRAVITY_M_S2
+from protocol.robot.link_conditions import standing_links
 from protocol.robot.network import Link
 from protocol.robot.scenario import Controls
 
@@ -279,7 +280,9 @@ class DetourLoop(CutLoop):
     def late_ticks(self) -> dict[int, int]:
         """By how much the data on the detour misses the lumped delay, for the boards it misses."""
         boards = self.scenario.boards
-        needed = late_boards(self.scenario, self.scenario.network, self.cable)
+        needed = late_boards(
+            self.scenario, self.scenario.network, standing_links(self.scenario), self.cable
+        )
         return {i: ticks - boards[i].lumped_delay_ticks for i, ticks in needed.items()}
 
     @cached_property

@@ -7,10 +7,12 @@ import numpy as np
 from decmesh.stability.bus import without_bus
 from decmesh.stability.closed_loop import STATES_MAX, ClosedLoop, LoopMode, unsupported
 from decmesh.stability.cut_loop import CutLoop, DetourLoop
+from decmesh.stability.detours import has_detour
 from decmesh.stability.linear_plant import linear_plant
 from module_agent.firmware.failsafe.parameters import failsafe_config, isolated_rate_factor
 from module_agent.firmware.sensing.body_view import GAP_TICKS_MAX
 from protocol.robot.gains import with_upright_gains
+from protocol.robot.link_conditions import dead_cables
 from protocol.robot.network import Link
 from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Controls, Scenario
@@ -49,8 +51,10 @@ def cut_loops(scenario: Scenario, robot: Scenario) -> list[CutLoop]:
     robot = with_upright_gains(robot)
     connected, loops = linear_plant(robot), list[CutLoop]()
     factors = [_isolated_rate_factor(scenario, robot, i) for i in range(len(robot.boards))]
+    spares = set(robot.spare_links)
+    dead = spares and spares & dead_cables(robot)
     for lower, upper in _cables(robot):
-        if (lower, upper) not in robot.network.bridges:
+        if (lower, upper) in spares or has_detour(robot.network, (lower, upper), dead):
             loops.append(DetourLoop(robot, connected, upper, None, {}, (lower, upper)))
             continue
         isolated = {i: factors[i] for i in robot.structure.carried(upper) if factors[i] != 1.0}

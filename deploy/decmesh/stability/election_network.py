@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from decmesh.tabular.columns import Floats, Integers
 from module_agent.firmware.links.link_model import LinkModel
 from protocol.robot.events import PERFECT, LinkParameters
+from protocol.robot.link_conditions import late_ticks_max
 from protocol.robot.quorum import majority, rounds_min, vote_round
 from protocol.robot.scenario import Scenario
 from protocol.robot.structure import Adjacency, all_pairs
@@ -97,11 +98,6 @@ def epoch_timing(scenario: Scenario) -> EpochTiming:
     frame_ticks = max(board.ticks_per_period or 1 for board in scenario.boards)
     epoch_ticks = scenario.election.period_ticks // round_ticks * round_ticks
     return EpochTiming(frame_ticks, round_ticks, epoch_ticks)
-
-
-def late_ticks_max(link: LinkParameters) -> float:
-    """Return the longest delay of a frame that is delivered."""
-    return link.delay_ticks + link.jitter_ticks + (link.reorder > 0.0)
 
 
 def loss_rate(link: LinkParameters) -> float:

@@ -2,6 +2,7 @@
 
 The suggestion is greedy. For the highest unprotected link, it adds the spare link that protects the
 most links within the lumped delays. If none fits, it adds the shortest and raises the delays.
+Delays with which the robot is unstable are never suggested.
 """
 
 from collections.abc import Iterator
@@ -9,13 +10,21 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import NamedTuple
 
+import numpy as np
 from msgspec.structs import replace
 
 from decmesh.scenario.schema.units import duration, in_ms
-from decmesh.stability.detours import late_boards
+from decmesh.stability.closed_loop import ClosedLoop, unsupported
+from decmesh.stability.detours import has_detour, late_boards
 from decmesh.stability.election_network import epoch_timing
+from decmesh.stability.frequency_response import stable
+from decmesh.stability.planar_robots import fault_free_robots
 from decmesh.stability.rounds import round_overrides, rounds_after_fault
-from protocol.robot.network import Link, Network, cables, routes_from
+from decmesh.stability.switched import switched_stability
+from protocol.robot.gains import with_upright_gains
+from protocol.robot.link_conditions import dead_cables, standing_links
+from protocol.robot.network import Link, Network, cables, routes_from, without_links
+from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import ConflictError, Scenario
 from protocol.wire.copies import capacity_problem
 
@@ -49,6 +58,10 @@ class Redundancy(NamedTuple):
     """A value for `network.spare_links` with fewer bridges; empty if none was found."""
     suggested_settings: tuple[str, ...]
     """Overrides of the delays and rounds that the suggested links need."""
+    dead_links: tuple[str, ...] = ()
+    """With spare links: the cables that are permanently down. `bridges` assumes their loss."""
+    unstable_delays: bool = False
+    """Whether `fix` omits the delays for late detours, because the robot is unstable with them."""
 
 
 class Suggestion(NamedTuple):
@@ -64,13 +77,18 @@ def redundancy(scenario: Scenario) -> Redundancy | None:
     if not _has_cables(scenario):
         return None
     suggestion = suggest_spare_links(scenario)
+    dead = dead_cables(scenario) if scenario.spare_links else set()
+    late = tuple(_late_detours(scenario, dead))
+    fitted = _fitted(scenario, dead) if scenario.spare_links else Suggestion(scenario, (), ())
     return Redundancy(
-        bridges=tuple(map(scenario.link_name, scenario.network.bridges)),
-        late_detours=tuple(_late_detours(scenario)),
+        bridges=tuple(map(scenario.link_name, _bridges(scenario.network, dead))),
+        late_detours=late,
         rounds_needed=rounds_after_fault(scenario),
-        fix=_fitted(scenario).settings if scenario.spare_links else (),
+        fix=fitted.settings,
         suggested_links=suggestion.links if suggestion else (),
         suggested_settings=suggestion.settings if suggestion else (),
+        dead_links=tuple(map(scenario.link_name, sorted(dead))),
+        unstable_delays=bool(late) and fitted.scenario.boards == scenario.boards,
     )
 
 
@@ -84,7 +102,19 @@ def suggest_spare_links(scenario: Scenario) -> Suggestion | None:
             robot = _with_spare_for(robot, bridge)
     if robot.spare_links == scenario.spare_links:
         return None
-    return _fitted(replace(robot, events=scenario.events))
+    return _fitted(replace(robot, events=scenario.events), dead=set())
+
+
+def _bridges(network: Network, dead: set[Link]) -> tuple[Link, ...]:
+    """Return the cables without an alternative route that avoids the `dead` ones."""
+    if not dead:
+        return network.bridges
+    spares = (link for link in network.spare_links if link not in dead)
+    return tuple(
+        link
+        for link in (*cables(network.structure.adjacency), *spares)
+        if link[1] not in routes_from(without_links(network.adjacency, {link, *dead}), link[0])
+    )
 
 
 def _has_cables(scenario: Scenario) -> bool:
@@ -94,7 +124,7 @@ def _has_cables(scenario: Scenario) -> bool:
 def _with_spare_for(robot: Scenario, bridge: Link) -> Scenario:
     """Add the best valid spare link across a bridge, if there is one."""
     body, bridges, ranked = robot.structure, set(robot.network.bridges), []
-    above = body.carried(bridge[1])
+    above, standing = body.carried(bridge[1]), standing_links(robot)
     for end in above:
         for other, route in routes_from(body.adjacency, end).items():
             if other in above or not 1 < len(route) - 1 <= SPAN_HOPS_MAX:
@@ -102,7 +132,7 @@ def _with_spare_for(robot: Scenario, bridge: Link) -> Scenario:
             links = tuple(sorted((*robot.spare_links, (min(end, other), max(end, other)))))
             protected = bridges & {(min(hop), max(hop)) for hop in pairwise(route)}
             network = Network(body, links)
-            is_late = any(late_boards(robot, network, link) for link in protected)
+            is_late = any(late_boards(robot, network, standing, link) for link in protected)
             ranked.append((len(route) * is_late, -len(protected), len(route), links))
     for *_, links in sorted(ranked):
         with suppress(ConflictError):
@@ -112,13 +142,15 @@ def _with_spare_for(robot: Scenario, bridge: Link) -> Scenario:
     return robot
 
 
-def _fitted(scenario: Scenario) -> Suggestion:
+def _fitted(scenario: Scenario, dead: set[Link]) -> Suggestion:
     """Raise the lumped delays and the rounds to those that any one cut needs."""
     boards, election = list(scenario.boards), scenario.election
-    for link in cables(scenario.structure.adjacency):
-        for i, ticks in late_boards(scenario, scenario.network, link).items():
+    for _, late in _late_boards_by_link(scenario, dead):
+        for i, ticks in late.items():
             if ticks > boards[i].lumped_delay_ticks:
                 boards[i] = replace(boards[i], lumped_delay_ticks=ticks)
+    if tuple(boards) != scenario.boards and _is_unstable(replace(scenario, boards=tuple(boards))):
+        boards = list(scenario.boards)
     settings = [
         f"board.{new.joint}.lumped_delay_ms={_ms(scenario, new.lumped_delay_ticks):.12g}"
         for old, new in zip(scenario.boards, boards, strict=True)
@@ -132,14 +164,36 @@ def _fitted(scenario: Scenario) -> Suggestion:
     return Suggestion(fitted, tuple(map(fitted.link_name, fitted.spare_links)), tuple(settings))
 
 
-def _late_detours(scenario: Scenario) -> Iterator[LateDetour]:
-    network, boards = scenario.network, scenario.boards
+def _is_unstable(scenario: Scenario) -> bool:
+    """Return whether the linear model shows an instability, with or without elections."""
+    robots = fault_free_robots(scenario).values() if scenario.has_two_legs else [scenario]
+    for robot in map(fixed_robot, robots):
+        if unsupported(robot) is None:
+            with suppress(ArithmeticError, ValueError), np.errstate(all="ignore"):
+                loop = ClosedLoop(with_upright_gains(robot))
+                if not stable(loop, loop.tuning) or switched_stability(robot).stable is False:
+                    return True
+    return False
+
+
+def _late_boards_by_link(
+    scenario: Scenario, dead: set[Link]
+) -> Iterator[tuple[Link, dict[int, int]]]:
+    network, standing = scenario.network, standing_links(scenario)
     for link in cables(scenario.structure.adjacency):
-        if link in network.detours and (late := late_boards(scenario, network, link)):
-            _, i = min((boards[i].lumped_delay_ticks - ticks, i) for i, ticks in late.items())
-            delays_ms = _ms(scenario, boards[i].lumped_delay_ticks), _ms(scenario, late[i])
-            hops = len(network.detours[link]) - 1
-            yield LateDetour(scenario.link_name(link), hops, boards[i].joint, *delays_ms)
+        if has_detour(network, link, dead) and (
+            late := late_boards(scenario, network, standing, link)
+        ):
+            yield link, late
+
+
+def _late_detours(scenario: Scenario, dead: set[Link]) -> Iterator[LateDetour]:
+    boards = scenario.boards
+    for link, late in _late_boards_by_link(scenario, dead):
+        _, i = min((boards[i].lumped_delay_ticks - ticks, i) for i, ticks in late.items())
+        delays_ms = _ms(scenario, boards[i].lumped_delay_ticks), _ms(scenario, late[i])
+        hops = len(scenario.network.detours[link]) - 1
+        yield LateDetour(scenario.link_name(link), hops, boards[i].joint, *delays_ms)
 
 
 def _ms(scenario: Scenario, ticks: int) -> float:

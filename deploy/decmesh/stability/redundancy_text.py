@@ -11,8 +11,16 @@ NAMES_MAX = 32
 
 
 def redundancy_warnings(scenario: Scenario, result: Redundancy | None) -> Iterator[str]:
-    """Yield a warning if the delays or the rounds do not suit the spare links."""
-    if result is None or not result.fix:
+    """Yield warnings on dead spare links, and on delays or rounds that do not suit the detours."""
+    if result is None:
+        return
+    for name in map(scenario.link_name, scenario.spare_links):
+        if name in result.dead_links:
+            yield (
+                f"network.spare_links: {name} is permanently down, so it gives no redundancy;"
+                " correct its loss, cut or trace"
+            )
+    if not (result.fix or result.late_detours):
         return
     problems = []
     if late := result.late_detours:
@@ -21,6 +29,8 @@ def redundancy_warnings(scenario: Scenario, result: Redundancy | None) -> Iterat
             f"the detour is longer than the lumped delay allows for"
             f" {', '.join(detour.link for detour in late)}: {worst.joint} needs"
             f" {worst.needed_ms:g} ms but has {worst.lumped_delay_ms:g} ms"
+            + ", and the robot is unstable with such delays"
+            * result.unstable_delays
         )
     if (result.rounds_needed or 0) > scenario.election.rounds:
         problems.append(
@@ -28,13 +38,16 @@ def redundancy_warnings(scenario: Scenario, result: Redundancy | None) -> Iterat
             f" but have {scenario.election.rounds}"
         )
     shorter = "several shorter spare links, or " * any(each.hops > 2 for each in late)  # noqa: PLR2004 - a triangle
-    yield f"network.spare_links: {'; '.join(problems)}; use {shorter}{set_options(result.fix)}"
+    fixes = filter(None, ["faster links" * result.unstable_delays, set_options(result.fix)])
+    yield f"network.spare_links: {'; '.join(problems)}; use {shorter}{' and '.join(fixes)}"
 
 
 def bridge_lines(scenario: Scenario, result: Redundancy | None) -> Iterator[str]:
     """Yield the links whose loss splits the network, and the suggested spare links."""
     if result is None:
         return
+    if result.dead_links:
+        yield f"links that are permanently down: {', '.join(result.dead_links)}"
     if result.bridges:
         more = len(result.bridges) - NAMES_MAX
         names = ", ".join(result.bridges[:NAMES_MAX]) + f" and {more} more" * (more > 0)

@@ -19,12 +19,12 @@ from decmesh.stability.election_network import (
     Links,
     crossing_rounds,
     epoch_timing,
-    late_ticks_max,
     rounds_needed,
 )
 from plant_server.bus.links import largest_frame_sizes
 from protocol.robot.compact_limits import ROUND_MAX
 from protocol.robot.events import PERFECT, LinkChange, LinkRepair, with_changes
+from protocol.robot.link_conditions import late_ticks_max
 from protocol.robot.occupancy import fixed_robot, scheduled_modules
 from protocol.robot.quorum import rounds_min
 from protocol.robot.scenario import Scenario
@@ -84,6 +84,20 @@ def rounds_after_fault(scenario: Scenario) -> int | None:
         return None
     slowest = _slowest(list(_phases(scenario)))
     return max(rounds_needed(scenario, slowest, left) for left in scenario.network.after_faults())
+
+
+def election_remedy(scenario: Scenario, *, after_fault: bool = False) -> str:
+    """Return the advice of `check` for elections that fail even if no frame is lost.
+
+    With `after_fault`, it includes the rounds that the detours of spare links need.
+    """
+    if not has_built_in_rounds(scenario):
+        return ""
+    fix = round_advice(scenario).fix
+    if after_fault and (rounds := rounds_after_fault(scenario) or 0) > scenario.election.rounds:
+        overrides = *fix, *round_overrides(scenario, rounds)
+        fix = tuple({each.partition("=")[0]: each for each in overrides}.values())
+    return f"these links need {set_options(fix)}" if fix else ""
 
 
 def set_options(overrides: tuple[str, ...]) -> str:

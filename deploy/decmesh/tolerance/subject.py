@@ -124,6 +124,8 @@ class Subject:
         tables = deepcopy(self._source.tree)
         if (ticks := self.ticks_of(plan.length)) > self.ticks:
             tables.setdefault("run", {})["duration_s"] = seconds(ticks, self.tick_s)
+        if self.scenario.spare_links:  # Its default rounds would adapt to the added faults.
+            tables.setdefault("election", {})["rounds"] = self.scenario.election.rounds
         if plan.seed_offset:
             seed = (self.scenario.run.seed + plan.seed_offset) % SEED_LIMIT
             tables.setdefault("run", {})["seed"] = seed

@@ -16,6 +16,7 @@ from decmesh.scenario.reading import read_scenario, tree_of
 from decmesh.scenario.traces.files import read_trace
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace
 from decmesh.scenario.traces.steps import trace_steps
+from decmesh.scenario.traces.unused_part import untested_part
 from decmesh.scenario.writing import scenario_text
 from decmesh.studies.consensus.variants import parse_delays
 from decmesh.tolerance.claim_spaces import claim_space
@@ -28,6 +29,7 @@ from protocol.robot.link_traces import LinkTraces
 from protocol.robot.scenario import Scenario, ScenarioError
 
 LINUX, MACOS = "PING a (10.0.0.2) 56(84) bytes of data.\n", "PING a (10.0.0.2): 56 data bytes\n"
+SENDMSG, SENDTO = "ping: sendmsg: Network is unreachable\n", "ping: sendto: No route to host\n"
 CSV = "time_s,delay_ms\n0,0.2\n0.1,2.5\n0.2,40\n0.3,1\n"
 
 
@@ -66,6 +68,9 @@ def states(scenario: Scenario) -> list[tuple[int, float, float]]:
         ("no answer yet for icmp_seq=1\n" + reply(2, 2) + reply(1, 8), 1, [4, 1]),
         (reply(1, 2) + reply(2, 4) + reply(1, 9, " (DUP!)"), 1, [1, 2]),
         (reply(1, 2) + "From a icmp_seq=2 Destination Host Unreachable", 1, [1, None]),
+        (LINUX + reply(1, 2) + 2 * SENDMSG, 1, [1, None, None]),
+        (SENDMSG + reply(2, 2) + SENDMSG + reply(4, 2), 1, [None, 1, None, 1]),
+        (reply(0, 2) + 2 * SENDTO + "Request timeout for icmp_seq 1", 1, [1, None, None]),
         (reply(65535, 2) + reply(1, 4), 1, [1, None, 2]),
         (f"[1700000000.002] {reply(1, 2)}[1700000000.108] {reply(3, 8)}", 0.05, [1, None, 4]),
         (f"23:59:59.902 {reply(0, 2)}00:00:00.102 {reply(1, 2)}", 0.2, [1, 1]),
@@ -132,6 +137,53 @@ def test_a_short_trace_repeats_and_its_last_outage_ends() -> None:
 
 def test_the_unused_part_is_reported() -> None:
     assert "0.15 s of 0.4 s" in " ".join(link_notes(traced(CSV, "run.duration_s=0.15")))
+
+
+@pytest.mark.parametrize(
+    ("cells", "part"), [("1,1", "outage"), ("40,0", "outage"), ("1,0.3", "loss"), ("5,0", "delay")]
+)
+def test_a_worse_part_after_the_run_is_a_lost_event(cells: str, part: str) -> None:
+    text = f"time_s,delay_ms,loss\n0,1,0\n11,{cells}\n12,1,0\n13,1,0"
+    (warning,) = event_warnings(traced(text))
+    assert f"{part} of" in warning
+    assert "run.duration_s=14" in warning
+    assert not list(event_warnings(traced(text, "run.duration_s=14")))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["paper", "biped"])
+def test_an_outage_after_the_run_makes_it_inconclusive(name: str) -> None:
+    settings = {"link.trace": [[0, 0, 0], [1, 0, 1]], "run.duration_s": 0.3, "event": []}
+    with pytest.warns(UserWarning, match="trace of link"):
+        assert decmesh.run(name, set=settings).status == "inconclusive"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("loss", [0.01, 0.2])
+def test_a_stationary_trace_is_rarely_a_lost_event(loss: float) -> None:
+    def trace(random: Random) -> Trace:
+        rows = ((i / 100, random.expovariate(0.5), random.random() < loss) for i in range(2000))
+        return Trace(tuple(map(Sample._make, rows)), 20.0)
+
+    assert sum(bool(untested_part(trace(Random(seed)), 10_000, 1.0)) for seed in range(20)) <= 1
+
+
+def test_a_rest_without_a_change_has_no_note() -> None:
+    assert len(list(link_notes(traced("time_s,delay_ms\n0,0\n0.3,\n1.3,0\n10,0")))) == 1
+
+
+def test_missing_rows_of_a_regular_table_are_losses() -> None:
+    rows = [f"{i / 100},1" for i in range(300) if not 10 < i < 200 and i != 250]
+    scenario = traced("\n".join(["time_s,delay_ms", *rows]), "run.duration_s=3")
+    assert states(scenario) == [(0, 1, 0), (110, 0, 1), (2000, 1, 0), (2500, 0, 1), (2510, 1, 0)]
+    assert "190 rows" in " ".join(link_notes(scenario))
+
+
+def test_a_long_gap_in_an_irregular_table_has_a_note() -> None:
+    rows = [f"{i**2 / 400},1" for i in (*range(21), 60)]
+    scenario = traced("\n".join(["time_s,delay_ms", *rows]))
+    assert states(scenario) == [(0, 1, 0)]
+    assert "no sample from 1 s to 9 s" in " ".join(link_notes(scenario))
 
 
 def test_the_worse_of_trace_and_fault_applies_and_only_the_fault_is_printed() -> None:

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+import decmesh
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Status
@@ -12,9 +13,14 @@ from decmesh.metrics.network.redundancy import lost_redundancy
 from decmesh.recording.continuation import streamed
 from decmesh.scenario.inverse_tables import scenario_tables
 from decmesh.scenario.load import load
+from decmesh.scenario.reading import read_scenario
 from decmesh.scenario.writing import toml
 from decmesh.stability.cuts import cut_loops, cut_stability
 from decmesh.stability.redundancy import redundancy, suggest_spare_links
+from decmesh.stability.redundancy_text import redundancy_warnings
+from decmesh.stability.rounds import rounds_after_fault
+from decmesh.tolerance.faults import Impairment, Plan
+from decmesh.tolerance.subject import Subject
 from module_agent.assembly import SANDBOXED
 from protocol.robot.scenario import ScenarioError
 from protocol.robot.states import State
@@ -113,3 +119,68 @@ def test_elections_that_loss_fails_are_not_attributed_to_a_bridged_cut() -> None
     assert split.election_failures is not None
     assert "cut" not in lossy.election_failures.text
     assert "cut" in split.election_failures.text
+
+
+@pytest.mark.parametrize("rounds", [[], ["election.rounds=auto"]])
+@pytest.mark.parametrize(
+    ("link", "needed"),
+    [("delay_ms=0.2", 4), ('link="knee-hip", jitter_ms=3', 5), ("trace=[[0,0,0],[1,2,0]]", 6)],
+)
+def test_only_a_ring_gets_rounds_for_its_delays(link: str, needed: int, rounds: list[str]) -> None:
+    settings = [f"link=[{{{link}}}]", *rounds]
+    ring = load("ring", settings)
+    assert ring.election.rounds == rounds_after_fault(ring) == needed
+    assert load("ring", [*settings, "election.protocol=quorum"]).election.rounds == 4 * needed
+    assert load("paper", settings).election.rounds == 2
+
+
+def test_added_faults_do_not_change_the_rounds() -> None:
+    plan = Plan(impairment=Impairment("jitter", 3))
+    assert Subject(read_scenario("ring"), 1.0).scenario_of(plan).election.rounds == 2
+
+
+@pytest.mark.parametrize(
+    ("fault", "is_dead"),
+    [
+        ('link=[{link="ankle-hip", loss=1}]', True),
+        ('link=[{link="ankle-hip", trace=[[0,40,0]]}]', True),
+        ('event=[{link="hip-ankle", do="cut", at_s=1, one_way=true}]', True),
+        ('event=[{link="ankle-hip", do="cut", at_s=1, duration_s=1}]', False),
+        ('link=[{link="ankle-hip", trace=[[0,0,1],[1,0,0]]}]', False),
+    ],
+)
+def test_a_dead_spare_link_is_no_redundancy(fault: str, *, is_dead: bool) -> None:
+    ring = load("hardware", [_spares("ankle-hip"), fault])
+    result = redundancy(ring)
+    assert result is not None
+    assert result.bridges == ("ankle-knee", "knee-hip") * is_dead
+    assert ("permanently down" in "".join(redundancy_warnings(ring, result))) == is_dead
+    assert all(cut.stable for cut in cut_stability(cut_loops(ring, ring))) != is_dead
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("delay_ms", [9, 30])
+def test_a_slow_trace_gets_longer_lumped_delays_only_if_stable(delay_ms: int) -> None:
+    ring = load("ring", [f'link=[{{link="ankle-hip", trace=[[0,0,0],[1,{delay_ms},0]]}}]'])
+    (warning,) = redundancy_warnings(ring, redundancy(ring))
+    assert f"ankle needs {delay_ms + 3} ms" in warning
+    assert ("lumped_delay_ms=" in warning) == ("unstable" not in warning) == (delay_ms == 9)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("fault", "text"), [("loss=1", "loss 1"), ("delay_ms=1", "rounds=3")])
+def test_a_cut_with_a_faulty_detour_is_named(fault: str, text: str) -> None:
+    settings = f'link=[{{link="ankle-hip", {fault}}}]', "election.rounds=2"
+    failures = _run(*settings).election_failures
+    assert failures is not None
+    assert "ankle-knee cut" in failures.text
+    assert text in failures.text
+
+
+@pytest.mark.slow
+def test_a_pass_with_failed_elections_names_the_remedy(tmp_path: Path) -> None:
+    file = tmp_path / "slow.toml"
+    file.write_text('extends = "paper"\nrun.duration_s = 1\n[[link]]\ndelay_ms = 1')
+    result = decmesh.test(file, out=tmp_path / "out", workers=1)
+    assert result
+    assert "election.rounds=4" in str(result)

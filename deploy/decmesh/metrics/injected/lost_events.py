@@ -12,6 +12,7 @@ from typing import NamedTuple
 from decmesh.metrics.injected.history import FaultHistory
 from decmesh.metrics.injected.obstacles import Effects, Obstacle, link_fault_name
 from decmesh.metrics.injected.unplugs import Timeline, abandoned_unplugs, unplug_ticks
+from protocol.process.streams import one_line
 from protocol.robot.body_changes import BodyCommand, Refit
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.events import (
@@ -62,6 +63,8 @@ def lost_event_lines(scenario: Scenario, timeline: Timeline, *, complete: bool) 
         elif not isinstance(event.command, LinkChange):
             lost.append(LostEvent(event, TOO_LATE))
     yield from (f"{event_name(formatter, event)} {reason}" for event, reason in lost)
+    if complete and (schedule := scenario.rig.link_schedule):
+        yield from map(one_line, schedule.untested)
 
 
 def pending_events(scenario: Scenario, timeline: Timeline) -> list[ScenarioEvent]:

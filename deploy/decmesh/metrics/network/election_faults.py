@@ -3,8 +3,8 @@
 Each failed election is attributed to the faults of the first group that has one during it:
 
 1. Faults that no vote can pass: a cut between two members, a missing board that forwards the votes
-   of others, a crashed election rule, crashed step firmware, a silent link. With spare links, cuts
-   and missing boards count here only if they leave no route that the rounds suffice for.
+   of others, a crashed election rule, crashed step firmware, a silent link. With spare links, cuts,
+   total loss and missing boards count here if they leave no route that the rounds suffice for.
 2. Faults that kept a board from driving its joint, if all boards agreed but none was enabled.
 3. An overloaded bus.
 4. Loss, if it is frequent enough to have hit that many elections, and delay, if the rounds are too
@@ -41,7 +41,7 @@ from decmesh.recording.epochs import ELECTION_FAULTS, Epochs
 from decmesh.recording.realtime_times import RealtimeTimes
 from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.election_network import epoch_timing, loss_rate
-from decmesh.stability.rounds import has_built_in_rounds, round_advice, set_options
+from decmesh.stability.rounds import election_remedy, has_built_in_rounds
 from decmesh.tabular.column_statistics import matching_spans
 from decmesh.tabular.columns import Flags, Integers, blocks
 from protocol.robot.events import PERFECT, Admission, BoardFault, LinkCommand, LinkParameters
@@ -88,7 +88,9 @@ def election_failures(
     silences = list(_silent_links(run, times))
     rule_failures = list(_board_failures(run, of_rule=True))
     every = failed.unexplained.copy()
-    failed.attribute([*cuts, *_relays(run, absences)], only=failed.lack_a_route(cuts))
+    losses = list(_link_faults(run, LOSSES))
+    down = [*cuts, *(each for each in losses if each.loss == 1.0 and scenario.spare_links)]
+    failed.attribute([*down, *_relays(run, absences)], only=failed.lack_a_route(down))
     failed.attribute([*rule_failures, *silences], among=every)
     needs_advice = bool(failed.unexplained.any())
 
@@ -104,10 +106,10 @@ def election_failures(
         failed.attribute([_Suspect(Fault(0, run.end_tick, "the overloaded bus"))], only=by_network)
     delays = list(_link_faults(run, DELAYS))
     undelayed = failed.unexplained & by_network
-    failed.attribute(_link_faults(run, LOSSES), only=by_network)
+    failed.attribute(losses, only=by_network)
     if election.air is not None and not delays:  # The analysis of this channel is slow.
         needs_advice = bool(failed.unexplained.any())
-    fix = _settings_fix(_with_recorded_links(run)) if needs_advice else ""
+    fix = election_remedy(_with_recorded_links(run)) if needs_advice else ""
     if fix or not has_built_in_rounds(scenario):
         failed.attribute(delays, among=undelayed)
     if not fix and not _has_custom_rule(scenario):
@@ -118,7 +120,7 @@ def election_failures(
         failed.attribute(_Suspect(suspect.fault, election.period_ticks) for suspect in breakdowns)
     failed.attribute(_listed_overruns(run.scenario))
     is_unprovoked = bool(
-        failed.unexplained.any() or (fix and _settings_fix(without_faults(scenario)))
+        failed.unexplained.any() or (fix and election_remedy(without_faults(scenario)))
     )
     if times is not None:
         misses = _Suspect(Fault(0, run.end_tick, "missed deadlines"))
@@ -126,6 +128,8 @@ def election_failures(
             [misses], only=_missed_deadlines(run, times, epochs.first_tick[failed.rows])
         )
 
+    if scenario.spare_links and (down or absences):
+        fix = election_remedy(_with_recorded_links(run), after_fault=True)
     rest = int(failed.unexplained.sum())
     reported = [suspect.fault for suspect in breakdowns]
     unexplained = _unexplained_text(run, rest if failed.counts else None, reported) if rest else ""
@@ -351,13 +355,6 @@ def _with_recorded_links(run: Trajectory) -> Scenario:
     others = (event for event in scenario.events if not isinstance(event.command, LinkCommand))
     events = sorted([*others, *recorded], key=lambda event: event.tick)
     return replace(scenario, events=tuple(events))
-
-
-def _settings_fix(scenario: Scenario) -> str:
-    """Return the advice of `check` for elections that fail even if no frame is lost."""
-    if not has_built_in_rounds(scenario) or not (fix := round_advice(scenario).fix):
-        return ""
-    return f"these links need {set_options(fix)}"
 
 
 def _unexplained_text(run: Trajectory, count: int | None, breakdowns: list[Fault]) -> str:

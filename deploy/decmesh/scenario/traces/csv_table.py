@@ -10,6 +10,7 @@ from collections.abc import Container, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 
+from decmesh.scenario.traces.gaps import gap_notes, with_missing_rows
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace, repeating
 from decmesh.tabular.number_table import NumberTable, is_number, parse_named_table
 from decmesh.tabular.table_rows import TableError, TableRow, column_key
@@ -55,7 +56,8 @@ def parse_csv_table(text: str) -> Trace:
         Sample(time_s, delay_ms or 0.0, 1.0 if delay_ms is None else loss)
         for time_s, delay_ms, loss in zip(times_s, delays_ms, losses, strict=True)
     ]
-    return repeating(samples, notes)
+    samples = with_missing_rows(samples, notes)
+    return repeating(samples, [*notes, *gap_notes(samples)])
 
 
 def _with_unit_row(table: NumberTable) -> NumberTable:

@@ -1,14 +1,17 @@
 """Read the output of `ping` from iputils, BusyBox, macOS and BSD, in any language.
 
 Each request is one sample. Its delay is half the round trip of its first reply, and it is lost if
-it has none. Header and summary reveal the losses before the first reply and after the last.
+it has none. Header, summary and send errors reveal the losses before the first reply and after the
+last.
 """
 
 import re
 from bisect import bisect
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from decmesh.scenario.traces.gaps import gap_notes
 from decmesh.scenario.traces.samples import SAMPLES_MAX, Sample, Trace, repeating
 from decmesh.tabular.table_rows import TableError, TextLine, leading
 
@@ -27,6 +30,7 @@ _CLOCK_TIME = re.compile(r"[^:]{0,16}?(\d\d):(\d\d):(\d\d[.,]\d{3,9})[\]: ]")
 _SUMMARY = re.compile(r"(?<![\d.:])(\d{1,9})[^\d,\uff0c]*[,\uff0c]\D+(\d{1,9})\b.*%(.*)")
 _ELAPSED = re.compile(rf"(\d{{1,12}}){_MS}")
 _INTERVAL_OPTION = re.compile(rf"\bping6? (?:.* )?-[46DOn]*i ?({_NUMBER}|\.\d{{1,9}})(?!\S)")
+_SEND_ERROR = re.compile(r"\bping6?: (?:sendmsg|sendto|[Ll]ocal error)\b")
 _DAMAGED = re.compile("BAD CHECKSUM|truncated")
 _DIAGNOSTIC = re.compile(
     r"ping6?:|\bFrom |bytes from [^=]+: [A-Z]|Vr HL|wrong |Warning|Request timeout|\d/\d+ \w+,"
@@ -45,6 +49,8 @@ class _Log:
     requests: set[int] = field(default_factory=set)
     round_trips_ms: dict[int, float] = field(default_factory=dict)
     sent_s: dict[int, float] = field(default_factory=dict)
+    send_errors: Counter[int] = field(default_factory=Counter)
+    """By the number of earlier replies. Each uses a sequence number, but does not print it."""
     transmitted: int = 0
     received: int = 0
     interval_s: float | None = None
@@ -57,6 +63,8 @@ class _Log:
             if self.unknown:
                 raise _error(self.unknown, "is not output of ping; correct or remove the line")
             self._add_request(line._replace(text=text), int(sequence[1]))
+        elif _SEND_ERROR.search(text):
+            self.send_errors[len(self.round_trips_ms)] += 1
         elif _HEADER.search(text):
             if self.requests:
                 raise _error(line, "starts a second ping; keep one per file")
@@ -69,6 +77,17 @@ class _Log:
         elif not _DIAGNOSTIC.search(text):
             self.unknown = self.unknown or line
             self._add_summary(text)
+
+    def numbers(self) -> range:
+        """Return the sequence numbers of all requests in a log with a reply."""
+        replies, errors = self.round_trips_ms, self.send_errors
+        first = max(min(replies) - errors[0], 0) if self.first is None else self.first
+        first = min(first, *self.requests)
+        if self.transmitted:
+            last = (first if first <= 1 else 0) + self.transmitted - 1
+        else:
+            last = max(replies) + errors[len(replies)]
+        return range(first, max(last, *self.requests) + 1)
 
     def _add_summary(self, text: str) -> None:
         if "%" in text and (summary := _SUMMARY.search(text)):
@@ -109,7 +128,8 @@ class _Log:
 def is_ping_log(lines: Sequence[TextLine]) -> bool:
     """Return whether a file starts like the output of ping."""
     texts = (line.text[:LINE_LENGTH_MAX] for line in leading(lines) if not line.is_comment)
-    return any(each.search(text) for text in texts for each in (_SEQUENCE, _HEADER, _HOP_LIMIT))
+    patterns = _SEQUENCE, _HEADER, _HOP_LIMIT, _SEND_ERROR
+    return any(each.search(text) for text in texts for each in patterns)
 
 
 def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
@@ -121,11 +141,7 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
         log.add(line)
     if not log.round_trips_ms:
         raise TableError("the log has no reply; ping a host that answers, without -q or -f")
-    first, last = min(log.requests), max(log.requests)
-    if log.first is not None:
-        first = min(first, log.first)
-    last = max(last, (first if first <= 1 else 0) + log.transmitted - 1)
-    if len(numbers := range(first, last + 1)) > SAMPLES_MAX:
+    if len(numbers := log.numbers()) > SAMPLES_MAX:
         raise TableError(
             f"{len(numbers):,} requests exceed the limit of {SAMPLES_MAX:,}; shorten the file"
         )
@@ -134,10 +150,15 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
             f"only {len(log.round_trips_ms):,} of the summary's {log.received:,} replies are in"
             " the file; the others count as losses"
         )
+    if (errors := log.send_errors.total()) > (lost := len(numbers) - len(log.round_trips_ms)):
+        notes.append(
+            f"the send errors ({errors:,}) exceed the requests without a reply ({lost:,}); only"
+            " the latter count as losses"
+        )
     if len(log.sent_s) > 1:
         times_s = _interpolated(log.sent_s, numbers)
     else:
-        times_s = [(number - first) * (log.interval_s or 1.0) for number in numbers]
+        times_s = [(number - numbers.start) * (log.interval_s or 1.0) for number in numbers]
         if not log.interval_s:
             notes.append(
                 "the log has no times, so ping's default interval of 1 s applies; for another,"
@@ -148,7 +169,7 @@ def parse_ping_log(lines: Sequence[TextLine]) -> Trace:
         Sample(time_s - times_s[0], replies.get(number, 0.0) / 2, float(number not in replies))
         for number, time_s in zip(numbers, times_s, strict=True)
     ]
-    return repeating(samples, notes)
+    return repeating(samples, [*notes, *gap_notes(samples)])
 
 
 def _interpolated(sent_s: dict[int, float], numbers: range) -> list[float]:

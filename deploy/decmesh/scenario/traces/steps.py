@@ -58,7 +58,13 @@ def trace_steps(
     return steps, notes
 
 
-def _state(sample: Sample, tick_ms: float) -> State:
+def whole_ticks_s(time_s: float, tick_ms: float) -> float:
+    """Round a time up to a valid duration of a run."""
+    return ticks_up(round(1e3 * time_s, 3), tick_ms) * tick_ms / 1e3
+
+
+def sample_state(sample: Sample, tick_ms: float) -> State:
+    """Apply rule 1 to a sample."""
     if sample.loss == 1.0 or _is_too_late(sample, tick_ms):
         return State(1.0, 0.0)
     return State(sample.loss, float(ticks_up(sample.delay_ms, tick_ms)))
@@ -78,7 +84,7 @@ def _changes(trace: Trace, ticks: int, tick_ms: float) -> Iterator[tuple[float, 
         time_s = repeat * (trace.duration_s or 0.0) + trace.samples[place].time_s
         if index > REPLAYED_SAMPLES_MAX:
             raise _too_long(f"{REPLAYED_SAMPLES_MAX:,} samples", time_s)
-        if (state := _state(trace.samples[place], tick_ms)) != previous:
+        if (state := sample_state(trace.samples[place], tick_ms)) != previous:
             previous, changed_at = state, index
             yield (time := round(1e3 * time_s / tick_ms, 6)), state
             if time >= ticks:
@@ -149,8 +155,9 @@ def _notes(trace: Trace, steps: Sequence[Step], ticks: int, tick_ms: float) -> I
         )
     if not trace.duration_s:
         return
-    length_s = ticks_up(round(1e3 * trace.duration_s, 3), tick_ms) * tick_ms / 1e3
-    if rest := trace.samples[len(used) :]:
+    length_s = whole_ticks_s(trace.duration_s, tick_ms)
+    rest = trace.samples[len(used) :]
+    if any(sample_state(sample, tick_ms) != steps[-1].state for sample in rest):
         yield (
             f"the run uses only the first {run_s:.9g} s of {length_s:.9g} s; the rest has delays"
             f" of up to {max(sample.delay_ms for sample in rest):.4g} ms and loss in"
