@@ -88,6 +88,8 @@ def _strategy(message: Any) -> st.SearchStrategy[Any]:
 
 
 def _values(field: Field) -> st.SearchStrategy[Any]:
+    if field.name == "roll":
+        return st.just(()) | st.tuples(FLOATS, FLOATS)
     if field.repeats:
         return st.lists(_values(field._replace(repeats=False)), max_size=2).map(tuple)
     if field.name == "state":
@@ -310,7 +312,9 @@ def _largest(message: Any) -> Any:
     plain: dict[type, Any] = {str: "x" * text_bytes, bytes: bytes(LONGEST_COMMAND)}
     values: list[Any] = []
     for field in fields_of(message):
-        if field.repeats and field.type in (int, float):
+        if field.name == "roll":  # Its size is tested with the reading.
+            values.append(())
+        elif field.repeats and field.type in (int, float):
             values.append((field.le,) * 2)
         elif field.type is UserFrame:  # They need the long form, which has its own test.
             values.append(())
