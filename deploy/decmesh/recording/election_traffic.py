@@ -193,16 +193,16 @@ class ElectionTrafficBuilder:
         if self._scenario.election.air is not None:
             sums[0] += _broadcasts(frame, previous)
             return
+        first = 2 * (board not in self._scenario.legs[0])
         if self._scenario.has_step_boards:
-            sums[0] += len(frame.frames)
-            sums[1] += sum(len(user_frame.data) for user_frame in frame.frames)
+            sums[first] += len(frame.frames)
+            sums[first + 1] += sum(len(user_frame.data) for user_frame in frame.frames)
             return
         bus = self._scenario.bus
         if frame.silent or (bus is not None and frame.tick % bus.every_ticks):
             return
         receivers = [other for other in self._adjacency[board] if frames[other] is not NO_FRAME]
         payload = self._payload(frame)
-        first = 2 * (board not in self._scenario.legs[0])
         sums[first] += len(receivers)
         if self._scenario.run.link_frame == "compact":
             size = partial(self._compact_size, payload)
