@@ -3,7 +3,6 @@
 import inspect
 import re
 
-from msgspec import Struct
 from sphinx.application import Sphinx
 
 import decmesh
@@ -46,8 +45,8 @@ def _directive(name: str) -> str:
         return f".. autofunction:: {name}\n"
     if issubclass(value, Exception):
         return f".. autoexception:: {name}\n"
-    # A struct's signature would repeat all of its fields.
-    signature = "(...)" if issubclass(value, Struct) else ""
+    # Users only receive this class, whose signature would repeat its many fields.
+    signature = "(...)" if value is decmesh.BoardConfig else ""
     return f".. autoclass:: {name}{signature}\n   :members:\n   :undoc-members:\n"
 
 
