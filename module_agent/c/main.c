@@ -64,6 +64,7 @@ static void enrol(void) {
                    has_feature(&file, FEATURE_QUORUM) << 2 | (file.fail_operational != 0) << 4 |
                    (file.failsafe_revised != 0) << 5;
     features |= has_feature(&file, FEATURE_SPARE_LINKS) << 6;
+    features |= has_feature(&file, FEATURE_TWO_LEGS) << 7; /* It decodes the roll. */
     write_array(&to, 12 + (features != 0));
     write_int(&to, WIRE_VERSION);
     write_text(&to, file.rig);

@@ -9,6 +9,8 @@ static votes_t all_voters(const board_file_t *file) {
 }
 
 votes_t own_vote(const board_file_t *file) {
+  if (has_feature(file, FEATURE_TWO_LEGS)) /* Each leg counts its own boards. */
+    return UINT64_C(1) << (uint32_t)file->board % (uint32_t)file->quorum_voters;
   return file->board < file->quorum_voters ? UINT64_C(1) << file->board : 0;
 }
 

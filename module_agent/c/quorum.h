@@ -5,7 +5,7 @@
 
 #define VOTERS_MAX 64
 
-typedef uint64_t votes_t; /* bit i: board i has voted for the candidate */
+typedef uint64_t votes_t; /* bit i: voter i has voted for the candidate */
 
 static inline bool is_quorum(const board_file_t *file) { return file->quorum_voters > 0; }
 static inline int64_t vote_round(const board_file_t *file) { return file->rounds / 2; }

@@ -51,7 +51,8 @@ class ElectionConfig(NamedTuple):
     keeps_last: bool
     ticks_per_round: int = 1
     voters: int = 0
-    """In a quorum election, the boards with a lower index vote. Otherwise 0."""
+    """In a quorum election, the number of boards that vote, from `first_voter` on. Otherwise 0."""
+    first_voter: int = 0
 
     @property
     def period_ticks(self) -> int:
@@ -306,8 +307,12 @@ def _on_two_legs(config: BoardConfig, scenario: Scenario) -> BoardConfig:
     leg = next((leg for leg in scenario.legs if config.index in leg), None)
     if leg is None:
         return replace(config, holder=True, election=None, rule=None, protocol="max-consensus")
+    election = config.election
+    if election is not None and election.voters:
+        election = election._replace(voters=len(leg), first_voter=leg.start)
     return replace(
         config,
+        election=election,
         leg=tuple(leg),
         other_ankle=next((other for other in config.neighbours if other not in leg), None),
         integral_leak_rad=integral_leak_rad(scenario),

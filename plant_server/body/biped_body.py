@@ -31,6 +31,7 @@ from plant_server.body.biped_model import (
     Y,
     Z,
 )
+from plant_server.body.disturbances import Contact
 from plant_server.body.foot_state import FootState
 from plant_server.body.linkage import Linkage
 from plant_server.body.mujoco_body import FLAT_M, TIPPED_M, MujocoBody
@@ -155,7 +156,19 @@ class BipedBody(MujocoBody[BipedModel]):
         for segment, row, share in self.model.load_shares:
             wrenches[row, X] += share * loads.forces_n[segment]
             wrenches[row, Y] += share * loads.left_forces_n[segment]
+        for contact in loads.contacts:
+            self._apply_contact(contact)
         self._loaded = loads.acting
+
+    def _apply_contact(self, contact: Contact) -> None:
+        """Add a wrench, whose directions are fixed in space, to the part that carries its point."""
+        segment, at_m, forward_n, up_n, moment_nm = contact
+        row, x_m, y_m, z_m = self.model.segment_frames[segment]
+        rotation = self.model.rotations[row].reshape(3, 3).tolist()
+        ahead_m, left_m, up_m = (x * x_m + y * y_m + z * (z_m + at_m) for x, y, z in rotation)
+        pitch_nm = moment_nm + up_m * forward_n - ahead_m * up_n
+        moments_nm = left_m * up_n, pitch_nm, -left_m * forward_n
+        self.model.wrenches[row] += forward_n, 0.0, up_n, *moments_nm
 
     def _read_state(self) -> None:
         self._pin_braked_joints()

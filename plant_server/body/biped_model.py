@@ -24,7 +24,7 @@ from plant_server.body.mujoco_model import (
     empty_spec,
     set_stops,
 )
-from plant_server.body.native_rows import LoadShare
+from plant_server.body.native_rows import LoadShare, SegmentFrame
 from plant_server.body.stops import Stops
 from protocol.robot.biped import LEGS, Biped, Leg, RigidPart, Vector
 from protocol.robot.hardware import FootSpec
@@ -101,6 +101,9 @@ class BipedModel(CompiledModel):
             for part, share in zip(parts, _mass_shares(parts), strict=True)
         ]
         self._frames = [placed.body.id for placed in builder.frames]
+        self.segment_frames = [*map(builder.segment_frame, range(chain.size))]
+        self.rotations = self._data.xmat
+        """The rotation matrix of each rigid part, row by row."""
         self.mass_kg = float(self._model.body_subtreemass[0])
         # A contact's compliance is proportional to this mobility, which is otherwise the foot's.
         corner_kg = self.mass_kg / len(self.corners_m)
@@ -213,6 +216,13 @@ class _Builder:
         self.parts[left_hip] = self.parts[right_hip] = upper_body
         for board, height_m in hardware.imu_heights_m.items():
             self._add_imu(board, height_m)
+
+    def segment_frame(self, board: int) -> SegmentFrame:
+        """Return a segment's frame in the compiled model. The trunk's is between the hips."""
+        hips = [boards[-1] for boards in LEGS]
+        anchors_m = [self._anchors_m[each] for each in (hips if board in hips else [board])]
+        placed = self.frames[board]
+        return SegmentFrame(placed.body.id, *placed.local(np.mean(anchors_m, axis=0)).tolist())
 
     def _add_leg(self, leg: Leg, boards: range) -> _Placed:
         """Add the bodies and hinges of a leg from the trunk down; return its foot."""

@@ -16,6 +16,7 @@ from plant_server.body.native_rows import (
     ImpactRow,
     JointRow,
     LoadShare,
+    SegmentFrame,
     Status,
 )
 from plant_server.body.spring import NO_SPRING, Spring
@@ -38,7 +39,7 @@ class BuiltInTables(NamedTuple):
 
 
 class FreeTables(NamedTuple):
-    """In the order of `take_free_body`. The last six are views of MuJoCo's memory."""
+    """In the order of `take_free_body`. Those of type `Any` are views of MuJoCo's memory."""
 
     foot: bytearray
     ankle: bytearray
@@ -66,6 +67,8 @@ class BipedTables(NamedTuple):
     wrenches: Any
     readings: Any
     corners_m: Any
+    rotations: Any
+    segment_frames: bytearray
 
 
 class BuiltInEngine:
@@ -192,7 +195,8 @@ class BipedEngine(_MujocoEngine):
             pack(LoadShare, model.load_shares),
             array("d", chain.from_iterable(body._places_m)),
             *(model.positions, model.rates, model.forces),
-            *(model.wrenches, model.readings, model.corners_m),
+            *(model.wrenches, model.readings, model.corners_m, model.rotations),
+            pack(SegmentFrame, model.segment_frames),
         )
 
     def store(self, status: Status, *_unchanged: bytearray) -> None:

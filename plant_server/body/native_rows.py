@@ -121,6 +121,18 @@ class LoadShare(NamedTuple):
     share: float
 
 
+class SegmentFrame(NamedTuple):
+    """`segment_frame_t`: the rigid part that takes a segment's wrenches.
+
+    The coordinates are those of the segment's joint, from the part's centre of mass.
+    """
+
+    wrench_row: int
+    x_m: float
+    y_m: float
+    z_m: float
+
+
 class FreeJointRow(NamedTuple):
     """`free_joint_t`."""
 

@@ -345,6 +345,8 @@ class Sensors:
     def apply_command(self, tick: int, command: SensorFault) -> None:
         """Start or clear a sensor fault. It belongs to the joint and outlasts its board."""
         board = command.board
+        if command.sensor == ROLL and ROLL not in self._has[board]:
+            return  # The planar model of a leg keeps its events, but has no such reading.
         if board not in self._faults:
             random = RandomStream(seed=self._seed, board=board)
             self._faults[board] = SensorFaults(

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from protocol.robot.biped import CHAIN_JOINTS
 from protocol.robot.body_changes import BodyCommand
-from protocol.robot.events import Scheduled, SidewaysPush, SupportCommand, Wrench
+from protocol.robot.events import Scheduled, SidewaysPush, SupportCommand
 from protocol.robot.modules import Attach
 from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
 
@@ -21,7 +21,6 @@ def unsupported_command(command: Scheduled, *, two_legs: bool = True) -> str | N
     kinds = {
         "a moving support": isinstance(command, SupportCommand),
         "a load or a replaced segment": isinstance(command, BodyCommand),
-        "a wrench": isinstance(command, Wrench),
         "a module": isinstance(command, Attach),
     }
     kind = next((kind for kind, applies in kinds.items() if applies), None)
@@ -39,7 +38,6 @@ def feature_conflicts(
     features = {
         "run.mode: realtime mode": in_realtime,
         "election.medium: a wireless election": election.air is not None,
-        "election.protocol: a quorum election": election.has_quorum,
         "board.mcu: mailbox firmware": any(board.mcu and not board.step for board in boards),
         "board.serial: a real chip": bool(rig.serial),
         "board.command: an external program": bool(rig.commands),

@@ -170,6 +170,11 @@ class Wrench(_Array, frozen=True, tag="wrench"):
     ]
     stimulus: StartedStimulus
 
+    def scaled(self, factor: float) -> "Wrench":
+        """Return the wrench with a multiple of its forces and its moment."""
+        components = factor * self.forward_n, factor * self.up_n, factor * self.moment_nm
+        return Wrench(self.link, self.at_m, *components, self.stimulus)
+
 
 class Tilt(_Array, frozen=True, tag="tilt"):
     """Command that tilts the support about the ankle, in addition to any current motion."""

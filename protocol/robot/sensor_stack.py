@@ -11,9 +11,16 @@ from msgspec.structs import astuple
 
 from protocol.robot.events import ProtectedSensorFault, SensorFault, StackedSensorFault
 from protocol.robot.fault_stack import FaultStack, end_tick
-from protocol.robot.sensors import ALL, OK, ROLL, SensorName
+from protocol.robot.sensors import ALL, OK, ROLL, Faultable, SensorName
 
 T = TypeVar("T")
+
+
+def affected_sensors(target: Faultable, sensors: Sequence[SensorName]) -> Sequence[SensorName]:
+    """Return the sensors that a fault hits on a board with `sensors`."""
+    if target == "imu" and ROLL in sensors:
+        return "imu", ROLL
+    return sensors if target == ALL else (target,)
 
 
 class SensorStack(FaultStack[SensorName, T]):
@@ -42,6 +49,4 @@ class SensorStack(FaultStack[SensorName, T]):
                 self.add(name, content(), end_tick(tick, command.ticks), protected=protected)
 
     def _targets(self, command: SensorFault) -> Sequence[SensorName]:
-        if command.sensor == "imu" and ROLL in self._sensors:
-            return "imu", ROLL
-        return self._sensors if command.sensor == ALL else (command.sensor,)
+        return affected_sensors(command.sensor, self._sensors)

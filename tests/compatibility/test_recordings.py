@@ -61,6 +61,15 @@ def test_stored_fail_operational_runs_replay_by_their_own_rules(mode, tmp_path):
     assert_replays(tmp_path)
 
 
+@pytest.mark.slow
+def test_a_stored_run_on_two_legs_replays_and_is_saved_with_its_own_rules(tmp_path):
+    pytest.importorskip("mujoco")
+    assert_replays(STORED / "aeaa330" / "two-legs")
+    saved = tmp_path / "saved.toml"
+    assert decmesh("save", STORED / "aeaa330" / "two-legs", "--out", saved).returncode == 0
+    assert not load_scenario(str(saved)).measures_roll
+
+
 def test_only_the_first_rules_repeat_a_stored_fail_operational_run():
     stored = load(STORED / "b96ceff" / "lockstep").summary["state_sha256"]
     source = STORED / "failsafe.toml"

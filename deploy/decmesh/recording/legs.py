@@ -2,7 +2,7 @@
 
 A view keeps the sided names, and numbers its boards from 0. It omits everything that belongs to
 the whole robot: the holders, the link between the ankles, the bus traffic and the requirements.
-A push on the trunk appears in both views, with half of its forward force.
+A push or wrench on the trunk appears in both views, with half of its sagittal components.
 
 The forces between the legs are missing, so a view cannot be simulated, and its inverse dynamics
 are not those of the leg. Long columns remain memory-mapped.
@@ -30,6 +30,7 @@ from protocol.robot.events import (
     Push,
     Sides,
     Tipping,
+    Wrench,
     boards_of,
 )
 from protocol.robot.link_stack import LinkSchedule
@@ -173,14 +174,22 @@ def _leg_event(event: Event, boards: range) -> Event | None:
     if isinstance(event, Sides):
         groups = (tuple(i - first for i in side if i in boards) for side in event.sides)
         return Sides(tuple(filter(None, groups)))
-    if isinstance(event, Push) and any(event.link == leg[-1] for leg in LEGS):
-        return Push(len(boards) - 1, 0.5 * event.force_n, event.ticks)
+    if isinstance(event, Push | Wrench):
+        return _leg_disturbance(event, boards)
     if isinstance(event, Tipping) or not all(board in boards for board in boards_of(event)):
         return None
-    if isinstance(event, Push):
-        return Push(event.link - first, event.force_n, event.ticks)
     names = ("sender", "receiver") if isinstance(event, FrameWaived) else ("board",)
     return structs.replace(event, **{name: getattr(event, name) - first for name in names})
+
+
+def _leg_disturbance(event: Push | Wrench, boards: range) -> Push | Wrench | None:
+    on_trunk = any(event.link == leg[-1] for leg in LEGS)
+    if not on_trunk and event.link not in boards:
+        return None
+    segment, share = (len(boards) - 1, 0.5) if on_trunk else (event.link - boards.start, 1.0)
+    if isinstance(event, Wrench):
+        return structs.replace(event.scaled(share), link=segment)
+    return Push(segment, share * event.force_n, event.ticks)
 
 
 def _tipping(run: Trajectory, leg: int) -> Iterator[tuple[int, Event]]:

@@ -13,7 +13,7 @@ from decmesh.recording.legs import leg_scenario
 from decmesh.scenario.two_legs.split import PER_TORQUE, SHARED
 from decmesh.stability.bus import without_bus
 from protocol.robot.biped import PITCH_JOINTS, SEGMENTS, SIDES
-from protocol.robot.events import Push
+from protocol.robot.events import Push, Wrench
 from protocol.robot.scenario import BoardSettings, Scenario, ScenarioEvent
 
 BOTH_LEGS = "both legs"
@@ -50,6 +50,8 @@ def planar_robot(scenario: Scenario, leg: int) -> Scenario:
 
 
 def _on_both_legs(event: ScenarioEvent) -> ScenarioEvent:
+    if isinstance(event.command, Wrench):
+        return replace(event, command=event.command.scaled(2.0))
     if not isinstance(event.command, Push):
         return event
     return replace(event, command=replace(event.command, force_n=2.0 * event.command.force_n))

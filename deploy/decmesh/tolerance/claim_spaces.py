@@ -268,7 +268,7 @@ def _targets(kind: str, scenario: Scenario) -> list[Target]:
 def _sensors_with(fault: FaultKind, part: str, scenario: Scenario) -> list[Target]:
     """List the sensors for one fault type, whether or not their boards can detect it."""
     if fault in SHIFTS:  # The sensors of one claim must have the unit of its limit.
-        sensors = ("encoder", "imu") if part == "sensor" else (part,)
+        sensors = ("encoder", "imu", "roll") if part == "sensor" else (part,)
         return sensor_targets(scenario, cast("Kind", fault), sensors)
     targets = sensor_targets(scenario, "sensor", SENSORS)
     return [target._replace(sensor_faults=(fault,)) for target in targets]

@@ -145,7 +145,7 @@ def outage_targets(scenario: Scenario) -> list[Target]:
         *(
             Target("sensor", f"{joints[board]}.{sensor}", (board,), faults)
             for board in boards
-            for sensor in scenario.boards[board].sensor_names
+            for sensor in scenario.sensor_names(board)
             if (faults := searched_faults(scenario.boards[board], sensor))
         ),
     ]
@@ -194,7 +194,7 @@ def sensor_targets(scenario: Scenario, kind: Kind, sensors: Container[str]) -> l
     return [
         Target(kind, f"{scenario.joints[board]}.{sensor}", (board,))
         for board in used_boards(scenario)
-        for sensor in scenario.boards[board].sensor_names
+        for sensor in scenario.sensor_names(board)
         if sensor in sensors
     ]
 
@@ -207,7 +207,7 @@ def searched_faults(board: BoardSettings, sensor: SensorName) -> tuple[FaultKind
         case "encoder" if board.sensors.differentiates:
             # No independent rate contradicts an angle that stands still, so the board acts on it.
             return ("stuck", "off", "garbage", "intermittent")
-        case "imu":
+        case "imu" | "roll":
             # A delayed angle agrees with its equally delayed rate.
             return ("off", "stuck", "garbage", "slow", "intermittent")
         case "encoder" | "gyroscope":

@@ -76,5 +76,5 @@ def _targets(scenario: Scenario) -> Iterator[tuple[str, tuple[str, ...]]]:
     for board in used_boards(scenario):
         joint = scenario.joints[board]
         yield f"{joint}.motor", MOTOR_FAULTS
-        for sensor in scenario.boards[board].sensor_names:
+        for sensor in scenario.sensor_names(board):
             yield f"{joint}.{sensor}", SENSOR_FAULTS

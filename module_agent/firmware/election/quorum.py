@@ -45,10 +45,11 @@ class Quorum:
         assert config.election is not None
         self.board = config.index
         self.voters = config.election.voters or config.boards
+        self._own_vote = 1 << (config.index - config.election.first_voter)
         self.vote_round = vote_round(config.election.rounds)
         self.best = Candidate(0.0, self.board)
         self.votes = 0
-        """Bit i: board i has voted for `best` in this epoch."""
+        """Bit i: voter i has voted for `best` in this epoch."""
 
     @property
     def has_won(self) -> bool:
@@ -63,7 +64,7 @@ class Quorum:
             self.best = max([self.best, *now.heard])
         if now.number < self.vote_round:
             return Vote(self.best, enabled=False)
-        self.votes |= 1 << self.board
+        self.votes |= self._own_vote
         for message in now.messages:
             if message.best.board == self.best.board:
                 self.votes |= decode_votes(message.payload)

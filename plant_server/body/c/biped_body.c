@@ -1,5 +1,20 @@
 #include "biped_body.h"
 
+static double dot_product(vector_t a, vector_t b) { return a.x * b.x + a.y * b.y + a.z * b.z; }
+
+static void apply_contact(biped_body_t *body, const contact_t *contact) {
+  const segment_frame_t *frame = &body->frames[contact->segment];
+  const vector_t *rotation = &body->rotations[3 * frame->wrench_row];
+  vector_t point_m = {frame->joint_m.x, frame->joint_m.y, frame->joint_m.z + contact->at_m};
+  double ahead_m = dot_product(rotation[0], point_m), left_m = dot_product(rotation[1], point_m);
+  double up_m = dot_product(rotation[2], point_m);
+  double forward_n = contact->forward_n, up_n = contact->up_n;
+  double pitch_nm = contact->moment_nm + up_m * forward_n - ahead_m * up_n;
+  double wrench[WRENCH_SIZE] = {forward_n, 0.0, up_n, left_m * up_n, pitch_nm, -left_m * forward_n};
+  for (int i = 0; i < WRENCH_SIZE; i++)
+    body->free.model.wrenches[frame->wrench_row * WRENCH_SIZE + i] += wrench[i];
+}
+
 static void apply_loads(biped_body_t *body) {
   const loads_t *loads = &body->free.base.loads;
   double *wrenches = body->free.model.wrenches;
@@ -9,6 +24,8 @@ static void apply_loads(biped_body_t *body) {
     wrenches[s->wrench_row * WRENCH_SIZE] += s->share * loads->forces_n[s->segment];
     wrenches[s->wrench_row * WRENCH_SIZE + 1] += s->share * loads->left_forces_n[s->segment];
   }
+  for (int i = 0; i < loads->contact_count; i++)
+    apply_contact(body, &loads->contacts[i]);
   *body->loaded = loads->acting;
 }
 

@@ -29,6 +29,11 @@ typedef struct { /* `LoadShare` */
   double share;
 } load_share_t;
 
+typedef struct { /* `SegmentFrame` */
+  int64_t wrench_row;
+  vector_t joint_m;
+} segment_frame_t;
+
 typedef struct {
   free_body_t free; /* Without its foot, its ankle and the joints' motion in space. */
   double *readings; /* A `body_readings_t`, then the IMUs. */
@@ -36,6 +41,8 @@ typedef struct {
   const int64_t *imus; /* The index of the first reading, by board. */
   const load_share_t *shares;
   const vector_t *places_m, *corners_m;
+  const vector_t *rotations; /* Three rows per rigid part. */
+  const segment_frame_t *frames;
   int64_t *loaded;
 } biped_body_t;
 

@@ -125,6 +125,8 @@ static void take_biped_body(biped_body_t *body, PyObject *tuple) {
   TAKE(body->readings, ANY_ROWS);
   body->reading_count = tables.rows;
   TAKE(body->corners_m, SOLE_CORNERS);
+  TAKE(body->rotations, ANY_ROWS);
+  TAKE(body->frames, public->size);
   public->step = biped_body_step;
   public->imu = biped_body_imu;
   public->passive_nm = free_body_passive_nm;

@@ -10,11 +10,12 @@ from typing import Any
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import WrittenScenario
 from protocol.robot.scenario import Scenario, ScenarioError
+from protocol.robot.sensors import FAULTS
 
 Table = dict[str, Any]
 TICKS = 300
 ATTEMPTS = 50
-PLANAR_EVENTS = ("wrench", "tilt", "translation", "load")
+PLANAR_EVENTS = ("tilt", "translation", "load")
 
 
 def random_scenario(seed: int, *, legs: int = 1, spare_links: bool = False) -> Scenario:
@@ -139,6 +140,8 @@ def _biped_tables(rng: Random) -> Table:
     tables["event"] = [event for event in events if event["do"] not in PLANAR_EVENTS]
     push = {"do": "push", "segment": "trunk", "force_n": rng.choice((50.0, 1500.0))}
     tables["event"].append(push | {"at_s": _ms(rng, 0, 100), "direction_deg": rng.uniform(0, 360)})
+    roll = {"do": "sensor", "joint": "right_hip", "sensor": "roll", "fault": rng.choice(FAULTS[1:])}
+    tables["event"].append(roll | {"at_s": _ms(rng, 0, 100)})
     return tables
 
 

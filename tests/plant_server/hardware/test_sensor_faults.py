@@ -20,18 +20,21 @@ from protocol.robot.sensors import (
 )
 
 START = 100
+PLANAR_SENSORS = tuple(name for name in SENSORS if name != "roll")
 
 
 def truth(tick: int) -> Readings:
     return Readings(*(0.001 * tick + field for field in range(9)))
 
 
-def faults(seed: int = 1, board: int = 1, has: tuple[SensorName, ...] = SENSORS) -> SensorFaults:
+def faults(
+    seed: int = 1, board: int = 1, has: tuple[SensorName, ...] = PLANAR_SENSORS
+) -> SensorFaults:
     return SensorFaults(has, RandomStream(seed=seed, board=board), tick_s=0.001)
 
 
 def faulty_readings(broken: SensorFaults, ticks: range) -> list[Readings]:
-    return [broken.apply(tick, truth(tick)) for tick in ticks]
+    return [Readings(*broken.apply(tick, truth(tick))) for tick in ticks]
 
 
 def angles(kind: FaultKind, amount: float = 0.0, ticks: int = 0, count: int = 300) -> list[float]:
@@ -88,11 +91,11 @@ def test_a_fault_affects_only_its_sensor_and_expires(kind: FaultKind) -> None:
     amount = {"slow": 5.0, "delayed": 5.0, "intermittent": 1.0, "offset": 0.1, "drift": 0.1}.get(
         kind, 0.0
     )
-    for name in SENSORS:
+    for name in PLANAR_SENSORS:
         broken = faults()
         broken.apply_command(START, SensorFault(1, name, kind, amount, 40))
         for tick in range(START, START + 80):
-            values = broken.apply(tick, truth(tick))
+            values = tuple(broken.apply(tick, truth(tick)))
             others = [field for field in range(7) if field not in READING_INDICES[name]]
             assert [values[field] for field in others] == [truth(tick)[field] for field in others]
             assert broken.active(tick) == ({} if kind == OK or tick >= START + 40 else {name: kind})
@@ -117,7 +120,7 @@ def test_an_offset_is_a_step_and_a_drift_is_a_ramp(
     kinds: tuple[FaultKind, ...] = "offset", "drift"
     for kind in kinds:
         random = RandomStream(seed=1, board=1)
-        broken = SensorFaults(SENSORS, random, tick_s=0.002, every_ticks=every_ticks)
+        broken = SensorFaults(PLANAR_SENSORS, random, tick_s=0.002, every_ticks=every_ticks)
         broken.apply_command(START, SensorFault(1, sensor, kind, -0.2, 0))
         for tick in range(START, START + 40, every_ticks):
             errors = dict.fromkeys(Readings._fields, 0.0)
@@ -136,7 +139,7 @@ def test_a_new_fault_replaces_the_previous_one() -> None:
     broken.apply_command(START + 1, SensorFault(1, "imu", "stuck", 0.0, 0))
     assert broken.active(START + 5000) == {"imu": "stuck"}
     broken.apply_command(START + 2, SensorFault(1, "imu", OK, 0.0, 0))
-    assert broken.apply(START + 2, truth(3)) == truth(3)
+    assert broken.apply(START + 2, truth(3)) == list(truth(3))
 
 
 def test_all_selects_only_the_sensors_of_the_board() -> None:

@@ -121,7 +121,7 @@ def test_noise_variance_is_the_squared_density_divided_by_the_tick(key: str, fie
         assert {getattr(sample, other) for sample in samples} == {getattr(TRUTH, other)}
 
 
-@pytest.mark.parametrize("field", [name for name, reading in READINGS.items() if reading.noise])
+@pytest.mark.parametrize("field", [name for name in Readings._fields if READINGS[name].noise])
 def test_noise_equals_the_specified_draw(field: str) -> None:
     """Check the exact values from `protocol/README.md`; statistics cannot detect a wrong sign."""
     noise, density = READINGS[field].noise, 2e-4

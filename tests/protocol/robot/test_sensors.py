@@ -13,11 +13,11 @@ from protocol.robot.sensors import (
     FULL_SCALES,
     MEANINGS,
     READING_INDICES,
+    READING_NAMES,
     READINGS,
     SENSORS,
     Faultable,
     FaultKind,
-    Readings,
     SensorSpec,
     amount_problem,
     noises,
@@ -27,16 +27,16 @@ from protocol.robot.sensors import (
 
 def test_sensors_partition_the_readings() -> None:
     assert sorted(index for indices in READING_INDICES.values() for index in indices) == [
-        *range(len(Readings._fields))
+        *range(len(READING_NAMES))
     ]
     assert all(READING_INDICES[sensor] for sensor in SENSORS)
     assert (*SENSORS, "all") == get_args(Faultable)
 
 
 def test_every_reading_has_a_meaning_and_a_full_scale() -> None:
-    assert tuple(READINGS) == tuple(MEANINGS) == Readings._fields
+    assert tuple(READINGS) == tuple(MEANINGS) == READING_NAMES
     assert all(MEANINGS.values())
-    assert len(FULL_SCALES) == len(Readings._fields)
+    assert len(FULL_SCALES) == len(READING_NAMES)
     assert all(full_scale > 0.0 for full_scale in FULL_SCALES)
 
 
@@ -60,7 +60,7 @@ def test_noise_densities_follow_the_spec() -> None:
 def test_a_board_has_the_sensors_of_its_equipment() -> None:
     bare = sensors_of(SensorSpec(differentiates=True), imu=False, force_plate=False)
     assert bare == ("encoder", "torque")
-    full = sensors_of(EXACT, imu=True, force_plate=True)
+    full = sensors_of(EXACT, imu=True, force_plate=True, roll=True)
     assert full == SENSORS
 
 

@@ -284,15 +284,13 @@ def sensor_spans(trajectory: Trajectory) -> Iterator[Span]:
     """Yield the injected sensor faults, each for the times in which it applied."""
     spans = (
         Span(
-            sensor_lane(board.joint),
+            sensor_lane(trajectory.joints[board]),
             first,
             min(end, trajectory.end_tick),
             SpanKind.FAULTS,
-            _sensor_label(fault.command, names, len(board.sensor_names)),
+            _sensor_label(fault.command, names, len(trajectory.scenario.sensor_names(board))),
         )
-        for board, sensors in zip(
-            trajectory.scenario.boards, fault_history(trajectory).sensors, strict=True
-        )
+        for board, sensors in enumerate(fault_history(trajectory).sensors)
         for fault in sensors.faults
         for (first, end), names in fault.selections
         if first < trajectory.end_tick

@@ -54,7 +54,8 @@ class FaultHistory:
         self.links = LinkHistory(scenario)
         self.motors = [PartHistory[MotorFault](MotorStack()) for _ in scenario.boards]
         self.sensors = [
-            PartHistory[SensorFault](SensorStack(board.sensor_names)) for board in scenario.boards
+            PartHistory[SensorFault](SensorStack(scenario.sensor_names(board)))
+            for board in range(len(scenario.boards))
         ]
         self.presence: list[list[Interval]] = [[] for _ in scenario.boards]
         self.outages: list[Outage] = []

@@ -474,7 +474,7 @@ def commands(
 def _on_both_sides(event: "AnyEvent", context: EventContext) -> "list[AnyEvent]":
     """Return the events that one without a side stands for; empty if it names a side or nothing.
 
-    A push is shared between the two sides of a segment, but the trunk is one rigid body.
+    A push or wrench is shared between the two sides of a segment, but the trunk is one rigid body.
     """
     key, names = "joint", context.joints
     if hasattr(event, "segment"):
@@ -483,9 +483,8 @@ def _on_both_sides(event: "AnyEvent", context: EventContext) -> "list[AnyEvent]"
     sided = [f"{side}_{name}" for side in SIDES if f"{side}_{name}" in names]
     if name == SEGMENTS[-1]:
         sided = sided[:1]
-    share = (
-        {"force_n": event.force_n / len(sided)} if sided and isinstance(event, PushTable) else {}
-    )
+    loads = event.model_dump(include={"force_n", "forward_n", "up_n", "moment_nm"}) if sided else {}
+    share = {load: value / len(sided) for load, value in loads.items()}
     return [event.model_copy(update={key: one, **share}) for one in sided]
 
 

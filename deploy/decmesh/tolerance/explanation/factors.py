@@ -12,7 +12,8 @@ from decmesh.scenario.inverse_events import pairs_of
 from decmesh.scenario.schema.event_tables import LinkFaultTable, PushTable
 from decmesh.scenario.schema.units import Table, duration
 from protocol.robot.scenario import Scenario
-from protocol.robot.sensors import ALL, OK
+from protocol.robot.sensor_stack import affected_sensors
+from protocol.robot.sensors import OK
 
 LINK_FAULTS = ("cut", "faults", "loss", "delay")
 TIMED = (*LINK_FAULTS, "push", "unplug", "sensor", "motor")
@@ -118,9 +119,9 @@ class Factors:
         elif kind in ("sensor", "motor", "unplug", "plug") and not {"module", "link"} & set(table):
             name, sensor = table["joint"], table.get("sensor", "encoder")
             sides = (name, f"left_{name}", f"right_{name}") if scenario.has_two_legs else (name,)
-            for board in (board for board in scenario.boards if board.joint in sides):
-                for each in board.sensor_names if sensor == ALL else (sensor,):
-                    yield kind.removeprefix("un"), board.joint, each
+            for board in (i for i, joint in enumerate(scenario.joints) if joint in sides):
+                for each in affected_sensors(sensor, scenario.sensor_names(board)):
+                    yield kind.removeprefix("un"), scenario.joints[board], each
 
 
 def link_values(table: Table) -> dict[str, float]:
