@@ -33,7 +33,7 @@ class VerdictKind(StrEnum):
     enabled for 2 s longer than waiting its turn takes. Time isolated, absent or paused does not
     count."""
     GROWING_SWAY = "growing-sway"
-    """The control error grew while the inputs were constant or periodic."""
+    """The control error or the sideways sway grew while the inputs were constant or periodic."""
     CHATTER = "chatter"
     """A joint's torque oscillated regularly without decaying."""
     SOLE_EXCEEDED = "sole-exceeded"

@@ -24,6 +24,7 @@ from decmesh.metrics.posture.holders import dead_ankle_link, strayed_holders, un
 from decmesh.metrics.posture.joint_limits import saturated_joints, stopped_joints
 from decmesh.metrics.posture.loose_joints import swinging_joints
 from decmesh.metrics.posture.lost_posture import lost_postures
+from decmesh.metrics.posture.sideways_sway import growing_sideways_sway
 from decmesh.metrics.posture.stance import topple
 from decmesh.metrics.posture.starved_joints import starvation_line, starved_joints
 from decmesh.metrics.posture.toppling import toppling_capture_m
@@ -230,8 +231,12 @@ def _shared_identifiers(metrics: RunMetrics) -> Iterator[RunVerdict]:
 
 def _sway(metrics: RunMetrics) -> Iterator[RunVerdict]:
     run = metrics.trajectory
-    if run.ending not in (FELL, DIVERGED) and (growth := growing_sway(run, metrics.variables)):
-        subject = "a sensor's drift increased the lean" if growth.follows_drift else "the sway grew"
+    if run.ending in (FELL, DIVERGED):
+        return
+    sideways = growing_sideways_sway(run, metrics.samples)
+    if growth := sideways or growing_sway(run, metrics.variables):
+        subject = "the sideways sway grew" if sideways else "the sway grew"
+        subject = "a sensor's drift increased the lean" if growth.follows_drift else subject
         message = (
             f"{subject} from {growth.from_deg:.3g}° to {growth.until_deg:.3g}° between "
             f"{growth.from_s:g} s and {growth.until_s:g} s"

@@ -68,14 +68,14 @@ def growing_sway(run: Trajectory, variables: Sequence[Variable]) -> SwayGrowth |
     """Return the first growth in a run, or None."""
     values_rad = [variable.values_rad for variable in reversed(variables)]
     start_s = run.start_tick * run.tick_s
-    for from_s, until_s, window_s in _stretches(run):
+    for from_s, until_s, window_s in steady_stretches(run):
         first, size = round((from_s - start_s) * SAMPLES_PER_S), round(window_s * SAMPLES_PER_S)
         end = min(round((until_s - start_s) * SAMPLES_PER_S), len(values_rad[0]))
         if end - first <= 2 * size:
             continue
         columns = [column[first:end] for column in values_rad]
         peaks_rad = _peaks_rad(columns, _references_rad(run, from_s), size)
-        if windows := _large_growth(peaks_rad) or _steady_growth(peaks_rad):
+        if windows := large_growth(peaks_rad) or _steady_growth(peaks_rad):
             low, high = windows
             follows = _drifts(run, from_s) and _is_straight(columns)
             if follows and peaks_rad[high] < LARGE_RAD:
@@ -112,7 +112,8 @@ def _is_straight(columns: Sequence[Floats]) -> bool:
     return bool(residual_rad <= min(STRAIGHT_SHARE * rise_rad, STEADY_RAD))
 
 
-def _stretches(run: Trajectory) -> Iterator[SteadyStretch]:
+def steady_stretches(run: Trajectory) -> Iterator[SteadyStretch]:
+    """Yield the parts of a run in which a growth has no outside cause."""
     start_s, end_s = run.start_tick * run.tick_s, run.end_tick * run.tick_s
     cuts_s: set[float] = set()
     stimuli: list[SteadyStretch] = []
@@ -166,7 +167,7 @@ def _peaks_rad(columns: Sequence[Floats], references_rad: Sequence[float], size:
     )
 
 
-def _large_growth(peaks_rad: Floats) -> tuple[int, int] | None:
+def large_growth(peaks_rad: Floats) -> tuple[int, int] | None:
     """Return the windows before and after the growth."""
     calm_rad = np.maximum(peaks_rad[:-2], peaks_rad[1:-1])
     limits_rad = np.maximum(LARGE_RATIO * np.minimum.accumulate(calm_rad), LARGE_RAD)

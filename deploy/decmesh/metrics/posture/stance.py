@@ -122,6 +122,15 @@ def sideways_cm(run: Trajectory) -> float:
     return 100.0 * max(float(part[np.isfinite(part)].max(initial=0.0)) for part in distances_m)
 
 
+def sideways_lean_rad(run: Trajectory, rows: Integers) -> Floats:
+    """Return the angle by which the centre of mass leans left of the middle of the ankles."""
+    assert run.stance is not None
+    first = TrunkState._fields.index("com_x_m")
+    _, left_m, up_m = (run.stance[rows, first : first + 3] - _ankles_m(run).mean(axis=0)).T
+    lean_rad: Floats = np.arctan2(left_m, up_m)
+    return lean_rad
+
+
 def trunk_tilt_rad(run: Trajectory, rows: Integers) -> Floats:
     """Return the angle of the trunk from the vertical, in any direction."""
     assert run.stance is not None
