@@ -6,8 +6,8 @@ from msgspec import Struct
 from decmesh.metrics.network.election_latency import ElectionLatency
 from decmesh.plots.decimation import MARKER_BINS, bin_rows
 from decmesh.recording.epochs import Epochs
-from decmesh.tabular.columns import Floats
-from protocol.robot.scenario import ElectionSettings
+from decmesh.recording.trajectory import Trajectory
+from decmesh.tabular.columns import Flags, Floats
 
 
 class EpochCell(Struct, frozen=True):
@@ -20,8 +20,12 @@ class EpochCell(Struct, frozen=True):
     end_tick: int
     enabled: list[float]
     """For each board, the share of these elections that enabled it."""
+    absent: list[float]
+    """For each board, the share of these elections in which it was unplugged or silent."""
     failed: int
     """Failed elections, as in `Epochs.failed`."""
+    several: int
+    """Elections with several winners."""
     never: int
     """Elections without agreement."""
     rounds: float
@@ -33,10 +37,17 @@ class EpochCell(Struct, frozen=True):
     """1 for the right one of two legs."""
 
 
+def absent_boards(run: Trajectory, epochs: Epochs, rows: slice) -> Flags:
+    """Return, by election and board, whether it neither took part nor answered at the decision."""
+    decisions = np.clip(epochs.latch_tick[rows] - run.start_tick, 0, run.ticks - 1)
+    absent: Flags = (run.state[decisions] == 0) & ~epochs.members[rows]
+    return absent
+
+
 def epoch_cells(
     epochs: Epochs,
     latency: ElectionLatency,
-    election: ElectionSettings,
+    run: Trajectory,
     rows: slice,
     cells_max: int = MARKER_BINS,
     *,
@@ -48,6 +59,7 @@ def epoch_cells(
         return []
     first = np.arange(0, len(number), bin_rows(len(number), cells_max))
     end = np.append(first[1:], len(number))
+    election = run.scenario.election
     failed, period_ticks = epochs.failed(election, rows), election.period_ticks
     never = ~epochs.agreed(rows)
     first_failed = np.minimum.reduceat(np.where(failed, number, number[-1] + 1), first)
@@ -56,13 +68,19 @@ def epoch_cells(
         maxima: Floats = np.fmax.reduceat(values, first)
         return maxima.round(4)
 
+    def share(flags: Flags) -> Floats:
+        shares: Floats = np.add.reduceat(flags, first, dtype=float) / (end - first)[:, None]
+        return shares.round(4)
+
     columns = (
         np.where(first_failed > number[-1], number[first], first_failed),
         end - first,
         number[first] * period_ticks,
         (number[end - 1] + 1) * period_ticks,
-        np.round(np.add.reduceat(enabled, first, dtype=float) / (end - first)[:, None], 4),
+        share(enabled),
+        share(absent_boards(run, epochs, rows)),
         np.add.reduceat(failed, first, dtype=int),
+        np.add.reduceat(enabled.sum(axis=1) > 1, first, dtype=int),
         np.add.reduceat(never, first, dtype=int),
         largest(np.where(never, np.nan, epochs.agreed_after[rows])),
         largest(latency.agreement_ms[rows]),

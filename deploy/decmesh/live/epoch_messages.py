@@ -10,6 +10,7 @@ from math import degrees
 import numpy as np
 from msgspec import Struct
 
+from decmesh.live.epoch_cells import absent_boards
 from decmesh.live.server import Request
 from decmesh.recording.epochs import Epochs
 from decmesh.recording.late_boards import LATE_TICKS_MAX
@@ -57,6 +58,7 @@ class EpochView(Struct, frozen=True):
     vote_round: int | None
     """The round in which the boards of a quorum election cast their votes."""
     members: list[bool]
+    absent: list[bool]
     enabled: list[bool]
     votes: list[VoteView]
     messages: list[MessageView]
@@ -106,6 +108,7 @@ def epoch_view(run: Trajectory, epochs: Epochs, epoch: int, delivery: Delivery) 
         failed=bool(epochs.failed(election, rows)[0]),
         vote_round=vote_round(election.rounds) if election.has_quorum else None,
         members=epochs.members[row].tolist(),
+        absent=absent_boards(run, epochs, rows)[0].tolist(),
         enabled=epochs.enabled[row].tolist(),
         votes=votes,
         messages=sorted(messages, key=lambda message: message.round),

@@ -168,9 +168,7 @@ class LiveElections:
         self._leader.add(correct_decisions(run, completed))
         election = self._scenario.election
         self.failed += int(completed.failed(election).sum())
-        self.cells += epoch_cells(
-            completed, latency, election, slice(None), run.ticks, leg=self._leg
-        )
+        self.cells += epoch_cells(completed, latency, run, slice(None), run.ticks, leg=self._leg)
 
     def _decoded(self, answers: Answers) -> Frames:
         first, own = self._boards.start, answers[self._boards.start : self._boards.stop]

@@ -81,10 +81,9 @@ class RecordedTimeline:
         epochs = self._legs[leg].epochs
         if epochs is None or (latency := self._legs[leg].latency) is None:
             return []
-        election = self._run.scenario.election
-        period = election.period_ticks
+        period = self._run.scenario.election.period_ticks
         rows = np.searchsorted(epochs.number, (first // period, -(-end // period)))
-        return epoch_cells(epochs, latency, election, slice(*rows), leg=leg)
+        return epoch_cells(epochs, latency, self._legs[leg].trajectory, slice(*rows), leg=leg)
 
 
 def _delivery(recording: Recording, sender: int, receiver: int, tick: int) -> tuple[str, int]:

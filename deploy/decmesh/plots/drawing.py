@@ -31,6 +31,7 @@ from decmesh.tabular.columns import (
     blockwise,
 )
 
+ABSENT_STYLE: dict[str, Any] = {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"}
 POSES = 12
 EXACT_BARS_TICKS_MAX = 20_000
 """The bars of a longer run are decimated."""
@@ -200,12 +201,15 @@ def draw_orientations(axes: Axes, motion: Motion, frame: Frame, legend: LegendPl
 
 
 def draw_enabled(axes: Axes, motion: Motion, frame: Frame) -> None:
-    """Draw one row per board, filled while it is enabled."""
+    """Draw one row per board, filled while it is enabled and hatched while it is absent."""
     run, joints = motion.trajectory, motion.trajectory.joints
     enabled = blockwise(run.ticks, lambda block: run.enabled[block] > 0)
+    absent = blockwise(run.ticks, lambda block: run.state[block] == 0)
     for board in range(len(joints)):
         colour = board_colour(board, len(joints))
         draw_bars(axes, run, enabled[:, board], (board - 0.4, 0.8), facecolors=colour)
+        if absent[:, board].any():
+            draw_bars(axes, run, absent[:, board], (board - 0.4, 0.8), **ABSENT_STYLE)
     labelled = labelled_rows(len(joints), STRIP_LABELS_MAX)
     axes.set(xlim=(frame.start_s, frame.end_s), ylim=(-0.6, len(joints) - 0.4))
     axes.set_yticks(labelled, [joints[board] for board in labelled])

@@ -6,6 +6,7 @@ from math import dist
 import pytest
 from matplotlib.colors import to_rgb
 
+from decmesh.live.curves import LINES_MAX
 from decmesh.live.lifecycle import recorded_source
 from decmesh.live.server import PAGE
 from tests.commands import decmesh
@@ -24,9 +25,10 @@ def folder(request, tmp_path_factory):
     return path
 
 
-def test_no_health_state_has_the_colour_of_a_joint():
+def test_each_line_has_its_own_colour_which_no_health_state_has():
     palette = re.search(r"const COLOURS = (.*)", (PAGE / "chart.js").read_text(encoding="utf-8"))
     joints = re.findall(r"#\w{6}", palette[1])
+    assert len(set(joints)) >= LINES_MAX
     style = (PAGE / "page.css").read_text(encoding="utf-8")
     for state in HEALTH_STATES:
         colour = to_rgb(re.search(rf"--{state}: (#\w{{6}})", style)[1])
@@ -43,6 +45,8 @@ def test_plots_are_readable_in_a_low_window_and_each_can_be_shown(browser, folde
         browser.resize(1366, 680)
         page.wait_for(".tl-choice [aria-pressed=false]")
         assert min(box["height"] for box in page.boxes(PLOTS)) >= 100
+        body = page.boxes(".body .segment")
+        assert max(box["bottom"] for box in body) - min(box["top"] for box in body) >= 260
         assert page.each(".tl-charts", "e.scrollHeight > e.clientHeight") == [False]
         for _ in range(page.count(".tl-choice [aria-pressed=false]")):
             page.click(".tl-choice [aria-pressed=false]")

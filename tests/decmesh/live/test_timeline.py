@@ -5,10 +5,12 @@ import math
 from collections import Counter
 from dataclasses import replace
 from functools import cache
+from types import SimpleNamespace
 
 import msgspec
 import numpy as np
 import pytest
+from matplotlib.figure import Figure
 
 from decmesh.live.epoch_cells import epoch_cells
 from decmesh.live.live_timeline import LiveTimeline
@@ -17,6 +19,7 @@ from decmesh.live.recorded_timeline import recorded_routes
 from decmesh.live.server import Request
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.network.election_latency import election_latency
+from decmesh.plots.drawing import draw_enabled
 from decmesh.recording.epochs import epochs
 from decmesh.recording.trajectory import PER_TICK, STATES
 from plant_server.spool import spool as spool_module
@@ -229,9 +232,27 @@ def test_grouped_cells_keep_every_failure():
     run = recorded("faults")
     completed = epochs(run.run)
     latency = election_latency(run.run, completed)
-    single = epoch_cells(completed, latency, run.run.scenario.election, slice(None))
-    grouped = epoch_cells(completed, latency, run.run.scenario.election, slice(None), cells_max=3)
+    single = epoch_cells(completed, latency, run.run, slice(None))
+    grouped = epoch_cells(completed, latency, run.run, slice(None), cells_max=3)
     assert len(grouped) == 3
     for name in ("count", "failed", "never"):
         assert sum(getattr(c, name) for c in grouped) == sum(getattr(c, name) for c in single) > 0
     assert all(single[cell.epoch].failed for cell in grouped if cell.failed)
+
+
+def test_only_an_unplugged_board_is_absent_from_its_lane():
+    routes = recorded_routes([recorded("faults")])
+    cells = get(routes, "range")["cells"]
+    assert {cell["epoch"]: cell["absent"] for cell in cells if any(cell["absent"])} == {
+        5: [0, 1, 0]
+    }
+    assert get(routes, "epoch", number=5)["absent"] == [False, True, False]
+    assert [cell["several"] for cell in cells] == [sum(cell["enabled"]) > 1 for cell in cells]
+
+
+def test_the_motion_figure_hatches_only_the_lane_of_the_unplugged_board():
+    axes, motion = Figure().subplots(), SimpleNamespace(trajectory=recorded("faults").run)
+    draw_enabled(axes, motion, SimpleNamespace(start_s=0.0, end_s=0.5))
+    (hatched,) = (bars for bars in axes.collections if bars.get_hatch())
+    (bar,) = hatched.get_paths()
+    assert bar.get_extents().extents == pytest.approx([0.203, 0.6, 0.29, 1.4], abs=0.002)

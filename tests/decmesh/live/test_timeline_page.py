@@ -51,8 +51,9 @@ def test_failed_elections_are_marked_and_show_their_messages(browser, folder, pa
     consensus = json.loads((folder / "summary.json").read_text())["consensus"]
     with served_page(browser, page_source) as page:
         page.wait_for(".tl-strip .tl-readout", "enabled")
-        assert [text.strip() for text in page.texts(".tl-figures dd")[:4]] == [
+        assert [text.strip() for text in page.texts(".tl-figures dd")[:5]] == [
             f"{consensus['enabled_2_or_more']} of {consensus['epochs']}",
+            str(consensus["enabled_2_or_more"]),
             "2 max 2; 17 of 20 elections",
             "{p50:g} ms max {max:g}; 17 of 20 elections".format(**consensus["latency_ms"]),
             "2 ms p99 302, max 302",

@@ -4,7 +4,8 @@
 import { Drawing, setText, setTitle } from "./body.js";
 import { fixed } from "./states.js";
 
-const [TOP, BOTTOM, ROW, FEET_WIDTH, SIDE_SHARE] = [26, 24, 14, 128, 0.38];
+const [TOP, BOTTOM, ROW, FEET_WIDTH, SIDE_SHARE] = [26, 24, 14, 128, 0.33];
+const [SIDE_MARGIN, FRONT_MARGIN] = [4, 46];
 const PITCH = /^(left|right)_(ankle|knee|hip)$/;
 const FOOT_ROWS = [
   ["load", (foot) => fixed(foot.force_n, 0, " N")],
@@ -36,8 +37,11 @@ export class BipedDrawing extends Drawing {
   fit({ height_m: heightM }, points) {
     const { width, height } = this.svg.getBoundingClientRect();
     const room = Math.max(width - FEET_WIDTH, 60);
-    const panels = [["side", 0, room * SIDE_SHARE, 4], ["front", room * SIDE_SHARE, room * (1 - SIDE_SHARE), 52]];
-    const ranges = [0, 1].map((axis) => range([...points.map((point) => point[axis]), -0.12 * heightM, 0.12 * heightM]));
+    const ranges = [0, 1].map((axis) => range([...points.map((point) => point[axis]), -0.1 * heightM, 0.1 * heightM]));
+    // A body that leans or crouches takes the width that the front view can spare.
+    const [depth, breadth] = ranges.map(([low, high]) => high - low);
+    const side = Math.max(room * SIDE_SHARE, 2 * SIDE_MARGIN + ((room - 2 * (SIDE_MARGIN + FRONT_MARGIN)) * depth) / (depth + breadth));
+    const panels = [["side", 0, side, SIDE_MARGIN], ["front", side, room - side, FRONT_MARGIN]];
     const scales = panels.map(([, , size, margin], axis) => Math.max(size - 2 * margin, 20) / (ranges[axis][1] - ranges[axis][0]));
     const scale = Math.min(...scales, (height - TOP - BOTTOM) / Math.max(heightM, ...points.map((point) => point[2])));
     panels.forEach(([name, left, size], axis) => {

@@ -1,15 +1,25 @@
-// Line charts and the time ruler, on canvas. Colours are those of the report (Okabe and Ito).
+// Line charts and the time ruler, on canvas. The first six colours are those of the report (Okabe and Ito).
 
 import { MARGIN } from "./time_axis.js";
 
-const COLOURS = ["#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9"];
+const COLOURS = ["#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#000000", "#7B4FE0", "#8FD14F", "#6B3A00", "#F020C0", "#999999"];
 const DASHES = [[], [6, 3], [8, 2, 2, 2], [2, 2], [12, 3], [4, 4]];
-export const [INK, SOFT, GRID, FAILED] = ["#1d2326", "#5b656b", "#e4e8e9", "#a50f2d"];
+export const [INK, SOFT, GRID, WARNED, FAILED] = ["#1d2326", "#5b656b", "#e4e8e9", "#948700", "#a50f2d"];
 const PAD = 5;
 
 export const colour = (line) => COLOURS[line % COLOURS.length];
 const dashes = (line) => DASHES[(line + Math.floor(line / DASHES.length)) % DASHES.length];
 const minus = (text) => text.replace(/^-/, "−");
+
+/** Return a CSS background with the colour and the dashes of a line. */
+function swatch(line) {
+  let end = 0;
+  const stops = dashes(line).map((length, i) => {
+    end += length;
+    return `${i % 2 ? "transparent" : colour(line)} ${end - length}px ${end}px`;
+  });
+  return stops.length ? `repeating-linear-gradient(to right, ${stops})` : colour(line);
+}
 
 export function number(value, digits = 3) {
   if (!Number.isFinite(value)) return "–";
@@ -103,8 +113,7 @@ export class LineChart {
     Object.assign(this, { curves, column }, figure(parent, `${curves.title} (${curves.unit})`, curves.title));
     this.values = curves.names.map((name, line) => {
       const entry = element(this.caption, "span", "tl-key", `${name} `);
-      entry.style.setProperty("--colour", colour(line));
-      entry.classList.toggle("tl-dashed", dashes(line).length > 0);
+      entry.style.setProperty("--swatch", swatch(line));
       return element(entry, "span", "tl-value");
     });
   }

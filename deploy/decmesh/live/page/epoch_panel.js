@@ -64,12 +64,13 @@ class Diagram {
   board(board) {
     const { epoch, svg } = this;
     const [y, joint, own] = [this.y(board), this.joints[board], this.votes.get(`0 ${board}`)];
-    shape(svg, "line", { x1: PAD, x2: this.x(epoch.rounds), y1: y, y2: y, class: "tl-lane" });
+    shape(svg, "line", { x1: PAD, x2: this.x(epoch.rounds), y1: y, y2: y, class: epoch.absent[board] ? "tl-lane tl-absent" : "tl-lane" });
     shape(this.names, "rect", { x: 0, y: y - 4, width: 8, height: 8, fill: boardColour(board, this.side) });
     const name = shape(this.names, "text", { x: 12, y: y + 4 }, `${joint.length > NAME_LETTERS_MAX ? `${joint.slice(0, NAME_LETTERS_MAX - 1)}…` : joint}${own ? ` ${number(+own.error_deg?.toFixed(2))}°` : ""}`);
     shape(name, "title", {}, joint);
+    const missing = epoch.absent[board] ? "no board" : "no vote";
     const result = epoch.enabled[board] ? "enabled" : "disabled";
-    shape(this.results, "text", { x: 0, y: y + 4, class: epoch.enabled[board] ? "tl-enabled" : "" }, epoch.members[board] ? result : "no vote");
+    shape(this.results, "text", { x: 0, y: y + 4, class: epoch.enabled[board] ? "tl-enabled" : "" }, epoch.members[board] ? result : missing);
   }
 
   message(message) {

@@ -1,21 +1,32 @@
-// The epoch strip: the enabled boards of each epoch, failed elections, and rounds to agreement.
+// The epoch strip: the enabled and the absent boards of each epoch, failed elections, and rounds to agreement.
 
-import { FAILED, GRID, INK, SOFT, colour, element, figure, number, plotArea, search, stroke, surface, write } from "./chart.js";
+import { FAILED, GRID, INK, SOFT, WARNED, colour, element, figure, number, plotArea, search, stroke, surface, write } from "./chart.js";
 import { MARGIN } from "./time_axis.js";
 
 const [LANE_PX, LANES_PX_MAX, BARS_PX, LEG_BARS_PX, GAP_PX] = [12, 108, 26, 13, 4];
+const HATCH_PX = 5;
 
 export const plural = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 
 /** Return the colour of a board's lines in the plots, where the right leg follows the left one. */
 export const boardColour = (board, side) => colour(side === "right" ? board + 3 : board);
 
+/** Hatch a rectangle. The lines continue across adjacent rectangles, however narrow these are. */
+function hatch(pen, left, top, width, height) {
+  pen.save();
+  pen.clip(new Path2D(`M${left} ${top}h${width}v${height}h${-width}z`));
+  const right = Math.min(left + width, pen.canvas.clientWidth);
+  for (let x = HATCH_PX * Math.floor((Math.max(left, 0) - height) / HATCH_PX); x < right; x += HATCH_PX) stroke(pen, SOFT, x, top + height, x + height, top);
+  pen.restore();
+}
+
 function describe(cell, joints) {
   const wall = cell.wall_latency_ms === null ? "" : ` (wall clock ${number(cell.wall_latency_ms)} ms)`;
   const agreed = cell.rounds === null ? "no agreement" : `${plural(cell.rounds, "round")}, ${number(cell.latency_ms)} ms${wall}`;
   if (cell.count > 1) return `${cell.count} epochs: ${cell.failed} failed; ${cell.rounds === null ? "" : "up to "}${agreed}`;
   const enabled = joints.filter((_, board) => cell.enabled[board]).join(", ") || "no board";
-  return `${cell.epoch}: ${cell.failed ? "failed; " : ""}${enabled} enabled; ${agreed}`;
+  const absent = joints.filter((_, board) => cell.absent[board]).join(", ");
+  return `${cell.epoch}: ${cell.failed ? "failed; " : ""}${enabled} enabled; ${absent && `no board at ${absent}; `}${agreed}`;
 }
 
 export class EpochStrip {
@@ -27,6 +38,7 @@ export class EpochStrip {
     this.canvas.setAttribute("role", "application");
     this.canvas.tabIndex = 0;
     this.readout = element(this.caption, "span", "tl-readout");
+    this.hatchKey = element(this.caption, "span", "tl-note");
     this.bars = side ? LEG_BARS_PX : BARS_PX;
     this.lane = Math.min(LANE_PX, LANES_PX_MAX / setup.joints.length);
     this.canvas.parentElement.style.height = `${this.lane * setup.joints.length + LANE_PX + GAP_PX + this.bars}px`;
@@ -58,6 +70,7 @@ export class EpochStrip {
     });
     const cell = scene.newest ? cells.at(-1) : this.cellAt(cells, scene.readAt);
     write(this.readout, cell ? describe(cell, this.setup.joints) : "");
+    write(this.hatchKey, shown.some((one) => one.absent.some(Boolean)) ? "hatched: no board" : "");
     this.readout.classList.toggle("tl-failed", cell?.failed > 0);
   }
 
@@ -85,10 +98,16 @@ export class EpochStrip {
       Object.assign(pen, { fillStyle: boardColour(board, this.side), globalAlpha: 0.15 + 0.85 * share });
       pen.fillRect(left, this.top(board), width, Math.max(this.lane - 1, 1));
     });
-    Object.assign(pen, { fillStyle: FAILED, globalAlpha: 1 });
-    if (cell.failed) pen.fillRect(left, 1, width, LANE_PX - 3);
+    pen.globalAlpha = 1;
+    cell.absent.forEach((share, board) => {
+      if (share) hatch(pen, left, this.top(board), width + 1, Math.max(this.lane - 1, 1));
+    });
+    // Several winners move joints against each other; other failures are only warnings.
+    const mark = cell.several ? LANE_PX - 2 : 4;
+    pen.fillStyle = cell.several ? FAILED : WARNED;
+    if (cell.failed) pen.fillRect(left, (LANE_PX - mark) / 2, width, mark);
     const bar = cell.never ? this.bars : Math.max((cell.rounds / roundsMax) * this.bars, 1);
-    pen.fillStyle = cell.never ? FAILED : `${SOFT}88`;
-    pen.fillRect(left, height - bar, width, bar);
+    pen.fillStyle = cell.never ? WARNED : `${SOFT}88`;
+    pen.fillRect(left, height - bar, width, cell.never ? 2 : bar);
   }
 }

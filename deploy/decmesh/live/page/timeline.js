@@ -11,13 +11,14 @@ import { LiveData, RecordedData, ask } from "./timeline_data.js";
 const [LIVE_SPAN_S, LIVE_SPAN_MIN_S, SPAN_MIN_TICKS] = [15, 2, 10];
 const [EVENTS_KEPT, MARKS_MAX, NEAR_SHARE] = [5000, 60, 0.012];
 const PENDING_MS = 1000;
+const [WARNING, SEVERE] = ["tl-failed", "tl-failed tl-severe"];
 const HINT = "Wheel or + and −: zoom. Drag, Page Up or Page Down: pan. 0: reset.";
 
 function timeToLeader({ time_to_leader_ms: times, time_to_leader_lower_bound: bounds }) {
   if (!times) return ["Time to leader, median", "–", ""];
   const text = (name) => `${bounds[name] ? "≥" : ""}${times[name].toLocaleString("en")}`;
   const note = bounds.max ? " (≥: lower bound)" : "";
-  return ["Time to leader, median", `${text("p50")} ms`, `p99 ${text("p99")}, max ${text("max")}${note}`, bounds.max];
+  return ["Time to leader, median", `${text("p50")} ms`, `p99 ${text("p99")}, max ${text("max")}${note}`, bounds.max && WARNING];
 }
 
 function headline({ consensus, failed, bus_load: bus, mcu_peak: mcu }) {
@@ -29,14 +30,14 @@ function headline({ consensus, failed, bus_load: bus, mcu_peak: mcu }) {
     const median = counts.find(([, count]) => { remaining -= count; return remaining <= 0; })?.[0];
     const latency = consensus.latency_ms;
     const covered = `${never ? `${(consensus.epochs - never).toLocaleString("en")} of ` : ""}${plural(consensus.epochs, "election")}`;
-    found.push(["Failed elections", `${failed.toLocaleString("en")} of ${consensus.epochs.toLocaleString("en")}`, "", failed > 0]);
+    found.push(["Failed elections", `${failed.toLocaleString("en")} of ${consensus.epochs.toLocaleString("en")}`, "", failed > 0 && WARNING]);
+    if (consensus.enabled_2_or_more) found.push(["Several winners", consensus.enabled_2_or_more.toLocaleString("en"), "", SEVERE]);
     found.push(["Rounds, median", number(median), counts.length ? `max ${counts.at(-1)[0]}; ${covered}` : ""]);
     found.push(["Latency, median", latency ? `${number(latency.p50)} ms` : "–", latency ? `max ${number(latency.max)}; ${covered}` : ""]);
     found.push(timeToLeader(consensus));
-    if (consensus.enabled_2_or_more) found.push(["Several winners", consensus.enabled_2_or_more.toLocaleString("en"), "", true]);
   }
   if (Number.isFinite(bus)) found.push(["Bus load", `${number(100 * bus)} %`, ""]);
-  if (Number.isFinite(mcu)) found.push(["MCU load, max", `${number(100 * mcu)} %`, "", mcu > 1]);
+  if (Number.isFinite(mcu)) found.push(["MCU load, max", `${number(100 * mcu)} %`, "", mcu > 1 && SEVERE]);
   return found;
 }
 
@@ -44,8 +45,8 @@ function showFigures(list, figures) {
   if (list.dataset.shown === `${figures}`) return;
   list.dataset.shown = `${figures}`;
   list.replaceChildren();
-  for (const [name, value, more, bad] of figures) {
-    const entry = element(list, "div", bad ? "tl-failed" : "");
+  for (const [name, value, more, look] of figures) {
+    const entry = element(list, "div", look || "");
     element(entry, "dt", "", name);
     element(element(entry, "dd", "", `${value} `), "small", "", more);
   }

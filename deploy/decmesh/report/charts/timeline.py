@@ -15,7 +15,7 @@ from decmesh.metrics.injected.event_timeline import Span, SpanKind
 from decmesh.plots.decimation import (
     MARKER_BINS,
 )
-from decmesh.plots.drawing import INK
+from decmesh.plots.drawing import ABSENT_STYLE, INK
 from decmesh.plots.text_size import shortened, width_in
 
 LABEL_SIZE = 5.5
@@ -28,7 +28,7 @@ HALO = {"facecolor": "white", "edgecolor": "none", "pad": 0.8}
 SPAN_STYLES: dict[SpanKind, dict[str, Any]] = {
     SpanKind.CUT: {"facecolor": "#222222", "edgecolor": "none"},
     SpanKind.FAULTS: {"facecolor": "#ddcc77", "edgecolor": "none"},
-    SpanKind.ABSENT: {"facecolor": "white", "edgecolor": "0.55", "hatch": "/////"},
+    SpanKind.ABSENT: ABSENT_STYLE,
     SpanKind.SYNCING: {"facecolor": "0.8", "edgecolor": "0.55"},
     SpanKind.DEGRADED: {"facecolor": "#cfe3c8", "edgecolor": "#557755"},
     SpanKind.SAFE: {"facecolor": "#ddaa99", "edgecolor": "none"},

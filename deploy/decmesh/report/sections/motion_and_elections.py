@@ -47,7 +47,8 @@ def _planar_motion(runs: Sequence[ReportedRun], pictures: Pictures) -> Figure:
         "Motion",
         "A: segment angles from the vertical. Faults and disturbances are labelled at their start, "
         "and shaded unless they last throughout. With elections, bars below show when each board "
-        "is enabled. B: path of the centre of mass, one dot per 10 ms (fewer beyond 60 s). "
+        "is enabled, and hatching when it is absent. "
+        "B: path of the centre of mass, one dot per 10 ms (fewer beyond 60 s). "
         "C: body poses, evenly spaced along the motion. In B and C, time runs from light to dark.",
         [pictures.add("motion", partial(figures.stacked_figure, motions, strip=strip))],
         wide=True,
