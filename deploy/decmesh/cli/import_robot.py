@@ -112,11 +112,13 @@ def _verify_and_write(
     model: "RobotModel", result: "Conversion", file: Path, overlay: Path | None, *, as_json: bool
 ) -> None:
     from decmesh.cli import tuning
+    from decmesh.cli.sideways_choice import verify_and_stabilise
 
-    verdicts = tuning.verify(result.leaning_text, file)._replace(changes=result.changes)
+    text, verdicts = verify_and_stabilise(result.text, result.leaning_text, file)
+    verdicts = verdicts._replace(changes=result.changes)
     if overlay is not None:
         _write_overlay(model, result, overlay)
-    tuning.write_new(file, result.text + COMMENTED_CLAIMS)
+    tuning.write_new(file, text + COMMENTED_CLAIMS)
     if as_json:
         facts = {"scenario": file, "overlay": overlay, **_json_fields(result), **verdicts.facts()}
         print_json(facts | {"warnings": [*result.warnings, *verdicts.warnings]})

@@ -102,6 +102,7 @@ def _create(
     from decmesh.bodies.anthropometry import bodies
     from decmesh.bodies.anthropometry.scaling import scaled_scenario
     from decmesh.cli import tuning
+    from decmesh.cli.sideways_choice import verify_and_stabilise, with_sideways_gains
 
     source = table or bodies.source_for(joints)
     try:
@@ -122,10 +123,11 @@ def _create(
     result = tuning.tune_with_progress(tuning.parse_generated(leaning, file)) if tune else None
     if result is not None:
         gains = {board["joint"]: board["servo"] for board in result.tree["board"]}
+        body = with_sideways_gains(body, result.tree.get("body", {}))
         text = f"{tuning.tuning_comment(result)}\n{render(gains=gains, lean_deg=0.0)}{body}"
         verdicts = tuning.tuned_verdicts(result)
     else:
-        verdicts = tuning.verify(leaning, file)
+        text, verdicts = verify_and_stabilise(text, leaning, file)
     tuning.write_new(file, text + COMMENTED_CLAIMS)
     if as_json:
         facts = {"scenario": file, "table": source, "links": [link._asdict() for link in links]}

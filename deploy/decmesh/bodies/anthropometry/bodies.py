@@ -125,9 +125,7 @@ def com_height_m(segments: Sequence[BodySegment]) -> float:
     return moment_kg_m / sum(segment.mass_kg for segment in segments)
 
 
-def _bent_knees(
-    segments: Sequence[BodySegment], bend_deg: float, limit_nm: float
-) -> dict[Joint, float]:
+def _bent_knees(segments: Sequence[BodySegment], bend_deg: float) -> dict[Joint, float]:
     """Return the segment orientations in balance, with an upright trunk. Raises `BodyError`."""
     posture = {segment.joint: 0.0 for segment in segments}
     if "knee" not in posture:
@@ -138,11 +136,6 @@ def _bent_knees(
     )
     bend_rad = radians(bend_deg)
     shank_rad = atan2(thigh_kg_m * sin(bend_rad), shank_kg_m + thigh_kg_m * cos(bend_rad))
-    if (needed_nm := GRAVITY_M_S2 * shank_kg_m * sin(shank_rad)) > limit_nm:
-        raise BodyError(
-            f"with --knee-bend {bend_deg:g}, the knees need {needed_nm:.0f} N m, but their limit is"
-            f" {limit_nm:g} N m; choose a smaller angle"
-        )
     return posture | {"ankle": degrees(shank_rad), "knee": degrees(shank_rad) - bend_deg}
 
 
@@ -175,7 +168,7 @@ def scenario(
     posture = BENT if any(segment.joint == "hip" for segment in segments) else LEANING
     if knee_bend_deg is not None:
         action = f"stands with knees bent by {knee_bend_deg:g}°"
-        bent = _bent_knees(segments, knee_bend_deg, shared.get("torque_limit_nm", TORQUE_LIMIT_NM))
+        bent = _bent_knees(segments, knee_bend_deg)
         posture = {joint: round(angle_deg + lean_deg, 2) for joint, angle_deg in bent.items()}
         shared["gravity_weight"] = 1.0  # With less, a loaded knee sags each time it is disabled.
     boards = []

@@ -101,6 +101,7 @@ def convert_two_legs(
         *diagnostics.import_notes(model, chain, legs.holders),
     ]
     warnings = list(leg_warnings(model, legs, body, sole))
+    changes = tuple(mechanism_changes(model, chain, legs.holders if others == "boards" else ()))
     planar = scenario(robot, source, [])
     draft = _resolved(planar + body_text(legs, body, sole, others, {}))
     assert draft.body is not None
@@ -115,7 +116,7 @@ def convert_two_legs(
     return result._replace(
         text=f"{result.text}\n{table}",
         leaning_text=f"{result.leaning_text}\n{table}",
-        changes=tuple(mechanism_changes(model, chain, legs.holders if others == "boards" else ())),
+        changes=changes,
     )
 
 

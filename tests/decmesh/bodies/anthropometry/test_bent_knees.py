@@ -28,8 +28,7 @@ def test_an_invalid_bend_is_rejected(tmp_path, monkeypatch, arguments):
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.parametrize(("joint", "message"), [("hip", "--joints"), ("knee", "N m")])
-def test_a_bend_needs_a_knee_that_can_hold_it(joint, message):
-    segments = body_segments(500.0, 1.8, ["ankle", joint], "winter")
-    with pytest.raises(BodyError, match=f"125.*{message}"):
-        scenario(segments, mass_kg=500.0, stature_m=1.8, source="winter", knee_bend_deg=125.0)
+def test_a_bend_needs_a_knee():
+    segments = body_segments(80.0, 1.8, ["ankle", "hip"], "winter")
+    with pytest.raises(BodyError, match=r"40.*--joints"):
+        scenario(segments, mass_kg=80.0, stature_m=1.8, source="winter", knee_bend_deg=40.0)

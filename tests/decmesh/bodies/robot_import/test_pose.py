@@ -6,6 +6,7 @@ import pytest
 from typer.testing import CliRunner
 
 import decmesh
+from decmesh.bodies.robot_import import conversion
 from decmesh.bodies.robot_import.choice import detect_chain, named_chain
 from decmesh.bodies.robot_import.mechanism import mechanism_changes
 from decmesh.bodies.robot_import.model import RobotError, read
@@ -104,6 +105,14 @@ def test_only_a_holder_without_a_rotor_gets_the_default():
     legs, (note,) = with_default_rotors(select_legs(model, None), 0.03)
     assert [joint.armature_kg_m2 for joint in legs.holders] == [0.01, 0.03]
     assert note.endswith(": roll_b")
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("unsimulated_gains")
+@pytest.mark.parametrize(("others", "welded"), [("boards", "2 leg"), ("rigid", "4 leg")])
+def test_a_holder_counts_as_welded_only_without_a_board(monkeypatch, others, welded):
+    monkeypatch.setattr(conversion, "quiet_damping", lambda _: {})
+    assert welded in conversion.convert_two_legs(read(mjcf()), "a", others=others).changes[0]
 
 
 @pytest.mark.slow
