@@ -273,7 +273,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         sockets=tuple(i for i in structure.children[index] if i in scenario.sockets),
         module="" if module is None else encode_module(module),
         on_bus=scenario.bus is not None,
-        wire_features=declared_features(scenario),
+        wire_features=declared_features(scenario, index),
         mcu=board.mcu,
         compact_frames=run.link_frame == "compact",
         elf=None if board.step else scenario.rig.firmware.get(joint),

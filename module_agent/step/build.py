@@ -33,6 +33,7 @@ CXX_RUNTIME = SUPPORT / "port/runtime.cpp"
 PORT_SCRIPT = SUPPORT / "port/chip.ld"
 RUNNER = SUPPORT / "runner.c"
 COMPILER_WARNING = re.compile(r"\S.*:\d+: warning: ")
+ROLL_ACCESS = re.compile(rb"(?:->|\.)\s*+roll\b")
 WARNINGS_SHOWN = 10
 SHARED_DIGITS = 16
 """A source's hash ends like `Sources.sha256`, so that a search needs no compiler to rule it out."""
@@ -92,6 +93,7 @@ def step_compilation(
             flags.append(f"-Wl,--defsym=STACK_BYTES={macros['STACK_BYTES']}")
         if sources.linker_script is None:
             flags.append(f"-T{PORT_SCRIPT}")
+            flags += [] if _reads_roll(sources) else ["-DDECMESH_UNUSED_ROLL"]
             units = [*map(str, PORT_SOURCES), *units]
         else:
             flags.append(f"-T./{sources.linker_script}")
@@ -99,6 +101,19 @@ def step_compilation(
         compiler, tuple(flags), tuple(units), ("-lm",), sources.folder, core or HOST
     )
     return _with_cxx_runtime(command) if command.has_cxx else command
+
+
+def _reads_roll(sources: Sources) -> bool:
+    """Return whether the port must supply `in->roll`. Raises `McuError`.
+
+    That lengthens the boot, which can move later frames by a cycle. Other sources get a port
+    without it, so that their recordings still replay.
+    """
+    files = (sources.folder / name for name in sources.hashed if Path(name).name != HEADERS[0].name)
+    try:
+        return any(ROLL_ACCESS.search(file.read_bytes()) for file in files)
+    except OSError as error:
+        raise McuError(f"cannot read {error.filename}: {error.strerror}") from None
 
 
 def _with_cxx_runtime(command: Compilation) -> Compilation:

@@ -39,10 +39,11 @@ def fault_free_robots(scenario: Scenario) -> dict[str, Scenario]:
 def planar_robot(scenario: Scenario, leg: int) -> Scenario:
     """Return the robot with two copies of a leg; 0 is the left one. A bus becomes link delays."""
     half = leg_scenario(without_bus(scenario), leg)
+    firmware = {joint.partition("_")[2]: path for joint, path in half.rig.firmware.items()}
     return replace(
         half,
         run=replace(half.run, engine="built-in"),
-        rig=replace(half.rig, addresses={}),
+        rig=replace(half.rig, addresses={}, firmware=firmware),
         boards=tuple(map(_doubled, half.boards, PITCH_JOINTS)),
         link_names=SEGMENTS,
         events=tuple(map(_on_both_legs, half.events)),

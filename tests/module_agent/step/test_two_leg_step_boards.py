@@ -1,6 +1,7 @@
 """Step boards on the pitch joints of two legs, beside built-in holders."""
 
 import re
+import shutil
 
 import numpy as np
 import pytest
@@ -12,6 +13,8 @@ from decmesh.launch.native.choice import LOOP_AVAILABLE
 from decmesh.launch.twin import Twin, run_twin
 from decmesh.recording.trajectory import simulated, trajectory
 from decmesh.scenario.load import load
+from module_agent.assembly import build_board
+from module_agent.step.build import SUPPORT
 from module_agent.step.templates import TWO_LEGS, write_template
 from protocol.robot.scenario import ScenarioError
 from tests.decmesh.emulation import needs_emulator
@@ -80,6 +83,10 @@ def test_a_board_gets_its_side_and_only_its_own_inputs(robot, broadcast, frames)
     }
 
 
+def test_check_accepts_the_template(robot):
+    assert cli("check", robot).exit_code == 0
+
+
 def test_a_leader_from_the_other_leg_faults_the_board(robot):
     result = decmesh.run(robot, set=probed(robot) | {"board.knee.params.leader": 1})
     assert re.search("right_knee.*leader 1 .*3 to 5", str(result.verdicts))
@@ -112,15 +119,17 @@ def test_a_run_with_faults_replays_with_and_without_its_source(robot, tmp_path):
 
 
 @needs_emulator
-def test_a_header_without_the_additions_gives_the_same_run(project):  # noqa: F811
+def test_a_header_without_the_additions_gives_the_same_frame_times(project):  # noqa: F811
     def state():
-        settings = {"run.duration_s": 0.02, "board.knee.mcu.core": "cortex-m4f"}
-        return decmesh.run(project / "robot.toml", set=settings).summary["state_sha256"]
+        settings = ["run.duration_s=0.02", "board.knee.mcu.core=cortex-m4f"]
+        twin = Twin(load(str(project / "robot.toml"), settings), build_board)
+        return [[answer.frames for answer in twin.lockstep.plant.latest] for _ in twin.run()]
 
     expected, header = state(), project / "decmesh.h"
     additions = "decmesh_leg leg;|decmesh_roll roll;|#define DECMESH_HAS_LEGS 1"
     earlier, count = re.subn(additions, "", header.read_text())
     header.write_text(earlier)
+    shutil.copy(SUPPORT / "decmesh_chip.h", project)  # The port then reads these copies too.
     assert (count, state()) == (3, expected)
 
 

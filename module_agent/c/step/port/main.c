@@ -19,7 +19,7 @@ void Tick_IRQHandler(void) {
 }
 
 int main(void) {
-#ifdef DECMESH_HAS_LEGS
+#if defined(DECMESH_HAS_LEGS) && !defined(DECMESH_UNUSED_ROLL)
   ROLL_COPY = &inputs.roll;
 #endif
   NVIC_ISER0 = 1u << DECMESH_TICK_IRQ;
