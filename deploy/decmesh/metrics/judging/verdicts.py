@@ -377,7 +377,8 @@ def _leases(metrics: RunMetrics) -> Iterator[RunVerdict]:
         return
     ticks, first = 0, run.end_tick
     for part in run.blocks():
-        rows = np.flatnonzero((part.enabled > 0).sum(axis=1) > 1)
+        winners = [(part.enabled[:, leg] > 0).sum(axis=1) for leg in run.scenario.legs]
+        rows = np.flatnonzero(np.max(winners, axis=0) > 1)
         ticks, first = ticks + len(rows), int((part.start_tick + rows).min(initial=first))
     if ticks:
         message = f"several boards were enabled in {_ticks(ticks)}, first {_at(run, first)}"
