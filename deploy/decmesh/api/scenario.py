@@ -121,7 +121,8 @@ class EditableScenario:
         Returns:
             The verdicts without switching (`stable`) and with elections (`stable_with_elections`),
             the margins of each joint, the elections' `agreement`, verified `advice`, and the
-            verdict for each cut link (`cuts`).
+            verdict for each cut link (`cuts`). With two legs, the first two are true only if the
+            robot also passes a simulated test (`sideways`).
 
         Raises:
             ScenarioError: The scenario is invalid. An unstable loop is not an error.
@@ -129,7 +130,14 @@ class EditableScenario:
         """
         from decmesh.stability.advice import stability_with_advice  # noqa: PLC0415 - imports scipy
 
-        return stability_with_advice(_warn_about_stimuli(self.resolved()), self._resolve_with)
+        scenario = _warn_about_stimuli(self.resolved())
+        planar = stability_with_advice(scenario, self._resolve_with)
+        if not scenario.has_two_legs:
+            return planar
+        from decmesh.stability.stability import overall  # noqa: PLC0415 - as above
+        from decmesh.tuning.sideways_check import with_sideways  # noqa: PLC0415 - as above
+
+        return overall(with_sideways(scenario, planar, self._resolve_with))
 
     def _resolve_with(self, overrides: Sequence[str]) -> Scenario:
         return resolved(self._written(), overrides, lambda _source: False)

@@ -1,7 +1,7 @@
 """Commands that list and validate scenarios: `decmesh scenarios`, `decmesh check`."""
 
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -138,8 +138,8 @@ def check(
     Reports every error with its key, then the gain and delay margins of each
     joint, and the stability with elections and with each link cut. Link delays
     that make elections fail, an overloaded bus and host addresses that are not
-    local to this machine are warnings. The analysis is planar: it assumes that
-    both legs move and fail alike.
+    local to this machine are warnings. These analyses are planar. A robot with
+    two legs is also pushed to each side in a 3D simulation without faults.
 
     Custom controllers are imported, which executes them, and step boards run
     until the first tick. Use --no-import for a scenario that you do not trust.
@@ -172,13 +172,23 @@ def check(
     if resolved:
         print(printable_json(canonical(loaded).decode()))
         return
+    analysis = _analysed(scenario, settings or [], loaded)
+    _print_report(scenario, settings or [], loaded, analysis, imported, as_json=as_json)
+
+
+def _analysed(name: str, settings: list[str], scenario: Scenario) -> "LegStability":
+    from decmesh.scenario.load import load
     from decmesh.stability.advice import least_stable_leg
 
-    analysis = least_stable_leg(
-        loaded,
-        lambda overrides: load(scenario, [*(settings or []), *overrides], lambda _source: False),
-    )
-    _print_report(scenario, settings or [], loaded, analysis, imported, as_json=as_json)
+    def apply(overrides: Sequence[str]) -> Scenario:
+        return load(name, [*settings, *overrides], lambda _source: False)
+
+    planar = least_stable_leg(scenario, apply)
+    if not scenario.has_two_legs:
+        return planar
+    from decmesh.tuning.sideways_check import with_sideways
+
+    return planar._replace(result=with_sideways(scenario, planar.result, apply))
 
 
 def _check_specification(name: str, settings: list[str]) -> None:
@@ -206,7 +216,7 @@ def _print_report(
     from decmesh.metrics.injected.lost_events import event_warnings
     from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.requirements import requirement_notes
-    from decmesh.stability import bus, redundancy_text, stability_text
+    from decmesh.stability import bus, redundancy_text, stability, stability_text
 
     warnings = [*_host_warnings(scenario), *replaced_list_notes(name, settings)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
@@ -222,8 +232,9 @@ def _print_report(
         warnings.append("a resolved scenario accepts no --set; apply the settings to its TOML file")
     if as_json:
         details: dict[str, Any] = {"boards": scenario.joints, "digest": scenario.digest.hex()}
-        details |= {"mistakes": [], "warnings": warnings, "imported": imported, "loop": loop}
-        details |= {"backends": backends, "recording": size, "bus": forecast}
+        details |= {"mistakes": [], "warnings": warnings, "imported": imported}
+        details |= {"loop": stability.overall(loop), "backends": backends}
+        details |= {"recording": size, "bus": forecast}
         details |= {"requirements": scenario.requirements, "tick_loop": tick_loop}
         details |= {"portable_plant": scenario.run.portable_plant, "scope": scope}
         print_json({"scenario": name, "fine": True, **details})
@@ -232,7 +243,7 @@ def _print_report(
     overload = ["bus overloaded"] if forecast and forecast.overloaded else []
     if failures := overload + stability_text.failures(scenario, loop):
         status = ", ".join(failures)
-    elif loop.stable_with_elections is None:
+    elif stability.overall(loop).stable_with_elections is None:
         status += ", stability unknown"
     joints = ", ".join(scenario.joints)
     rounds = loop.agreement.rounds_needed if loop.agreement else None
@@ -277,7 +288,7 @@ def _print_stability(scenario: Scenario, robot: Scenario, loop: "Stability") -> 
 
     if loop.joints:
         print_table(stability_text.margins_table(robot, loop))
-    verdicts = stability_text.verdict(robot, loop), stability_text.elections_verdict(robot, loop)
+    verdicts = stability_text.verdict_lines(robot, loop)
     cases = *stability_text.module_lines(loop), *stability_text.cut_lines(robot, loop)
     bridges = redundancy_text.bridge_lines(scenario, loop.redundancy)
     brakes = stability_text.brake_notes(scenario)

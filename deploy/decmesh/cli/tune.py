@@ -48,6 +48,9 @@ def tune(
     not stand even with the best gains. Gains that also work with ideal and with
     typical sensors and motors are preferred, and both verdicts are reported.
 
+    With two legs, body.sideways_gain and body.sideways_kd_s are changed too if
+    the robot is not stable sideways.
+
     With sockets, the gains must hold with empty sockets, with the modules that
     the scenario attaches, and with those given by --module.
 

@@ -131,8 +131,7 @@ def tuning_facts(result: TuningResult) -> dict[str, Any]:
         "cost": result.cost,
         **({"cases": result.cases} if result.cases else {}),
         "changes": [
-            {"key": f"board.{gain.joint}.servo.{gain.key}", "old": gain.start, "new": value}
-            for gain, value in result.changes
+            {"key": gain.path, "old": gain.start, "new": value} for gain, value in result.changes
         ],
     }
 

@@ -88,6 +88,15 @@ class ModuleStability(NamedTuple):
     """If unstable: the smallest change of one joint's damping that suffices, if there is one."""
 
 
+class SidewaysStability(NamedTuple):
+    """The result of pushing a robot with two legs to each side, in a fault-free 3D simulation."""
+
+    stable: bool | None
+    """Whether it stands and its sway decays; None if undecided or not analysed."""
+    basis: str
+    """The observation behind the verdict, or the reason why it is None."""
+
+
 class Stability(NamedTuple):
     """Result of the stability analysis. Check both `stable` and `stable_with_elections`."""
 
@@ -120,6 +129,24 @@ class Stability(NamedTuple):
     """The verdict without each cable. All other fields assume connected links."""
     redundancy: Redundancy | None = None
     """Links that split the network, late detours and suggested spare links; None without cables."""
+    sideways: SidewaysStability | None = None
+    """The sideways verdict on two legs; None for a planar robot."""
+
+
+def overall(result: Stability) -> Stability:
+    """Withdraw the positive planar verdicts on a robot that has not passed its sideways test."""
+    sideways = result.sideways
+    if sideways is None or sideways.stable or not result.stable:
+        return result
+    basis = f"sideways: {sideways.basis}"
+    result = result._replace(
+        stable=sideways.stable, hindrance=basis if sideways.stable is None else None
+    )
+    if result.stable_with_elections is False:
+        return result
+    return result._replace(
+        stable_with_elections=sideways.stable, elections_basis=basis, elections_growth_per_s=None
+    )
 
 
 def stability(scenario: Scenario) -> Stability:

@@ -51,6 +51,19 @@ def elections_verdict(scenario: Scenario, result: Stability) -> str:
     return f"with elections: {outcome} ({basis})"
 
 
+def verdict_lines(scenario: Scenario, result: Stability) -> list[str]:
+    """Return the verdicts on the connected robot. With two legs, each names its direction."""
+    lines = [verdict(scenario, result), elections_verdict(scenario, result)]
+    if (sideways := result.sideways) is None:
+        return lines
+    outcome = {True: "stable: ", False: "not stable: ", None: ""}[sideways.stable]
+    return [*(f"planar, {line}" for line in lines), f"sideways: {outcome}{sideways.basis}"]
+
+
+def _fails_sideways(result: Stability) -> bool:
+    return result.sideways is not None and result.sideways.stable is False
+
+
 def failures(scenario: Scenario, result: Stability) -> list[str]:
     """Return each negative verdict in a few words, for the first line of a report."""
     failed = []
@@ -58,6 +71,8 @@ def failures(scenario: Scenario, result: Stability) -> list[str]:
         failed.append("not stable")
     elif result.stable_with_elections is False and scenario.election.enabled:
         failed.append("not stable with elections")
+    if _fails_sideways(result):
+        failed.append("not stable on two legs")
     if result.agreement is not None and result.agreement.fails:
         failed.append("elections fail")
     if any(
@@ -76,8 +91,8 @@ def scope_note(scenario: Scenario, legs: str) -> str:
             " --legs 2 with decmesh import or new"
         )
     return (
-        f"scope: the verdicts are those of the planar robot with the boards of {legs}, and assume"
-        " that both legs move and fail alike; decmesh stress tests one-sided faults and the holders"
+        f"scope: margins and cuts are those of the planar robot with the boards of {legs}, and the"
+        " sideways test has no faults; decmesh stress tests faults of one side and of the holders"
     )
 
 
@@ -106,6 +121,9 @@ def advice_lines(result: Stability) -> list[str]:
     """Return the advice for an unstable scenario."""
     if result.advice:
         return [f"verified to be valid and stable: {set_options(result.advice)}"]
+    if _fails_sideways(result):
+        remedies = "straighten the knees, widen the stance or strengthen the roll joints"
+        return [f"no stabilising change was found; run decmesh tune, or {remedies}"]
     if result.stable is False or result.stable_with_elections is False:
         return ["no stabilising change was found"]
     return []

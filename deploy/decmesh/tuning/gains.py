@@ -23,15 +23,20 @@ GRAVITY_STEP = 0.2
 
 
 class Gain(NamedTuple):
-    """One servo key of one board."""
+    """One servo key of one board or, without a board, one key of `[body]`."""
 
-    board: int
+    board: int | None
     joint: str
     kind: Kind
     key: str
     start: float
     low: float
     high: float
+
+    @property
+    def path(self) -> str:
+        """The full key, as for `--set`."""
+        return f"body.{self.key}" if self.board is None else f"board.{self.joint}.servo.{self.key}"
 
     def stepped(self, value: float, step: float) -> float:
         """Move a value by a signed step, within the range and to three significant digits."""
@@ -68,7 +73,11 @@ def tree_with(tree: dict[str, Any], gains: Sequence[Gain], values: Values) -> di
     """Return a copy of a scenario's tables with the changed values written in."""
     copy = deepcopy(tree)
     for gain, value in zip(gains, values, strict=True):
-        if value != gain.start:
+        if value == gain.start:
+            continue
+        if gain.board is None:
+            copy["body"][gain.key] = value
+        else:
             board = copy["board"][gain.board]
             board["servo"] = {**board.get("servo", {}), gain.key: value}  # --set shares tables.
     return copy

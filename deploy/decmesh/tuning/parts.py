@@ -15,7 +15,7 @@ from decmesh.tuning.cost import (
     simulate,
     trial_s,
 )
-from decmesh.tuning.standing import run_problems
+from decmesh.tuning.problems import run_problems
 from protocol.robot.scenario import Scenario
 
 

@@ -1,18 +1,74 @@
-"""The sideways pushes that verify a robot with two legs, whose linear model is only planar."""
+"""The sideways test of a robot with two legs, whose linear model is only planar.
 
-from math import sqrt
+The fault-free robot follows its references in 3D, and is then pushed to each side. It is stable if
+it stands and its sway decays. A short run decides this only if the decay is clear and the posture
+has settled, because a knee that still bends makes the body less stable.
+"""
 
+from math import degrees, radians, sqrt
+
+import numpy as np
 from msgspec import structs
 
 from decmesh.metrics.injected.fault_free import without_faults
+from decmesh.metrics.posture.sideways_sway import peak_to_peak
+from decmesh.metrics.posture.stance import sideways_lean_rad
+from decmesh.recording.trajectory import Trajectory
+from decmesh.stability.stability import SidewaysStability
+from decmesh.tuning.cost import simulate
+from decmesh.tuning.problems import run_problems
 from protocol.robot.biped import LEGS
-from protocol.robot.events import SidewaysPush
+from protocol.robot.events import ReferenceChange, SidewaysPush
+from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Scenario, ScenarioEvent
 
 SPEED_SHARE = 0.02
 """A push changes the body's velocity by this share of sqrt(g * leg length)."""
-GRAVITY_M_S2 = 9.81
-PUSH_S, LEFT_AT_S, RIGHT_AT_S, PUSHED_RUN_S = 0.1, 1.0, 4.0, 8.0
+PUSH_S, LEFT_AT_S, RIGHT_AT_S = 0.1, 1.0, 4.0
+"""The pushes are timed from the last change of a reference."""
+REFERENCES_MAX_S = 60.0
+SHORT_S, LONG_S = 4.0, 24.0
+"""The time for which the sway is observed from the last push on."""
+SHORT_SHARE, LONG_SHARE = 0.35, 0.6
+"""The sway has decayed if the last third of that time has this share of the first third's."""
+REST_RAD = radians(0.03)
+"""Sensor noise and friction sustain a sway of this size."""
+SETTLED_RAD = radians(1.0)
+"""The posture has settled if no joint's mean angle differs by more between the last two thirds."""
+
+
+def sideways_stability(scenario: Scenario) -> SidewaysStability:
+    """Simulate the test with the scenario's own boards."""
+    pushed = pushed_sideways(scenario)
+    push_tick = pushed.events[-1].tick
+    test = f"in a test with sideways pushes of {push_force_n(scenario):g} N for {PUSH_S:g} s"
+    for observed_s, share in ((SHORT_S, SHORT_SHARE), (LONG_S, LONG_SHARE)):
+        run = simulate(pushed, push_tick * scenario.run.tick_s + observed_s)
+        if problems := run_problems(run):
+            return SidewaysStability(stable=False, basis=f"{test}, {problems[0]}")
+        lean_rad = sideways_lean_rad(run, np.arange(push_tick, run.ticks))
+        first, middle, last = peak_to_peak(lean_rad, 3)
+        decays = last <= max(share * first, REST_RAD)
+        is_clear = last <= max(middle, REST_RAD) and _has_settled(run, push_tick)
+        if decays and is_clear:
+            break
+    sway = f"from {degrees(first):.2f}° to {degrees(last):.2f}° in {observed_s:g} s"
+    if not decays:
+        return SidewaysStability(stable=False, basis=f"{test}, the sway persisted: {sway}")
+    if any(event not in pushed.events for event in _references(scenario)):
+        return SidewaysStability(None, f"references after {REFERENCES_MAX_S:g} s are not analysed")
+    if not _has_settled(run, push_tick):
+        return SidewaysStability(None, f"undecided: {test}, the posture did not settle")
+    return SidewaysStability(stable=True, basis=f"{test}, the sway went {sway}")
+
+
+def _has_settled(run: Trajectory, push_tick: int) -> bool:
+    _, middle, last = (part.mean(axis=0) for part in np.array_split(run.angles_rad[push_tick:], 3))
+    return bool(np.abs(last - middle).max() <= SETTLED_RAD)
+
+
+def _references(scenario: Scenario) -> list[ScenarioEvent]:
+    return [event for event in scenario.events if isinstance(event.command, ReferenceChange)]
 
 
 def push_force_n(scenario: Scenario) -> float:
@@ -24,11 +80,15 @@ def push_force_n(scenario: Scenario) -> float:
 
 
 def pushed_sideways(scenario: Scenario) -> Scenario:
-    """Return the fault-free scenario with a push on the trunk to each side as its only events."""
+    """Return the fault-free scenario with only its references, and then a push to each side."""
     tick_s, force_n, trunk = scenario.run.tick_s, push_force_n(scenario), LEGS[0][-1]
     ticks = max(1, round(PUSH_S / tick_s))
-    events = tuple(
-        ScenarioEvent(round(at_s / tick_s), SidewaysPush(trunk, 0.0, ticks, left_n))
+    references = [each for each in _references(scenario) if each.tick * tick_s <= REFERENCES_MAX_S]
+    start = max([0, *(each.tick for each in references)])
+    pushes = (
+        ScenarioEvent(start + round(at_s / tick_s), SidewaysPush(trunk, 0.0, ticks, left_n))
         for at_s, left_n in ((LEFT_AT_S, force_n), (RIGHT_AT_S, -force_n))
     )
-    return structs.replace(without_faults(scenario), events=events)
+    fault_free = without_faults(scenario)
+    rig = structs.replace(fault_free.rig, late_plugs=())
+    return structs.replace(fault_free, rig=rig, events=(*references, *pushes))

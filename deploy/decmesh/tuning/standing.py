@@ -1,7 +1,7 @@
 """Verify that a robot stands: its run passes `gates.STANDING`, and its loop is not unstable."""
 
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
-from math import inf, radians
+from math import inf
 from typing import NamedTuple, TypeVar
 
 import numpy as np
@@ -11,17 +11,18 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason, Status, worst
-from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, driving_joint
 from decmesh.stability.planar_robots import fault_free_robots
+from decmesh.stability.stability import SidewaysStability
 from decmesh.stability.stability_text import friction_notes
 from decmesh.stability.switched import switched_stability
 from decmesh.sweep.user_inputs import custom_folder
 from decmesh.tuning.cost import simulate
 from decmesh.tuning.modules import fixed_robots, plug_runs
-from decmesh.tuning.sideways import PUSH_S, PUSHED_RUN_S, push_force_n, pushed_sideways
+from decmesh.tuning.problems import problem_lines, run_problems
+from decmesh.tuning.sideways import sideways_stability
 from plant_server.session.record import COMPLETE
 from protocol.robot.gains import with_upright_gains
 from protocol.robot.modules import Attach
@@ -29,8 +30,6 @@ from protocol.robot.occupancy import fixed_robot
 from protocol.robot.scenario import Scenario
 
 AT_STOP_RAD = 1e-6
-LOST_RAD = radians(5.0)
-"""A joint has left its reference when its error has grown by this much."""
 Lines = tuple[str, ...]
 Result = TypeVar("Result")
 _Key = tuple[bytes, float]
@@ -137,16 +136,19 @@ def _results(runs: Mapping[str, _Run], known: Mapping[_Key, Result]) -> dict[str
 
 
 def _simulated_problems(scenario: Scenario, duration_s: float) -> Lines:
-    return run_problems(simulate(scenario, duration_s)) or _sideways_problems(scenario)
+    return run_problems(simulate(scenario, duration_s)) or _with_sideways_test(scenario, ())[0]
 
 
-def _sideways_problems(scenario: Scenario) -> Lines:
-    """Return the problems of a robot with two legs that is pushed to each side."""
+def _with_sideways_test(
+    scenario: Scenario, problems: Lines
+) -> tuple[Lines, SidewaysStability | None]:
+    """Return the problems of a run or else of the sideways test, and any failure to pass that."""
     if not scenario.has_two_legs:
-        return ()
-    push = f"in a test with sideways pushes of {push_force_n(scenario):g} N for {PUSH_S:g} s"
-    run = simulate(pushed_sideways(scenario), PUSHED_RUN_S)
-    return tuple(f"{push}, {problem}" for problem in run_problems(run))
+        return problems, None
+    sideways = sideways_stability(scenario)
+    if sideways.stable is False:
+        problems = problems or (sideways.basis,)
+    return problems, None if sideways.stable else sideways
 
 
 def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, Lines]:
@@ -160,7 +162,8 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     judgement = RunAnalysis(run, follow_up=policy).judgement
     failures = judgement.counted(gates.STANDING_EXIT_CODE)
     objections = [each for each in judgement.counted(gates.STANDING) if each not in failures]
-    problems = simulated_problems = tuple(_problems(run, failures)) or _sideways_problems(scenario)
+    problems, sideways = _with_sideways_test(scenario, tuple(problem_lines(run, failures)))
+    simulated_problems = problems
     notes = list(_notes(judgement.reasons, is_shortened=is_shortened))
     notes += _limits_reached(run)
     robot, stability = min(
@@ -170,6 +173,8 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
     if stability.stable is False:
         where = _oscillation(robot) or (stability.joint and f": {stability.joint} deviates most")
         problems += (f"small deviations do not decay ({stability.basis}){where or ''}",)
+    elif sideways is not None:
+        stability = stability._replace(stable=sideways.stable, basis=f"sideways: {sideways.basis}")
     if stability.stable is None:
         notes.append(f"long-term stability is not verified: {stability.basis}")
     notes += friction_notes(robot)
@@ -177,7 +182,7 @@ def _verified(scenario: Scenario, duration_s: float) -> tuple[StandingVerdict, L
         notes.append(f"the scenario's run after {duration_s:g} s is not verified")
     verdict = StandingVerdict(
         stands=not (problems or objections),
-        problems=(*problems, *_problems(run, objections)),
+        problems=(*problems, *problem_lines(run, objections)),
         notes=tuple(notes),
         simulated_s=round(run.ticks * run.tick_s, 6),
         stable_with_elections=stability.stable,
@@ -199,11 +204,6 @@ def _notes(reasons: Sequence[Reason], *, is_shortened: bool) -> Iterator[str]:
 def analysed_robots(scenario: Scenario) -> list[Scenario]:
     """Return the planar robots, without sockets, whose linear models stand for a scenario."""
     return [fixed_robot(robot) for robot in fault_free_robots(scenario).values()]
-
-
-def run_problems(run: Trajectory) -> tuple[str, ...]:
-    """Return the warnings of a run that show that the robot does not stand."""
-    return tuple(_problems(run, RunAnalysis(run).judgement.counted(gates.STANDING_EXIT_CODE)))
 
 
 def combined(verdicts: Mapping[str, StandingVerdict]) -> StandingVerdict:
@@ -228,31 +228,6 @@ def _labelled(lines: Mapping[str, tuple[str, ...]]) -> tuple[str, ...]:
         for line in own
     )
     return tuple(dict.fromkeys(entries))
-
-
-def _problems(run: Trajectory, reasons: Sequence[Reason]) -> Iterator[str]:
-    """Yield a line for each reason, and add a joint to those about the whole body."""
-    for _, message, kind, joint in reasons:
-        match kind:
-            case VerdictKind.FALL | VerdictKind.GROWING_SWAY if run.ticks and joint is None:
-                yield f"{message}; {_origin(run)}"
-            case VerdictKind.SOLE_EXCEEDED | VerdictKind.FOOT_SLIP if run.stance is None:
-                yield f"under {run.joints[0]}, {message}"
-            case _:
-                yield message
-
-
-def _origin(run: Trajectory) -> str:
-    """Name the joint that first left its reference, and the motors that had saturated by then."""
-    boards = run.scenario.boards
-    errors_rad = np.abs(run.controlled_rad - [board.reference_rad for board in boards])
-    grown_rad = np.nan_to_num(errors_rad - errors_rad[0])
-    row = int((grown_rad.max(axis=1) >= min(LOST_RAD, grown_rad.max())).argmax())
-    limits_nm = [board.servo.torque_limit_nm for board in boards]
-    saturated = np.flatnonzero((np.abs(run.asked_nm[: row + 1]) >= limits_nm).any(axis=0))
-    names = ", ".join(run.joints[i] for i in saturated)
-    cause = f", after {names} had reached the torque limit" if names else ""
-    return f"{run.joints[int(grown_rad[row].argmax())]} left its reference first{cause}"
 
 
 def _oscillation(robot: Scenario) -> str:

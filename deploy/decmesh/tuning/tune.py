@@ -15,6 +15,7 @@ from decmesh.tuning.cost import (
     FELL,
     INVALID,
     RESOLVE_WORK,
+    UNSTABLE,
     Evaluation,
     evaluate,
     tick_work,
@@ -33,6 +34,7 @@ from decmesh.tuning.modules import check_modules, fixed_robots, unused_sockets
 from decmesh.tuning.parts import parts_penalty
 from decmesh.tuning.parts_verdicts import PartsVerdict, verify_parts
 from decmesh.tuning.search import Search
+from decmesh.tuning.sideways_gains import body_gains, stabilising_values
 from decmesh.tuning.standing import StandingVerdict, Verification, is_pure
 from plant_server.session.step_check import with_enough_steps
 from protocol.robot.modules import Attach, ModuleError
@@ -47,8 +49,8 @@ VERIFY_MIN_S, VERIFY_MAX_S = 15.0, 30.0
 VERIFIED_MAX, VERIFY_BUDGET = 3, 400_000
 """No further candidate is verified after this many, or after this much work."""
 TUNED_PLANAR = (
-    "the gains were searched on the planar robot and verified with two legs; keys in [body.board]"
-    " were not tuned"
+    "the servo gains were searched on the planar robot and verified with two legs; keys in"
+    " [body.board] were not tuned"
 )
 
 
@@ -112,6 +114,9 @@ def tune_gains(
     search = Search(gains, evaluated, budget)
     with closing(lookahead):
         search.run()
+    sideways = body_gains(initial, kinds if search.best_cost < UNSTABLE else ())
+    source, body_changes = _stabilised_sideways(source, gains, search.accepted[-1], sideways)
+    resolve = partial(scenario_with, source, gains)
     verification = Verification(modules, VERIFY_MIN_S, VERIFY_MAX_S, processes=processes)
     best, verdict = _verify(search, resolve, verification)
     faults = _fault_notes(resolve(best), verification) if verdict.status == "fail" else []
@@ -122,7 +127,7 @@ def tune_gains(
     untried += [] if initial.body is None else [TUNED_PLANAR]
     return TuningResult(
         tree_with(source.tree, gains, best),
-        [(gain, value) for gain, value in zip(gains, best, strict=True) if value != gain.start],
+        _changes(gains, best) + body_changes,
         search.costs[search.accepted[0]],
         search.costs[best],
         len(search.costs),
@@ -130,6 +135,20 @@ def tune_gains(
         verify_parts(resolve(best), verification),
         cases if initial.sockets else (),
     )
+
+
+def _changes(gains: Sequence[Gain], values: Values) -> list[tuple[Gain, float]]:
+    return [(gain, value) for gain, value in zip(gains, values, strict=True) if value != gain.start]
+
+
+def _stabilised_sideways(
+    source: WrittenScenario, gains: Sequence[Gain], best: Values, sideways: Sequence[Gain]
+) -> tuple[WrittenScenario, list[tuple[Gain, float]]]:
+    """Return the source with the `sideways` gains that suit the best servos, and the changes."""
+    tuned = source._replace(tree=tree_with(source.tree, gains, best))
+    values = stabilising_values(sideways, partial(scenario_with, tuned, sideways))
+    tree = tree_with(source.tree, sideways, values)
+    return source._replace(tree=tree), _changes(sideways, values)
 
 
 def _fault_notes(scenario: Scenario, verification: Verification) -> list[str]:

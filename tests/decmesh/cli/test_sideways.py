@@ -8,7 +8,8 @@ import pytest
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
-from decmesh.tuning.standing import Verification, run_problems
+from decmesh.tuning.problems import run_problems
+from decmesh.tuning.standing import Verification
 from plant_server.body.stance import TrunkState
 from protocol.process.exit_codes import ExitCode
 from tests.commands import decmesh

@@ -72,10 +72,14 @@ def test_check_analyses_the_planar_robot_and_reports_its_scope():
         json.loads(decmesh("check", "biped", "--json", "--set", f"body.legs={legs}").stdout)
         for legs in (1, 2)
     )
+    assert one["loop"].pop("sideways") is None
+    assert two["loop"].pop("sideways")["stable"] is True
+    for report in (one, two):
+        del report["loop"]["redundancy"]  # It names the links of each leg.
     assert one["loop"] == two["loop"]
     assert "--legs 2" in one["scope"]
     assert "planar" in two["scope"]
-    assert "biped: not stable" in decmesh("check", "biped", "--set", UNSTABLE_LEG).stdout
+    assert "biped: not stable;" in decmesh("check", "biped", "--set", UNSTABLE_LEG).stdout
 
 
 @pytest.mark.slow

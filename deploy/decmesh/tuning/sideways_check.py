@@ -1,0 +1,53 @@
+"""The sideways test as a part of `check`: its verdict, and advice that passes it too."""
+
+from importlib.util import find_spec
+
+from decmesh.metrics.judging.follow_up import can_follow, is_built_in
+from decmesh.stability.overrides import Apply, Overrides
+from decmesh.stability.stability import SidewaysStability, Stability
+from decmesh.tuning.gains import KINDS
+from decmesh.tuning.sideways import sideways_stability
+from decmesh.tuning.sideways_gains import body_gains, candidates
+from protocol.robot.scenario import Scenario, ScenarioError
+
+CANDIDATES_MAX = 4
+"""Each costs a simulation, so `check` leaves the others to `tune`."""
+TICK_MIN_S = 1e-4
+
+
+def with_sideways(scenario: Scenario, planar: Stability, apply: Apply) -> Stability:
+    """Add the sideways verdict to the planar analysis of a robot with two legs."""
+    if (hindrance := _hindrance(scenario)) is not None:
+        return planar._replace(sideways=SidewaysStability(None, f"not analysed: {hindrance}"))
+    if False in (planar.stable, planar.stable_with_elections):
+        sideways = SidewaysStability(None, "not analysed: the planar robot is not stable")
+    else:
+        sideways = sideways_stability(scenario)
+    needs_advice = planar.advice or sideways.stable is False
+    advice = _advice(scenario, planar.advice, apply) if needs_advice else ()
+    return planar._replace(sideways=sideways, advice=advice)
+
+
+def _hindrance(scenario: Scenario) -> str | None:
+    if find_spec("mujoco") is None:
+        return "it needs MuJoCo; pip install mujoco"
+    if not (is_built_in(scenario) and can_follow(scenario)):
+        return "check does not simulate custom code; use decmesh test"
+    if scenario.run.tick_s < TICK_MIN_S:
+        return f"check does not simulate ticks below {1e3 * TICK_MIN_S:g} ms; use decmesh test"
+    return None
+
+
+def _advice(scenario: Scenario, planar: Overrides, apply: Apply) -> Overrides:
+    """Extend the planar advice until it passes the sideways test; empty if it never does."""
+    gains = body_gains(scenario, KINDS)
+    for values in candidates(gains)[:CANDIDATES_MAX]:
+        pairs = zip(gains, values, strict=True)
+        changes = (f"{gain.path}={value:g}" for gain, value in pairs if value != gain.start)
+        overrides = (*planar, *changes)
+        try:
+            if overrides and sideways_stability(apply(overrides)).stable:
+                return overrides
+        except ScenarioError:  # A resolved scenario accepts no overrides.
+            break
+    return ()
