@@ -1,4 +1,4 @@
-"""The README links every page, and the architecture page lists every folder."""
+"""The README links the manual, and the architecture page lists every folder."""
 
 import re
 from pathlib import Path
@@ -9,9 +9,10 @@ README = ROOT / "README.md"
 PACKAGES = ("protocol", "module_agent", "plant_server", "deploy", "deploy/decmesh")
 
 
-def test_the_readme_links_every_chapter() -> None:
-    linked = set(re.findall(r"\]\(deploy/docs/([\w-]+\.md)\)", text_of(README)))
-    assert linked == {path.name for path in CHAPTERS.glob("*.md")} - {"README.md"}
+def test_the_readme_links_an_index_that_lists_every_page_once() -> None:
+    assert "](deploy/docs/README.md)" in text_of(README)
+    listed = re.findall(r"\]\(([\w-]+\.md)\) \|", text_of(CHAPTERS / "README.md"))
+    assert sorted([*listed, "README.md"]) == sorted(path.name for path in CHAPTERS.glob("*.md"))
 
 
 def test_the_architecture_page_lists_every_folder() -> None:
