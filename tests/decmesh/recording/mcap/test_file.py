@@ -315,7 +315,7 @@ def test_observations_and_link_frames_are_those_of_the_run(
     for *_, body in stored_messages["/knee/observation"]:
         assert body["joint_rad"] == angles[body["tick"]]["knee"]
         names = {*Observation._fields, *Readings._fields, "command_hex"}
-        assert set(body) == names - {"command", "readings"}
+        assert set(body) == names - {"command", "readings", "roll"}
 
 
 @pytest.mark.slow
