@@ -8,7 +8,12 @@ from typing import NamedTuple, Self
 
 
 class TrunkState(NamedTuple):
-    """The rigid motion that takes the trunk from the reference pose, and the whole body's mass."""
+    """The transform of the trunk from the reference pose, and the whole body's centre of mass.
+
+    A point p of the trunk in the reference pose is now at R p + (x, y, z), with the rotation R of
+    the quaternion. R turns about the origin on the floor, so (x, y, z) is not the trunk's position:
+    x is negative in a forward bow.
+    """
 
     x_m: float = 0.0
     y_m: float = 0.0

@@ -160,7 +160,12 @@ class Robot:
 
     @property
     def stance(self) -> Stance | None:
-        """The current pose of the `trunk` and of the `left` and `right` foot; None with one leg."""
+        """The transform of the `trunk`, and the `left` and `right` foot; None with one leg.
+
+        The trunk's `x_m`, `y_m` and `z_m` are not its position. They are the translation that
+        follows its rotation about the origin on the floor. `com_x_m`, `com_y_m` and `com_z_m`
+        locate the whole body.
+        """
         return self._plant.outcome(0.0, STOPPED).stance
 
     @property
