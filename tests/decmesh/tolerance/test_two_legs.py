@@ -149,5 +149,5 @@ def test_a_one_sided_finding_reproduces_and_a_resumed_test_adds_no_run(tmp_path)
     (row,) = first.tolerance
     verdicts = RunAnalysis(simulated(load(str(row.scenario)))).verdicts
     assert set(row.messages) <= {verdict.message for verdict in verdicts}
-    assert "82 of 83 rows" in first.notes[-1]
+    assert "84 of 85 rows" in first.notes[-1]
     assert (stress(), (tmp_path / "runs.jsonl").read_bytes()) == (first, journal)
