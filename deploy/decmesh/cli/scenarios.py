@@ -233,9 +233,8 @@ def _print_report(
     if as_json:
         details: dict[str, Any] = {"boards": scenario.joints, "digest": scenario.digest.hex()}
         details |= {"mistakes": [], "warnings": warnings, "imported": imported}
-        details |= {"loop": stability.overall(loop), "backends": backends}
-        details |= {"recording": size, "bus": forecast}
-        details |= {"requirements": scenario.requirements, "tick_loop": tick_loop}
+        details |= {"loop": stability.overall(loop), "backends": backends, "recording": size}
+        details |= {"bus": forecast, "requirements": scenario.requirements, "tick_loop": tick_loop}
         details |= {"portable_plant": scenario.run.portable_plant, "scope": scope}
         print_json({"scenario": name, "fine": True, **details})
         return
