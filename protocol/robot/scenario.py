@@ -521,7 +521,9 @@ def _mcu_conflicts(scenario: Scenario) -> Iterator[str]:
         unsupported = {
             f"in realtime; set {_to_lockstep(scenario)}": scenario.realtime is not None,
             "with a custom controller; write it in C and set mcu.elf": bool(board.controller),
-            "with election.rule; write it in C and set mcu.elf": bool(scenario.election.rule),
+            "with a custom rule (election.rule); write it in C and set mcu.elf": (
+                scenario.election.rule is not None
+            ),
             'with election.protocol = "event-triggered"; choose another protocol': (
                 scenario.election.protocol == "event-triggered"
             ),

@@ -41,11 +41,16 @@ def step_conflicts(
     for key, value, fix, applies in unsupported:
         if applies:
             yield f"{key}: {value} is not supported with the step board {first.joint}; set {fix}"
+    problem = f"needs the built-in firmware, which the step board {first.joint} does not run"
+    if election.rule is not None:
+        yield f"election.rule: the custom rule {election.rule.reference} {problem}; remove it"
+    if election.protocol != "max-consensus":
+        yield (
+            f"election.protocol: {election.protocol} {problem}; set election.protocol=max-consensus"
+        )
     yield from _built_in_settings(
         first.joint,
         {
-            "election.rule": election.rule is not None,
-            "election.protocol=max-consensus": election.protocol != "max-consensus",
             "election.incomplete=each-side": election.incomplete != "each-side",
             "election.disabled_holds=controlled-variable": election.disabled_holds
             != "controlled-variable",

@@ -358,7 +358,7 @@ def _rig(table: ScenarioTable, sources: dict[str, Source]) -> RigSettings:
         sources=_module_paths(sources),
         commands={board.joint: tuple(board.command) for board in table.board if board.command},
         firmware={board.joint: path for board in table.board if (path := firmware_path(board))},
-        serial=serial_ports(table.board),
+        serial=serial_ports(table.board, two_legs=table.body.legs > 1),
     )
 
 

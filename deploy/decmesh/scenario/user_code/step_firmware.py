@@ -39,9 +39,11 @@ def resolve_firmware_paths(tree: dict[str, Any], folder: Path) -> None:
                 table[key] = list(map(absolute, value)) if is_list else absolute(value)
 
 
-def serial_ports(boards: Sequence[BoardTable]) -> dict[str, SerialSpec]:
+def serial_ports(boards: Sequence[BoardTable], *, two_legs: bool) -> dict[str, SerialSpec]:
     """Return the ports by joint. Raises `ConflictError` if two boards name the same device."""
     ports = {board.joint: board.serial.spec() for board in boards if board.serial}
+    if two_legs:
+        return ports  # `feature_conflicts` rejects any chip, so a second port would not help.
     users: dict[str, str] = {}
     for joint, spec in ports.items():
         if (first := users.setdefault(os.path.realpath(spec.port), joint)) != joint:
