@@ -17,6 +17,7 @@ REFERENCES = {
     "architecture",
     "commands",
     "compatibility",
+    "fault-reference",
     "formats",
     "semantics",
     "stress-method",
