@@ -6,16 +6,18 @@
 `quiet` runs 30 s without a fault, and compares the push limits with those of the planar robot.
 `verdicts` applies permanent faults to the planar robot and to the left leg.
 `bias` runs a minute with opposite IMU biases, and prints the torque differences between the legs.
+`knees` pushes sideways at four knee bends, squats, and applies `count` of seven faults at 40°.
 
 A file must be as `decmesh import --legs 2` wrote it.
 """
 
 import argparse
 from collections import Counter
-from itertools import product
+from itertools import cycle, islice, product
 from multiprocessing import Pool
 
 from decmesh.recording.trajectory import simulated
+from tests.module_agent.firmware.failsafe import bent_knee_plans
 from tests.module_agent.firmware.failsafe.runs import event
 from tests.module_agent.firmware.failsafe.two_leg_plans import (
     GOALS,
@@ -33,6 +35,7 @@ FAULT_S = 0.1
 PUSH_N_MIN, PUSH_N_MAX, PUSH_STEPS = 25.0, 400.0, 6
 """Bisection of the logarithm finds a limit to 4.4 %."""
 PUSH_TOLERANCE = 0.15
+BENDS_DEG = (0, 20, 40, 60)
 
 
 def measure_plans(pool, options):
@@ -112,12 +115,36 @@ def measure_bias(_pool, options):
             print(f"{source}, {joint}, N m in each 10 s: {values_nm.round(2)}", flush=True)
 
 
+def knee_cells(options):
+    """Yield the name, the judging function and the plan of each run. The faults take turns."""
+    faults = cycle(bent_knee_plans.FAULTS)
+    for source, (parts, typical) in product(options.sources, PARTS.items()):
+        name = f"{source}, {parts}"
+        for bend_deg in (bent_knee_plans.reachable_deg(source, deg) for deg in BENDS_DEG):
+            plan = bent_knee_plans.pushed(source, bend_deg, typical=typical)
+            yield f"{name}, push at {bend_deg}°", bent_knee_plans.push_outcome, plan
+        yield f"{name}, squat", outcome, bent_knee_plans.squat(source, typical=typical)
+        for target in islice(faults, min(options.count, len(bent_knee_plans.FAULTS))):
+            plan = bent_knee_plans.faulted(source, target, options.seed, typical=typical)
+            yield f"{name}, fault of {target}", outcome, plan
+
+
+def measure_knees(pool, options):
+    pending = [
+        (name, pool.apply_async(judge, [plan._replace(settings=(*plan.settings, *options.set))]))
+        for name, judge, plan in knee_cells(options)
+    ]
+    for name, result in pending:
+        print(f"{name}: {result.get()}", flush=True)
+
+
 def main():
     tables = {
         "plans": measure_plans,
         "quiet": measure_quiet,
         "verdicts": measure_verdicts,
         "bias": measure_bias,
+        "knees": measure_knees,
     }
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("table", choices=tables)

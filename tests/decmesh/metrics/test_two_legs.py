@@ -150,8 +150,10 @@ def test_each_leg_has_the_election_traffic_of_the_planar_robot() -> None:
     planar = RunAnalysis(simulated(scenario(more=("body.legs=1",)))).latency
     result = decmesh.run("biped", set={"run.duration_s": 0.6, "event": []})
     for leg in (*RunAnalysis(simulated(scenario())).legs.values(), *result.legs.values()):
-        for name in ("messages", "bytes", "agreement_ms"):
+        for name in ("messages", "agreement_ms"):
             assert getattr(leg.latency, name).tolist() == getattr(planar, name).tolist()
+        roll_bytes = (leg.latency.bytes - planar.bytes) / planar.messages
+        assert set(roll_bytes.tolist()) == {28, 29, 30}  # Its tick takes one to three bytes.
     with pytest.raises(ValueError, match=r'use legs\["left"\].epochs'):
         _ = result.epochs
 

@@ -377,6 +377,8 @@ def _bounded(message: type) -> list[tuple[int, Field]]:
 def test_range_is_checked_last(frame: Any) -> None:
     """`receive` returns the frame, so that the receiver can check the other reasons first."""
     kind: Any = type(frame)
+    if kind is LinkFrame:
+        frame = frame._replace(roll_tick=frame.tick)  # Otherwise the roll is not sent.
     entries = next(field for field in reversed(fields_of(kind)) if getattr(frame, field.name) != ())
     wrong = [
         frame._replace(**{field.name: value})

@@ -72,7 +72,10 @@ def _standing_deg(source, board):
 def outcome(plan):
     """Run a plan, and judge it by the recorded feet, independently of the analysis."""
     scenario = scenario_of(plan)
-    run = simulated(scenario)
+    return outcome_of(scenario, simulated(scenario))
+
+
+def outcome_of(scenario, run):
     if scenario.body is None:
         tilt, shift = (abs(run.foot_column(name)).max() for name in ("tilt_rad", "slip_m"))
     else:
