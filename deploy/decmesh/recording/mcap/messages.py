@@ -168,7 +168,7 @@ def _link_content(payload: bytes) -> list[Any]:
         frame = receive(LinkFrame, payload)[0]
         content = [*frame[: BODY_VALUES.stop], frame.payload or None, frame.silent or None]
         if has_roll(payload):
-            content += [None, None, *frame[ROLL_FIELDS]]  # A compact frame has no copies.
+            content += [None, None, *frame[ROLL_FIELDS.start :]]  # A compact frame has no copies.
     elif payload:
         (content,) = unchecked_fields([payload])
     return content
