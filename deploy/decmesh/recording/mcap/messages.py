@@ -24,7 +24,7 @@ from protocol.robot.states import COUNTERS
 from protocol.wire.compact import has_roll, is_compact
 from protocol.wire.fields import fields
 from protocol.wire.frames import LinkFrame, LinkUse, Neighbour, Observation, receive
-from protocol.wire.link_frame import BODY_VALUES, ROLL_FIELDS
+from protocol.wire.link_frame import BODY_VALUES
 from protocol.wire.trace import HeardFrame, Trace
 from protocol.wire.trace_differences import encode_trace
 from protocol.wire.user_frames import UserFrame
@@ -168,7 +168,8 @@ def _link_content(payload: bytes) -> list[Any]:
         frame = receive(LinkFrame, payload)[0]
         content = [*frame[: BODY_VALUES.stop], frame.payload or None, frame.silent or None]
         if has_roll(payload):
-            content += [None, None, *frame[ROLL_FIELDS.start :]]  # A compact frame has no copies.
+            roll = frame.roll_tick, frame.roll_rad, frame.roll_rad_s
+            content += [None, None, *roll]  # A compact frame has no copies.
     elif payload:
         (content,) = unchecked_fields([payload])
     return content
