@@ -18,10 +18,13 @@ REFERENCES = {
     "commands",
     "compatibility",
     "fault-reference",
+    "firmware-reference",
     "formats",
+    "public-robots",
     "semantics",
     "stress-method",
     "tolerance-results",
+    "two-legs-reference",
     "validation",
 }
 GUIDES = [page for page in PAGES if page.stem not in {*REFERENCES, "tutorial"}]

@@ -292,8 +292,9 @@ class BoardTable(StrictTable, BoardHardware):
     params: ParamsTable = {}
     """Parameters of the custom servo or step firmware; they override the top-level ones."""
     source: SourcePaths | None = None
-    """C or C++ file or folder of a [step board](mcu.md#builds), or a list of them, relative to this
-    file. It is built as a host library, or as firmware with an `mcu` table without `elf`."""
+    """C or C++ file or folder of a [step board](firmware-reference.md#builds), or a list of them,
+    relative to this file. It is built as a host library, or as firmware with an `mcu` table without
+    `elf`."""
     include_dirs: IncludeDirs = []
     """Folders that the build of `source` searches for headers, in order; relative to this file."""
     defines: Defines = {}
