@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from decmesh.recording.legs import leg_scenario
 from decmesh.stability import wireless_elections
 from decmesh.stability.bus import BusForecast, bus_forecast, with_bus_delay, without_bus
 from decmesh.stability.election_network import (
@@ -93,11 +94,18 @@ def election_remedy(scenario: Scenario, *, after_fault: bool = False) -> str:
     """
     if not has_built_in_rounds(scenario):
         return ""
+    if scenario.has_two_legs:
+        legs = (leg_scenario(scenario, leg) for leg in range(len(scenario.legs)))
+        scenario = max(legs, key=_most_rounds)
     fix = round_advice(scenario).fix
     if after_fault and (rounds := rounds_after_fault(scenario) or 0) > scenario.election.rounds:
         overrides = *fix, *round_overrides(scenario, rounds)
         fix = tuple({each.partition("=")[0]: each for each in overrides}.values())
     return f"these links need {set_options(fix)}" if fix else ""
+
+
+def _most_rounds(scenario: Scenario) -> int:
+    return rounds_after_fault(scenario) or round_advice(scenario).rounds_needed or 0
 
 
 def set_options(overrides: tuple[str, ...]) -> str:

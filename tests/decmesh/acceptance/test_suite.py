@@ -69,3 +69,16 @@ def test_a_resumed_test_reuses_only_matching_runs(tmp_path: Path) -> None:
     assert allowed
     assert statuses(allowed) == ["pass"]
     assert "no fault was tested" in allowed.checks[0].message
+
+
+def test_two_legs_get_the_rounds_that_the_slower_leg_needs(tmp_path: Path) -> None:
+    pytest.importorskip("mujoco")
+    file = tmp_path / "legs.toml"
+    file.write_text(
+        'extends = "biped"\nrun.duration_s = 0.5\nevent = []\n'
+        'link = [{link = "left_knee-left_hip", delay_ms = 1},'
+        ' {link = "right_knee-right_hip", delay_ms = 2}]'
+    )
+    result = test(file, out=tmp_path / "out", workers=1)
+    assert statuses(result) == ["pass"]
+    assert "election.rounds=4" in str(result)
