@@ -197,7 +197,7 @@ def _duration_notes(
             default_s = RunTable.model_fields["duration_s"].default
             own_s = read_scenario(source).tree.get("run", {}).get("duration_s", default_s)
             if isinstance(own_s, int | float) and seconds < own_s:
-                yield f"{flag} {text} ends the run before its events have had their {own_s:g} s"
+                yield f"{flag} {text} ends the run before the scenario's own {own_s:g} s"
 
 
 def _override_notes(
