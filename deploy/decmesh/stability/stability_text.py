@@ -92,7 +92,8 @@ def scope_note(scenario: Scenario, legs: str) -> str:
         )
     return (
         f"scope: margins and cuts are those of the planar robot with the boards of {legs}, and the"
-        " sideways test has no faults; decmesh stress tests faults of one side and of the holders"
+        " sideways test has no faults except link delays; decmesh stress tests faults of one side"
+        " and of the holders"
     )
 
 

@@ -20,7 +20,8 @@ from decmesh.tuning.problems import run_problems
 from protocol.robot.biped import LEGS
 from protocol.robot.events import ReferenceChange, SidewaysPush
 from protocol.robot.hardware import GRAVITY_M_S2
-from protocol.robot.scenario import Scenario, ScenarioEvent
+from protocol.robot.link_conditions import standing_links
+from protocol.robot.scenario import LinkFaults, Scenario, ScenarioEvent
 
 SPEED_SHARE = 0.02
 """A push changes the body's velocity by this share of sqrt(g * leg length)."""
@@ -80,7 +81,7 @@ def push_force_n(scenario: Scenario) -> float:
 
 
 def pushed_sideways(scenario: Scenario) -> Scenario:
-    """Return the fault-free scenario with only its references, and then a push to each side."""
+    """Return the scenario with only its link delays and references, and then a push to each side."""
     tick_s, force_n, trunk = scenario.run.tick_s, push_force_n(scenario), LEGS[0][-1]
     ticks = max(1, round(PUSH_S / tick_s))
     references = [each for each in _references(scenario) if each.tick * tick_s <= REFERENCES_MAX_S]
@@ -91,4 +92,15 @@ def pushed_sideways(scenario: Scenario) -> Scenario:
     )
     fault_free = without_faults(scenario)
     rig = structs.replace(fault_free.rig, late_plugs=())
-    return structs.replace(fault_free, rig=rig, events=(*references, *pushes))
+    return structs.replace(
+        fault_free, rig=rig, link_faults=_latencies(scenario), events=(*references, *pushes)
+    )
+
+
+def _latencies(scenario: Scenario) -> tuple[LinkFaults, ...]:
+    """Return the lasting delay and jitter of the links, by which the roll reading is late."""
+    return tuple(
+        LinkFaults(*pair, {"delay_ticks": link.delay_ticks, "jitter_ticks": link.jitter_ticks})
+        for pair, link in standing_links(scenario).items()
+        if link.delay_ticks or link.jitter_ticks
+    )

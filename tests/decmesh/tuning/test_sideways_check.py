@@ -61,3 +61,8 @@ def test_a_robot_that_is_not_simulated_is_not_called_stable(missing, monkeypatch
     result = overall(sideways_check.with_sideways(robot, planar, lambda _overrides: robot))
     assert result.stable is result.stable_with_elections is result.sideways.stable is None
     assert missing in result.hindrance
+
+
+def test_a_slow_link_delays_the_roll_in_the_test():
+    slow = 'link=[{link="knee-hip", delay_ms=30}]', "election.rounds=32", "failsafe.mode=basic"
+    assert sideways_stability(load("biped", [*bent(40), *slow])).stable is False
