@@ -202,7 +202,7 @@ def _verdict_lines(verdicts: Verdicts) -> Iterator[str]:
 
 def _outcome(verdict: PartsVerdict, *, two_legs: bool) -> str:
     if not verdict.stands:
-        return "does not stand"
+        return "does not stand safely"
     foot = {
         True: "stands, also on the free foot",
         False: "stands, but not on the free foot",
