@@ -47,6 +47,9 @@ Group = TypeVar("Group", Readings, RollReadings)
 JOINT_RAD, JOINT_RAD_S = map(READING_NAMES.index, ("joint_rad", "joint_rad_s"))
 IMU: Final[SensorName] = "imu"
 FOOT: Final[SensorName] = "foot"
+HYSTERESIS_STEPS = 1.0
+"""A joint at rest on the edge between two encoder counts toggles between them. If each toggle
+counts as a full step of motion, a high K_d drives the joint back over the edge: a limit cycle."""
 
 
 class BoardSensors(NamedTuple):
@@ -73,6 +76,7 @@ class BoardSensors(NamedTuple):
     imu_force_bias_m_s2: float = 0.0
     differentiates: bool = False
     filter_s: float = 0.0
+    hysteresis_rad: float = 0.0
     has_last: bool = False
     last_tick: int = 0
     last_rad: float = 0.0
@@ -127,12 +131,21 @@ class Differentiator:
     """A rate estimate from an angle: a backward difference followed by a low-pass filter.
 
     The filter is a first-order lag, exact for an input that is constant between samples.
+    After a reversal, the first `hysteresis_rad` of the angle's change do not count.
     """
 
-    def __init__(self, *, tick_s: float, filter_s: float, arithmetic: Arithmetic = LIBM) -> None:
+    def __init__(
+        self,
+        *,
+        tick_s: float,
+        filter_s: float,
+        hysteresis_rad: float = 0.0,
+        arithmetic: Arithmetic = LIBM,
+    ) -> None:
         self._exp = arithmetic.exp
         self._tick_s = tick_s
         self._filter_s = filter_s
+        self._hysteresis_rad = hysteresis_rad
         self._last: tuple[int, float] | None = None
         self._rate_rad_s = 0.0
 
@@ -142,6 +155,9 @@ class Differentiator:
             return rad
         if self._last is not None:
             last_tick, last_rad = self._last
+            if self._hysteresis_rad:
+                half_rad = 0.5 * self._hysteresis_rad
+                rad = min(max(last_rad, rad - half_rad), rad + half_rad)
             elapsed_s = (tick - last_tick) * self._tick_s
             raw_rad_s = (rad - last_rad) / elapsed_s
             share = 1.0 - self._exp(-elapsed_s / self._filter_s) if self._filter_s else 1.0
@@ -159,6 +175,7 @@ class Differentiator:
         return sensors._replace(
             differentiates=True,
             filter_s=self._filter_s,
+            hysteresis_rad=self._hysteresis_rad,
             has_last=self._last is not None,
             last_tick=last_tick,
             last_rad=last_rad,
@@ -183,6 +200,7 @@ class Instruments:
         has: Collection[SensorName],
         tick_s: float,
         every_ticks: int = 1,
+        hysteresis_steps: float = 0.0,
         arithmetic: Arithmetic = LIBM,
     ) -> None:
         self._arithmetic = arithmetic
@@ -200,7 +218,12 @@ class Instruments:
         ]
         """Field, standard deviation and random-stream purpose of each noisy reading."""
         self.differentiator = (
-            Differentiator(tick_s=tick_s, filter_s=spec.joint_rate_filter_s, arithmetic=arithmetic)
+            Differentiator(
+                tick_s=tick_s,
+                filter_s=spec.joint_rate_filter_s,
+                hysteresis_rad=hysteresis_steps * spec.encoder_step_rad,
+                arithmetic=arithmetic,
+            )
             if spec.differentiates
             else None
         )
@@ -275,16 +298,19 @@ class Sensors:
         ticks_per_period: Sequence[int],
         seed: int,
         tick_s: float,
+        with_hysteresis: Collection[int] = (),
         arithmetic: Arithmetic = LIBM,
     ) -> None:
         """Take each board's sensor names, sensor spec, clock spec and sampling period.
 
-        With empty specs, all sensors are exact.
+        With empty specs, all sensors are exact. The boards `with_hysteresis` use
+        `HYSTERESIS_STEPS` if they differentiate their encoder.
         """
         self._has = [frozenset(board_sensors) for board_sensors in names]
         self._imu_heights_m = [spec.imu_height_m for spec in specs] or [0.0] * len(names)
         self._ticks_per_period = ticks_per_period
         self._seed = seed
+        self._with_hysteresis = with_hysteresis
         self._instruments: dict[int, Instruments] = {}
         self._faults: dict[int, SensorFaults] = {}
         self._tick_s, self._arithmetic = tick_s, arithmetic
@@ -309,6 +335,7 @@ class Sensors:
             has=self._has[board],
             tick_s=self._tick_s,
             every_ticks=self._ticks_per_period[board],
+            hysteresis_steps=HYSTERESIS_STEPS if board in self._with_hysteresis else 0.0,
             arithmetic=self._arithmetic,
         )
 

@@ -22,6 +22,7 @@ from protocol.robot.hardware import (
     StopSpec,
     UnattendedJoint,
 )
+from protocol.robot.leg_rules import FIRST_LEG_RULES
 from protocol.robot.quorum import PHASES
 from protocol.robot.scenario import RunSettings, Scenario
 from protocol.robot.sensors import SensorName, SensorSpec
@@ -72,6 +73,8 @@ class PlantConfig(NamedTuple):
     clock_specs: tuple[ClockSpec, ...] = ()
     motor_specs: tuple[MotorSpec, ...] = ()
     """Empty tuples of specs mean ideal hardware."""
+    rate_hysteresis: tuple[int, ...] = ()
+    """The boards whose rate estimate ignores a reversal of the encoder by one count."""
     passive: tuple[Spring | None, ...] = ()
     """The joints' built-in springs and dampers."""
     stops: tuple[Stops | None, ...] = ()
@@ -129,6 +132,7 @@ def plant_config(scenario: Scenario) -> PlantConfig:
         sensor_specs=tuple(board.sensors for board in boards),
         clock_specs=tuple(_clock(board.clock, cadence) for board in boards),
         motor_specs=tuple(board.actuator for board in boards),
+        rate_hysteresis=() if scenario.leg_rules == FIRST_LEG_RULES else tuple(scenario.holders),
         passive=tuple(_spring(board.passive) for board in boards),
         stops=tuple(_stops(board.stops) for board in boards),
         foot=boards[0].foot,

@@ -108,6 +108,7 @@ class Plant:
             config.sensors,
             config.sensor_specs,
             config.clock_specs,
+            with_hysteresis=config.rate_hysteresis,
             ticks_per_period=cadence.ticks_per_period if cadence else (1,) * self.size,
             seed=config.run.seed,
             arithmetic=config.run.math,

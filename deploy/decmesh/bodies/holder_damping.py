@@ -1,7 +1,7 @@
 """Lower the K_d of the roll and yaw boards that chatter with typical parts.
 
-A holder's default K_d is as high as its delay allows. On a heavy leg, a single step of the encoder
-then causes a torque that is large enough to sustain an oscillation.
+A holder's default K_d is as high as its delay allows. That estimate ignores the ground contact
+and the encoder's resolution, so a simulation verifies it.
 """
 
 from collections.abc import Callable, Mapping

@@ -63,6 +63,10 @@ static double differentiate(const sensors_t *sensors, board_sensors_t *own, int6
   if (!isfinite(rad))
     return rad;
   if (own->has_last) {
+    if (own->hysteresis_rad != 0.0) {
+      double half_rad = 0.5 * own->hysteresis_rad;
+      rad = fmin(fmax(own->last_rad, rad - half_rad), rad + half_rad);
+    }
     double elapsed_s = (double)(tick - own->last_tick) * sensors->tick_s;
     double raw_rad_s = (rad - own->last_rad) / elapsed_s, share = 1.0;
     if (own->filter_s != 0.0)

@@ -14,7 +14,7 @@ typedef struct { /* `BoardSensors` */
   double encoder_step_rad, encoder_offset_rad;
   double imu_bias_rad, imu_rate_bias_rad_s, imu_force_bias_m_s2;
   int64_t differentiates;
-  double filter_s;
+  double filter_s, hysteresis_rad;
   int64_t has_last, last_tick;
   double last_rad, rate_rad_s;
 } board_sensors_t;
