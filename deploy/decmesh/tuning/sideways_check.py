@@ -1,8 +1,10 @@
 """The sideways test as a part of `check`: its verdict, and advice that passes it too."""
 
+from collections.abc import Iterator
 from importlib.util import find_spec
 
 from decmesh.metrics.judging.follow_up import can_follow, is_built_in
+from decmesh.scenario.two_legs.holders import ROTOR_SHARE_MIN, default_rotor_kg_m2
 from decmesh.stability.overrides import Apply, Overrides
 from decmesh.stability.stability import SidewaysStability, Stability
 from decmesh.tuning.gains import KINDS
@@ -40,10 +42,7 @@ def _hindrance(scenario: Scenario) -> str | None:
 
 def _advice(scenario: Scenario, planar: Overrides, apply: Apply) -> Overrides:
     """Extend the planar advice until it passes the sideways test; empty if it never does."""
-    gains = body_gains(scenario, KINDS)
-    for values in candidates(gains)[:CANDIDATES_MAX]:
-        pairs = zip(gains, values, strict=True)
-        changes = (f"{gain.path}={value:g}" for gain, value in pairs if value != gain.start)
+    for changes in _remedies(scenario):
         overrides = (*planar, *changes)
         try:
             if overrides and sideways_stability(apply(overrides)).stable:
@@ -51,3 +50,31 @@ def _advice(scenario: Scenario, planar: Overrides, apply: Apply) -> Overrides:
         except ScenarioError:  # A resolved scenario accepts no overrides.
             break
     return ()
+
+
+def _remedies(scenario: Scenario) -> Iterator[Overrides]:
+    """Yield the changes to try. Other gains come first, because a rotor changes the hardware."""
+    gains = body_gains(scenario, KINDS)
+    for values in candidates(gains)[:CANDIDATES_MAX]:
+        pairs = zip(gains, values, strict=True)
+        yield tuple(f"{gain.path}={value:g}" for gain, value in pairs if value != gain.start)
+    if rotors := _missing_rotors(scenario):
+        yield rotors
+
+
+def _missing_rotors(scenario: Scenario) -> Overrides:
+    """Give the default rotor to each holder that has none, as `import` does."""
+    assert scenario.body is not None
+    rotor_kg_m2 = default_rotor_kg_m2(scenario.body)
+    bare = [
+        scenario.joints[holder]
+        for holder in scenario.holders
+        if scenario.boards[holder].link.armature_kg_m2 < ROTOR_SHARE_MIN * rotor_kg_m2
+    ]
+    kinds = [joint.partition("_")[2] for joint in bare]
+    names = (
+        kind if kinds.count(kind) > 1 else joint for joint, kind in zip(bare, kinds, strict=True)
+    )
+    return tuple(
+        f"board.{name}.actuator.armature_kg_m2={rotor_kg_m2:g}" for name in dict.fromkeys(names)
+    )

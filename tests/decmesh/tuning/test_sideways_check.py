@@ -7,7 +7,7 @@ import pytest
 
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.reading import read_scenario
-from decmesh.stability.stability import Stability, overall
+from decmesh.stability.stability import SidewaysStability, Stability, overall
 from decmesh.tuning import sideways_check, tune
 from decmesh.tuning.cost import simulate
 from decmesh.tuning.problems import run_problems
@@ -34,6 +34,20 @@ def test_check_reports_the_fall_and_a_remedy():
     loop = json.loads(done.stdout)["loop"]
     assert loop["stable"] is loop["stable_with_elections"] is loop["sideways"]["stable"] is False
     assert loop["advice"] == ["body.sideways_gain=1.5"]
+
+
+def test_check_advises_rotors_for_holders_that_have_none(monkeypatch):
+    def needs_rotors(robot):  # Like G1; `biped` itself stands without them.
+        return SidewaysStability(robot.boards == load("biped").boards, "")
+
+    def apply(overrides):
+        return load("biped", [*(f"{key}=0" for key in keys), *overrides])
+
+    monkeypatch.setattr(sideways_check, "sideways_stability", needs_rotors)
+    keys = [f"board.{joint}.actuator.armature_kg_m2" for joint in ("ankle_roll", "left_hip_yaw")]
+    planar = Stability(stable=True, stable_with_elections=True)
+    advice = sideways_check.with_sideways(apply(()), planar, apply).advice
+    assert [each.partition("=")[0] for each in advice] == keys
 
 
 def test_the_posture_after_the_last_reference_is_tested():

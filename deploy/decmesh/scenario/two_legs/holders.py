@@ -27,6 +27,8 @@ DELAY_S_MIN = 0.0085
 """The delay with typical parts. Using at least this keeps the gains valid if they are added."""
 ROTOR_PER_BODY_INERTIA = 1e-3
 """The default rotor, as a fraction of m h²."""
+ROTOR_SHARE_MIN = 0.1
+"""A rotor inertia below this fraction of the default one is a placeholder."""
 INHERITED = ("clock", "sensors", "actuator", "unattended")
 NO_SEGMENT = {"mass_kg": 1e-6, "length_m": 1e-4, "com_m": 1e-4}
 """A holder's servo does not use its segment."""

@@ -16,11 +16,10 @@ from decmesh.bodies.robot_import.chain import (
 )
 from decmesh.bodies.robot_import.legs import MISMATCH_MAX
 from decmesh.bodies.robot_import.model import ModelJoint, RobotError, RobotModel
+from decmesh.scenario.two_legs.holders import ROTOR_SHARE_MIN
 from protocol.robot.biped import PITCH_JOINTS
 
 TO_PLANAR = "omit --legs 2 for the planar model"
-ROTOR_SHARE_MIN = 0.1
-"""A rotor inertia below this fraction of the default one is a placeholder."""
 LegJoints = dict[str, ModelJoint]
 """The moving joints of a leg from the trunk down, by their name without the side."""
 
