@@ -103,9 +103,13 @@ def test_a_weak_motor_is_accepted_for_real_limits_and_an_empty_socket(name, sett
 
 
 @pytest.mark.slow
-def test_the_kinds_give_valid_scenarios_and_leave_no_fault_type_untested():
-    subject, plans = subject_of("run.duration_s=0.03", "board.*.servo.torque_limit_nm=200"), []
+@pytest.mark.parametrize("legs", [1, pytest.param(2, marks=needs_mujoco)])
+def test_the_kinds_give_valid_scenarios_and_leave_no_fault_type_untested(legs):
+    settings = "run.duration_s=0.03", "board.*.servo.torque_limit_nm=200", f"body.legs={legs}"
+    subject, plans = subject_of(*settings), []
     for kind, unit in KINDS.items():
+        if legs == 1 and kind.startswith("roll"):
+            continue
         required = claim_space(parse_claim(f"{kind}={SCALES[unit].example}"), subject).required()
         plans += required
         for plan in required[:3]:
