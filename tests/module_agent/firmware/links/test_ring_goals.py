@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 from protocol.robot.states import State
+from tests.decmesh.tuning.random_bipeds import bent
 from tests.module_agent.firmware.failsafe import runs
 from tests.module_agent.firmware.failsafe.runs import BRAKES, MODE, event
 from tests.module_agent.firmware.links.ring_plans import (
@@ -90,7 +91,7 @@ def test_a_flapping_link_loses_no_sample():
         ),
         (
             "biped",
-            [spares("left_ankle-left_hip", "right_ankle-right_hip")],
+            [spares("left_ankle-left_hip", "right_ankle-right_hip"), "body.sideways_gain=0"],
             ["left_knee-left_hip", "right_ankle-right_knee"],
         ),
     ],
@@ -103,6 +104,17 @@ def test_one_cut_per_ring_has_no_effect_with_other_features(source, settings, li
     )
     assert deviation_deg(faulty, healthy) == 0.0
     assert np.array_equal(faulty.trajectory.enabled, healthy.trajectory.enabled)
+
+
+def test_the_later_roll_on_a_detour_hardly_changes_the_motion():
+    """The knees use the newest roll (S37), so the lumped delay does not hide its detour."""
+    cut = event("cut", 0.0, 1.0, link="left_knee-left_hip")
+    pose = [setting for setting in bent(40) if not setting.startswith("event")]
+    faulty, healthy = (
+        runs.run(events, 1.0, spares("ankle-hip"), *pose, source="biped")
+        for events in ([cut], [])
+    )
+    assert 0.0 < deviation_deg(faulty, healthy) <= DEVIATION_DEG_MAX
 
 
 def test_keep_last_applies_when_two_cuts_split_the_ring():
