@@ -60,6 +60,9 @@ INTEGER_SUMS = {
     "protocol/robot/structure.py": 1,
     "protocol/wire/floods.py": 2,
     "deploy/decmesh/scenario/stimulus_file.py": 1,
+    "deploy/decmesh/scenario/traces/gaps.py": 1,
+    "deploy/decmesh/scenario/traces/ping_log.py": 1,
+    "deploy/decmesh/scenario/traces/steps.py": 1,
 }
 """Number of uses of `sum` that add integers only. Floats need `ordered_sum`."""
 

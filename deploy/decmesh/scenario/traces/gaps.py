@@ -2,9 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
-from statistics import median_low
 
-from decmesh.scenario.traces.samples import Sample
+from decmesh.scenario.traces.samples import Sample, median_low
 from protocol.counts import counted
 
 INTERVALS_MIN = 10

@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from itertools import pairwise
-from statistics import median
 from typing import NamedTuple
 
 SAMPLES_MAX = 100_000
@@ -28,8 +27,13 @@ class Trace(NamedTuple):
     """The assumptions with which the file was read."""
 
 
+def median_low(values: Sequence[float]) -> float:
+    """Return the middle value, or the lower of the two. Nothing is rounded."""
+    return sorted(values)[(len(values) - 1) // 2]
+
+
 def repeating(samples: Sequence[Sample], notes: Sequence[str]) -> Trace:
     """Return a trace whose last sample lasts for the median interval."""
     intervals_s = [later.time_s - earlier.time_s for earlier, later in pairwise(samples)]
-    duration_s = samples[-1].time_s + median(intervals_s) if intervals_s else None
+    duration_s = samples[-1].time_s + median_low(intervals_s) if intervals_s else None
     return Trace(tuple(samples), duration_s, tuple(notes))

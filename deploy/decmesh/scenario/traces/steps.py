@@ -11,11 +11,12 @@ Rule 4: the first change after the run sets the run's median state. The follow-u
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import count, groupby, pairwise
-from math import fsum, inf
+from math import inf
 from typing import NamedTuple
 
 from decmesh.scenario.ticks import ResolutionError, ticks_up, whole_ticks
 from decmesh.scenario.traces.samples import Sample, Trace
+from protocol.arithmetic.functions import ordered_sum
 from protocol.counts import counted
 from protocol.robot.events import DELAY_TICKS_MAX
 
@@ -107,7 +108,9 @@ def _merged(changes: Sequence[tuple[float, State]], distance_ticks: int) -> Iter
             for i in range(first, index + 1)
             if changes[i][0] < end_tick
         ]
-        loss = fsum(max(length, 0.0) * state.loss for length, state in parts) / distance_ticks
+        loss = (
+            ordered_sum(max(length, 0.0) * state.loss for length, state in parts) / distance_ticks
+        )
         yield Step(tick, State(round(loss, 6), max(state.delay_ticks for _, state in parts)))
         tick = end_tick
     yield Step(tick, changes[-1][1])
@@ -142,9 +145,8 @@ def _notes(trace: Trace, steps: Sequence[Step], ticks: int, tick_ms: float) -> I
         extremes = " to ".join(f"{delay:g}" for delay in sorted({min(delays), max(delays)}))
         facts.append(f"delay {extremes} ms{' (rounded up to whole ticks)' * is_rounded}")
     lengths = list(_lengths(steps, ticks))
-    facts.append(
-        f"{100 * sum(state.loss * length for state, length in lengths) / ticks:.3g} % loss"
-    )
+    lost_ticks = ordered_sum(state.loss * length for state, length in lengths)
+    facts.append(f"{100 * lost_ticks / ticks:.3g} % loss")
     if outages := [length for state, length in lengths if state.loss == 1.0]:
         facts.append(f"longest outage {max(outages) * tick_ms:,.9g} ms")
     yield ", ".join(facts)

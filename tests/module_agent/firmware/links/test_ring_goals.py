@@ -111,8 +111,7 @@ def test_the_later_roll_on_a_detour_hardly_changes_the_motion():
     cut = event("cut", 0.0, 1.0, link="left_knee-left_hip")
     pose = [setting for setting in bent(40) if not setting.startswith("event")]
     faulty, healthy = (
-        runs.run(events, 1.0, spares("ankle-hip"), *pose, source="biped")
-        for events in ([cut], [])
+        runs.run(events, 1.0, spares("ankle-hip"), *pose, source="biped") for events in ([cut], [])
     )
     assert 0.0 < deviation_deg(faulty, healthy) <= DEVIATION_DEG_MAX
 
