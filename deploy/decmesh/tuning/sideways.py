@@ -81,7 +81,7 @@ def push_force_n(scenario: Scenario) -> float:
 
 
 def pushed_sideways(scenario: Scenario) -> Scenario:
-    """Return the scenario with only its link delays and references, and then a push to each side."""
+    """Return the scenario with only its link delays and references, then a push to each side."""
     tick_s, force_n, trunk = scenario.run.tick_s, push_force_n(scenario), LEGS[0][-1]
     ticks = max(1, round(PUSH_S / tick_s))
     references = [each for each in _references(scenario) if each.tick * tick_s <= REFERENCES_MAX_S]
