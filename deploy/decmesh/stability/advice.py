@@ -60,7 +60,7 @@ def least_stable_leg(scenario: Scenario, apply: Apply) -> LegStability:
         return LegStability(BOTH_LEGS, planar_robot(scenario, 0), unknown)
 
     def analysed(leg: int, name: str, robot: Scenario) -> LegStability:
-        result = stability_with_advice(robot, lambda keys: planar_robot(apply(keys), leg))
+        result = _planar_stability(robot, lambda keys: planar_robot(apply(keys), leg))
         return LegStability(name, robot, result)
 
     def rank(leg: LegStability) -> list[int]:
@@ -83,8 +83,11 @@ def stability_with_advice(scenario: Scenario, apply: Apply) -> Stability:
     """
     if scenario.has_two_legs:
         return least_stable_leg(scenario, apply).result
+    return _planar_stability(scenario, apply)._replace(redundancy=redundancy(scenario))
+
+
+def _planar_stability(scenario: Scenario, apply: Apply) -> Stability:
     result = with_cut_fixes(scenario, stability(scenario), apply)
-    result = result._replace(redundancy=redundancy(scenario))
     robot, to_robot = fixed_robot(without_bus(scenario)), partial(_without_sockets, apply)
     verdicts = result.stable, result.stable_with_elections, _stable_once_fixed(result, to_robot)
     if False not in verdicts:
