@@ -93,23 +93,36 @@ def step_compilation(
             flags.append(f"-Wl,--defsym=STACK_BYTES={macros['STACK_BYTES']}")
         if sources.linker_script is None:
             flags.append(f"-T{PORT_SCRIPT}")
-            flags += [] if _reads_roll(sources) else ["-DDECMESH_UNUSED_ROLL"]
             units = [*map(str, PORT_SOURCES), *units]
         else:
             flags.append(f"-T./{sources.linker_script}")
     command = Compilation(
         compiler, tuple(flags), tuple(units), ("-lm",), sources.folder, core or HOST
     )
-    return _with_cxx_runtime(command) if command.has_cxx else command
+    if command.has_cxx:
+        command = _with_cxx_runtime(command)
+    has_port = core is not None and sources.linker_script is None
+    return _without_unused_roll(command) if has_port else command
 
 
-def _reads_roll(sources: Sources) -> bool:
-    """Return whether the port must supply `in->roll`. Raises `McuError`.
+def _without_unused_roll(command: Compilation) -> Compilation:
+    """Omit `in->roll` from the port if the sources compile without it. Raises `McuError`.
 
-    That lengthens the boot, which can move later frames by a cycle. Other sources get a port
-    without it, so that their recordings still replay.
+    The field lengthens the boot, which can move later frames by a cycle. Recordings from before
+    its introduction would then not replay.
     """
-    files = (sources.folder / name for name in sources.hashed if Path(name).name != HEADERS[0].name)
+    without = command._replace(flags=(*command.flags, "-DDECMESH_UNUSED_ROLL"))
+    if not _mentions_roll(without):
+        return without
+    checks = (part.run(["-fsyntax-only", *part.units]) for part in without.by_language())
+    return command if any(check.returncode for check in checks) else without
+
+
+def _mentions_roll(command: Compilation) -> bool:
+    """Return whether the user's code accesses any member named `roll`. Raises `McuError`."""
+    found, headers = preprocessed(command), {header.name for header in HEADERS}
+    read = map(Path, found.user_files if found else ())
+    files = (file for file in read if file.name not in headers and file not in PORT_SOURCES)
     try:
         return any(ROLL_ACCESS.search(file.read_bytes()) for file in files)
     except OSError as error:
