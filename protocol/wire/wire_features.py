@@ -86,4 +86,7 @@ def missing_features(required: int, declared: int) -> str | None:
     if not missing:
         return None
     names = ", ".join(f"{feature.name} (for {feature.setting})" for feature in missing)
-    return f"the board lacks features: {names}; implement them or change the scenario"
+    fix = "implement them or change the scenario"
+    if missing == [ROLL]:  # Two legs run no external programs, so this is an earlier decmesh.
+        fix = "upgrade decmesh on its host, or start the plant with --set body.rules=1"
+    return f"the board lacks features: {names}; {fix}"

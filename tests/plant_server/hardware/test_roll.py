@@ -98,7 +98,9 @@ def test_stress_has_a_row_for_each_roll_reading():
 def test_the_rules_keep_the_digest_and_exclude_a_board_without_roll():
     current, first = load("biped"), load("biped", ["body.rules=1"])
     assert current.digest == first.digest
-    assert ROLL.name in missing_features(required_features(current), required_features(first))
+    reason = missing_features(required_features(current), required_features(first))
+    assert ROLL.name in reason
+    assert "body.rules=1" in reason
 
 
 def test_the_roll_has_two_values_and_fits_beside_the_longest_command():
