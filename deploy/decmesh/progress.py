@@ -36,6 +36,8 @@ from protocol.process.streams import (
 )
 from protocol.robot.scenario import Scenario
 
+REDRAWS_PER_S = 4
+"""A redraw takes some milliseconds from the workers, so this is below the default of `rich`."""
 NOTEBOOK_STEPS = 100
 """Number of times that a notebook's bar is redrawn."""
 ECHO_COLUMNS = len("^C ")
@@ -150,6 +152,7 @@ def _displayed(*columns: ProgressColumn, threaded: bool = True) -> Iterator[Prog
             *columns,
             console=err,
             auto_refresh=threaded,
+            refresh_per_second=REDRAWS_PER_S,
             transient=True,
             redirect_stdout=False,
             redirect_stderr=False,
