@@ -28,6 +28,7 @@ from decmesh.metrics.judging.follow_up_run import simulate_follow_up
 from decmesh.metrics.judging.gates import binding_follow_up, verdict_gate
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
+from decmesh.metrics.judging.late_elections import with_late_elections
 from decmesh.metrics.judging.late_faults import late_reason, obstacle_reason
 from decmesh.metrics.judging.reasons import run_reasons
 from decmesh.metrics.judging.requirement_result import RequirementResult
@@ -92,7 +93,7 @@ class RunAnalysis(RunMetrics):
             ticks=ticks,
             known=known,
             custom=self._custom,
-            needs_fault=not self._is_test,
+            is_test=self._is_test,
         )
 
     def _leader_horizon_tick(self) -> int:
@@ -150,8 +151,9 @@ class RunAnalysis(RunMetrics):
 
     def requirement_results(self, texts: Iterable[str]) -> list[RequirementResult]:
         """Judge the run by any requirements."""
-        falls_later = self.follow_up is not None and self.follow_up.fell
-        return requirement_results(self, texts, self.verdicts, falls_later=falls_later)
+        follow_up = self.follow_up or FollowUp(0.0)
+        results = requirement_results(self, texts, self.verdicts, falls_later=follow_up.fell)
+        return [with_late_elections(result, follow_up) for result in results]
 
     @cached_property
     def judgement(self) -> Judgement:

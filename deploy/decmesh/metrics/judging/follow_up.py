@@ -10,6 +10,7 @@ continues it. It changes no tick, measure or hash of the run.
 4. A load-bearing joint that ends at its torque limit is followed for `TAIL_S`.
 5. So is a run whose last election failed, to find its next leader.
 6. In a test, every run is followed for at least `FOLLOW_UP_S`, because it may fail without a fault.
+   If a fault begins after the last election, the requirements on elections cover that time too.
 """
 
 from dataclasses import replace
@@ -17,7 +18,7 @@ from enum import Enum, auto
 from operator import attrgetter
 from typing import Annotated, Any, NamedTuple
 
-from msgspec import Meta, Struct, ValidationError, convert
+from msgspec import UNSET, Meta, Struct, UnsetType, ValidationError, convert
 
 from decmesh.metrics.injected.event_timeline import (
     commanded_spans,
@@ -73,6 +74,8 @@ class FollowUp(Struct, frozen=True):
     """The warnings about faults that had no effect in the run, but acted after its end."""
     next_leader_ticks: tuple[Annotated[int, Meta(ge=0, le=2**53)] | None, ...] = ()
     """Per leg, the correct decision that ends the run's last failed elections, if there is one."""
+    election_values: dict[str, float | None] | UnsetType = UNSET
+    """Only in a test with a fault after the last election: the longer run's required measures."""
 
     @property
     def fell(self) -> bool:

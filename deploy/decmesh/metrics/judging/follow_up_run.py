@@ -7,11 +7,13 @@ from operator import attrgetter
 from typing import Any
 
 import numpy as np
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from decmesh.launch.forks import call_isolated
 from decmesh.metrics.judging.follow_up import FollowUp, is_built_in, last_open_epoch
 from decmesh.metrics.judging.kinds import CATEGORIES, Category, RunVerdict
+from decmesh.metrics.judging.late_elections import election_values
 from decmesh.metrics.judging.verdicts import verdicts
 from decmesh.metrics.network.time_to_leader import correct_decisions
 from decmesh.metrics.run_metrics import RunMetrics
@@ -34,16 +36,16 @@ def simulate_follow_up(
     ticks: int,
     known: Iterable[RunVerdict] | None,
     custom: CustomParts,
-    needs_fault: bool,
+    is_test: bool,
 ) -> FollowUp:
     """Repeat a run that has the `known` warnings, and continue it to `ticks` in total.
 
     If `known` is None, no fault is followed, and the result has only the next leaders.
-    With `needs_fault`, a failure that the fault-free robot has too counts only if it is fatal.
+    Outside a test, a failure that the fault-free robot has too counts only if it is fatal.
     Custom code runs in a fork, so that it can neither print, hang nor end this process.
     """
     run = metrics.trajectory
-    work = partial(_simulate, metrics, facts, ticks, known, custom, needs_fault=needs_fault)
+    work = partial(_simulate, metrics, facts, ticks, known, custom, is_test=is_test)
     if is_built_in(run.scenario):
         return work()
     timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
@@ -57,7 +59,7 @@ def _simulate(
     known: Iterable[RunVerdict] | None,
     custom: CustomParts,
     *,
-    needs_fault: bool,
+    is_test: bool,
 ) -> FollowUp:
     run = metrics.trajectory
     try:
@@ -68,7 +70,7 @@ def _simulate(
         problems = [] if known is None else _beyond(_failures(longer), known)
         if fatal := [each for each in problems if CATEGORIES[each.kind] is Category.FATAL]:
             problems = fatal
-        elif needs_fault and problems and (scenario.events or scenario.link_faults):
+        elif not is_test and problems and (scenario.events or scenario.link_faults):
             fault_free = streamed(replace(scenario, events=(), link_faults=()), custom)
             problems = _beyond(problems, _failures(RunMetrics(fault_free)))
     except (ConflictError, ScenarioError, OSError) as error:
@@ -81,6 +83,7 @@ def _simulate(
         tuple(problems),
         withdrawn=() if known is None else _withdrawn(metrics, longer),
         next_leader_ticks=tuple(map(_next_leader_tick, *legs)),
+        election_values=(is_test and election_values(metrics, longer)) or UNSET,
     )
 
 

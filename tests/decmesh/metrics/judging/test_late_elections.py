@@ -1,0 +1,34 @@
+"""A fault after the last election counts for a test's requirements on elections."""
+
+from math import inf
+
+import pytest
+
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.metrics.judging.follow_up import FollowUpPolicy
+from decmesh.recording.trajectory import simulated
+from decmesh.scenario.load import load
+
+pytestmark = pytest.mark.slow
+
+
+def result_of(requirement, cut_s, duration_s, *settings):
+    cut = f"event=[{{at_s=1.95, do='cut', link='knee-hip', duration_s={cut_s}}}]"
+    common = "failsafe.mode=fail-operational", f"require=['{requirement}']", cut
+    run = simulated(load("paper", [*common, f"run.duration_s={duration_s}", *settings]))
+    return RunAnalysis(run, follow_up=FollowUpPolicy.TEST).requirements[0]
+
+
+@pytest.mark.parametrize(("cut_s", "value_ms"), [(0.1, 2.0), (1.0, 1002.0), (100, inf)])
+def test_the_verdict_is_that_of_a_run_with_elections_during_the_cut(cut_s, value_ms):
+    short, long = (result_of("leader_max_ms <= 500", cut_s, end_s) for end_s in (2, 4))
+    assert (short.value, short.met) == (value_ms, long.met)
+
+
+def test_a_share_of_elections_is_violated_unless_a_spare_link_bridges_the_cut():
+    assert not result_of("agreed == 1", 1.0, 2).met
+    assert result_of("agreed == 1", 1.0, 2, "network.spare_links=['ankle-hip']").met
+
+
+def test_other_measures_keep_the_value_of_the_run():
+    assert result_of("epochs == 20", 1.0, 2).met
