@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 ALLOW, TOLERATE = "allow", "tolerate"
+TOP_LEVEL_KEYS = ALLOW, "require", "extends", "description", "event"
 ENTRIES_MAX, LENGTH_MAX = 100, 60
 COMMENTED_CLAIMS = """
 # The faults that this robot must tolerate. Uncomment the table, then run decmesh test on this file.
@@ -16,6 +17,15 @@ COMMENTED_CLAIMS = """
 # cut = "100ms"   # a cut of any one link, at any time
 """
 """The end of a generated scenario file."""
+
+
+def misplaced_key(key: str, value: object) -> str | None:
+    """Return the fix for a line at the end of a file, which TOML assigns to the last table."""
+    if key in TOP_LEVEL_KEYS:
+        return f"{key} is a top-level key; move it above the first table"
+    if isinstance(value, str) and f"\n# {key} = " in COMMENTED_CLAIMS:
+        return f"a claim needs the line [{TOLERATE}] above it"
+    return None
 
 
 def checked_claims(table: object) -> dict[str, str]:
@@ -28,8 +38,8 @@ def checked_claims(table: object) -> dict[str, str]:
     if len(table) > ENTRIES_MAX:
         raise ValueError(f"{len(table)} claims exceed the limit of {ENTRIES_MAX}")
     for kind, limit in table.items():
-        if kind in (ALLOW, "require", "extends", "description"):
-            raise ValueError(f"{kind} is a top-level key; move it above the first table")
+        if kind in TOP_LEVEL_KEYS:
+            raise ValueError(misplaced_key(kind, limit))
         is_scalar = isinstance(limit, str | int | float) and limit is not True
         if not is_scalar or len(f"{kind}{limit}") > LENGTH_MAX:
             raise ValueError(

@@ -16,6 +16,7 @@ from decmesh.scenario.schema.event_tables import LINK_PATTERN
 from decmesh.scenario.schema.serial_table import PORT_PATTERN
 from decmesh.scenario.schema.tables import NAME_PATTERN, ScenarioTable
 from decmesh.scenario.settings import NUMBER, hint
+from decmesh.scenario.specification import misplaced_key
 from protocol.robot.bound_errors import BOUNDS, bound_problem
 
 PATTERN_ERRORS = {
@@ -108,6 +109,8 @@ def _key_reason(issue: ErrorDetails, root: Tables) -> str:
     for name, field in fields.items():
         if key in getattr(field.validation_alias, "choices", ()):
             return f"is another name for {name}, which is also set; remove one of them"
+    if root == [ScenarioTable] and (advice := misplaced_key(str(key), issue["input"])):
+        return f"unknown key; {advice}"
     similar = similar_names(str(key), list(fields))
     if not similar and root == [ScenarioTable] and not parents:
         similar = similar_keys(str(key))

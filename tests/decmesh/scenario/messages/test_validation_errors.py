@@ -165,3 +165,17 @@ def test_no_event_gives_raw_validation_text():
 def test_a_command_name_gives_the_same_scenario_as_the_existing_event(named, existing):
     one, other = (load("paper", [f"event=[{{at_s=1, {keys}}}]"]) for keys in (named, existing))
     assert one == other
+
+
+@pytest.mark.parametrize(
+    ("line", "fix"),
+    [
+        ('require = ["fell == 0"]', "move it above the first table"),
+        ("event = []", "move it above the first table"),
+        ('cut = "1s"', "a claim needs the line [tolerate] above it"),
+    ],
+)
+def test_a_line_that_joins_the_last_table_gets_its_fix(tmp_path, line, fix):
+    file = tmp_path / "robot.toml"
+    file.write_text(f'extends = "paper"\n[run]\nseed = 2\n{line}\n')
+    assert errors_of(source=str(file)).endswith(fix)
