@@ -10,7 +10,7 @@ from decmesh.atomic_file import atomic_new, atomic_path
 from decmesh.cli.options.latest_run import latest_run
 from decmesh.cli.recordings import ControllersOption
 from decmesh.cli.recover_hint import note_missing_results
-from decmesh.cli.terminal import JsonOption, log, print_json
+from decmesh.cli.terminal import JsonOption, log, out, print_json
 from decmesh.failure import FailedError, writing
 from decmesh.launch.allocator import retain_freed_memory
 from decmesh.launch.folders import RUNS
@@ -56,6 +56,7 @@ def explain(
 
     Example: decmesh explain runs/storm-20260101-120000
     """
+    from decmesh.scenario.messages.replaced_lists import EXPLAINED_HEADER
     from decmesh.scenario.reading import available
     from decmesh.tolerance.explanation.spare_cables import try_spare_cables
     from decmesh.tolerance.explanation.text import NO_FAILURE, Explanation
@@ -74,7 +75,7 @@ def explain(
         default = (path if path.is_dir() else path.parent) / FILE_NAME
     verdict = {"status": outcome.status, "reason": outcome.message or None}
     if not as_json:
-        print(one_line(f"{outcome.status.upper()}: {outcome.message or 'the robot stood'}"))
+        out.print_line(one_line(f"{outcome.status.name}: {outcome.message or 'the robot stood'}"))
     if failed is None or not outcome.failures:
         if as_json:
             print_json(verdict | NO_FAILURE | {"file": None})
@@ -86,11 +87,13 @@ def explain(
     spares = try_spare_cables(failed, search, runs - len(search.outcomes))
     explanation, target = Explanation(search, failed.factors), out_file or default
     if not as_json:
-        print("", *explanation.sentences(), *(spares.sentences() if spares else ()), "", sep="\n")
+        for line in ("", *explanation.sentences(), *(spares.sentences() if spares else ()), ""):
+            out.print_line(line)
     with writing(target):
         target.parent.mkdir(parents=True, exist_ok=True)
         with (atomic_new if out_file else atomic_path)(target) as unfinished:
-            unfinished.write_text(failed.file_text(search.smallest, target.parent), "utf-8")
+            text = failed.file_text(search.smallest, target.parent)
+            unfinished.write_text(EXPLAINED_HEADER + text, "utf-8")
     if as_json:
         found = {"spare_links": spares and spares.as_json(), "file": target}
         print_json(verdict | explanation.as_json() | found)

@@ -34,7 +34,9 @@ def test_independent_causes_of_a_fall_in_the_follow_up(tmp_path: Path) -> None:
     assert "The unplug of ankle at 0.25 s alone also makes it fall." in text
     assert "The cut of knee-hip at 0.135 s does not matter." in text
     assert "unfinished" in text
-    assert decmesh("run", "runs/a-explained.toml", "--twin", cwd=tmp_path).returncode == 3
+    repeat = decmesh("run", "runs/a-explained.toml", "--twin", cwd=tmp_path)
+    assert repeat.returncode == 3
+    assert "to keep them" not in repeat.stderr
 
 
 def test_a_constant_link_fault_violates_a_requirement(tmp_path: Path) -> None:

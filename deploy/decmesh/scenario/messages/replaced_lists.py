@@ -1,7 +1,7 @@
 """Notes on inherited events, link faults and requirements that a file or a setting drops.
 
 A list replaces the inherited one, so adding a fault can remove those that made a scenario fail.
-An empty list clears on purpose, and so does a built-in scenario.
+An empty list clears on purpose, and so do a built-in scenario and the result of `explain`.
 """
 
 from collections import Counter
@@ -23,6 +23,7 @@ from decmesh.scenario.schema.event_tables import (
 from decmesh.scenario.settings import SAME_EVENTS, value_of
 from protocol.process.scenario_loader import is_resolved
 
+EXPLAINED_HEADER = "# The smallest failing scenario that decmesh explain found.\n"
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
 
 
@@ -35,6 +36,12 @@ class _Layer(NamedTuple):
     @property
     def is_built_in(self) -> bool:
         return self.file is not None and self.file.parent == SCENARIOS
+
+    @property
+    def is_explained(self) -> bool:
+        if self.file is None or not self.file.is_file():
+            return False
+        return self.file.read_text("utf-8", errors="replace").startswith(EXPLAINED_HEADER)
 
     @property
     def name(self) -> str:
@@ -79,7 +86,7 @@ def _notes(key: str, layers: Sequence[_Layer]) -> Iterator[str]:
     noun, standard_form = LISTS[key]
     for old_index, new_index in pairwise(owners):
         old, new = layers[old_index], layers[new_index]
-        if new.is_built_in:
+        if new.is_built_in or new.is_explained:
             continue
         count = min(  # A later list may have restored the entries.
             _dropped(old.tree[key], later.tree[key], standard_form)
