@@ -56,7 +56,6 @@ def explain(
 
     Example: decmesh explain runs/storm-20260101-120000
     """
-    from decmesh.scenario.messages.replaced_lists import EXPLAINED_HEADER
     from decmesh.scenario.reading import available
     from decmesh.tolerance.explanation.spare_cables import try_spare_cables
     from decmesh.tolerance.explanation.text import NO_FAILURE, Explanation
@@ -89,20 +88,31 @@ def explain(
     if not as_json:
         for line in ("", *explanation.sentences(), *(spares.sentences() if spares else ()), ""):
             out.print_line(line)
-    with writing(target):
-        target.parent.mkdir(parents=True, exist_ok=True)
-        with (atomic_new if out_file else atomic_path)(target) as unfinished:
-            text = failed.file_text(search.smallest, target.parent)
-            unfinished.write_text(EXPLAINED_HEADER + text, "utf-8")
+    _save(failed, search.smallest, target, replace=out_file is None)
     if as_json:
         found = {"spare_links": spares and spares.as_json(), "file": target}
         print_json(verdict | explanation.as_json() | found)
     else:
         count = sum(map(bool, search.outcomes.values()))
         print(f"Smallest failing scenario, from {count} run{'s' * (count != 1)}: {target}")
+    _log_usage(failed, target.parent)
+
+
+def _save(failed: "FailedRun", smallest: "Selection", file: Path, *, replace: bool) -> None:
+    from decmesh.scenario.messages.replaced_lists import EXPLAINED_HEADER
+
+    with writing(file):
+        file.parent.mkdir(parents=True, exist_ok=True)
+        text = EXPLAINED_HEADER + failed.file_text(smallest, file.parent)
+        with (atomic_path if replace else atomic_new)(file) as unfinished:
+            unfinished.write_text(text, "utf-8")
+
+
+def _log_usage(failed: "FailedRun", folder: Path) -> None:
+    """Name the options and variables that the saved scenario needs."""
     if failed.strict:
         log("the run was judged with --strict; use it for this scenario too")
-    if folders := failed.python_path(target.parent):
+    if folders := failed.python_path(folder):
         log(f"to run this scenario, set PYTHONPATH={quote(folders)}")
 
 
