@@ -12,7 +12,7 @@ from decmesh.cli.recordings import ControllersOption
 from decmesh.cli.recover_hint import note_missing_results
 from decmesh.cli.terminal import JsonOption, log, out, print_json
 from decmesh.failure import FailedError, writing
-from decmesh.launch.allocator import retain_freed_memory
+from decmesh.launch.allocator import free_finished_runs, retain_freed_memory
 from decmesh.launch.folders import RUNS
 from decmesh.progress import progress
 from protocol.process.exit_codes import ExitCode
@@ -178,6 +178,7 @@ def _search(failed: "FailedRun", outcome: "Outcome", runs: int) -> "CauseSearch"
 
         def repeat(selection: "Selection") -> "Outcome | None":
             advance(1)
+            free_finished_runs()
             return failed.repeat(selection)
 
         search = CauseSearch(failed.factors.all, outcome.failures[0], repeat, runs)

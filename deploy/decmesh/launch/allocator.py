@@ -1,4 +1,6 @@
-"""A hint to the memory allocator, for processes that analyse many short runs."""
+"""Memory management for processes that analyse many short runs."""
+
+import gc
 
 RETAINED_BYTES = 16 << 20
 
@@ -11,3 +13,12 @@ def retain_freed_memory() -> None:
     never touched, so it occupies no memory. Other allocators are not affected.
     """
     bytes(RETAINED_BYTES)
+
+
+def free_finished_runs() -> None:
+    """Free the arrays and temporary files of the runs since the last call.
+
+    The analyses of a robot and of its two legs refer to each other. Python collects such cycles
+    by the number of objects, not by their size, so dozens of runs would stay in memory.
+    """
+    gc.collect(generation=1)

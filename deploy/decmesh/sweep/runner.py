@@ -14,6 +14,7 @@ from pathlib import Path
 from time import monotonic
 from typing import Generic, TypeVar
 
+from decmesh.launch.allocator import free_finished_runs
 from decmesh.launch.emulation import built_in_firmware_hashes, reject_serial_chips
 from decmesh.launch.workers import LostWorkError, WorkerPool, raise_lost_work
 from decmesh.sweep import user_inputs
@@ -108,6 +109,7 @@ def _run_case(
     folder_of: Callable[[Case], Path | None],
     numbered_case: tuple[int, Case],
 ) -> FinishedCase[Result]:
+    free_finished_runs()
     number, case = numbered_case
     folder = folder_of(case)
     if folder is None:

@@ -1,13 +1,17 @@
 """Every built-in study resumes from its journal with identical results."""
 
+import gc
 import json
+import weakref
 
 import pytest
 
+from decmesh.metrics.analysis import RunAnalysis
+from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
 from decmesh.studies.interpretations.run import FITS, QUICK, cases
 from decmesh.sweep.journal import JOURNAL
-from decmesh.sweep.runner import journal_key
+from decmesh.sweep.runner import _run_case, journal_key
 from tests.commands import decmesh
 
 COARSE = ("--set", "run.tick_ms=5", "--set", "run.substeps=auto")
@@ -55,3 +59,16 @@ def test_a_fit_survives_the_journal():
     assert len(set(map(FITS.key, (built_in, searched, searched._replace(seed=2))))) == 3
     result = FITS.task(built_in)
     assert FITS.decode(built_in, json.loads(json.dumps(FITS.encode(result)))) == result
+
+
+@pytest.mark.slow
+def test_a_run_on_two_legs_is_freed_before_the_next_case(request):
+    run, analyses = simulated(load("biped", ["run.duration_s=0.05", "event=[]"])), []
+
+    def live_analyses(_case):
+        analyses.append(weakref.ref(RunAnalysis(run).legs["left"]))
+        return sum(analysis() is not None for analysis in analyses)
+
+    gc.disable()
+    request.addfinalizer(gc.enable)
+    assert [_run_case(live_analyses, lambda _: None, (0, None))[1] for _ in range(3)] == [1, 1, 1]
