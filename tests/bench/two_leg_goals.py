@@ -4,6 +4,7 @@
 
 `plans` draws `count` seeded faults per goal, with ideal and with typical parts.
 `quiet` runs 30 s without a fault, and compares the push limits with those of the planar robot.
+`sideways` finds the strongest push to the right that leaves the feet in place.
 `verdicts` applies permanent faults to the planar robot and to the left leg.
 `bias` runs a minute with opposite IMU biases, and prints the torque differences between the legs.
 `knees` pushes sideways at four knee bends, squats, and applies `count` of seven faults at 40°.
@@ -35,6 +36,7 @@ FAULT_S = 0.1
 PUSH_N_MIN, PUSH_N_MAX, PUSH_STEPS = 25.0, 400.0, 6
 """Bisection of the logarithm finds a limit to 4.4 %."""
 PUSH_TOLERANCE = 0.15
+FORWARD_DEG, BACKWARD_DEG, RIGHT_DEG = 0.0, 180.0, -90.0
 BENDS_DEG = (0, 20, 40, 60)
 
 
@@ -59,31 +61,42 @@ def measure_plans(pool, options):
         )
 
 
-def survives_push(plan, force_n):
+def survives_push(plan, force_n, direction_deg):
     """Return whether the upright robot takes a push of 0.1 s with its feet in place."""
-    push = event("push", 0.2, 0.1, segment="trunk", force_n=force_n)
+    push = event("push", 0.2, 0.1, segment="trunk", force_n=force_n, direction_deg=direction_deg)
     pushed = plan._replace(events=(push,), duration_s=3.0, bow_deg=(0.0, 0.0, 0.0))
     return outcome(pushed).verdict == STANDS
 
 
-def compare_pushes(plan, sign):
-    """Return the planar limit, and whether that of two legs is within the tolerance of it."""
-    planar = plan._replace(settings=(ONE_LEG,))
+def push_limits_n(plan, direction_deg):
+    """Return a force that the robot survives, and a slightly larger one that it does not."""
     low_n, high_n = PUSH_N_MIN, PUSH_N_MAX
     for _ in range(PUSH_STEPS):
         force_n = (low_n * high_n) ** 0.5
-        survived = survives_push(planar, sign * force_n)
+        survived = survives_push(plan, force_n, direction_deg)
         low_n, high_n = (force_n, high_n) if survived else (low_n, force_n)
-    takes_less = survives_push(plan, sign * (1.0 - PUSH_TOLERANCE) * high_n)
-    takes_more = survives_push(plan, sign * (1.0 + PUSH_TOLERANCE) * low_n)
+    return low_n, high_n
+
+
+def compare_pushes(plan, direction_deg):
+    """Return the planar limit, and whether that of two legs is within the tolerance of it."""
+    low_n, high_n = push_limits_n(plan._replace(settings=(ONE_LEG,)), direction_deg)
+    takes_less = survives_push(plan, (1.0 - PUSH_TOLERANCE) * high_n, direction_deg)
+    takes_more = survives_push(plan, (1.0 + PUSH_TOLERANCE) * low_n, direction_deg)
     return round(low_n), "lower" if not takes_less else "higher" if takes_more else "within 15 %"
 
 
 def measure_quiet(pool, options):
     for source, parts in product(options.sources, PARTS):
         plan = Plan(source, PARTS[parts], duration_s=30.0)
-        pushes = pool.starmap(compare_pushes, [(plan, 1), (plan, -1)])
+        pushes = pool.starmap(compare_pushes, [(plan, FORWARD_DEG), (plan, BACKWARD_DEG)])
         print(f"{source}, {parts}: {outcome(plan)}; forward and backward: {pushes}", flush=True)
+
+
+def measure_sideways(pool, options):
+    limits_n = pool.starmap(push_limits_n, [(Plan(name), RIGHT_DEG) for name in options.sources])
+    for source, (low_n, high_n) in zip(options.sources, limits_n, strict=True):
+        print(f"{source}: passes {low_n:.0f} N, fails at {high_n:.0f} N", flush=True)
 
 
 def lasting_faults():
@@ -142,6 +155,7 @@ def main():
     tables = {
         "plans": measure_plans,
         "quiet": measure_quiet,
+        "sideways": measure_sideways,
         "verdicts": measure_verdicts,
         "bias": measure_bias,
         "knees": measure_knees,

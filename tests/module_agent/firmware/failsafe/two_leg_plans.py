@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import resolved
 from decmesh.scenario.reading import read_scenario
@@ -70,7 +71,7 @@ def _standing_deg(source, board):
 
 
 def outcome(plan):
-    """Run a plan, and judge it by the recorded feet, independently of the analysis."""
+    """Run a plan, and judge it by the recorded feet. A collapse on planted feet is a fall too."""
     scenario = scenario_of(plan)
     return outcome_of(scenario, simulated(scenario))
 
@@ -83,7 +84,8 @@ def outcome_of(scenario, run):
         tilt = max(np.hypot(foot.tilt_rad, foot.roll_rad).max() for foot in feet)
         shift = max(np.linalg.norm(foot[4:7], axis=0).max() for foot in feet)
     moved = tilt >= TILT_RAD_MAX or shift >= SHIFT_M_MAX
-    verdict = FALLS if run.ticks < scenario.run.ticks else FEET_MOVE if moved else STANDS
+    fell = run.ticks < scenario.run.ticks or RunMetrics(run).collapse is not None
+    verdict = FALLS if fell else FEET_MOVE if moved else STANDS
     return Outcome(verdict, round(float(np.degrees(tilt)), 2), round(1e3 * float(shift), 1))
 
 
