@@ -6,6 +6,7 @@ The run's own value is then no evidence, so a test also requires the value of th
 from decmesh.metrics.judging.follow_up import FollowUp
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.judging.requirements import RANKED, judged, required_value
+from decmesh.metrics.measures import measure
 from decmesh.metrics.posture.indices import split_side
 from decmesh.metrics.run_metrics import RunMetrics
 from decmesh.recording.epochs import epoch_numbers
@@ -22,7 +23,13 @@ def election_values(own: RunMetrics, longer: RunMetrics) -> dict[str, float | No
     last_start_tick = (epoch_numbers(own.trajectory).stop - 1) * scenario.election.period_ticks
     if all(fault.requested.first_tick <= last_start_tick for fault in own.ledger.faults):
         return {}
-    return {name: required_value(longer, name) for name in names}
+    return {name: _value(longer, name) for name in names}
+
+
+def _value(longer: RunMetrics, name: str) -> float | None:
+    """Count a time to leader only up to the end, because loss can fail the last election."""
+    is_time_to_leader = split_side(name)[1].startswith("leader_")
+    return measure(longer, name) if is_time_to_leader else required_value(longer, name)
 
 
 def with_late_elections(result: RequirementResult, follow_up: FollowUp) -> RequirementResult:

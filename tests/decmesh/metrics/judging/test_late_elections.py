@@ -1,7 +1,5 @@
 """A fault after the last election counts for a test's requirements on elections."""
 
-from math import inf
-
 import pytest
 
 from decmesh.metrics.analysis import RunAnalysis
@@ -19,7 +17,7 @@ def result_of(requirement, cut_s, duration_s, *settings):
     return RunAnalysis(run, follow_up=FollowUpPolicy.TEST).requirements[0]
 
 
-@pytest.mark.parametrize(("cut_s", "value_ms"), [(0.1, 2.0), (1.0, 1002.0), (100, inf)])
+@pytest.mark.parametrize(("cut_s", "value_ms"), [(0.1, 2.0), (1.0, 1002.0), (100, 20_000.0)])
 def test_the_verdict_is_that_of_a_run_with_elections_during_the_cut(cut_s, value_ms):
     short, long = (result_of("leader_max_ms <= 500", cut_s, end_s) for end_s in (2, 4))
     assert (short.value, short.met) == (value_ms, long.met)
