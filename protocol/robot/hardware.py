@@ -10,6 +10,8 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, structs
 
+from protocol.robot.added_keys import ADDED
+
 NotNegative = Annotated[float, Meta(ge=0.0, le=1e12)]
 Positive = Annotated[float, Meta(gt=0.0, le=1e12)]
 Angle = Annotated[float, Meta(ge=-6.3, le=6.3)]
@@ -77,7 +79,7 @@ class ServoGains(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=
     """Whether the delay line is empty at release, instead of holding the initial posture."""
     load_stiffness_nm_rad: NotNegative | None = None
     """m g h of the supported mass, for G_g. If None, K_p or the received value is used."""
-    heard: Literal["nothing", "load", "gains"] = "nothing"
+    heard: Annotated[Literal["nothing", "load", "gains"], ADDED] = "nothing"
     """Gains that follow the m g h received from the neighbours: none, only G_g ("load"), or all
     ("gains"). With "gains", K_p, K_d and K_i are multiples of m g h.
     """

@@ -1,6 +1,7 @@
 """The shortcuts of a stress test give the same bits as the work that they avoid."""
 
 import json
+from multiprocessing.reduction import ForkingPickler
 from random import Random
 
 import numpy as np
@@ -19,7 +20,7 @@ from plant_server.body.mujoco_profiler import profiler_paused
 
 
 class InlineSweep:
-    """Runs trials in this process, and passes each result through its journal entry."""
+    """Runs trials in this process. They are pickled, and results pass through journal entries."""
 
     complete = True
 
@@ -30,7 +31,8 @@ class InlineSweep:
         results = []
         for trial in cases:
             self.runs += 1
-            result = run_trial(trial if self.continues else trial._replace(continuation=None))
+            sent = ForkingPickler.loads(ForkingPickler.dumps(trial))
+            result = run_trial(sent if self.continues else sent._replace(continuation=None))
             results.append(TRIALS.decode(trial, json.loads(json.dumps(TRIALS.encode(result)))))
             assert results[-1] == result
             on_result(trial, result)

@@ -1,5 +1,6 @@
 """A new scenario key leaves existing digests unchanged."""
 
+from multiprocessing.reduction import ForkingPickler
 from typing import Annotated
 
 import msgspec
@@ -63,3 +64,9 @@ def test_arithmetic_counts_unless_it_is_the_default():
     portable = load("paper", ["run.arithmetic=portable"])
     assert portable.digest != load("paper").digest
     assert decode(canonical(portable)) == portable
+
+
+@pytest.mark.parametrize("name", [*RELEASED_DIGESTS, "biped", "ring", "add-module"])
+def test_a_scenario_keeps_its_digest_in_a_worker(name):
+    scenario = load(name)
+    assert ForkingPickler.loads(ForkingPickler.dumps(scenario)).digest == scenario.digest
