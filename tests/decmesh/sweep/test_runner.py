@@ -1,11 +1,11 @@
 """Every built-in study resumes from its journal with identical results."""
 
-import gc
 import json
 import weakref
 
 import pytest
 
+from decmesh.launch.twin import gc_disabled
 from decmesh.metrics.analysis import RunAnalysis
 from decmesh.recording.trajectory import simulated
 from decmesh.scenario.load import load
@@ -62,13 +62,13 @@ def test_a_fit_survives_the_journal():
 
 
 @pytest.mark.slow
-def test_a_run_on_two_legs_is_freed_before_the_next_case(request):
+def test_a_run_on_two_legs_is_freed_before_the_next_case():
     run, analyses = simulated(load("biped", ["run.duration_s=0.05", "event=[]"])), []
 
     def live_analyses(_case):
         analyses.append(weakref.ref(RunAnalysis(run).legs["left"]))
         return sum(analysis() is not None for analysis in analyses)
 
-    gc.disable()
-    request.addfinalizer(gc.enable)
-    assert [_run_case(live_analyses, lambda _: None, (0, None))[1] for _ in range(3)] == [1, 1, 1]
+    with gc_disabled():
+        counts = [_run_case(live_analyses, lambda _: None, (0, None))[1] for _ in range(3)]
+    assert counts == [1, 1, 1]
