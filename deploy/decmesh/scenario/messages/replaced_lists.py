@@ -86,13 +86,13 @@ def _notes(key: str, layers: Sequence[_Layer]) -> Iterator[str]:
     noun, standard_form = LISTS[key]
     for old_index, new_index in pairwise(owners):
         old, new = layers[old_index], layers[new_index]
-        if new.is_built_in or new.is_explained:
+        if new.is_built_in:
             continue
         count = min(  # A later list may have restored the entries.
             _dropped(old.tree[key], later.tree[key], standard_form)
             for later in (new, layers[owners[-1]])
         )
-        if count:
+        if count and not new.is_explained:
             base = next(layer for layer in reversed(layers[:new_index]) if layer.file)
             inherited = base.name if old.file else "an earlier --set"
             place = f"`decmesh scenarios {old.name}`" if old.is_built_in else old.name
