@@ -4,31 +4,28 @@ import sys
 from pathlib import Path
 from threading import RLock
 
-PACKAGES = ("protocol", "module_agent", "plant_server", "decmesh")
 ROOT = Path(__file__).resolve().parents[2]
 IMPORT_STATE_LOCK = RLock()
 """Held while `sys.modules` and `sys.path` are a board's, as robots may run in several threads."""
 
 
 def module_command(module: str, *arguments: str) -> list[str]:
-    """Return `python -m module`, which must not import a user's file in place of our packages.
+    """Return `python -m module`, which imports nothing from the working directory.
 
-    `-m` searches the working directory first. `-P` turns that off, but only where it is needed,
-    because custom controllers may import from there.
+    Without `-P`, a user's `random.py` or `protocol.py` would run in place of the module of that
+    name. Custom classes have their own search path, which ends with the working directory. Unlike
+    `PYTHONSAFEPATH`, the flag does not reach the programs that the child starts.
     """
-    flags = ["-P"] if _shadows_a_package() else []
+    flags = [] if _runs_from_working_directory() else ["-P"]
     return [sys.executable, *flags, "-m", module, *arguments]
 
 
-def _shadows_a_package() -> bool:
-    """Return whether a module in the working directory would shadow a decmesh package."""
+def _runs_from_working_directory() -> bool:
+    """Return whether this process takes decmesh from the working directory, as a deployed one does.
+
+    The packages need not be installed then, and that folder is already searched first.
+    """
     try:
-        folder = Path.cwd()
-        if folder == ROOT:
-            return False
-        # A folder without `__init__.py` is preferred only to an editable installation.
-        editable = all(Path(entry).resolve() != ROOT for entry in sys.path)
-        suffixes = (".py", "" if editable else "/__init__.py")
-        return any((folder / (name + suffix)).exists() for name in PACKAGES for suffix in suffixes)
+        return Path.cwd() == ROOT == Path(sys.path[0]).resolve()
     except OSError:
         return False

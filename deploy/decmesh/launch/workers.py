@@ -15,7 +15,13 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
 from itertools import chain, islice
-from multiprocessing import get_all_start_methods, get_context, parent_process, resource_tracker
+from multiprocessing import (
+    get_all_start_methods,
+    get_context,
+    parent_process,
+    resource_tracker,
+    util,
+)
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from types import ModuleType
@@ -33,6 +39,8 @@ DEATHS_MAX = 3
 """Number of workers killed while running a task after which the task is abandoned."""
 THREAD_EXIT_TIMEOUT_S = 0.05
 """Time allowed for a stopping thread to exit."""
+_FLAGS_FUNCTION = "_args_from_interpreter_flags"
+_FLAGS_LOCK = threading.Lock()
 
 
 class LostWorkError(FailedError):
@@ -167,12 +175,13 @@ class LocalPool(Generic[Work, Result]):
             yield task, deaths, result
 
     def _start_worker(self) -> Any:
-        resource_tracker.ensure_running()  # Starting it unblocks SIGINT, so do that first.
         context = get_context("spawn")
         parent_end, child_end = context.Pipe()
         worker = context.Process(target=_serve, args=(self._work, child_end), daemon=True)
-        with interrupts_blocked(), nullcontext() if self._import_main else _main_hidden():
-            worker.start()
+        with _safe_path():
+            resource_tracker.ensure_running()  # Starting it unblocks SIGINT, so do that first.
+            with interrupts_blocked(), nullcontext() if self._import_main else _main_hidden():
+                worker.start()
         child_end.close()
         self._workers[parent_end] = worker
         return parent_end
@@ -192,6 +201,22 @@ class LocalPool(Generic[Work, Result]):
         worker.terminate()
         worker.join()
         connection.close()
+
+
+@contextmanager
+def _safe_path() -> Iterator[None]:
+    """Let `multiprocessing` start its interpreters with `-P`.
+
+    They would search the working directory first until they receive this process's `sys.path`.
+    There is no public setting for the flag, and `PYTHONSAFEPATH` would reach the user's programs.
+    """
+    with _FLAGS_LOCK:
+        flags = vars(util)[_FLAGS_FUNCTION]
+        vars(util)[_FLAGS_FUNCTION] = lambda: [*flags(), "-P"]
+        try:
+            yield
+        finally:
+            vars(util)[_FLAGS_FUNCTION] = flags
 
 
 @contextmanager
