@@ -136,7 +136,8 @@ class BoardNetwork:
         self.inbox = inbox
         self._neighbours = config.neighbour_joints
         fingerprint = "" if config.math.portable else libm_fingerprint(BOARD_FUNCTIONS)
-        self._enrol_selector = zenoh.Selector(keys.enrol(config.joint), fingerprint)
+        parameters = ";".join(filter(None, [fingerprint, keys.BUILT_IN]))
+        self._enrol_selector = zenoh.Selector(keys.enrol(config.joint), parameters)
         self._config, self._datagram = config, datagram
         self._rig, self._joint = rig, config.joint
         self._links: dict[int, zenoh.Publisher] = {}

@@ -23,6 +23,7 @@ from plant_server.session.plugs import PlugAction, Plugs
 from plant_server.session.realtime import RealtimeDriver
 from plant_server.session.record import TickRecord
 from plant_server.session.watch import ENROLMENT_REQUESTS, PlantWatch
+from plant_server.spool.facts import SUBSTITUTED, substitution_text
 from plant_server.spool.recorder import Recorder
 from protocol.process.credentials import likely_cause
 from protocol.process.start_hints import deployed_board_command
@@ -82,6 +83,9 @@ class BoardProcesses:
         self.control = Control(driver, self.watch)
         self.answered_ns = [0] * len(self.joints)
         """The time at which each board's torque frame was accepted in this tick; 0 if none was."""
+        self.expected_programs: Collection[str] = ()
+        """The joints whose external programs the user must start."""
+        self._substituted: list[str] = []
         self._starts = [0] * len(self.joints)
         """The number of times that a process was requested for each joint."""
         self._offers = ModuleOffers(driver.plant)
@@ -355,9 +359,19 @@ class BoardProcesses:
                 self.holders.enrolled(request.joint, session.decode(errors="replace") or None)
                 if self.recorder is not None:
                     self.recorder.add_fingerprint(board, str(query.parameters))
+                if keys.BUILT_IN in str(query.parameters).split(";"):
+                    self._note_built_in(request.joint)
                 if not self.driver.plant.roster.present(board):
                     self._awaiting_admission.add(board)
             query.reply(key, encode_enrolment(reply))
+
+    def _note_built_in(self, joint: str) -> None:
+        """Report and record it if the built-in board has taken the joint of an external program."""
+        if joint in self.expected_programs and joint not in self._substituted:
+            self._substituted.append(joint)
+            self.console.write(f"plant: {substitution_text([joint])}")
+            if self.recorder is not None:
+                self.recorder.note({SUBSTITUTED: self._substituted})
 
     def _reply_to_client(self, query: zenoh.Query) -> None:
         """Reply to a control client's request or to a plain status query."""

@@ -179,17 +179,17 @@ def assemble(
     )
     parts = console, recorder, plugs, event_log, options.from_launcher
     pace = options.pace or scenario.run.pace
-    if config.cadence is None:
-        lockstep = Lockstep(plant)
-        boards = StoppableBoards(network, enrolment, lockstep, *parts)
+    driver = Lockstep(plant) if config.cadence is None else RealtimeDriver(plant)
+    boards = StoppableBoards(network, enrolment, driver, *parts)
+    if not console.launches:  # A launcher starts the stated program, whatever that is.
+        boards.expected_programs = scenario.rig.commands
+    if isinstance(driver, Lockstep):
         held_at_tick = 0 if options.hold else None
         paced = Pace(tick_s=config.run.tick_s, pace=pace, held_at_tick=held_at_tick)
         boards.watch.pace = paced
         timeout_s = options.timeout_s
-        loop = PlantLockstepLoop(lockstep, boards, timeout_s=timeout_s, pace=paced)
+        loop = PlantLockstepLoop(driver, boards, timeout_s=timeout_s, pace=paced)
         return PlantRuntime(boards, loop)
-    driver = RealtimeDriver(plant)
-    boards = StoppableBoards(network, enrolment, driver, *parts)
     realtime = Pace(tick_s=config.run.tick_s, pace=pace or 1.0)
     rates, elections = rates_of(scenario), election_window(scenario)
     return PlantRuntime(

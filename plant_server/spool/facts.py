@@ -16,6 +16,7 @@ run also adds `reports_refused`, the number of rejected board reports by reason.
 import os
 import platform
 import sys
+from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import cache
@@ -39,6 +40,8 @@ ASSIGNED = "assigned"
 """The names of the values that the calling script assigned in the modules of custom classes."""
 EPOCHS_FOLLOW_LAG = "epochs_follow_lag"
 """Present if a realtime recording's epochs include those that ended ahead of a lagging plant."""
+SUBSTITUTED = "substituted"
+"""The joints on which the user started the built-in board instead of their external program."""
 
 _fingerprint = cache(fingerprint)
 """It takes longer than a short run, and a script may start thousands."""
@@ -60,6 +63,22 @@ def facts(mode: str, scenario: Scenario) -> dict[str, Any]:
         **({FAILSAFE_RULES: scenario.failsafe.rules} if scenario.failsafe.operational else {}),
         **({} if scenario.realtime is None else {EPOCHS_FOLLOW_LAG: True}),
     }
+
+
+def substituted_joints(scenario: Scenario, run_facts: dict[str, Any]) -> tuple[str, ...]:
+    """Return the joints on which the built-in board stood in for an external program.
+
+    An in-process run starts no program, so its mode is the record, also in earlier releases.
+    """
+    programs = scenario.rig.commands
+    in_processes = run_facts.get("mode") == "processes"
+    replaced = run_facts.get(SUBSTITUTED, ()) if in_processes else programs
+    return tuple(joint for joint in scenario.joints if joint in programs and joint in replaced)
+
+
+def substitution_text(joints: Iterable[str]) -> str:
+    """Return the clause that reports a substitution on some joints."""
+    return f"the built-in board stands in for the external program of {', '.join(joints)}"
 
 
 def _libm_facts(mode: str, scenario: Scenario) -> dict[str, Any]:

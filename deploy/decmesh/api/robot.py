@@ -33,7 +33,7 @@ from plant_server.session.record import STOPPED, TickRecord
 from plant_server.session.remaining_commands import remaining_facts
 from plant_server.session.status import ABSENT
 from plant_server.session.watch import PlantWatch
-from plant_server.spool.facts import facts
+from plant_server.spool.facts import facts, substitution_text
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Command, EventError
 from protocol.robot.scenario import Scenario, ScenarioError, ScenarioEvent
@@ -86,6 +86,9 @@ class Robot:
                 "run.mode: realtime needs processes; use decmesh.run(..., processes=True)"
             )
         check_emulation(self.scenario)
+        if programs := self.scenario.rig.commands:
+            fix = "to start it, use decmesh.run(..., processes=True)"
+            warn_at_call(f"{substitution_text(programs)}; {fix}")
         self._build(classes)
 
     def _build(self, classes: Mapping[str, type]) -> None:

@@ -65,6 +65,7 @@ def with_junit(
 
 
 def _junit_cases(outcome: RunOutcome, options: GateOptions) -> "list[JunitCase]":
+    from decmesh.metrics.judging.reasons import substitution_cases
     from decmesh.metrics.judging.requirements import junit_cases
     from decmesh.metrics.summary import requirements_in
     from decmesh.tabular.junit import checked_case
@@ -76,6 +77,7 @@ def _junit_cases(outcome: RunOutcome, options: GateOptions) -> "list[JunitCase]"
     output = [f"Warning: {warning}" for warning in warnings]
     cases = [checked_case(name, "complete", "; ".join(problems) if code else "", output)]
     cases += junit_cases(name, requirements_in(summary))
+    cases += substitution_cases(name, _judgement([outcome]).reasons, options.allow)
     if options.strict:
         counted = _strict_warnings(_judgement([outcome]), options.allow)
         lines = (f"{reason.kind}: {reason.message}" for reason in counted)

@@ -208,10 +208,14 @@ def _junit_cases(
 
     `allowed` is None if warnings are not tested.
     """
+    from decmesh.metrics.judging.reasons import substitution_cases
     from decmesh.studies.study.junit_cases import row_cases
+    from decmesh.studies.study.row_judgement import row_judgement
     from decmesh.tabular.junit import checked_case
 
     cases = [checked_case("study", "complete", "" if study.complete else "it was interrupted")]
+    reasons = (reason for row in study.rows for reason in row_judgement(row).reasons)
+    cases += substitution_cases("study", reasons, study.options.allow)
     if not request.ranges:
         return [*cases, *row_cases(study.rows, request.keys, allowed)]
     if best is None:
@@ -344,6 +348,7 @@ def _print_results(
     renderables: list[Table | str] = [study_table(title, request.keys, request.measured, groups)]
     renderables += [*table_notes(groups), *notes, *warnings_of(statuses_of(study))]
     is_gate = study.options.strict or _is_violated(request, study, best)
-    renderables += [*tally_lines(judged), verdict_line(judged, is_gate=is_gate)]
+    verdict = verdict_line(judged, is_gate=is_gate, allow=study.options.allow)
+    renderables += [*tally_lines(judged), verdict]
     facts["requirements"] = tallies(judged)
     print_result({**facts, "groups": groups}, renderables, write, as_json=as_json)

@@ -24,7 +24,7 @@ from decmesh.metrics.judging.follow_up import (
     open_faults,
     stored_judging,
 )
-from decmesh.metrics.judging.follow_up_run import simulate_follow_up
+from decmesh.metrics.judging.follow_up_run import Continued, simulate_follow_up
 from decmesh.metrics.judging.gates import binding_follow_up, verdict_gate
 from decmesh.metrics.judging.judgement import Gate, Judgement, Reason, Status, judge
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
@@ -54,17 +54,19 @@ class RunAnalysis(RunMetrics):
         allow: Iterable[str] | None = None,
         custom: CustomParts = SANDBOXED,
         facts: dict[str, Any] | None = None,
+        continued: Continued | None = None,
     ) -> None:
         """Analyse a run. `strict`, `allow` and `facts` default to those of a recording.
 
-        `custom` builds the controllers and election rules of the follow-up.
+        `custom` builds the controllers and election rules of the follow-up. `continued` replaces
+        its simulation.
         """
         super().__init__(run)
         self._facts = facts or (self.recording.facts if self.recording else {})
         self._stored = stored_judging(self._facts)
         self.strict = self._stored.strict if strict is None else strict
         self.allow = self._stored.allow if allow is None else tuple(sorted(map(str, allow)))
-        self._policy, self._custom = follow_up, custom
+        self._policy, self._custom, self._continued = follow_up, custom, continued
         self._follows_faults = follow_up is not FollowUpPolicy.REQUIREMENTS
         self._is_test = follow_up is FollowUpPolicy.TEST
         self._measures: dict[str, float | None] = {}
@@ -77,7 +79,7 @@ class RunAnalysis(RunMetrics):
         run = self.trajectory
         if self._stored.follow_up is not None:
             return self._stored.follow_up if run.end_tick == run.scenario.run.ticks else None
-        if not self._policy.covers(run.scenario):
+        if not (self._continued or self._policy.covers(run.scenario)):
             return None
         faults = self._open_faults if self._follows_faults else []
         horizons = [fault.decided_tick for fault in faults]
@@ -94,6 +96,7 @@ class RunAnalysis(RunMetrics):
             known=known,
             custom=self._custom,
             is_test=self._is_test,
+            continued=self._continued,
         )
 
     def _leader_horizon_tick(self) -> int:
@@ -122,7 +125,7 @@ class RunAnalysis(RunMetrics):
 
     @cached_property
     def _open_faults(self) -> list[OpenFault]:
-        return open_faults(self, self._facts)
+        return open_faults(self, self._facts, is_continued=self._continued is not None)
 
     @cached_property
     def _observed_verdicts(self) -> list[RunVerdict]:
@@ -152,7 +155,9 @@ class RunAnalysis(RunMetrics):
     def requirement_results(self, texts: Iterable[str]) -> list[RequirementResult]:
         """Judge the run by any requirements."""
         follow_up = self.follow_up or FollowUp(0.0)
-        results = requirement_results(self, texts, self.verdicts, falls_later=follow_up.fell)
+        results = requirement_results(
+            self, texts, self.verdicts, falls_later=follow_up.fell, allow=self.allow
+        )
         return [with_late_elections(result, follow_up) for result in results]
 
     @cached_property

@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple, NotRequired, TypedDict
 
 from decmesh.atomic_file import atomic_file
 from decmesh.metrics.failsafe import failsafe_summary
-from decmesh.metrics.judging.judgement import Reason, worst
+from decmesh.metrics.judging.judgement import Reason, status_for
 from decmesh.metrics.judging.kinds import Category, RunVerdict
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.network.realtime_summary import RealtimeKeys
@@ -194,8 +194,8 @@ def with_reasons(values: Summary, reasons: Sequence[Reason]) -> Summary:
     return values | {"status": _status(reasons), "reasons": _reason_objects(reasons)}
 
 
-def _status(reasons: Iterable[Reason]) -> str:
-    return worst(reason.status for reason in reasons).value
+def _status(reasons: Sequence[Reason]) -> str:
+    return status_for(reasons).value
 
 
 def _reason_objects(reasons: Iterable[Reason]) -> list[dict[str, Any]]:

@@ -35,6 +35,7 @@ from plant_server.session.config import plant_config
 from plant_server.session.plant import Plant
 from plant_server.session.record import CUT_OFF, Outcome, TickRecord, UndrivenJoint
 from plant_server.session.termination import BoardLosses, losses
+from plant_server.spool.facts import substituted_joints
 from plant_server.spool.spool import Spool
 from protocol.robot.events import Event
 from protocol.robot.scenario import Scenario
@@ -115,6 +116,8 @@ class Trajectory:
     """Bit i: that frame reports a link frame from neighbour i, (T, N); None in lockstep."""
     undriven: tuple[UndrivenJoint, ...] = ()
     """The joints that no board was driving when the run ended."""
+    substituted: tuple[str, ...] = ()
+    """The joints on which the built-in board stood in for an external program."""
 
     def rows(self, block: slice) -> Self:
         """Return a view of consecutive rows, with the state after the last and all events."""
@@ -228,12 +231,14 @@ class TrajectoryBuilder:
         self._mcu = McuLoadBuilder(scenario, ticks)
         self._traffic = ElectionTrafficBuilder(scenario, ticks)
         self._opened_ns = 0
+        self._facts: dict[str, Any] = {}
         self.end: Outcome | None = None
         """The final state. Without an outcome it is that at the start of the last known tick."""
 
     def add(self, chunk: RecordChunk) -> None:
         """Process the next chunk. Raises ValueError or `ProtocolError` for an invalid frame."""
         records, first, stop = chunk.records, self._ticks.start, self._ticks.stop
+        self._facts = records.facts
         self._events += [entry for entry in chunk.events if entry[0] < stop]
         self._mcu.add(chunk)
         self._bus.add(chunk)
@@ -296,6 +301,7 @@ class TrajectoryBuilder:
             ending=end.ending,
             wall_s=end.wall_s,
             undriven=end.undriven,
+            substituted=substituted_joints(self._scenario, self._facts),
             support=support,
             start_tick=first,
             mcu=self._mcu.finish(),
@@ -386,6 +392,7 @@ def block_trajectory(
         ending=end.ending,
         wall_s=end.wall_s,
         undriven=end.undriven,
+        substituted=substituted_joints(scenario, {}),
         **(deepcopy(arrays) if copy else arrays),
     )
 

@@ -6,7 +6,7 @@ from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
-from decmesh.metrics.judging.judgement import Reason, worst
+from decmesh.metrics.judging.judgement import Reason, status_for
 from decmesh.metrics.judging.kinds import RunVerdict
 from decmesh.metrics.judging.verdict_text import verdict_text
 from decmesh.metrics.summary import Summary
@@ -26,7 +26,7 @@ def verdict_output(runs: Sequence[Summary], reasons: Sequence[Reason], hint: str
     """Render the line `Verdict` for the runs of one scenario, from the reasons that count."""
     warnings = (RunVerdict(**entry) for run in runs for entry in run["verdicts"])
     text = verdict_text(reasons, warnings, len(runs[0]["requirements"]))
-    grid, colour = labelled_grid(), COLOURS[worst(reason.status for reason in reasons)]
+    grid, colour = labelled_grid(), COLOURS[status_for(reasons)]
     grid.add_row("Verdict", Text(f"{text}; {hint}" if hint else text), style=colour)
     return grid
 

@@ -11,6 +11,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging import gates
 from decmesh.metrics.judging.follow_up import FollowUpPolicy
 from decmesh.metrics.judging.judgement import Reason, Status, worst
+from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.recording.trajectory import Trajectory
 from decmesh.stability.closed_loop import ClosedLoop
 from decmesh.stability.cuts import OSCILLATION_MIN_HZ, driving_joint
@@ -197,6 +198,7 @@ def _notes(reasons: Sequence[Reason], *, is_shortened: bool) -> Iterator[str]:
     """Yield the warnings that no gain can remove. A shortened run misses events on purpose."""
     for reason in reasons:
         is_expected = is_shortened and reason.category.is_inconclusive
+        is_expected &= reason.kind != VerdictKind.SUBSTITUTED_BOARD
         if reason.kind and not (gates.STANDING.counts(reason) or is_expected):
             yield reason.message
 

@@ -23,6 +23,7 @@ class Doubt(NamedTuple):
 
 NO_OUTAGE = "a requested outage never happened"
 DOUBTS = {
+    "substituted-board": Doubt(Category.UNCONFIRMED, "an external program did not run"),
     "board-death": Doubt(Category.UNCONFIRMED, "a board died"),
     "controller-fault": Doubt(Category.UNCONFIRMED, "a board's code failed"),
     "no-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, "recovery_ms"),
@@ -36,11 +37,16 @@ DOUBTS = {
 
 
 def run_doubts(
-    run: RunMetrics, warnings: Iterable[RunVerdict], *, falls_later: bool = False
+    run: RunMetrics,
+    warnings: Iterable[RunVerdict],
+    *,
+    falls_later: bool = False,
+    allow: Collection[str] = (),
 ) -> list[str]:
     """Name the doubts about a run, given its warnings and whether it falls in its follow-up."""
     kinds = {warning.kind for warning in warnings}
     applies = {
+        "substituted-board": VerdictKind.SUBSTITUTED_BOARD in kinds.difference(allow),
         "board-death": VerdictKind.BOARD_DEATH in kinds,
         "controller-fault": VerdictKind.CONTROLLER_FAULT in kinds,
         "no-outage": bool(run.ledger.missed_outages),

@@ -1,7 +1,8 @@
 """The follow-up of a run: when one is needed, who gets one, and its stored result.
 
 A run can end before the outcome of a fault is known. The follow-up repeats it in-process and
-continues it. It changes no tick, measure or hash of the run.
+continues it. It changes no tick, measure or hash of the run. External programs cannot be repeated
+in-process, so a test lets their processes run on instead.
 
 1. A timed fault or a disturbance is followed until `TAIL_S` after its end.
 2. A permanent fault, load, reference, force or tilt is followed for another `FOLLOW_UP_S`.
@@ -124,9 +125,24 @@ def is_built_in(scenario: Scenario) -> bool:
     return not (any(classes) or scenario.emulated or scenario.has_step_boards)
 
 
-def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
-    """Return the faults that need a follow-up; none after a stop, a fall or a crash."""
+def longest_test_ticks(scenario: Scenario) -> int:
+    """Return a duration that covers a test's run and its follow-up, whatever happens in them."""
+    follow_up_s = FOLLOW_UP_S
+    if scenario.events:
+        follow_up_s = TWO_LEGS_S if scenario.has_two_legs else FOLLOW_UP_S + TAIL_S
+    follow_up_ticks = round(follow_up_s / scenario.run.tick_s)
+    return scenario.run.ticks + max(follow_up_ticks, scenario.election.period_ticks)
+
+
+def open_faults(
+    metrics: RunMetrics, facts: dict[str, Any], *, is_continued: bool = False
+) -> list[OpenFault]:
+    """Return the faults that need a follow-up; none after a stop, a fall or a crash.
+
+    `is_continued` is true if the run's own processes have provided one.
+    """
     run, scenario = metrics.trajectory, metrics.trajectory.scenario
+    is_followed = is_continued or can_follow(scenario)
     if not can_continue(metrics):
         return []
     tail_ticks, lasting_ticks, two_legs_ticks = (
@@ -137,10 +153,10 @@ def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
     absences = list(outages(planned))
     slow = {*absences, *map(Fault.of, motor_spans(planned))} if scenario.has_two_legs else set()
     initial = set[Fault]()
-    if not can_follow(scenario):  # Constant link conditions are then a property of the robot.
+    if not is_followed:  # Constant link conditions are then a property of the robot.
         initial.update(map(Fault.of, commanded_spans(replace(planned, events=[]))))
         initial.update(Fault.of(span) for span in commanded_spans(planned) if span.label == TRACE)
-    changes = {*map(Fault.of, lasting_change_spans(planned))} if can_follow(scenario) else set()
+    changes = {*map(Fault.of, lasting_change_spans(planned))} if is_followed else set()
     found = []
     for fault in (*map(Fault.of, commanded_spans(planned)), *absences):
         if fault in changes:
@@ -153,7 +169,7 @@ def open_faults(metrics: RunMetrics, facts: dict[str, Any]) -> list[OpenFault]:
         else:
             slow_tick = fault.first_tick + two_legs_ticks if fault in slow else 0
             # Without a follow-up, only a run that is long enough itself can decide.
-            own_tick = horizon_tick if can_follow(scenario) else fault.first_tick + lasting_ticks
+            own_tick = horizon_tick if is_followed else fault.first_tick + lasting_ticks
             found.append(OpenFault(fault, max(own_tick, slow_tick), is_lasting=True))
     for joint, tick in joints_at_limit(run):
         fault = Fault(tick, run.end_tick, f"{joint} at its torque limit")

@@ -1,6 +1,6 @@
 """The simulation of a follow-up, and the failures that count in it."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
 from math import radians
 from operator import attrgetter
@@ -27,6 +27,8 @@ FAILURES = Category.FATAL, Category.LOST_POSTURE, Category.EXCEEDED_LIMIT
 TIMEOUT_S_MIN, SLOWDOWN_MAX = 60.0, 10.0
 SAME_RAD = radians(0.1)
 """A repeat is exact, except that a command that arrived during warm-up comes a few ticks later."""
+Continued = Callable[[int], Trajectory]
+"""A run that went on after its end, cut to a number of ticks. It may raise `ConflictError`."""
 
 
 def simulate_follow_up(
@@ -37,16 +39,22 @@ def simulate_follow_up(
     known: Iterable[RunVerdict] | None,
     custom: CustomParts,
     is_test: bool,
+    continued: Continued | None = None,
 ) -> FollowUp:
     """Repeat a run that has the `known` warnings, and continue it to `ticks` in total.
 
     If `known` is None, no fault is followed, and the result has only the next leaders.
     Outside a test, a failure that the fault-free robot has too counts only if it is fatal.
     Custom code runs in a fork, so that it can neither print, hang nor end this process.
+    With `continued`, which only a test has, nothing is simulated.
     """
     run = metrics.trajectory
-    work = partial(_simulate, metrics, facts, ticks, known, custom, is_test=is_test)
-    if is_built_in(run.scenario):
+
+    def longer_run() -> Trajectory:
+        return continued(ticks) if continued else streamed(continuation(run, facts, ticks), custom)
+
+    work = partial(_simulate, metrics, longer_run, known, custom, is_test=is_test)
+    if continued or is_built_in(run.scenario):
         return work()
     timeout_s = TIMEOUT_S_MIN + SLOWDOWN_MAX * run.wall_s * ticks / run.ticks
     return call_isolated(work, timeout_s) or FollowUp(0.0, obstacle="custom code hung or exited")
@@ -54,8 +62,7 @@ def simulate_follow_up(
 
 def _simulate(
     metrics: RunMetrics,
-    facts: dict[str, Any],
-    ticks: int,
+    longer_run: Callable[[], Trajectory],
     known: Iterable[RunVerdict] | None,
     custom: CustomParts,
     *,
@@ -63,8 +70,8 @@ def _simulate(
 ) -> FollowUp:
     run = metrics.trajectory
     try:
-        scenario = continuation(run, facts, ticks)
-        longer = RunMetrics(streamed(scenario, custom))
+        longer = RunMetrics(longer_run())
+        scenario = longer.trajectory.scenario
         if not _repeats(longer.trajectory, run):
             return FollowUp(0.0, obstacle="an in-process run did not repeat the motion")
         problems = [] if known is None else _beyond(_failures(longer), known)

@@ -23,9 +23,9 @@ PASSIVE_BODY = STRICT_WARNINGS.allowing({VerdictKind.SATURATION})
 COLLAPSE_SIGNS = frozenset({VerdictKind.OFF_REFERENCE, VerdictKind.END_STOP})
 """The warnings that a collapse gave in the releases that did not count it as a fall."""
 
-SOLUTION = Gate(
-    DEFAULT.categories - {Category.FAULTY_ELECTIONS, Category.UNTESTED, Category.UNDECIDED}
-)
+_NOT_TESTED = frozenset({Category.SUBSTITUTION, Category.UNTESTED, Category.UNDECIDED})
+"""The reasons that are the same for all candidates of a search."""
+SOLUTION = Gate(DEFAULT.categories - _NOT_TESTED - {Category.FAULTY_ELECTIONS})
 """The reasons for which `--optimise` rejects a candidate."""
 FEASIBLE = Gate(EXIT_CODE.categories | {Category.LOST_POSTURE}).allowing({VerdictKind.SAFE_STATE})
 """If the best candidate passes this, the violations of the others do not affect the exit code."""
@@ -47,7 +47,7 @@ RECOVERY = STRICT.allowing(
 """The warnings that keep such a run from ending early. A longer run cannot undo the others."""
 
 STANDING = Gate(
-    STRICT.categories - {*STUDY_EXIT_CODE.categories, Category.UNTESTED, Category.UNDECIDED},
+    STRICT.categories - STUDY_EXIT_CODE.categories - _NOT_TESTED,
     allowed=frozenset({VerdictKind.FAILED_ELECTIONS, VerdictKind.EARLY_FRAMES}),
 )
 """The verification in `new`, `import` and `tune`. Warnings that no gain can remove are notes."""

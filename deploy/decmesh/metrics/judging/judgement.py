@@ -5,7 +5,7 @@ the worst of them gives the status. Front ends choose a gate from `gates` and re
 none has a rule of its own. `judge` needs only stored values, so it also serves a journal's rows.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from enum import StrEnum
 from typing import NamedTuple, Self
 
@@ -55,6 +55,16 @@ class Reason(NamedTuple):
         return Status.INCONCLUSIVE if self.category.is_inconclusive else Status.FAIL
 
 
+def status_for(reasons: Sequence[Reason]) -> Status:
+    """Return the status of a run for which some reasons count.
+
+    After a substitution, a failure is evidence about another robot, just as a pass would be.
+    """
+    if any(reason.category is Category.SUBSTITUTION for reason in reasons):
+        return Status.INCONCLUSIVE
+    return worst(reason.status for reason in reasons)
+
+
 class Gate(NamedTuple):
     """The reasons that count: some categories, except for the allowed kinds of warnings."""
 
@@ -90,7 +100,7 @@ class Judgement(NamedTuple):
 
     def status(self, gate: Gate) -> Status:
         """Return the status of the run under a gate."""
-        return worst(reason.status for reason in self.counted(gate))
+        return status_for(self.counted(gate))
 
 
 def judge(ending: str, reasons: Iterable[Reason]) -> Judgement:

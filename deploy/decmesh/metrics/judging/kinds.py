@@ -83,6 +83,9 @@ class VerdictKind(StrEnum):
     LATE_FAULT = "late-fault"
     """The robot failed in the follow-up, after the end of the run. Without a follow-up: a fault or
     disturbance began [too late](#follow-up) to show its effect."""
+    SUBSTITUTED_BOARD = "substituted-board"
+    """The built-in board stood in for an external program. An in-process run starts no program,
+    and `decmesh board` starts the built-in board."""
 
 
 class RunVerdict(NamedTuple):
@@ -99,6 +102,8 @@ class RunVerdict(NamedTuple):
 class Category(StrEnum):
     """The classes of reasons why a run might not pass, from the most serious."""
 
+    SUBSTITUTION = "substitution"
+    """The run did not use the scenario's program, so no other reason can make it fail."""
     FATAL = "fatal"
     """The body fell, the integration diverged, or a board died or crashed."""
     VIOLATION = "violation"
@@ -128,6 +133,7 @@ class Category(StrEnum):
     def is_inconclusive(self) -> bool:
         """Whether this is missing evidence, and not a failure."""
         return self in (
+            self.SUBSTITUTION,
             self.UNCONFIRMED,
             self.UNFINISHED,
             self.AT_REST,
@@ -163,6 +169,7 @@ CATEGORIES: dict[str, Category] = {
     VerdictKind.ANKLE_LINK: Category.CONSEQUENCE,
     VerdictKind.LOST_EVENT: Category.UNTESTED,
     VerdictKind.LATE_FAULT: Category.UNTESTED,
+    VerdictKind.SUBSTITUTED_BOARD: Category.SUBSTITUTION,
 }
 """The category of each kind, unless the run shows a more specific one, such as `AT_REST`."""
 SPECIAL_CASES = {

@@ -1,12 +1,13 @@
 """The reasons that the warnings and requirements of a run give against a pass."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
 from decmesh.metrics.injected.ledger import RESTED, RESTED_SIDEWAYS
 from decmesh.metrics.judging.judgement import Reason
 from decmesh.metrics.judging.kinds import Category, RunVerdict, VerdictKind
 from decmesh.metrics.judging.requirement_result import RequirementResult
 from decmesh.metrics.run_metrics import RunMetrics
+from decmesh.tabular.junit import JunitCase
 from plant_server.session.record import COMPLETE
 
 
@@ -42,3 +43,14 @@ def requirement_reasons(results: Iterable[RequirementResult]) -> Iterator[Reason
         if result.fails_gate:
             category = Category.UNCONFIRMED if result.met else Category.VIOLATION
             yield Reason(category, result.message, subject=result.requirement)
+
+
+def substitution_cases(
+    group: str, reasons: Iterable[Reason], allow: Collection[str]
+) -> list[JunitCase]:
+    """Return a failed case if a substitution counts. A JUnit file is a gate without `--strict`."""
+    kind = VerdictKind.SUBSTITUTED_BOARD.value
+    if kind in allow or all(reason.kind != kind for reason in reasons):
+        return []
+    message = f"inconclusive: the built-in board stood in for an external program [{kind}]"
+    return [JunitCase(group, "external programs", "failure", message)]

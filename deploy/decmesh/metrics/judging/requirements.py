@@ -10,7 +10,7 @@ A requirement that is met is still inconclusive if the run does not confirm it; 
 """
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from math import inf, isinf
 
 import numpy as np
@@ -121,12 +121,13 @@ def requirement_results(
     warnings: Sequence[RunVerdict] = (),
     *,
     falls_later: bool = False,
+    allow: Collection[str] = (),
 ) -> list[RequirementResult]:
     """Judge a run, given its warnings and whether the body falls in its follow-up.
 
     A requirement that `check_requirements` rejects has an undefined value.
     """
-    results, doubts = [], run_doubts(run, warnings, falls_later=falls_later)
+    results, doubts = [], run_doubts(run, warnings, falls_later=falls_later, allow=allow)
     for text in texts:
         try:
             requirement = checked_requirement(

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from decmesh.metrics.judging.judgement import Reason, worst
+from decmesh.metrics.judging.judgement import Reason, status_for
 from decmesh.metrics.judging.kinds import RunVerdict, VerdictKind
 from protocol.counts import counted
 
@@ -13,8 +13,7 @@ def verdict_text(
     reasons: Sequence[Reason], warnings: Iterable[RunVerdict] = (), requirements: int = 0
 ) -> str:
     """Return the status and the `main_reason`, e.g. `FAIL: the body fell at 1.2 s [fall]`."""
-    status = worst(reason.status for reason in reasons)
-    return f"{status.name}: {main_reason(reasons, warnings, requirements)}"
+    return f"{status_for(reasons).name}: {main_reason(reasons, warnings, requirements)}"
 
 
 def main_reason(

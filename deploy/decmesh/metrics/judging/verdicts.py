@@ -33,6 +33,7 @@ from decmesh.recording.realtime_times import SilentLink
 from decmesh.recording.trajectory import Trajectory
 from plant_server.session.record import COMPLETE, DIVERGED, FELL
 from plant_server.session.termination import DIED
+from plant_server.spool.facts import substitution_text
 from protocol.robot.biped import ANKLES
 from protocol.robot.event_text import EventFormatter
 from protocol.robot.scenario import SUBSTEPS_MAX
@@ -48,6 +49,12 @@ SLIP_MAX = 0.02
 def verdicts(metrics: RunMetrics) -> list[RunVerdict]:
     """Return the warnings about a run's own ticks, in the order of `CHECKS`."""
     return [verdict for check in CHECKS for verdict in check(metrics)]
+
+
+def _substitution(metrics: RunMetrics) -> Iterator[RunVerdict]:
+    if joints := metrics.trajectory.substituted:
+        fix = "decmesh test and decmesh run without --twin start it"
+        yield RunVerdict(VerdictKind.SUBSTITUTED_BOARD.value, f"{substitution_text(joints)}; {fix}")
 
 
 def _ending(metrics: RunMetrics) -> Iterator[RunVerdict]:
@@ -394,6 +401,7 @@ def _ticks(number: int) -> str:
 
 
 CHECKS: tuple[Callable[[RunMetrics], Iterable[RunVerdict]], ...] = (
+    _substitution,
     _ending,
     _deaths,
     _silent_links,

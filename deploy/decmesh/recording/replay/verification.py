@@ -17,7 +17,7 @@ from decmesh.recording.replay.reconstruction import RealtimeReconstruction, Reco
 from decmesh.recording.replay.regenerated import AnyReconstruction, regenerate
 from decmesh.recording.source import RecordSource
 from decmesh.upgrade.origin import Origin
-from plant_server.spool.facts import host, installed
+from plant_server.spool.facts import host, installed, substituted_joints
 from plant_server.spool.spool import Spool
 from protocol.process.exit_codes import ExitCode
 from protocol.process.fingerprint import other_arithmetic
@@ -44,6 +44,8 @@ class Verification:
     """A message if MuJoCo ran in another version or on another type of machine."""
     emulated: list[str] = field(default_factory=list)
     """The joints of boards with mailbox firmware, whose instruction counts are not verified."""
+    substituted: tuple[str, ...] = ()
+    """The joints whose external program did not run, because the built-in board stood in."""
 
     @property
     def mismatches(self) -> list[str]:
@@ -68,7 +70,8 @@ class Verification:
             "same_arithmetic": not self.other_arithmetic,
             "other_arithmetic": self.other_arithmetic,
             "not_executed": self.not_executed,
-            "foreign": self.external,
+            "foreign": [self._of_program(board) for board in self.external],
+            "substituted": list(self.substituted),
             "largest_deviation": asdict(self.deviation),
             "fixes": self.fixes,
             "other_engine": self.other_engine,
@@ -96,7 +99,11 @@ class Verification:
                 yield f"largest deviation: {self.deviation}"
             return
         yield self._headline()
-        yield from map(str, self.external)
+        for board in map(self._of_program, self.external):
+            if board.joint in self.substituted:
+                yield f"not verified: the program of {board.joint} ({board.program}) {board.why}"
+            else:
+                yield str(board)
         if self.emulated:
             yield (
                 f"no ELF was executed: the CPU load and late ticks of {', '.join(self.emulated)}"
@@ -106,6 +113,12 @@ class Verification:
             yield f"not verified: the output of {controller} is taken from the recording"
         if any(controller.has_file for controller in self.not_executed):
             yield "to execute and verify custom code, pass its folder with --controllers FOLDER"
+
+    def _of_program(self, board: ExternalBoardReport) -> ExternalBoardReport:
+        """Withdraw a report that compares the built-in board with itself."""
+        if board.joint not in self.substituted:
+            return board
+        return board._replace(proved=False, why="did not run; the built-in board stood in for it")
 
     @property
     def _skipped(self) -> int:
@@ -169,6 +182,7 @@ def verify(
             ],
             not_executed=custom.substituted,
             external=unverified_reports(head),
+            substituted=substituted_joints(head.scenario, overview.last.facts),
             difference=ticks.first,
             deviation=ticks.deviation,
         )

@@ -12,7 +12,7 @@ from decmesh.metrics.analysis import RunAnalysis
 from decmesh.metrics.judging.doubts import run_doubts
 from decmesh.metrics.judging.follow_up import awaits_leader
 from decmesh.metrics.judging.judgement import Judgement, Reason, Status, judge, worst
-from decmesh.metrics.judging.kinds import Category
+from decmesh.metrics.judging.kinds import Category, VerdictKind
 from decmesh.metrics.judging.reasons import requirement_reasons
 from decmesh.studies.run_status import FAILED, status_in
 from decmesh.studies.study.requirements import EVIDENCE, results_in
@@ -22,21 +22,23 @@ from protocol.robot.scenario import Scenario
 
 STATUS = "status"
 """The column with the status of a run."""
+SUBSTITUTED = VerdictKind.SUBSTITUTED_BOARD.value
 
 
 def evidence_of(run: RunAnalysis) -> dict[str, Any]:
     """Return the values that the judgement of a row needs besides its measures."""
     follow_up, of_requirements = run.follow_up, set(requirement_reasons(run.requirements))
     reasons = (reason for reason in run.judgement.reasons if reason not in of_requirements)
+    falls_later = bool(follow_up and follow_up.fell)
     evidence: dict[str, Any] = {
         "reasons": [[reason.category.value, reason.kind] for reason in reasons],
-        "doubts": run_doubts(run, run.verdicts, falls_later=bool(follow_up and follow_up.fell)),
+        "doubts": run_doubts(run, run.verdicts, falls_later=falls_later, allow=run.allow),
         "lacks_follow_up": follow_up is None and bool(run.late_reason or awaits_leader(run)),
     }
     if follow_up is not None:
         evidence["late_plugs"] = late_plugs(run.trajectory.scenario)
-        if follow_up.problems and not follow_up.fell:
-            evidence["allow"] = sorted(set(run.allow))
+    if run.trajectory.substituted or (follow_up and follow_up.problems and not falls_later):
+        evidence["allow"] = sorted(set(run.allow))
     return evidence
 
 
@@ -68,12 +70,19 @@ def row_judgement(row: dict[str, Any], scenario: Scenario | None = None) -> Judg
     return judge(COMPLETE, [*reasons, *requirement_reasons(results_in(row))])
 
 
-def verdict_line(rows: Sequence[dict[str, Any]], *, is_gate: bool) -> str:
+def verdict_line(
+    rows: Sequence[dict[str, Any]], *, is_gate: bool, allow: Sequence[str] = ()
+) -> str:
     """Count the runs of each status, e.g. `Verdict: FAIL (runs: 4 pass, 2 fail)`."""
     counts = Counter(Status(row[STATUS]) for row in rows)
     runs = ", ".join(f"{counts[status]:,} {status}" for status in Status if status in counts)
     line = f"Verdict: {worst(counts).upper()} (runs: {runs})"
-    undecided = (row for row in rows if row[STATUS] == Status.INCONCLUSIVE)
+    undecided = [row for row in rows if row[STATUS] == Status.INCONCLUSIVE]
+    if any(SUBSTITUTED in status_in(row).kinds for row in undecided) and SUBSTITUTED not in allow:
+        return (
+            f"{line}; a study starts no external program, so use decmesh test, or accept the"
+            f" built-in board with --allow {SUBSTITUTED}"
+        )
     if any(EVIDENCE not in row or row[EVIDENCE]["lacks_follow_up"] for row in undecided):
         return f"{line}; --strict follows faults beyond the end of each run, and is a gate"
     needs_hint = worst(counts) is not Status.PASS and not is_gate
