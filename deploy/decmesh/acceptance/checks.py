@@ -22,7 +22,17 @@ def untested_checks(spec: Specification, why: str) -> Iterator[Check]:
     run = Check(spec.name, "run", "run", Status.INCONCLUSIVE, f"not tested, because {why}")
     yield run
     yield from (run._replace(kind="requirement", name=text) for text in spec.scenario.requirements)
+    if spec.has_programs:
+        run = run._replace(message=_program_obstacle(spec))
     yield from (run._replace(kind="claim", name=claim.text) for claim in spec.claims)
+
+
+def _program_obstacle(spec: Specification) -> str:
+    return (
+        "not tested, because a claim needs many in-process runs, which cannot start the program of"
+        f" {', '.join(spec.scenario.rig.commands)}; state its faults as events, or move the control"
+        " law to the key controller, in Python or C"
+    )
 
 
 def own_checks(spec: Specification, result: OwnResult, file: str) -> Iterator[Check]:
@@ -31,13 +41,13 @@ def own_checks(spec: Specification, result: OwnResult, file: str) -> Iterator[Ch
     lines = [f"{each.message} [{each.kind}]" if each.kind else each.message for each in general]
     message, *further = lines or [_extent(spec, result)]
     run = Check(spec.name, "run", "run", worst(each.status for each in general), message, further)
-    yield _with_commands(run, file) if general else run
+    yield _with_commands(spec, run, file) if general else run
     for text, (status, message) in result.requirements.items():
         reasons = [reason for reason in result.reasons if reason.subject == text]
         # The gate has accepted any doubt for which it counts no reason.
         shown = status if reasons or general else Status.PASS
         check = Check(spec.name, "requirement", text, shown, message)
-        yield _with_commands(check, file) if reasons else check
+        yield _with_commands(spec, check, file) if reasons else check
 
 
 def claim_check(spec: Specification, claim: ClaimResult, obstacle: Finding | None = None) -> Check:
@@ -47,19 +57,20 @@ def claim_check(spec: Specification, claim: ClaimResult, obstacle: Finding | Non
     if finding is None:
         return check
     check = check._replace(reasons=finding.messages)
-    return _with_commands(check, str(finding.scenario))
+    return _with_commands(spec, check, str(finding.scenario))
 
 
 def late_failure_check(spec: Specification, claim: ClaimResult, failure: Finding) -> Check:
     """Return the check of a claim whose longer run fails even without added faults."""
     message = f"a longer run fails without added faults: {failure_kinds(failure)}"
     check = Check(spec.name, "claim", claim.claim, Status.FAIL, message, failure.messages)
-    return _with_commands(check._replace(claim=claim), str(failure.scenario))
+    return _with_commands(spec, check._replace(claim=claim), str(failure.scenario))
 
 
 def _extent(spec: Specification, result: OwnResult) -> str:
     run = spec.scenario.run
     text = f"1 run of {duration(seconds(run.ticks, run.tick_s))}"
+    text += " in processes" if spec.has_programs else ""
     text += f" with {counted(result.faults, 'fault')}" if result.faults else ""
     text += f", followed up for {duration(result.follow_up_s)}" if result.follow_up_s else ""
     parts = (
@@ -67,12 +78,13 @@ def _extent(spec: Specification, result: OwnResult) -> str:
         election_text(result.failed_elections, result.elections),
         election_remedy(spec.scenario, after_fault=True) if result.failed_elections else "",
         f"allowed: {', '.join(sorted(spec.allow))}" if spec.allow else "",
-        "" if result.faults or spec.claims else "no fault was tested",
+        "" if result.faults or spec.search else "no fault was tested",
     )
     return "; ".join(filter(None, parts))
 
 
-def _with_commands(check: Check, file: str) -> Check:
+def _with_commands(spec: Specification, check: Check, file: str) -> Check:
     argument = shlex.quote(f"./{file}" if file.startswith("-") else file)
-    explain = f"decmesh explain {argument}" if check.status is Status.FAIL else None
+    is_explicable = check.status is Status.FAIL and not spec.has_programs
+    explain = f"decmesh explain {argument}" if is_explicable else None
     return check._replace(file=file, reproduce=f"decmesh test {argument}", explain=explain)

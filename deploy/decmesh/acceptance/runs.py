@@ -42,8 +42,8 @@ class OwnResult(msgspec.Struct, frozen=True):
     crashed: bool = False
 
 
-def _judge(run: OwnRun) -> OwnResult:
-    analysis = RunAnalysis(simulated(run.scenario), follow_up=FollowUpPolicy.TEST, allow=run.allow)
+def own_result(analysis: RunAnalysis) -> OwnResult:
+    """Return the result of a run that was analysed as a test."""
     return OwnResult(
         analysis.judgement.counted(analysis.test_gate),
         {each.requirement: (each.status, each.message) for each in analysis.requirements},
@@ -54,7 +54,8 @@ def _judge(run: OwnRun) -> OwnResult:
     )
 
 
-def _crash(text: str) -> OwnResult:
+def crash_result(text: str) -> OwnResult:
+    """Return the result of a run that an error has ended."""
     return OwnResult([Problem(ERROR, one_line(text)).reason], crashed=True)
 
 
@@ -62,9 +63,10 @@ def _run(case: OwnRun | Trial) -> OwnResult | TrialResult:
     if isinstance(case, Trial):
         return TRIALS.task(case)
     try:
-        return _judge(case)
+        run = simulated(case.scenario)
+        return own_result(RunAnalysis(run, follow_up=FollowUpPolicy.TEST, allow=case.allow))
     except Exception as error:  # noqa: BLE001 - a crash fails this scenario, not the others
-        return _crash(f"{type(error).__name__}: {error}")
+        return crash_result(f"{type(error).__name__}: {error}")
 
 
 def _key(case: OwnRun | Trial) -> str:
@@ -91,7 +93,7 @@ def _decode(case: OwnRun | Trial, entry: Entry) -> OwnResult | TrialResult:
 
 
 def _lost(case: OwnRun | Trial, error: LostWorkError) -> OwnResult | TrialResult:
-    return TRIALS.lost(case, error) if isinstance(case, Trial) else _crash(str(error))
+    return TRIALS.lost(case, error) if isinstance(case, Trial) else crash_result(str(error))
 
 
 TEST_RUNS = Experiment[Any, Any](

@@ -5,6 +5,7 @@ from copy import deepcopy
 from typing import Any
 
 from decmesh.launch.emulation import check_emulation, reject_serial_chips
+from decmesh.launch.programs import NoProgramError, check_programs
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.metrics.judging.requirements import check_in_process, check_requirements
 from decmesh.scenario.load import resolved
@@ -30,15 +31,20 @@ class Specification:
         self.file = source.path if source.path.is_file() else None
         self.tables = without_claims(source.tree)
         self.claims, self.allow = parse_specification(name, source.tree)
-        check_requirements(self.scenario)
+        self.has_programs = bool(self.scenario.rig.commands)
+        """Whether it has external programs. It then runs in processes, and has no search."""
+        check_requirements(self.scenario, recorded=self.has_programs)
         try:
-            _require_in_process(self.scenario)
-        except ScenarioError as error:
+            _require_repeatable(self.scenario)
+            check_programs(self.scenario)
+        except (ScenarioError, NoProgramError) as error:
             raise ScenarioError(f"{name}: {error}") from error
-        check_in_process(self.scenario)
+        if not self.has_programs:
+            check_in_process(self.scenario)
+        has_search = self.claims and not self.has_programs
         options = StressOptions(allow=self.allow, claims=self.claims)
         try:
-            self.search = StressTest(source, options, is_test=True) if self.claims else None
+            self.search = StressTest(source, options, is_test=True) if has_search else None
         except ClaimError as error:
             raise ScenarioError(_claim_line(name, error)) from error
         if self.search is None:
@@ -74,16 +80,11 @@ def _claim_line(name: str, error: ClaimError) -> str:
     return f"{name}: tolerate: {error.claim!r}: {error.problem}"
 
 
-def _require_in_process(scenario: Scenario) -> None:
+def _require_repeatable(scenario: Scenario) -> None:
     if scenario.realtime is not None:
         overrides = " --set ".join(lockstep_overrides(scenario.rig.transport))
         raise ScenarioError(
-            f"run.mode: test runs in-process and does not support realtime; add --set {overrides},"
+            f"run.mode: test needs deterministic runs, which realtime lacks; add --set {overrides},"
             f" {ALTERNATIVE}"
         )
     reject_serial_chips(scenario, "test")
-    if scenario.rig.commands:
-        raise ScenarioError(
-            f"board.{min(scenario.rig.commands)}.command: test runs in-process and cannot start an"
-            f" external program; run its firmware with [board.mcu], {ALTERNATIVE}"
-        )

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from decmesh.acceptance.checks import claim_check, late_failure_check, own_checks, untested_checks
+from decmesh.acceptance.process_run import TimeLimitError, run_in_processes
 from decmesh.acceptance.results import Check, TestResult
 from decmesh.acceptance.runs import OwnResult, OwnRun
 from decmesh.acceptance.specification import Specification
@@ -57,6 +58,21 @@ class Suite:
 
     def _run_scenarios(self) -> bool:
         runs = [OwnRun(spec.scenario, spec.allow, i) for i, spec in enumerate(self._specs)]
+        with_programs = [run for run in runs if self._specs[run.number].has_programs]
+        in_process = [run for run in runs if not self._specs[run.number].has_programs]
+        return self._run_in_workers(in_process) and self._run_in_processes(with_programs)
+
+    def _run_in_processes(self, runs: Sequence[OwnRun]) -> bool:
+        """Run on this machine, which has the programs. Each run uses all cores."""
+        for run in runs:
+            try:
+                result = run_in_processes(run, self._sweep.folder, self._sweep.deadline)
+            except TimeLimitError:
+                return False
+            self._add_own_run(self._specs[run.number], result)
+        return True
+
+    def _run_in_workers(self, runs: Sequence[OwnRun]) -> bool:
         with progress("scenarios", len(runs)) as advance:
 
             def finish(run: OwnRun, result: OwnResult) -> None:

@@ -44,7 +44,7 @@ def test(
         The result, which is true only if every check passed.
 
     Raises:
-        ScenarioError: A scenario is invalid or cannot run in-process. Nothing has run then.
+        ScenarioError: A scenario is invalid or cannot be tested. Nothing has run then.
         FailedError: An option is invalid, or the folder is in use or cannot be written.
 
     """

@@ -55,10 +55,9 @@ def test(
 ) -> None:
     """Test scenarios against the requirements and claims in their files.
 
-    Runs each scenario in-process, checks its requirements, and then adds the
-    faults that its table "tolerate" lists. The exit code is 0 for PASS, 24 for
-    FAIL and 25 for INCONCLUSIVE. To resume, repeat the command with the same
-    --out.
+    Runs each scenario, checks its requirements, and then adds the faults that
+    its table "tolerate" lists. The exit code is 0 for PASS, 24 for FAIL and 25
+    for INCONCLUSIVE. To resume, repeat the command with the same --out.
 
     Example: decmesh test paper --set tolerate.loss=20%
     """

@@ -64,6 +64,8 @@ class LaunchWatch(NamedTuple):
     """Called with each line that the plant or a board logs."""
     on_start: Callable[[], None] = lambda: None
     """Called when all processes have been started, some time before the first tick."""
+    on_poll: Callable[[], None] = lambda: None
+    """Called many times per second, even if no process prints. An exception ends the run."""
 
 
 class Processes:
@@ -150,6 +152,7 @@ class Processes:
             if now_s >= self._next_check_s:
                 self._next_check_s = now_s + BOARD_CHECK_INTERVAL_S
                 self._check_boards()
+                self.watch.on_poll()
         return code
 
     def _check_boards(self) -> None:

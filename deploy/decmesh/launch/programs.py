@@ -38,9 +38,15 @@ def board_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
     For an external program, the board configuration and the session file are written next to
     `file`. Raises `OSError` or `NoProgramError`.
     """
-    template = scenario.rig.commands.get(joint)
-    if template is None:
+    if joint not in scenario.rig.commands:
         return built_in_command("module_agent", joint, scenario=file)
+    program, *arguments = program_command(scenario, joint, file=file)
+    executable = _executable(program, joint)
+    return [sys.executable, "-I", "-S", exit_with_parent.__file__, executable, *arguments]
+
+
+def program_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
+    """Write the files of an external program, and return its command. Raises `OSError`."""
     session = file.with_name(SESSION_FILE.format(joint))
     _write_session(scenario, joint, session)
     config = board_file(scenario, joint, session=str(session))
@@ -55,12 +61,22 @@ def board_command(scenario: Scenario, joint: str, *, file: Path) -> list[str]:
         "listen": config.listen,
         "python": sys.executable,
     }
-    program, *arguments = fill_placeholders(template, values)
+    return fill_placeholders(scenario.rig.commands[joint], values)
+
+
+def check_programs(scenario: Scenario) -> None:
+    """Raise `NoProgramError` if a program that is named without a placeholder does not exist."""
+    for joint, (program, *_) in scenario.rig.commands.items():
+        if "{" not in program:
+            _executable(program, joint)
+
+
+def _executable(program: str, joint: str) -> str:
     executable = shutil.which(program)
     if executable is None:
         line = f"cannot start the board of {joint}: program {program!r} not found or not executable"
         raise NoProgramError(f"{line}; check board.{joint}.command")
-    return [sys.executable, "-I", "-S", exit_with_parent.__file__, executable, *arguments]
+    return executable
 
 
 def _write_session(scenario: Scenario, joint: str, path: Path) -> None:

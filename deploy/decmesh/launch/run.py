@@ -1,13 +1,16 @@
 """Runs a scenario, as separate processes or in-process, and writes its spool to a folder."""
 
-from collections.abc import Sequence
+import shlex
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from decmesh.failure import writing
 from decmesh.launch.cable_loss import CableLoss, apply_losses
 from decmesh.launch.debugging import GdbTarget
 from decmesh.launch.namespaces import virtual_hosts
 from decmesh.launch.processes import SCENARIO, LaunchWatch, Processes, RunFailedError
+from decmesh.launch.programs import program_command
 from decmesh.launch.rigs import NoPortsError, claim, remote_boards, running
 from protocol.process import priority
 from protocol.process.exit_codes import ExitCode
@@ -84,15 +87,31 @@ def run(
                 placed, folder, watch, plant_options, by_hand=by_hand, gdb=gdb, spool=spool
             ) as processes:
                 if by_hand:
-                    watch.on_line(start_instructions(processes))
+                    for line in _start_lines(processes):
+                        watch.on_line(line)
                 return processes.wait()
     except NoPortsError as error:
         raise RunFailedError(ExitCode.NO_NETWORK, str(error)) from error
 
 
+def _start_lines(processes: Processes) -> Iterator[str]:
+    scenario = processes.scenario
+    if _built_in_joints(scenario):
+        yield start_instructions(processes)
+    for joint in scenario.rig.commands:
+        with writing(processes.folder):
+            command = program_command(scenario, joint, file=processes.folder / SCENARIO)
+        yield f"start the program of {joint}: {shlex.join(command)}"
+
+
+def _built_in_joints(scenario: Scenario) -> list[str]:
+    joints = scenario.joints[: len(scenario.built_in)]
+    return [joint for joint in joints if joint not in scenario.rig.commands]
+
+
 def start_instructions(processes: Processes) -> str:
-    """Return instructions for starting the boards of a plant that was started without them."""
-    joint, *others = processes.scenario.joints[: len(processes.scenario.built_in)]
+    """Return instructions for starting the built-in boards of a plant that runs without them."""
+    joint, *others = _built_in_joints(processes.scenario)
     scenario = processes.folder / SCENARIO
     also = f", and likewise {', '.join(others)}" if others else ""
     deployed = deployed_board_command(joint)

@@ -70,7 +70,8 @@ class StressTest:
         if scenario.rig.commands:
             raise ScenarioError(
                 f"board.{min(scenario.rig.commands)}.command: stress runs in-process and cannot"
-                " test an external program; remove the key, or run its firmware with [board.mcu]"
+                " test an external program; move its control law to the key controller, in Python"
+                " or C, or run the scenario with decmesh test"
             )
         check_requirements(scenario)
         check_in_process(scenario)

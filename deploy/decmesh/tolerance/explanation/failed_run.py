@@ -219,7 +219,10 @@ def check_repeatable(scenario: Scenario, path: Path) -> None:
     if scenario.realtime is not None:
         line = "uses realtime mode, whose timing cannot be repeated; explain a lockstep run"
     elif not can_follow(scenario):
-        line = "has external boards or real chips, which explain cannot run; use simulated boards"
+        line = (
+            "has external boards or real chips, which explain cannot run; use simulated boards,"
+            " with your control law as their controller or your firmware as their source"
+        )
     else:
         return
     raise FailedError(ExitCode.BAD_INPUT, f"{path} {line}")
