@@ -15,8 +15,15 @@ from decmesh.atomic_file import atomic_text
 from decmesh.metrics.judging.requirements import check_requirements
 from decmesh.scenario.load import load, resolved
 from decmesh.scenario.messages.key_suggestions import unknown_key
+from decmesh.scenario.messages.replaced_lists import dropped_board_notes
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
-from decmesh.scenario.reading import WrittenScenario, read_scenario
+from decmesh.scenario.reading import (
+    SCENARIOS,
+    WrittenScenario,
+    read_layers,
+    read_scenario,
+    resolve_paths,
+)
 from decmesh.scenario.settings import KeyPathError, joints_of, put
 from decmesh.scenario.user_code.class_objects import replace_classes, require_importable
 from decmesh.scenario.writing import inline, scenario_text
@@ -62,6 +69,9 @@ class EditableScenario:
             self._file, self.tables, self._folders = None, _to_toml_types(source), [Path()]
         else:
             self._file, self.tables, self._folders = read_scenario(fspath(source))
+            if self._file.parent != SCENARIOS and "extends" in self.tables:
+                for note in dropped_board_notes(read_layers(fspath(source))):
+                    warn_at_call(note)
         self._assigned: tuple[str, ...] = ()
         for key, value in (changes or {}).items():
             self[key] = value
@@ -146,7 +156,7 @@ class EditableScenario:
         """Write the scenario as TOML to `path`, and return that path.
 
         If it was loaded by name or from a file, the new file extends that source and contains only
-        the differences.
+        the differences. A changed board is a table such as `[board.hip]`.
 
         Raises:
             ScenarioError: `path` is the source file, or a class object is not importable.
@@ -160,6 +170,8 @@ class EditableScenario:
             )
         tables = deepcopy(self.tables)
         require_importable(replace_classes(tables), "saved in a scenario file")
+        if file.parent.resolve() != Path.cwd():
+            resolve_paths(tables, Path())  # In the file, they would start at its own folder.
         with atomic_text(file.resolve()) as output:
             output.write(scenario_text(tables, base, file.parent))
         return file

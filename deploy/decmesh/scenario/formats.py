@@ -1,7 +1,7 @@
 """Versions of the scenario file format.
 
-In format 1, `gravity_weight` multiplies K_p; in format 2, it multiplies m g h. Only `[[board]]`
-is affected, and `extends` replaces that list whole, so the format follows the boards.
+In format 1, `gravity_weight` multiplies K_p; in format 2, it multiplies m g h. Only boards are
+affected, so the format follows the file that lists them as `[[board]]`.
 """
 
 from collections.abc import Mapping
@@ -25,4 +25,4 @@ def supported_format(value: object) -> object:
 def inherited_format(base: Mapping[str, Any], extension: Mapping[str, Any]) -> int | None:
     """Return the declared format of the boards when `extension` extends `base`, if any."""
     declared: int | None = extension.get("format")
-    return declared if "board" in extension else base.get("format", declared)
+    return declared if isinstance(extension.get("board"), list) else base.get("format", declared)

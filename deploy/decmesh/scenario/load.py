@@ -14,10 +14,7 @@ import msgspec
 from msgspec.structs import replace
 from pydantic import ValidationError
 
-from decmesh.scenario.addresses import (
-    board_addresses,
-    resolve_keys_folder,
-)
+from decmesh.scenario.addresses import board_addresses
 from decmesh.scenario.automatic_rounds import (
     has_automatic_rounds,
     with_automatic_rounds,
@@ -25,13 +22,14 @@ from decmesh.scenario.automatic_rounds import (
 )
 from decmesh.scenario.conflicts import event_context, find_conflicts, with_two_legs
 from decmesh.scenario.link_events import resolve_events
+from decmesh.scenario.messages.board_places import with_board_places
 from decmesh.scenario.messages.error_sources import attributed
 from decmesh.scenario.messages.validation_errors import error_lines
 from decmesh.scenario.module_file import read_module
 from decmesh.scenario.option_setting import OptionSetting
 from decmesh.scenario.optional_packages import check_engine_package
 from decmesh.scenario.parents import structure_from
-from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario
+from decmesh.scenario.reading import WrittenScenario, explain_error, read_scenario, resolve_paths
 from decmesh.scenario.schema.board_tables import (
     clock_spec,
     motor_spec,
@@ -60,13 +58,7 @@ from decmesh.scenario.stimulus_file import check_total_rows
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.two_legs.choice import choose_legs, with_joint_names
 from decmesh.scenario.user_code import controllers
-from decmesh.scenario.user_code.programs import resolve_here
-from decmesh.scenario.user_code.step_firmware import (
-    firmware_path,
-    resolve_firmware_paths,
-    serial_ports,
-    step_spec,
-)
+from decmesh.scenario.user_code.step_firmware import firmware_path, serial_ports, step_spec
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
 from plant_server.session.socket_rules import check_socket_events
@@ -148,9 +140,8 @@ def resolved(
         return _validate_and_resolve(source, overrides, may_import)
     except ScenarioError as error:
         message = explain_error(error, source.path)
-        raise ScenarioError(
-            attributed(message, source.path, source.tree, overrides, assigned)
-        ) from error
+        message = attributed(message, source.path, source.tree, overrides, assigned)
+        raise ScenarioError(with_board_places(message, source.path, source.tree)) from error
 
 
 def event_context_of(scenario: Scenario) -> EventContext:
@@ -181,9 +172,7 @@ def _validate_and_resolve(
         for override in in_applicable_order(overrides)
         for line in apply_setting(tree, override)
     ]
-    resolve_here(tree, Path())
-    resolve_keys_folder(tree, Path())
-    resolve_firmware_paths(tree, Path())
+    resolve_paths(tree, Path())
     _check_size(path, tree, folders)
     is_automatic = has_automatic_rounds(tree)
     try:

@@ -9,6 +9,13 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from decmesh.scenario.addresses import resolve_keys_folder
+from decmesh.scenario.board_changes import (
+    BOARD,
+    changes_in,
+    leaves,
+    reject_without_base,
+    with_changed_boards,
+)
 from decmesh.scenario.formats import CURRENT_FORMAT, inherited_format, supported_format
 from decmesh.scenario.messages.pasted_text import parse_pasted, plain_syntax, with_character_hints
 from decmesh.scenario.settings import (
@@ -18,6 +25,7 @@ from decmesh.scenario.settings import (
     in_applicable_order,
     protocol_key,
 )
+from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
 from decmesh.scenario.user_code.programs import resolve_here
 from decmesh.scenario.user_code.step_firmware import resolve_firmware_paths
@@ -99,17 +107,36 @@ def _read(
         supported_format(tree.get("format", CURRENT_FORMAT))
     except ValueError as error:
         raise ScenarioError(f"{path}: format: {error}") from error
-    resolve_here(tree, path.parent)
-    resolve_keys_folder(tree, path.parent)
-    resolve_firmware_paths(tree, path.parent)
+    resolve_paths(tree, path.parent)
     tree = with_trace_paths(tree, path.parent.resolve().joinpath)
     base_name, election = tree.get("extends"), tree.get("election")
     if isinstance(election, str):
         tree["election"] = {protocol_key(election): election}
     on_file(path, tree)
-    if not isinstance(base_name, str):
-        return tree
-    if len(folders) > EXTENDS_MAX:
+    try:
+        if not isinstance(base_name, str):
+            if base_name is None:
+                reject_without_base(changes_in(tree) or {})
+            return tree
+        base = _read(_base_path(path, base_name, depth=len(folders)), folders, on_file)
+        complete = extended(base, tree)
+    except ResolutionError as error:
+        raise ScenarioError(f"{path}: {error}") from error
+    if changes_in(tree):
+        resolve_paths(complete, path.parent)  # The inherited paths are already absolute.
+    return complete
+
+
+def resolve_paths(tree: dict[str, Any], folder: Path) -> None:
+    """Make the paths of boards and keys absolute, in place. Relative ones start at `folder`."""
+    resolve_here(tree, folder)
+    resolve_keys_folder(tree, folder)
+    resolve_firmware_paths(tree, folder)
+
+
+def _base_path(path: Path, base_name: str, *, depth: int) -> Path:
+    """Find the file that `path` extends. Raises `ScenarioError`."""
+    if depth > EXTENDS_MAX:
         raise ScenarioError(
             f"{path}: extends: the files form a cycle, or a chain of more than {EXTENDS_MAX} levels"
         )
@@ -119,7 +146,7 @@ def _read(
             base_path = Path(base_name)  # A file of the same name in the working folder.
     except ScenarioError as error:
         raise ScenarioError(f"{path}: extends: {error}") from error
-    return extended(_read(base_path, folders, on_file), tree)
+    return base_path
 
 
 def read_toml(path: Path) -> dict[str, Any]:
@@ -143,14 +170,33 @@ def explain_error(error: Exception, path: Path) -> str:
 
 
 def extended(base: dict[str, Any], extension: dict[str, Any]) -> dict[str, Any]:
-    """Merge a file into the one it extends, keeping the format that applies to the boards."""
-    tree = merged(base, extension)
+    """Merge a file into the one it extends, keeping the format that applies to the boards.
+
+    Raises `ResolutionError` if it changes a board that the base does not have.
+    """
+    if (changes := changes_in(extension)) is None:
+        tree = merged(base, extension)
+    else:
+        others = {key: value for key, value in extension.items() if key != BOARD}
+        tree = with_changed_boards(merged(base, others), changes)
+        _check_format(changes, extension.get("format"), inherited_format(base, extension))
     if isinstance(extension.get("election"), dict):
         drop_replaced_protocol(tree["election"], extension["election"])
     tree["format"] = inherited_format(base, extension)
     if tree["format"] is None:
         del tree["format"]
     return tree
+
+
+def _check_format(changes: dict[str, Any], declared: int | None, inherited: int | None) -> None:
+    """Raise `ResolutionError` if a changed value would not mean what the file's format says."""
+    for keys, _value in leaves(changes):
+        if keys[-2:] == ["servo", "gravity_weight"] and declared not in (None, inherited):
+            raise ResolutionError(
+                f"{BOARD}.{'.'.join(keys)}: its meaning differs between this file's format"
+                f" {declared} and format {inherited} of the inherited boards; write"
+                f" format = {inherited}"
+            )
 
 
 def merged(base: dict[str, Any], extension: dict[str, Any]) -> dict[str, Any]:

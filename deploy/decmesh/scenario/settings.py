@@ -133,6 +133,36 @@ def put(tree: dict[str, Any], key: str, value: Any) -> None:
         raise KeyPathError from error
 
 
+def board_paths(tree: dict[str, Any], name: str) -> list[list[str]]:
+    """Return the stored path of each board that `board.NAME` selects. Raises `KeyPathError`."""
+    joints = joints_of(tree)
+    may_be_sided = "body" in tree or name.partition("_")[2] in joints
+    if name not in joints and may_be_sided and is_one_of_two_legs(name):
+        _check_body_key(tree, ["board", name])
+        return [["body", "board", name]]
+    if _is_number(name) and not -len(joints) <= int(name) < len(joints):
+        raise KeyPathError(f"; choose from {', '.join(joints)}, or 0 to {len(joints) - 1}")
+    named = [{"joint": joint} for joint in joints]
+    return [["board", str(index)] for index in _entries(named, name, "board")]
+
+
+def put_at(tree: dict[str, Any], path: Sequence[str], value: Any) -> None:
+    """Set a value at a stored path. An empty table keeps an existing one. Raises `KeyPathError`."""
+    value = in_key_unit(".".join(path), value)
+    try:
+        for container, last in _targets(tree, path):
+            old = container[last] if isinstance(container, list) else container.get(last)
+            if not (value == {} and isinstance(old, dict)):
+                container[last] = deepcopy(value)
+    except (IndexError, ValueError, TypeError, AttributeError) as error:
+        raise KeyPathError from error
+
+
+def is_one_of_two_legs(joint: str) -> bool:
+    """Return whether a name has the form of one side's joint or of a holder."""
+    return _ONE_OF_TWO_LEGS.fullmatch(joint) is not None
+
+
 def _link_names(value: Any) -> Any:
     """Accept a single name, and a list whose quotes the shell has removed."""
     return re.findall(r"[^\s,\[\]]+", value) if isinstance(value, str) else value
@@ -190,7 +220,7 @@ def _stored_path(tree: dict[str, Any], key: str) -> list[str]:
     """Split a key. That of one side or of a holder leads to `[body.board]`."""
     path, boards = key.split("."), tree.get("board")
     match path:
-        case ["board", joint, _, *_] if "body" in tree and _ONE_OF_TWO_LEGS.fullmatch(joint):
+        case ["board", joint, _, *_] if "body" in tree and is_one_of_two_legs(joint):
             entries = boards if isinstance(boards, list) else []
             if not any(isinstance(e, dict) and e.get("joint") == joint for e in entries):
                 return ["body", *path]

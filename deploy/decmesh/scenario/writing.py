@@ -4,16 +4,21 @@ import json
 import os
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from math import isfinite
 from pathlib import Path
 from typing import Any
 
+from decmesh.scenario.board_changes import BOARD
 from decmesh.scenario.formats import CURRENT_FORMAT
+from decmesh.scenario.key_units import USER_TABLES
 from decmesh.scenario.reading import SCENARIOS, extended, tree_of
+from decmesh.scenario.settings import joints_of
+from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
 
 EXTENDS = "extends"
-REGISTERS_PATH = "board.mcu.registers."
+REGISTERS_PATH = re.compile(r"board\.(?:[^.]+\.)?mcu\.registers\.")
 """The table whose values are bit fields, and are therefore written in hexadecimal."""
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
 
@@ -30,25 +35,44 @@ def scenario_text(tables: Mapping[str, Any], base: Path | None, folder: Path) ->
         return _toml_in(folder, complete)
     base_tables = _without_extends(tree_of(str(base)))
     changed = version | differences(complete, base_tables)
-    if extended(base_tables, changed) != complete:  # An extending file cannot remove a key.
-        return _toml_in(folder, complete)
-    return _toml_in(folder, {EXTENDS: _extends_value(base, folder), **changed})
+    for extension in (_with_boards_by_joint(changed, complete, base_tables), changed):
+        with suppress(ResolutionError):
+            if extended(base_tables, extension) == complete:
+                return _toml_in(folder, {EXTENDS: _extends_value(base, folder), **extension})
+    return _toml_in(folder, complete)  # An extending file cannot remove a key.
+
+
+def _with_boards_by_joint(
+    changed: dict[str, Any], tables: dict[str, Any], base: dict[str, Any]
+) -> dict[str, Any]:
+    """Give the differences of each board, as in `[board.hip]`, if the base has the same joints."""
+    joints = joints_of(tables)
+    if not joints or joints != joints_of(base) or "" in joints:
+        return changed
+    by_joint = zip(joints, map(differences, tables[BOARD], base[BOARD]), strict=True)
+    boards = {joint: table for joint, table in by_joint if table}
+    return changed | {BOARD: boards} if boards else changed
 
 
 def _toml_in(folder: Path, tables: dict[str, Any]) -> str:
     return toml(with_trace_paths(tables, lambda path: os.path.relpath(path, folder.resolve())))
 
 
-def differences(tables: Mapping[str, Any], base: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the tables that must be merged into `base` to give `tables`."""
+def differences(
+    tables: Mapping[str, Any], base: Mapping[str, Any], *, typed: bool = False
+) -> dict[str, Any]:
+    """Return the tables that must be merged into `base` to give `tables`.
+
+    With `typed`, 1 differs from 1.0, as it does in the values for the user's code.
+    """
     changed = {}
     for key, value in tables.items():
         old = base.get(key)
         if isinstance(value, dict) and isinstance(old, dict):
-            inner = differences(value, old)
+            inner = differences(value, old, typed=typed or key in USER_TABLES)
             if inner:
                 changed[key] = inner
-        elif key not in base or value != old:
+        elif key not in base or value != old or (typed and repr(value) != repr(old)):
             changed[key] = value
     return changed
 
@@ -82,13 +106,15 @@ def _lines(tables: Mapping[str, Any], path: str) -> Iterator[str]:
     subtables = {key: value for key, value in tables.items() if _has_heading(value)}
     for key, value in tables.items():
         if key not in subtables:
-            is_register = path == REGISTERS_PATH and type(value) is int and value >= 0
+            is_register = REGISTERS_PATH.fullmatch(path) and type(value) is int and value >= 0
             yield f"{_key(key)} = {f'{value:#010x}' if is_register else inline(value)}"
     for key, value in subtables.items():
         name = path + _key(key)
         for table in [value] if isinstance(value, dict) else value:
-            yield ""
-            yield f"[{name}]" if isinstance(value, dict) else f"[[{name}]]"
+            if isinstance(value, list):
+                yield from ("", f"[[{name}]]")
+            elif not table or not all(map(_has_heading, table.values())):
+                yield from ("", f"[{name}]")  # Otherwise the headings below imply it.
             yield from _lines(table, f"{name}.")
 
 

@@ -1,4 +1,4 @@
-"""Notes on inherited events, link faults and requirements that a file or a setting drops.
+"""Notes on inherited boards, events, link faults and requirements that a file or a setting drops.
 
 A list replaces the inherited one, so adding a fault can remove those that made a scenario fail.
 An empty list clears on purpose, and so do a built-in scenario and the result of `explain`.
@@ -6,24 +6,26 @@ An empty list clears on purpose, and so do a built-in scenario and the result of
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
 
+from decmesh.scenario.board_changes import BOARD
 from decmesh.scenario.messages.pasted_text import plain_syntax
-from decmesh.scenario.reading import SCENARIOS, read_layers
+from decmesh.scenario.reading import SCENARIOS, extended, read_layers
 from decmesh.scenario.requirements import normalised
 from decmesh.scenario.schema.event_tables import (
     AnyEvent,
     InitialLinkFaultTable,
     NamedLinkFaultTable,
 )
-from decmesh.scenario.settings import SAME_EVENTS, value_of
+from decmesh.scenario.settings import SAME_EVENTS, joints_of, value_of
 from protocol.process.scenario_loader import is_resolved
 
 EXPLAINED_HEADER = "# The smallest failing scenario that decmesh explain found.\n"
+JOINTS_SHOWN = 8
 _EVENT_ADAPTER: TypeAdapter[AnyEvent] = TypeAdapter(AnyEvent, config={"defer_build": True})
 
 
@@ -70,10 +72,41 @@ def replaced_list_notes(source: str, settings: Sequence[str] = ()) -> Iterator[s
         return
     layers = [_Layer(*layer) for layer in read_layers(source)]
     for key, _, text in (setting.partition("=") for setting in settings):
-        if (name := plain_syntax(key).strip()) in LISTS:
-            layers.append(_Layer(None, {name: value_of(text.strip())}))
+        if (name := plain_syntax(key).strip()) in (BOARD, *LISTS):
+            value = value_of(text.strip())
+            layers.append(_Layer(None, {name: value if isinstance(value, list) else []}))
+    yield from dropped_board_notes(layers)
     for key in LISTS:
         yield from _notes(key, layers)
+
+
+def dropped_board_notes(
+    files: Sequence[tuple[Path | None, dict[str, Any]]], *, only_partial: bool = False
+) -> Iterator[str]:
+    """Yield a line for each list of boards that drops inherited ones. `files` starts with the base.
+
+    With `only_partial`, a list must also repeat an inherited joint, as if to change that board.
+    """
+    layers = [_Layer(*file) for file in files]
+    trees = list(accumulate((layer.tree for layer in layers), extended))
+    joints = [joints_of(tree) for tree in trees]
+    for index, new in enumerate(layers[1:], start=1):
+        if new.is_built_in or not isinstance(new.tree.get(BOARD), list):
+            continue
+        inherited, listed = joints[index - 1 : index + 1]
+        remaining = {*listed, *joints[-1]}  # A later list may have restored a board.
+        dropped = [joint for joint in inherited if joint not in remaining]
+        kept = [joint for joint in inherited if joint in listed]
+        if dropped and listed and (kept or not only_partial) and not new.is_explained:
+            base = next(layer for layer in reversed(layers[:index]) if layer.file)
+            more = len(dropped) - JOINTS_SHOWN
+            names = ", ".join(dropped[:JOINTS_SHOWN]) + (f" and {more} more" if more > 0 else "")
+            example = f"{BOARD}.{(kept or inherited)[-1]}"
+            form = f"[{example}] instead of [[board]]" if new.file else f"--set {example}.KEY=VALUE"
+            yield (
+                f"the boards of {new.name} replace those of {base.name} and drop {names}; to change"
+                f" one board and keep the others, write {form}"
+            )
 
 
 def _notes(key: str, layers: Sequence[_Layer]) -> Iterator[str]:
