@@ -256,6 +256,8 @@ class Plant:
 
     def check_features(self, board: int, declared: int) -> FailsafeSettings:
         """Return a newly admitted board's failsafe settings; record if the scenario's differ."""
+        if self.config.body is not None and not any(board in leg for leg in LEGS):
+            return self.config.failsafe  # A holder follows the same rules in every mode.
         failsafe = declared_failsafe(self.config.failsafe, declared)
         if failsafe != self.config.failsafe:
             self.events.append(EarlierRules(board) if failsafe.operational else BasicBoard(board))

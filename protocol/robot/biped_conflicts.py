@@ -40,7 +40,6 @@ def feature_conflicts(
         "election.medium: a wireless election": election.air is not None,
         "board.mcu: mailbox firmware": any(board.mcu and not board.step for board in boards),
         "board.serial: a real chip": bool(rig.serial),
-        "board.command: an external program": bool(rig.commands),
         "socket: a socket": any(board.socket for board in boards),
     }
     for feature, is_used in features.items():

@@ -87,6 +87,6 @@ def missing_features(required: int, declared: int) -> str | None:
         return None
     names = ", ".join(f"{feature.name} (for {feature.setting})" for feature in missing)
     fix = "implement them or change the scenario"
-    if missing == [ROLL]:  # Two legs run no external programs, so this is an earlier decmesh.
-        fix = "upgrade decmesh on its host, or start the plant with --set body.rules=1"
+    if missing == [ROLL]:  # The board is an external program, or an earlier decmesh.
+        fix = "implement it, upgrade decmesh on its host, or run with --set body.rules=1"
     return f"the board lacks features: {names}; {fix}"

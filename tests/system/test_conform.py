@@ -54,6 +54,14 @@ def test_built_in_board_passes_a_whole_scenario(tmp_path: Path) -> None:
     )
 
 
+def test_built_in_board_conforms_on_two_legs() -> None:
+    pytest.importorskip("mujoco")
+    argv = "--scenario", "biped", "--joint", "left_ankle", "--role", "smallest"
+    code, facts = conform(" ".join(BUILT_IN), *argv)
+    assert {name for name, result in results(facts).items() if result != "passed"} == {"timing"}
+    assert code == ExitCode.OK
+
+
 def test_smallest_board_passes_the_clauses_of_its_role() -> None:
     code, facts = conform(" ".join(SMALLEST), "--joint", "hip", "--role", "smallest")
     assert {name for name, result in results(facts).items() if result != "passed"} == {"timing"}

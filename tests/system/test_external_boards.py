@@ -18,7 +18,7 @@ SMALLEST = ["{python}", "deploy/boards/smallest_board.py", "{board}"]
 BUILT_IN = ["{python}", "-m", "module_agent", "{joint}", "--scenario", "{scenario}"]
 
 
-def run(folder: Path, scenario: str, commands: dict[int, list[str]], *settings: str) -> str:
+def run(folder: Path, scenario: str, commands: dict[int | str, list[str]], *settings: str) -> str:
     """Run a scenario with these board programs and return its standard error."""
     programs = [f"board.{board}.command={json.dumps(argv)}" for board, argv in commands.items()]
     options = [word for setting in (*programs, *settings) for word in ("--set", setting)]
@@ -58,6 +58,19 @@ def test_external_board_with_identical_output_is_fully_verified(tmp_path: Path) 
     assert (code, facts["identical"]) == (ExitCode.OK, True), facts
     summary = json.loads((folder / "summary.json").read_text())
     assert summary["state_sha256"] == twin_digest(*settings, source="lossy")
+
+
+def test_external_boards_on_two_legs_match_the_built_in_ones(tmp_path):
+    pytest.importorskip("mujoco")
+    folder = tmp_path / "run"
+    replug = '[{do="unplug", joint="left_knee", at_s=0.05, duration_s=0.05}]'
+    settings = ["run.duration_s=0.21", "link.loss=0.1", f"event={replug}"]
+    joints = ["left_knee", "right_ankle", "right_hip", "right_hip_roll"]
+    run(folder, "biped", dict.fromkeys(joints, BUILT_IN), *settings)
+    code, facts = replayed(folder)
+    assert (code, [board["joint"] for board in facts["foreign"]]) == (ExitCode.OK, joints), facts
+    summary = json.loads((folder / "summary.json").read_text())
+    assert summary["state_sha256"] == twin_digest(*settings, source="biped")
 
 
 def test_external_board_in_realtime_replays_from_its_recorded_output(tmp_path: Path) -> None:

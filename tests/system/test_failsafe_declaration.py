@@ -8,10 +8,14 @@ import pytest
 import decmesh
 from decmesh.conformance.script_builders import ScriptedRobot
 from decmesh.conformance.suite import run_clauses
+from decmesh.launch.twin import Twin
+from decmesh.scenario.load import load
+from module_agent.assembly import assemble
 from module_agent.mcu.build import build_firmware, cached_firmware, export_sources
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.image import load_image
 from protocol.process.exit_codes import ExitCode
+from protocol.robot.events import BasicBoard
 from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE
 from protocol.robot.states import FAIL_OPERATIONAL, State
 from protocol.wire.wire_features import FAILSAFE_BITS
@@ -70,6 +74,17 @@ def test_in_realtime_the_note_is_recorded_and_replays(tmp_path):
     )
     assert output.count(NOTE) == 1
     assert replayed(folder)[1]["differences"] == []
+
+
+def test_a_holder_need_not_declare_the_mode():
+    """Its configuration has no `fail_operational`, so a conforming program omits the bit."""
+    pytest.importorskip("mujoco")
+    scenario = load("biped")
+    plant = Twin(scenario, assemble).lockstep.plant
+    modes = [plant.check_features(board, 0).operational for board in range(len(scenario.boards))]
+    assert modes == [False] * 6 + [True] * 6
+    noted = [event.board for event in plant.events if isinstance(event, BasicBoard)]
+    assert noted == [*range(6)]
 
 
 def test_an_external_board_with_the_mode_gets_no_note(tmp_path):

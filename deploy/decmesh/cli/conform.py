@@ -81,7 +81,7 @@ def conform(
     within_s = None if within is None else parse_time(within, is_short=True)
     clauses = required_clauses(Role(role))
     suite = _build_suite(robot, command, tolerance, timed=within is not None)
-    if suite.robot is not robot:
+    if suite.robot is not robot and not robot.board.holder:  # A holder has only one mode.
         note = fallback_note(suite.robot.full_scenario.failsafe)
         log(f"note: the board {note}, so it is tested that way")
     runs = run_clauses(suite.robot, ticks) if role == Role.WHOLE and ticks else []
@@ -143,9 +143,8 @@ def _print_report(
 def _scripted_robot(scenario: str, settings: list[str], joint: str) -> "ScriptedRobot":
     from decmesh.conformance.script_builders import ScriptedRobot
     from decmesh.scenario.load import load
-    from decmesh.studies.planar_only import planar
 
-    resolved = planar(load(scenario, settings), "conform")
+    resolved = load(scenario, settings)
     if joint not in resolved.joints:
         choices = ", ".join(resolved.joints)
         raise typer.BadParameter(

@@ -63,6 +63,7 @@ def leg_scenario(scenario: Scenario, leg: int) -> Scenario:
     commands = ((event.tick, _leg_event(event.command, boards)) for event in scenario.events)
     addresses = {joint: at for joint, at in scenario.rig.addresses.items() if joint in joints}
     firmware = {joint: path for joint, path in scenario.rig.firmware.items() if joint in joints}
+    programs = {joint: argv for joint, argv in scenario.rig.commands.items() if joint in joints}
     return structs.replace(
         scenario,
         body=None,
@@ -81,6 +82,7 @@ def leg_scenario(scenario: Scenario, leg: int) -> Scenario:
             scenario.rig,
             addresses=addresses,
             firmware=firmware,
+            commands=programs,
             requirements=(),
             link_schedule=_leg_schedule(scenario, boards),
             late_plugs=(),

@@ -337,7 +337,6 @@ def test_the_status_of_two_legs_fits_into_one_message() -> None:
         "measure te --set body.legs=2",
         "study posture biped",
         "paper --scenario biped",
-        "conform true --scenario biped --joint left_hip",
     ],
 )
 def test_a_planar_command_rejects_two_legs(arguments: str) -> None:
