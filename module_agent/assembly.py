@@ -55,6 +55,10 @@ class CustomParts(Protocol):
         """Return the custom controller that `source` refers to."""
         ...
 
+    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> Controller:
+        """Return the controller of a board whose control law is in C."""
+        ...
+
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
         """Return the custom election rule that `source` refers to."""
         ...
@@ -71,6 +75,12 @@ class SandboxedParts:
         """Load the custom controller in a sandbox."""
         return SandboxedController(source, config)
 
+    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> Controller:
+        """Start a control law in C. Raises `ScenarioError`."""
+        from module_agent.step.servo import CompiledServo  # noqa: PLC0415 - other boards start faster without it
+
+        return CompiledServo(config, run_id, incarnation)
+
     def rule(self, source: Source, config: BoardConfig, _incarnation: int) -> ElectionRule:
         """Load the custom election rule in a sandbox."""
         return SandboxedRule(source, config, config.rule_params)
@@ -83,6 +93,7 @@ class SandboxedParts:
 
 
 SANDBOXED = SandboxedParts()
+TRIAL_RUN_ID = 2**31
 
 
 def assemble(
@@ -98,7 +109,9 @@ def assemble(
         LinkReceiver(link, run_id=run_id, boards=config.boards) for link in link_models(config)
     ]
     parts = _build_parts(config, receivers, custom, run_id=run_id, incarnation=incarnation)
-    return Board(config, parts, run_id=run_id, incarnation=incarnation)
+    board = Board(config, parts, run_id=run_id, incarnation=incarnation)
+    _connect_reports(board, board.servo)
+    return board
 
 
 def build_board(
@@ -108,7 +121,7 @@ def build_board(
 
     Raises `ScenarioError` if its firmware cannot be started.
     """
-    if config.mcu is None or config.step is not None:
+    if not config.has_mailbox_firmware:
         return build_native_board(config, run_id, incarnation, custom=custom)
     from module_agent.emulation import build_emulated_board  # noqa: PLC0415 - other boards start faster without it
 
@@ -129,7 +142,8 @@ def build_native_board(
     if isinstance(in_c, CallingBoard):
         with one_board():
             if config.controller is not None:
-                in_c.servo = custom.servo(config.controller, config, incarnation)
+                in_c.servo = _custom_servo(config, custom, run_id, incarnation)
+                _connect_reports(in_c, in_c.servo)
             if config.python_election:
                 in_c.election = _build_election(config, custom, incarnation, always_buffers=False)
     return in_c or assemble(config, run_id, incarnation, custom=custom)
@@ -163,7 +177,28 @@ def assemble_realtime(
         _build_parts(slot_config, mailboxes, custom, translator=translator, **identity),
         **identity,
     )
+    _connect_reports(board, board.servo)
     return RealtimeBoard(board, translator, mailboxes)
+
+
+def prepare_code(config: BoardConfig) -> BoardConfig:
+    """Build and start a board's C code once, so that no compiler runs under a watchdog.
+
+    Returns the configuration with only the optional features that its firmware has. Raises
+    `ScenarioError`.
+    """
+    if config.compiled is not None:
+        SANDBOXED.compiled_servo(config, TRIAL_RUN_ID, 1)
+    elif config.mcu is not None or config.step is not None:
+        return build_board(config, TRIAL_RUN_ID, 1).config
+    return config
+
+
+def _connect_reports(board: Firmware, servo: Controller) -> None:
+    """Give a board the log and the CPU load of its controller in C. A recorded one has neither."""
+    if board.config.compiled is not None:
+        board.log = getattr(servo, "log", None)
+        board.controller_load = getattr(servo, "load_report", None)
 
 
 def _build_parts(
@@ -188,7 +223,7 @@ def _build_parts(
         relay=relay,
     )
     with one_board():
-        servo, plain = _build_servo(config, custom, incarnation)
+        servo, plain = _build_servo(config, custom, run_id, incarnation)
         election = _build_election(
             config, custom, incarnation, always_buffers=translator is not None
         )
@@ -251,13 +286,22 @@ def _build_view(config: BoardConfig, translator: SlotTranslator | None) -> BodyV
 
 
 def _build_servo(
-    config: BoardConfig, custom: CustomParts, incarnation: int
+    config: BoardConfig, custom: CustomParts, run_id: int, incarnation: int
 ) -> tuple[Controller, Servo | None]:
     """Return the board's controller, and the built-in servo within it."""
     if config.controller is not None:
-        return custom.servo(config.controller, config, incarnation), None
+        return _custom_servo(config, custom, run_id, incarnation), None
     plain = plain_servo(config)
     return with_compensation(with_variants(plain, config), config), plain
+
+
+def _custom_servo(
+    config: BoardConfig, custom: CustomParts, run_id: int, incarnation: int
+) -> Controller:
+    assert config.controller is not None
+    if config.compiled is not None:
+        return custom.compiled_servo(config, run_id, incarnation)
+    return custom.servo(config.controller, config, incarnation)
 
 
 def _build_election(

@@ -142,7 +142,7 @@ def _serve(
                     records=options.spool is not None,
                     traces=scenario.realtime is not None or bool(scenario.external),
                     emulated=scenario.emulated,
-                    step_boards=scenario.has_step_boards,
+                    step_boards=scenario.has_host_logs,
                     realtime=scenario.realtime is not None,
                 )
             with _recording(scenario, options) as writer:

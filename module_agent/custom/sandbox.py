@@ -135,8 +135,8 @@ class SandboxedRule(_Sandboxed):
 
 
 def check(config: BoardConfig) -> None:
-    """Verify a board's source files against the scenario's hashes. Raises `ScenarioError`."""
-    for source in (config.controller, config.rule):
+    """Verify a board's Python files against the scenario's hashes. Raises `ScenarioError`."""
+    for source in (None if config.compiled else config.controller, config.rule):
         if source is not None:
             read(source)
 

@@ -72,7 +72,7 @@ class Source(NamedTuple):
 
 
 class StepConfig(NamedTuple):
-    """The firmware of a step board, and the settings that only such a board gets."""
+    """The code of a step board or of a controller in C, and the settings that only C code gets."""
 
     spec: StepSpec
     path: str
@@ -171,6 +171,8 @@ class BoardConfig:
     """Parameters of the fail-operational mode, or None in the basic mode."""
     step: StepConfig | None = None
     """None for a board that uses the built-in link frames."""
+    compiled: StepConfig | None = None
+    """The build and the settings of `controller` if it is a function in C or C++."""
     bus: BusSettings | None = None
     leg: tuple[int, ...] | None = None
     """With two legs, the boards of this board's leg, which elect among themselves."""
@@ -192,6 +194,16 @@ class BoardConfig:
     def grounded(self) -> bool:
         """Whether the joint stands on a foot."""
         return self.index == (0 if self.leg is None else self.leg[0])
+
+    @property
+    def has_mailbox_firmware(self) -> bool:
+        """Whether a chip runs the whole built-in board, or an ELF file with the same interface."""
+        return self.mcu is not None and self.step is None and self.compiled is None
+
+    @property
+    def has_only_c_code(self) -> bool:
+        """Whether the board has custom code, and all of it runs in an engine with a timeout."""
+        return self.step is not None or (self.compiled is not None and self.rule is None)
 
     @property
     def math(self) -> Arithmetic:
@@ -241,7 +253,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         boards=len(scenario.boards),
         scenario_digest=scenario.digest,
         seed=run.seed,
-        arithmetic=run.arithmetic if board.mcu is None else "portable",
+        arithmetic=run.arithmetic if board.mcu is None or board.compiled else "portable",
         standing_links=tuple(scenario.initial_link_parameters(i, index) for i in adjacent),
         neighbours=adjacent,
         neighbour_joints=tuple(scenario.joints[i] for i in adjacent),
@@ -277,11 +289,15 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         mcu=board.mcu,
         compact_frames=run.link_frame == "compact",
         elf=None if board.step else scenario.rig.firmware.get(joint),
-        step=_step_config(scenario, index),
+        step=_step_config(scenario, index, board.step),
+        compiled=_step_config(scenario, index, board.compiled),
         bus=scenario.bus,
         failsafe=failsafe_config(scenario, index, board),
     )
-    config = _with_spare_links(_on_two_legs(config, scenario), scenario)
+    return _with_file(_with_spare_links(_on_two_legs(config, scenario), scenario), scenario)
+
+
+def _with_file(config: BoardConfig, scenario: Scenario) -> BoardConfig:
     # In realtime, the runtime owns the clock and its imperfections.
     for_firmware = config if config.cadence is None else replace(config, clock=STEADY)
     return replace(config, file=encode_board_file(file_fields(for_firmware, scenario)))
@@ -334,22 +350,22 @@ def _election(scenario: Scenario) -> ElectionConfig | None:
     return ElectionConfig(election.period_ticks, election.rounds, keeps_last, voters=voters)
 
 
-def _step_config(scenario: Scenario, index: int) -> StepConfig | None:
-    board, structure = scenario.boards[index], scenario.structure
-    if board.step is None:
+def _step_config(scenario: Scenario, index: int, spec: StepSpec | None) -> StepConfig | None:
+    if spec is None:
         return None
+    board, structure, rig = scenario.boards[index], scenario.structure, scenario.rig
     loads_nm_rad = load_stiffness_nm_rad(scenario.boards)
     above_nm_rad = ordered_sum(loads_nm_rad[child] for child in structure.children[index])
     return StepConfig(
-        spec=board.step,
-        path=scenario.rig.firmware[board.joint],
+        spec=spec,
+        path=rig.firmware[board.joint] if board.step else rig.sources[spec.sha256],
         parent=structure.parents[index],
         period_ticks=scenario.election.period_ticks,
         rounds=scenario.election.rounds,
         gains=constant_gains(board.servo, loads_nm_rad[index]),
         load_nm_rad=loads_nm_rad[index],
-        segment_share=1.0 - above_nm_rad / loads_nm_rad[index],
-        serial=scenario.rig.serial.get(board.joint),
+        segment_share=1.0 - above_nm_rad / loads_nm_rad[index] if loads_nm_rad[index] else 1.0,
+        serial=rig.serial.get(board.joint),
     )
 
 

@@ -6,6 +6,7 @@ There are two implementations. `Board` is the readable reference and accepts any
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
+from typing import Protocol
 
 from msgspec import Struct
 
@@ -47,6 +48,14 @@ class ReplacedError(Exception):
         self.incarnation = incarnation
 
 
+class LoadReport(Protocol):
+    """A function like `Firmware.load_report`."""
+
+    def __call__(self, *, final: bool) -> bytes | None:
+        """Return an `Mcu` frame if one is due."""
+        ...
+
+
 class Firmware(ABC):
     """The firmware of one joint board, from the tick in which the plant admits it."""
 
@@ -56,6 +65,8 @@ class Firmware(ABC):
     """The failure that put this board into the fault state, if any."""
     log: BoardLog | None = None
     """The text output of an emulated chip or a host library."""
+    controller_load: LoadReport | None = None
+    """The source of the load reports of a controller in C."""
 
     def __init__(self, config: BoardConfig, *, run_id: int, incarnation: int) -> None:
         self.config = config
@@ -93,9 +104,9 @@ class Firmware(ABC):
         """
         return []
 
-    def load_report(self, *, final: bool) -> bytes | None:  # noqa: ARG002 - for emulated boards
+    def load_report(self, *, final: bool) -> bytes | None:
         """Return an `Mcu` frame if one is due. Call it after each tick, and `final` at the end."""
-        return None
+        return None if self.controller_load is None else self.controller_load(final=final)
 
     def log_reports(self, *, final: bool) -> list[Log]:
         """Return the new lines of the log. Call it after each tick, and `final` at the end."""

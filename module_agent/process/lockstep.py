@@ -25,7 +25,6 @@ from protocol.process.exit_codes import ExitCode
 from protocol.process.machine import UsageMeter, clock_id
 from protocol.wire.enrolment import EnrolmentReply
 from protocol.wire.frames import ProtocolError, Reason, encode
-from protocol.wire.log import Log
 from protocol.wire.mcu import Mcu
 from protocol.wire.timing import Timing
 from protocol.wire.wiring import Rig
@@ -211,11 +210,7 @@ class BoardLockstepLoop:
             network.report(Mcu, frame)
 
     def _report_log(self, board: Firmware, *, final: bool) -> None:
-        lines, network = board.log_reports(final=final), self.membership.network
-        self._display.show(lines, faulted=board.fault is not None)
-        if lines and network.records:
-            for line in lines:
-                network.report(Log, encode(line))
+        self.membership.network.report_log(board, self._display, final=final)
 
     def _observe(self, payload: bytes) -> None:
         board = self.membership.board
@@ -260,5 +255,5 @@ class BoardLockstepLoop:
 
     def _report_stuck(self, where: str) -> None:
         # A halted chip is not stuck, a running one cannot hang, and a host library times out.
-        if self._gdb is None and self.membership.config.step is None:
+        if self._gdb is None and not self.membership.config.has_only_c_code:
             self.membership.report_stuck(where, self.pending_tick)

@@ -17,11 +17,13 @@ import zenoh
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.timing import BoardTiming
+from module_agent.process.log_display import LogDisplay
 from protocol.process.connections import Connections
 from protocol.process.fingerprint import BOARD_FUNCTIONS, libm_fingerprint
 from protocol.process.receive_queue import SAMPLES_MAX, ReceiveQueue
 from protocol.wire import keys
-from protocol.wire.frames import Report, reports_of
+from protocol.wire.frames import Report, encode, reports_of
+from protocol.wire.log import Log
 from protocol.wire.timing import Timing
 
 END, PLANT, REPLY, MATCHING, UNPLUG = range(5)
@@ -168,7 +170,7 @@ class BoardNetwork:
         self._reports: dict[type, zenoh.Publisher] = {
             kind: publisher(session, keys.report(rig, joint, kind))
             for kind in reports_of(
-                emulated=config.mcu is not None, step_board=config.step is not None
+                emulated=config.mcu is not None, step_board=bool(config.step or config.compiled)
             )
         }
         self._fault = publisher(session, keys.fault(rig, joint))
@@ -205,6 +207,13 @@ class BoardNetwork:
         """Send each neighbour its link frame."""
         for link, put in self._puts:
             put(payloads[link])
+
+    def report_log(self, board: Firmware, display: LogDisplay, *, final: bool) -> None:
+        """Print the new lines of a board's log, and send them if the plant records."""
+        lines = board.log_reports(final=final)
+        display.show(lines, faulted=board.fault is not None)
+        for line in lines if self.records else ():
+            self.report(Log, encode(line))
 
     def report_trace(self, payload: bytes | None) -> None:
         """Send a frame on the trace key, unless `payload` is None."""

@@ -26,6 +26,7 @@ from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import FinishedError
 from module_agent.firmware.firmware import Firmware, RepeatedObservationError, ReplacedError
 from module_agent.firmware.realtime.cycle import MonitoredCycle
+from module_agent.process.log_display import LogDisplay
 from module_agent.process.membership import REQUEST_INTERVAL_S, Membership
 from module_agent.process.network import REPLY, BoardNetwork, Event
 from module_agent.process.watchdog import Watchdog
@@ -118,6 +119,7 @@ class BoardRealtimeLoop:
         """Functions that other threads have queued, to be called between two iterations."""
         self._requested_ns = self._observed_ns = self._checked_ns = inbox.now_ns()
         self._iterations = 0
+        self._display = LogDisplay(config.joint)
 
     def reconnect(self, network: BoardNetwork, inbox: RealtimeInbox, problem: str | None) -> None:
         """Continue in a new Zenoh session."""
@@ -184,7 +186,9 @@ class BoardRealtimeLoop:
 
     def _flush_trace(self) -> None:
         if self.cycle is not None:
-            self.membership.network.report_trace(self.cycle.flush_trace())
+            network = self.membership.network
+            network.report_log(self.cycle.firmware, self._display, final=True)
+            network.report_trace(self.cycle.flush_trace())
 
     def _wait(self) -> None:
         """Sleep until the next iteration. Before the loop has started, wait for an event."""
@@ -247,6 +251,8 @@ class BoardRealtimeLoop:
                 network.report_trace(trace)
         for frame in cycle.received_frames():
             network.report_trace(frame)
+        if cycle.firmware.log is not None:
+            network.report_log(cycle.firmware, self._display, final=False)
         if now_ns - self._checked_ns > CHECK_INTERVAL_NS or cycle.is_troubled(now_ns):
             self._check(cycle, time.thread_time_ns() - started_ns)
 
@@ -265,4 +271,5 @@ class BoardRealtimeLoop:
             self._request_if_due(membership.request_enrolment)
 
     def _report_stuck(self, where: str) -> None:
-        self.membership.report_stuck(where, None)
+        if not self.config.has_only_c_code:  # A host library times out.
+            self.membership.report_stuck(where, None)

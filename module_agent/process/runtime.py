@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 import zenoh
 
-from module_agent.assembly import build_board
+from module_agent.assembly import prepare_code
 from module_agent.custom import sandbox
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.enrolment import EnrolmentTimeoutError, FinishedError
@@ -48,9 +48,7 @@ def serve(
     if priority:
         check_priority(in_realtime=config.cadence is not None)
     sandbox.check(config)
-    if config.mcu is not None or config.step is not None:
-        # Try the firmware before enrolling, and declare only the optional features that it has.
-        config = build_board(config, run_id=2**31, incarnation=1).config
+    config = prepare_code(config)
     if not rig.datagram:
         set_runtime_threads()
     dialled_ports = [

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from module_agent.mcu.build import ROOT, find_compiler
 from module_agent.mcu.cache import cached_build, preprocessed
-from module_agent.mcu.compiler import HOST, Compilation
+from module_agent.mcu.compiler import HOST, Compilation, CompileError
 from module_agent.mcu.cores import CORE_FLAGS, CoreName, McuError
 from module_agent.mcu.file_states import file_state
 from module_agent.step.sources import Sources, read_sources
@@ -20,7 +20,7 @@ from protocol.robot.step import StepBuild
 
 SUPPORT = ROOT / "module_agent/c/step"
 """The folder with the headers, the port, the templates and the runner."""
-HEADERS = (SUPPORT / "decmesh.h", SUPPORT / "decmesh_chip.h")
+HEADERS = (SUPPORT / "decmesh.h", SUPPORT / "decmesh_chip.h", SUPPORT / "decmesh_servo.h")
 EARLIER_HEADERS = (
     "2cc3aeb249bb4eebdb316f881444d965302727b608844d9b43f6639348dc05f3",
     "c5606e04b398ff96f3454d2f2b677ac7aa330721b79dcbd60fab173e364e26e2",
@@ -30,6 +30,7 @@ EARLIER_HEADERS = (
 """Hashes of earlier versions of `HEADERS`, of which existing projects have copies."""
 PORT_SOURCES = (SUPPORT / "port/main.c", SUPPORT / "port/startup.c")
 CXX_RUNTIME = SUPPORT / "port/runtime.cpp"
+SERVO_ADAPTER = SUPPORT / "port/servo.c"
 PORT_SCRIPT = SUPPORT / "port/chip.ld"
 RUNNER = SUPPORT / "runner.c"
 COMPILER_WARNING = re.compile(r"\S.*:\d+: warning: ")
@@ -77,6 +78,9 @@ def step_compilation(
     """
     build, units = sources.build or StepBuild(), _units(sources)
     macros = {**dict(build.defines), **(options or {})}
+    if build.servo is not None:
+        macros["DECMESH_SERVO"] = build.servo
+        units.append(str(SERVO_ADAPTER))
     common = [
         *FLAGS,
         *(f"-I./{name}" for name in build.include_dirs),
@@ -166,6 +170,7 @@ def additional_headers(sources: Sources, core: CoreName | None) -> dict[str, str
         *HEADERS,
         *PORT_SOURCES,
         CXX_RUNTIME,
+        SERVO_ADAPTER,
     )
     covered = set(map(os.path.realpath, known))
     files = dict.fromkeys(map(os.path.realpath, found.user_files if found else ()))
@@ -198,10 +203,26 @@ def cached_step_build(
 
     before = verified()
     name = "board.so" if core is None else f"{core}.elf"
-    file = cached_build(name, step_compilation(before[0], core), _print_warnings)
+    try:
+        file = cached_build(name, step_compilation(before[0], core), _print_warnings)
+    except CompileError as error:
+        raise explained(error, before[0]) from None
     if verified() != before:
         raise McuError(f"{source} has changed during its build; start a new run")
     return file
+
+
+def explained(error: CompileError, sources: Sources) -> CompileError:
+    """Replace the linker's message if a control law lacks its function or the header."""
+    function = sources.build and sources.build.servo
+    undefined = rf"(undefined|hidden symbol).*\b_?({function}|decmesh_named_servo)\b"
+    if not function or not re.search(undefined, str(error)):
+        return error
+    line = (
+        f'{sources.units[0]} has no such control law; it must #include "decmesh_servo.h" and define'
+        f" float {function}(const decmesh_config *config, const decmesh_servo_input *seen)"
+    )
+    return CompileError(line, error.output)
 
 
 def cached_runner() -> Path:

@@ -81,6 +81,8 @@ def _paths_below(root: Path) -> Iterator[Path]:
 
 
 def _is_source_with(path: Path, spec: StepSpec) -> bool:
+    if spec.build is not None and spec.build.servo is not None and not path.is_file():
+        return False
     sources, sha256 = read_sources(path, spec.build), spec.sha256
     if sources.sha256 == sha256:
         return True
@@ -103,6 +105,7 @@ def _is_elf_with(path: Path, spec: StepSpec) -> bool:
 def _as_scenario_error(config: BoardConfig) -> Iterator[None]:
     assert config.step is not None
     key = "source" if config.step.spec.kind == "source" else "mcu.elf"
+    key = key if config.compiled is None else "controller"
     try:
         yield
     except McuError as error:

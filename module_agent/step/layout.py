@@ -33,8 +33,8 @@ FLOAT_MAX = 3.4028234663852886e38
 def pack_config(config: BoardConfig) -> bytes:
     """Return the `decmesh_config` of a step board."""
     params = config.controller_params
-    table = b"".join(PARAM.pack(name.encode(), _float(params[name])) for name in sorted(params))
-    head = CONFIG.pack(*_integers(config), *map(_float, _floats(config)), len(params))
+    table = b"".join(PARAM.pack(name.encode(), to_float32(params[name])) for name in sorted(params))
+    head = CONFIG.pack(*_integers(config), *map(to_float32, _floats(config)), len(params))
     return head + table.ljust(STEP_PARAMS_MAX * PARAM.size, b"\0") + _pack_leg(config)
 
 
@@ -43,12 +43,12 @@ def pack_readings(inputs: StepInputs) -> bytes:
     try:
         return READINGS.pack(inputs.tick, inputs.present, *inputs.readings)
     except OverflowError:
-        return READINGS.pack(inputs.tick, inputs.present, *map(_float, inputs.readings))
+        return READINGS.pack(inputs.tick, inputs.present, *map(to_float32, inputs.readings))
 
 
 def pack_roll(inputs: StepInputs) -> bytes:
     """Return the `decmesh_roll` of a tick."""
-    return ROLL.pack(*map(_float, inputs.roll)) if inputs.roll else bytes(ROLL.size)
+    return ROLL.pack(*map(to_float32, inputs.roll)) if inputs.roll else bytes(ROLL.size)
 
 
 def unpack_outputs(status: bytes, frames: Sequence[UserFrame]) -> StepOutputs:
@@ -61,7 +61,7 @@ def _pack_leg(config: BoardConfig) -> bytes:
     if config.leg is None:
         return bytes(LEG.size)
     side = LEFT if config.index in LEGS[0] else RIGHT
-    return LEG.pack(side, *map(_float, config.sideways or SidewaysGains()))
+    return LEG.pack(side, *map(to_float32, config.sideways or SidewaysGains()))
 
 
 def _integers(config: BoardConfig) -> tuple[int, ...]:
@@ -108,7 +108,7 @@ def _floats(config: BoardConfig) -> tuple[float, ...]:
     )
 
 
-def _float(value: object) -> float:
+def to_float32(value: object) -> float:
     """Return a number that fits single precision. One that is too large becomes infinite."""
     assert isinstance(value, int | float)
     return copysign(inf, value) if abs(value) > FLOAT_MAX else value

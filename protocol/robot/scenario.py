@@ -18,7 +18,7 @@ from functools import cached_property
 from typing import Annotated
 
 import msgspec
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, structs
 
 from protocol.robot.added_keys import ADDED, to_tables
 from protocol.robot.biped import (
@@ -33,6 +33,7 @@ from protocol.robot.biped_conflicts import feature_conflicts, unsupported_comman
 from protocol.robot.bus import BusSettings, broadcast_conflicts, bus_conflicts
 from protocol.robot.canonical_json import canonical_json
 from protocol.robot.compact_limits import AGE_NONE, EPOCH_MAX, ROUND_MAX
+from protocol.robot.compiled_conflicts import compiled_conflicts
 from protocol.robot.decode_errors import json_problem
 from protocol.robot.events import (
     PERFECT,
@@ -78,7 +79,7 @@ from protocol.robot.settings import (
     Security,
     Text,
 )
-from protocol.robot.step_conflicts import step_conflicts
+from protocol.robot.step_conflicts import TO_CONTROLLER, step_conflicts
 from protocol.robot.structure import GROUND, NEIGHBOURS_MAX, Adjacency, Structure
 
 __all__ = [
@@ -256,8 +257,18 @@ class Scenario(
         return any(board.step is not None for board in self.boards[: self.holders.start])
 
     @cached_property
+    def compiled(self) -> frozenset[int]:
+        """Boards whose controller is a function in C or C++."""
+        return frozenset(i for i, board in enumerate(self.boards) if board.compiled is not None)
+
+    @property
+    def has_host_logs(self) -> bool:
+        """Whether boards without a chip can have a log: step boards, and controllers in C."""
+        return self.has_step_boards or bool(self.compiled)
+
+    @cached_property
     def emulated(self) -> frozenset[int]:
-        """Boards that run on an emulated microcontroller."""
+        """Boards whose firmware, or whose controller in C, runs on an emulated microcontroller."""
         return frozenset(i for i, board in enumerate(self.boards) if board.mcu is not None)
 
     @cached_property
@@ -379,6 +390,8 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
         yield from misplaced
         return
     adjacency = scenario.adjacency
+    for i in sorted(scenario.compiled):
+        yield from compiled_conflicts(boards[i], scenario.rig)
     yield from _step_conflicts(scenario)
     yield from _election_conflicts(scenario)
     if len(scenario.link_names) != len(boards):
@@ -405,13 +418,22 @@ def conflicts(scenario: Scenario) -> Iterator[str]:
 def _spare_link_conflicts(scenario: Scenario) -> Iterator[str]:
     if not scenario.spare_links:
         return
-    unsupported = {
+    firmware = {
         "step boards, which share a CAN bus": scenario.has_step_boards,
         "real chips (serial)": bool(scenario.rig.serial),
+        "emulated microcontrollers (mcu) that run the whole firmware": any(
+            board.has_mailbox_firmware for board in scenario.boards
+        ),
+    }
+    for feature in filter(firmware.__getitem__, firmware):
+        yield (
+            f"network.spare_links: not supported with {feature}; set network.spare_links=[], or"
+            f" {TO_CONTROLLER}"
+        )
+    unsupported = {
         "a shared bus ([bus])": scenario.bus is not None,
         'election.medium = "wireless"': scenario.election.air is not None,
         'run.link_frame = "compact"': scenario.run.link_frame == "compact",
-        "emulated microcontrollers (mcu)": bool(scenario.emulated),
     }
     for feature, applies in unsupported.items():
         if applies:
@@ -438,8 +460,10 @@ def _biped_conflicts(scenario: Scenario) -> Iterator[str]:
     if scenario.body is None:
         return
     in_realtime = scenario.realtime is not None
+    # A chip that runs only a control law leaves the board's firmware on the host.
+    boards = [structs.replace(one, mcu=None) if one.compiled else one for one in scenario.boards]
     yield from feature_conflicts(
-        scenario.boards, rig=scenario.rig, election=scenario.election, in_realtime=in_realtime
+        boards, rig=scenario.rig, election=scenario.election, in_realtime=in_realtime
     )
     yield from shape_conflicts(scenario.body, scenario.joints, scenario.structure.parents)
     if not scenario.run.free_foot:
@@ -518,14 +542,17 @@ def _mcu_conflicts(scenario: Scenario) -> Iterator[str]:
             yield f"board.{i}.mcu.elf_sha256: requires a file in rig.firmware, and vice versa"
         if board.mcu is None:
             continue
+        runs_firmware = board.compiled is None
         unsupported = {
             f"in realtime; set {_to_lockstep(scenario)}": scenario.realtime is not None,
-            "with a custom controller; write it in C and set mcu.elf": bool(board.controller),
-            "with a custom rule (election.rule); write it in C and set mcu.elf": (
-                scenario.election.rule is not None
+            "with a custom controller in Python; write it in C (controller=FILE.c:FUNCTION)": (
+                runs_firmware and board.controller is not None
             ),
-            'with election.protocol = "event-triggered"; choose another protocol': (
-                scenario.election.protocol == "event-triggered"
+            f"with a custom rule (election.rule); put it in mcu.elf, or {TO_CONTROLLER}": (
+                runs_firmware and scenario.election.rule is not None
+            ),
+            f'with election.protocol = "event-triggered"; choose another one, or {TO_CONTROLLER}': (
+                runs_firmware and scenario.election.protocol == "event-triggered"
             ),
             f"with board.{i}.command; remove one of them": board.joint in scenario.rig.commands,
             "for a socket": board.socket,

@@ -31,7 +31,7 @@ from protocol.robot.link_stack import LinkSchedule
 from protocol.robot.mcu import McuSpec
 from protocol.robot.sensors import SensorName, SensorSpec, sensors_of
 from protocol.robot.serial_port import SerialSpec
-from protocol.robot.step import StepSpec
+from protocol.robot.step import StepBuild, StepSpec
 
 PositiveTicks = Annotated[int, Meta(ge=1, lt=2**31)]
 PeriodTicks = Annotated[int, Meta(ge=1, le=1_000_000)]
@@ -58,6 +58,8 @@ Params = Annotated[
     Meta(max_length=PARAMS_MAX),
 ]
 """Keyword arguments for the constructor of a controller or election rule."""
+CLASS_REFERENCE = r"([A-Za-z_]\w*\.){0,16}[A-Za-z_]\w*:[A-Za-z_]\w*"
+FUNCTION_REFERENCE = r"[^\x00-\x1f\x7f-\x9f/:]+\.(c|cpp|cc|cxx):[A-Za-z_][A-Za-z0-9_]*"
 
 
 class Controls(StrEnum):
@@ -72,20 +74,27 @@ class Controls(StrEnum):
 
 
 class CustomClass(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A custom controller or election rule, identified by its class and its file's hash."""
+    """A custom controller or election rule, identified by its name and its file's hash."""
 
     reference: Annotated[
         str,
-        Meta(pattern=r"^([A-Za-z_]\w*\.){0,16}[A-Za-z_]\w*:[A-Za-z_]\w*\Z", max_length=256),
+        Meta(pattern=rf"^({CLASS_REFERENCE}|{FUNCTION_REFERENCE})\Z", max_length=256),
     ] = field(name="class")
-    """Module and class, e.g. `my_module:MyServo`."""
+    """Module and class, e.g. `my_module:MyServo`, or file and function, e.g. `servo.c:law`."""
     sha256: Annotated[str, Meta(pattern="^[0-9a-f]{64}$")]
-    """SHA-256 of the module's file, in hex."""
+    """SHA-256 of the module's file, in hex. For C, it covers the headers too."""
+    build: Annotated[StepBuild | None, ADDED] = None
+    """The build of a control law in C or C++; None for a Python class."""
 
     @property
     def module(self) -> str:
-        """Name of the module that defines the class."""
-        return self.reference.partition(":")[0]
+        """The key in `rig.sources`: the module's name, or the hash of C, whose names can repeat."""
+        return self.reference.partition(":")[0] if self.build is None else self.sha256
+
+    @property
+    def spec(self) -> StepSpec | None:
+        """The source of a control law in C or C++; None for a Python class."""
+        return None if self.build is None else StepSpec("source", self.sha256, self.build)
 
 
 class RunSettings(
@@ -178,7 +187,7 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     keys: Annotated[str, Meta(max_length=PATH_LENGTH_MAX)] | None = None
     """Folder with the certificates that this machine needs, for `Security.MTLS`."""
     sources: dict[str, Annotated[str, Meta(max_length=PATH_LENGTH_MAX)]] = {}
-    """Path of each custom Python module on this machine."""
+    """Path of each custom module or control law in C on this machine, by `CustomClass.module`."""
     commands: dict[Name, Annotated[tuple[Text, ...], Meta(min_length=1, max_length=256)]] = {}
     """Command lines of the boards that are external programs, by joint."""
     transport: Annotated[Literal["stream", "datagram"], ADDED] = "stream"
@@ -322,6 +331,16 @@ class BoardSettings(
     """Dry friction of the joint. Unlike `passive`, it is unknown to the board."""
     step: Annotated[StepSpec | None, ADDED] = None
     """The firmware of a step board; None for a board that uses the built-in link frames."""
+
+    @property
+    def compiled(self) -> StepSpec | None:
+        """The source of the controller if it is in C or C++."""
+        return None if self.controller is None else self.controller.spec
+
+    @property
+    def has_mailbox_firmware(self) -> bool:
+        """Whether a chip runs the whole built-in board, or an ELF file with the same interface."""
+        return self.mcu is not None and self.step is None and self.compiled is None
 
     @property
     def sensor_names(self) -> tuple[SensorName, ...]:

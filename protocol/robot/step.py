@@ -15,6 +15,8 @@ EXACT_INTEGER_MAX = 2**24
 BUILD_ENTRIES_MAX = 2000
 MACRO_NAME = r"^[A-Za-z_][A-Za-z0-9_]{0,254}\Z"
 BuildPath = Annotated[str, Meta(max_length=4096, pattern=r"^[^\x00]+\Z")]
+COMPILED_SUFFIXES = (".c", ".cpp", ".cc", ".cxx")
+"""The files that can contain a control law."""
 MacroValue = Annotated[str, Meta(max_length=4096, pattern=r"^[^\x00-\x1f]*\Z")]
 
 
@@ -25,6 +27,8 @@ class StepBuild(Struct, frozen=True, forbid_unknown_fields=True):
     include_dirs: Annotated[tuple[BuildPath, ...], Meta(max_length=BUILD_ENTRIES_MAX)] = ()
     defines: tuple[tuple[Annotated[str, Meta(pattern=MACRO_NAME)], MacroValue], ...] = ()
     """Each macro's name and replacement text, sorted by name."""
+    servo: Annotated[Annotated[str, Meta(pattern=MACRO_NAME)] | None, ADDED] = None
+    """The function of a control law (`decmesh_servo.h`); None for the firmware of a step board."""
 
 
 class StepSpec(Struct, frozen=True, forbid_unknown_fields=True):
@@ -40,12 +44,12 @@ class StepSpec(Struct, frozen=True, forbid_unknown_fields=True):
 def step_param_problems(params: Mapping[str, object]) -> Iterator[str]:
     """Yield the reasons why parameters do not fit into a `decmesh_config`."""
     if len(params) > STEP_PARAMS_MAX:
-        yield f"{len(params)} parameters exceed a step board's limit of {STEP_PARAMS_MAX}"
+        yield f"{len(params)} parameters exceed the limit of {STEP_PARAMS_MAX} for C code"
     for name, value in params.items():
         if len(name) > STEP_PARAM_NAME_MAX:
             yield f"the name {name} is too long; use at most {STEP_PARAM_NAME_MAX} characters"
         if not isinstance(value, int | float):
-            yield f"{name} = {value!r:.40} cannot be passed to a step board; use a number"
+            yield f"{name} = {value!r:.40} cannot be passed to C code; use a number"
 
 
 def rounded_param_problems(params: Mapping[str, object]) -> Iterator[str]:
@@ -56,7 +60,7 @@ def rounded_param_problems(params: Mapping[str, object]) -> Iterator[str]:
     for name, value in params.items():
         if isinstance(value, int) and (arrives := int(unpack("f", pack("f", value))[0])) != value:
             yield (
-                f"{name} = {value} would arrive as {arrives}, because a step board's parameters are"
+                f"{name} = {value} would arrive as {arrives}, because the parameters of C code are"
                 f" 32-bit floats; split it into parts of at most {EXACT_INTEGER_MAX}, or write"
                 f" {value}.0 to accept the rounding"
             )

@@ -6,6 +6,11 @@ from protocol.robot.bus import BusSettings
 from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
 from protocol.robot.step import step_param_problems
 
+TO_CONTROLLER = "replace only the control law (controller=FILE.c:FUNCTION)"
+"""The kind of custom C code that works with every feature of the built-in boards."""
+SERVO_KEYS = (".controller", ".estimators", ".derivative", ".delay_line")
+"""The keys of the control law, which a controller in C replaces as well."""
+
 
 def step_conflicts(
     boards: Sequence[BoardSettings],
@@ -40,13 +45,20 @@ def step_conflicts(
         ]
     for key, value, fix, applies in unsupported:
         if applies:
-            yield f"{key}: {value} is not supported with the step board {first.joint}; set {fix}"
+            yield (
+                f"{key}: {value} is not supported with the step board {first.joint}; set {fix}, or"
+                f" {TO_CONTROLLER}"
+            )
     problem = f"needs the built-in firmware, which the step board {first.joint} does not run"
     if election.rule is not None:
-        yield f"election.rule: the custom rule {election.rule.reference} {problem}; remove it"
+        yield (
+            f"election.rule: the custom rule {election.rule.reference} {problem}; remove it, or"
+            f" {TO_CONTROLLER}"
+        )
     if election.protocol != "max-consensus":
         yield (
-            f"election.protocol: {election.protocol} {problem}; set election.protocol=max-consensus"
+            f"election.protocol: {election.protocol} {problem}; set"
+            f" election.protocol=max-consensus, or {TO_CONTROLLER}"
         )
     yield from _built_in_settings(
         first.joint,
@@ -63,14 +75,21 @@ def _mix_conflict(rig: RigSettings, board: BoardSettings, other: BoardSettings) 
     why = " (its ELF has no symbol decmesh_mailbox)" * (other.step.kind == "elf")
     problem = f"cannot read the CAN frames of the step board {other.joint}{why}"
     if board.socket:
-        return f"socket.{board.joint}: a module's built-in board {problem}; remove the socket"
+        return (
+            f"socket.{board.joint}: a module's built-in board {problem}; remove the socket, or"
+            f" {TO_CONTROLLER}"
+        )
     kinds = {
         "an external program": board.joint in rig.commands,
+        "a board with a controller in C": board.compiled is not None,
         "mailbox firmware": board.mcu is not None,
         "a board with a Python controller": board.controller is not None,
     }
     kind = next((kind for kind, applies in kinds.items() if applies), "a built-in board")
-    return f"board.{board.joint}: {kind} {problem}; give all boards step firmware, or none"
+    return (
+        f"board.{board.joint}: {kind} {problem}; give all boards step firmware, or on"
+        f" {other.joint} {TO_CONTROLLER} or the process (command)"
+    )
 
 
 def _board_conflicts(rig: RigSettings, board: BoardSettings) -> Iterator[str]:
@@ -101,4 +120,6 @@ def _built_in_settings(joint: str, differs: dict[str, bool]) -> Iterator[str]:
         yield (
             f"{key}: configures the built-in firmware, which the step board {joint} does not run;"
             f" {f'set {setting}' if default else 'remove the key'}"
+            + f", or {TO_CONTROLLER}"
+            * (not key.endswith(SERVO_KEYS))
         )

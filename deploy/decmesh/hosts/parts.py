@@ -94,13 +94,20 @@ def keys_of(scenario: Scenario, *, now: datetime, valid_days: int) -> dict[str, 
 def parts(scenario: Scenario, keys: Mapping[str, bytes]) -> list[HostPart]:
     """Divide a robot and its keys among its hosts, starting with the plant's.
 
-    Raises `FailedError` for a step, emulated or external board, and OSError if a controller's file
-    cannot be read.
+    Raises `FailedError` for C code or an emulated or external board, and OSError if a controller's
+    file cannot be read.
     """
     if scenario.has_step_boards:
         line = (
             f"cannot package the step board {scenario.joints[0]}; copy its firmware to its host"
             " and start the boards by hand"
+        )
+        raise FailedError(ExitCode.BAD_INPUT, line)
+    if scenario.compiled:
+        line = (
+            f"board.{scenario.joints[min(scenario.compiled)]}.controller: cannot package a"
+            " controller in C; copy its files to its host and start the boards by hand, or use a"
+            " controller in Python"
         )
         raise FailedError(ExitCode.BAD_INPUT, line)
     if scenario.emulated:

@@ -1,4 +1,4 @@
-"""Prepares the firmware of emulated boards and step boards."""
+"""Prepares the firmware of emulated boards and step boards, and controllers in C."""
 
 import hashlib
 import sys
@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from protocol.robot.mcu import CoreName
-from protocol.robot.scenario import Scenario, ScenarioError, run_id
+from protocol.robot.scenario import Scenario, ScenarioError
 from protocol.robot.step import StepSpec, rounded_param_problems
 
 _printed: set[tuple[str, object]] = set()
@@ -25,11 +25,12 @@ def check_emulation(scenario: Scenario, *, print_notes: bool = True) -> None:
         if (key := (note, tuple(board.step for board in scenario.boards))) not in _printed:
             _printed.add(key)
             print(note, file=sys.stderr)
-    for board in scenario.built_in if scenario.has_step_boards else sorted(scenario.emulated):
-        from module_agent.assembly import build_board  # noqa: PLC0415 - keeps other commands fast
+    with_code = sorted(scenario.emulated | scenario.compiled)
+    for board in scenario.built_in if scenario.has_step_boards else with_code:
+        from module_agent.assembly import prepare_code  # noqa: PLC0415 - keeps other commands fast
         from module_agent.firmware.config import board_config  # noqa: PLC0415 - as above
 
-        build_board(board_config(scenario, scenario.joints[board]), run_id(scenario.digest), 1)
+        prepare_code(board_config(scenario, scenario.joints[board]))
     for settings in scenario.boards:
         if settings.step is not None and (port := scenario.rig.serial.get(settings.joint)):
             from module_agent.step.serial_chip.engine import check_chip  # noqa: PLC0415 - as above
@@ -99,7 +100,21 @@ def built_in_firmware_hashes(scenario: Scenario) -> list[str]:
     """
     if scenario.has_step_boards:
         return _step_firmware_hashes(scenario)
-    boards = sorted(scenario.emulated - scenario.external)
+    return [*_mailbox_firmware_hashes(scenario), *_controller_hashes(scenario)]
+
+
+def _controller_hashes(scenario: Scenario) -> Iterator[str]:
+    for board in sorted(scenario.compiled):
+        from module_agent.firmware.config import board_config  # noqa: PLC0415 - as above
+        from module_agent.step.engines import firmware_file  # noqa: PLC0415 - as above
+        from module_agent.step.servo import engine_config  # noqa: PLC0415 - as above
+
+        file = firmware_file(engine_config(board_config(scenario, scenario.joints[board])))
+        yield hashlib.sha256(file.read_bytes()).hexdigest()
+
+
+def _mailbox_firmware_hashes(scenario: Scenario) -> list[str]:
+    boards = sorted(scenario.emulated - scenario.external - scenario.compiled)
     if not boards:
         return []
     from module_agent.emulation import firmware_sha256  # noqa: PLC0415 - as above

@@ -18,7 +18,7 @@ from decmesh.launch.native.loop import NativeLoop
 from decmesh.launch.twin import Twin, gc_disabled
 from decmesh.launch.twin_reports import TwinReports
 from decmesh.launch.watched_parts import WatchedParts
-from module_agent.assembly import build_board
+from module_agent.assembly import build_board, prepare_code
 from module_agent.custom import sandbox
 from module_agent.firmware.config import board_config
 from module_agent.firmware.enrolment import FinishedError
@@ -115,8 +115,9 @@ def run_to_spool(
     def report_hang(location: str) -> None:
         tick, board = position()
         joint = scenario.joints[board]
-        # A step board that hangs faults, with the location in its own code.
-        if not scenario.has_step_boards and (gdb is None or joint != gdb.joint):
+        # C code that hangs faults its board, with the location in that code.
+        times_out = scenario.has_step_boards or board_config(scenario, joint).has_only_c_code
+        if not times_out and (gdb is None or joint != gdb.joint):
             log(f"{joint}: stuck in tick {tick}, in {location}")
 
     with SpoolWriter(spool_file, scenario, facts("twin", scenario), log) as spool:
@@ -128,7 +129,7 @@ def run_to_spool(
                 while not plant.over:
                     if plant.tick == 0:
                         released_s = time.monotonic()
-                    events = _spool_block(twin, loop, parts, spool)
+                    events = _spool_block(twin, loop, parts, reports, spool)
                     if events is None:
                         record = _spool_tick(twin, reports, spool, gdb)
                         events = [(record.tick, event) for event in record.events]
@@ -152,7 +153,9 @@ def _check_boards(scenario: Scenario, log: LogLine) -> None:
     for joint in scenario.rig.commands:
         log(f"{joint}: an in-process run uses the built-in board instead of the external program")
     for joint in scenario.joints:
-        sandbox.check(board_config(scenario, joint))
+        sandbox.check(config := board_config(scenario, joint))
+        if config.compiled is not None:
+            prepare_code(config)
 
 
 def _spool_tick(
@@ -171,7 +174,11 @@ def _spool_tick(
 
 
 def _spool_block(
-    twin: Twin[Firmware], loop: NativeLoop, parts: WatchedParts, spool: SpoolWriter
+    twin: Twin[Firmware],
+    loop: NativeLoop,
+    parts: WatchedParts,
+    reports: TwinReports,
+    spool: SpoolWriter,
 ) -> list[tuple[int, Event]] | None:
     """Run and record a block of ticks in C; return its events, or None if Python must run a tick.
 
@@ -185,6 +192,8 @@ def _spool_block(
             return None
         for record in block.records:
             spool.append(record, None)
+        if twin.scenario.compiled:
+            _spool_reports(reports, spool)
     spool.wait_for_disk()  # The loop can be faster than the disk.
     return block.events
 

@@ -12,7 +12,7 @@ BoardFrames = Iterator[tuple[int, bytes]]
 
 
 class TwinReports:
-    """The reports of emulated and step boards. If `active`, collect them after every tick."""
+    """The reports of boards with C code. If `active`, collect them after every tick or block."""
 
     def __init__(
         self,
@@ -25,7 +25,7 @@ class TwinReports:
         `displays` has those of the joints whose log the caller also prints to.
         """
         self._boards, self._emulated = boards, sorted(scenario.emulated)
-        logging = range(len(boards)) if scenario.has_step_boards else self._emulated
+        logging = range(len(boards)) if scenario.has_host_logs else self._emulated
         self.active = bool(logging)
         by_joint = {joint: LogDisplay(joint) for joint in scenario.joints} | dict(displays or {})
         self._displays = {board: by_joint[scenario.joints[board]] for board in logging}

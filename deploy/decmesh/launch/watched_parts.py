@@ -29,6 +29,10 @@ class WatchedParts(SandboxedParts):
         """Load the custom controller."""
         return _Watched(self, config.index, super().servo(source, config, incarnation))
 
+    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> Controller:
+        """Start the control law in C."""
+        return _Watched(self, config.index, super().compiled_servo(config, run_id, incarnation))
+
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
         """Load the custom election rule."""
         return _Watched(self, config.index, super().rule(source, config, incarnation))
@@ -59,6 +63,9 @@ class _Watched(NamedTuple):
     parts: WatchedParts
     board: int
     sandboxed: Any
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.sandboxed, name)
 
     def torque_nm(self, seen: ServoInput) -> float:
         torque_nm: float = self.parts.call(self.board, self.sandboxed.torque_nm, seen)

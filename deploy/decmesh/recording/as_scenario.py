@@ -133,7 +133,7 @@ def _needs(scenario: Scenario) -> Iterator[str]:
         if not named.has_file:
             yield f"{named} existed only in a Python process; put it in a module and name that"
         elif named.sha256 not in shipped_files():
-            yield f"running the file executes {named}; put its module beside the file"
+            yield f"running the file executes {named}; put its source beside the file"
     for joint, argv in scenario.rig.commands.items():
         yield one_line(f"running the file starts {' '.join(argv)!r} for {joint}; check its paths")
     users: dict[str, list[str]] = {}
@@ -155,6 +155,8 @@ def _without_custom_code(text: str) -> Scenario:
     if tree["election"].pop("rule", None):
         tree["election"].pop("params", None)
     for board in (*tree["board"], *tree.get("body", {}).get("board", {}).values()):
+        if "controller" in board:  # Its chip runs only the control law.
+            board.pop("mcu", None)
         for key in ("controller", "params", "command", "source", "include_dirs", "defines"):
             board.pop(key, None)
         board.get("mcu", {}).pop("elf", None)
@@ -175,7 +177,8 @@ def _differences(loaded: Scenario, recorded: Scenario) -> Iterator[str]:
         "link": (loaded.initial_link_faults, recorded.initial_link_faults),
     }
     for loaded_board, recorded_board in zip(loaded.boards, recorded.boards, strict=True):
-        mcu = recorded_board.mcu and replace(recorded_board.mcu, elf_sha256=None)
+        mcu = None if recorded_board.compiled else recorded_board.mcu
+        mcu = mcu and replace(mcu, elf_sha256=None)
         pairs[f"board.{loaded_board.joint}"] = (
             loaded_board,
             replace(recorded_board, controller=None, params={}, mcu=mcu, step=None),

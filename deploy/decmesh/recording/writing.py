@@ -107,7 +107,7 @@ class _DeclaredChannels:
             in_realtime=scenario.realtime is not None,
             external=scenario.external,
             emulated=scenario.emulated,
-            step_boards=scenario.has_step_boards,
+            step_boards=scenario.has_host_logs,
         )
         self._writer = writer
         # Upgraded messages lack the fields that were added since.

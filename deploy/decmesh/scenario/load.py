@@ -58,6 +58,7 @@ from decmesh.scenario.stimulus_file import check_total_rows
 from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.two_legs.choice import choose_legs, with_joint_names
 from decmesh.scenario.user_code import controllers
+from decmesh.scenario.user_code.compiled import with_compiled_controllers
 from decmesh.scenario.user_code.step_firmware import firmware_path, serial_ports, step_spec
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
@@ -293,6 +294,7 @@ def _resolve(
     boards[built_in:] = [
         replace(board, socket=True, controller=None, params={}) for board in boards[built_in:]
     ]
+    boards, sources = with_compiled_controllers(boards, table.board, sources)
     if table.run.engine == "mujoco" and boards[0].foot is None:
         boards[0] = replace(boards[0], foot=plausible_sole(boards[:built_in]))
     return Scenario(

@@ -126,11 +126,19 @@ def permitted_files(scenario: Scenario, folder: Path | None) -> Files:
         return files
     if not folder.is_dir():
         raise UnreadableError(f"{folder}: no such folder; check the value of --controllers")
-    files = {**files, **dict(_hashed(folder.rglob("*.py")))}
+    files = {**files, **dict(_hashed(folder.rglob("*.py"))), **_compiled_files(scenario, folder)}
     for named in named_controllers(scenario):
         if named.has_file and named.sha256 not in files:
             raise UnreadableError(f"{folder} contains no file with the hash of {named}")
     return files | _firmware_files(scenario, folder)
+
+
+def _compiled_files(scenario: Scenario, folder: Path) -> dict[str, Path]:
+    """Find the controllers in C, whose hashes also cover their headers."""
+    from module_agent.step.engines import find_firmware  # noqa: PLC0415 - keeps other commands fast
+
+    specs = dict.fromkeys(board.compiled for board in scenario.boards if board.compiled)
+    return {spec.sha256: path.resolve() for spec in specs if (path := find_firmware(folder, spec))}
 
 
 def _firmware_files(scenario: Scenario, folder: Path) -> dict[str, Path]:
@@ -181,8 +189,9 @@ class RecordedParts:
 
     def import_folder(self, named: NamedController) -> Path:
         """Return the folder from which a permitted class is imported."""
-        parents = self._files[named.sha256].parents
-        return parents[min(named.reference.count("."), len(parents) - 1)]
+        file = self._files[named.sha256]
+        depth = named.reference.count(".") if file.suffix == ".py" else 0
+        return file.parents[min(depth, len(file.parents) - 1)]
 
     def preview(self, chunk: RecordChunk) -> None:
         """Store the recorded output of a chunk, some time before the chunk is replayed."""
@@ -195,6 +204,18 @@ class RecordedParts:
         if file is not None:
             return self._executed.servo(_located(source, file), config, incarnation)
         return RecordedServo(self._answers, config, incarnation)
+
+    def compiled_servo(self, config: BoardConfig, run_id: int, incarnation: int) -> Controller:
+        """Return a board's control law in C. Raises `UnreadableError` if it cannot start."""
+        assert config.compiled is not None
+        file = self._files.get(config.compiled.spec.sha256)
+        if file is None:
+            return RecordedServo(self._answers, config, incarnation)
+        located = replace(config, compiled=config.compiled._replace(path=str(file)))
+        try:
+            return self._executed.compiled_servo(located, run_id, incarnation)
+        except ScenarioError as error:
+            raise UnreadableError(str(error)) from None
 
     def rule(self, source: Source, config: BoardConfig, incarnation: int) -> ElectionRule:
         """Return the election rule of a board."""

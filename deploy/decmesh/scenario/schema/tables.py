@@ -41,6 +41,7 @@ from decmesh.scenario.schema.strict_table import StrictTable
 from decmesh.scenario.settings import NUMBER
 from decmesh.scenario.specification import ENTRIES_MAX, checked_claims
 from decmesh.scenario.user_code.controllers import (
+    ControllerReference,
     ControllerReferences,
     ProtocolOrReference,
     Reference,
@@ -287,8 +288,10 @@ class BoardTable(StrictTable, BoardHardware):
     """
     lumped_delay_ms: Annotated[float, Field(ge=0, le=10_000)] = 10.0
     """Age of the samples that the servo uses; whole ticks, at least one per hop to the top."""
-    controller: Reference | None = None
-    """Custom servo, e.g. my_module:MyServo. Default: the paper's servo."""
+    controller: ControllerReference | None = None
+    """Custom control law: a Python class, e.g. my_module:MyServo, or a function in
+    [C or C++](firmware-reference.md#controllers-in-c), e.g. servo.c:torque_nm. Default: the
+    paper's servo."""
     params: ParamsTable = {}
     """Parameters of the custom servo or step firmware; they override the top-level ones."""
     source: SourcePaths | None = None
@@ -296,9 +299,9 @@ class BoardTable(StrictTable, BoardHardware):
     relative to this file. It is built as a host library, or as firmware with an `mcu` table without
     `elf`."""
     include_dirs: IncludeDirs = []
-    """Folders that the build of `source` searches for headers, in order; relative to this file."""
+    """Header folders for `source` or a `controller` in C, in order; relative to this file."""
     defines: Defines = {}
-    """Macros for the build of `source`, e.g. `{ NODE_ID = 3 }`. A string is inserted as C code."""
+    """Macros for `source` or a `controller` in C, e.g. `{ NODE_ID = 3 }`. A string is C code."""
     host: Host | None = None
     """Host of this board. Default: `rig.board_host` or `rig.host`."""
     port: Port | None = None
@@ -364,7 +367,7 @@ class ScenarioTable(StrictTable):
     unattended: UnattendedTable = UnattendedTable()
     """The default for boards without an `unattended` table."""
     controller: ControllerReferences = None
-    """Custom servo class for all boards, or a table of classes by joint."""
+    """Custom control law for all boards, as in `board.controller`, or a table of them by joint."""
     params: ParamsTable = {}
     """Parameters of all custom servos and step boards."""
     board: Annotated[list[BoardTable], Field(min_length=1, max_length=BOARDS_MAX)]

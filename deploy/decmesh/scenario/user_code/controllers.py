@@ -6,9 +6,12 @@
 
 `my_module:MyServo` is the class `MyServo` in `my_module.py`. The file is searched for beside the
 scenario, beside the scenarios that it extends, in the working directory and on the Python path.
+`servo.c:torque_nm` is a function in C or C++ if such a file is in one of these places, and if
+`servo.c` is not also the name of a Python module. `compiled` resolves it further.
 """
 
 import hashlib
+import os
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
@@ -29,10 +32,24 @@ from decmesh.scenario.user_code.controller_check import (
 from module_agent.custom.parameters import parameter_problem
 from module_agent.firmware.config import Source
 from module_agent.firmware.election.protocols import PROTOCOLS, NodeConfig
+from protocol.robot.settings import FUNCTION_REFERENCE
+from protocol.robot.step import COMPILED_SUFFIXES
+
+_CLASS = re.compile(r"([A-Za-z_]\w*\.)*[A-Za-z_]\w*:[A-Za-z_]\w*")
+_FUNCTION = re.compile(rf"([^\x00-\x1f:]*/)?{FUNCTION_REFERENCE}")
+
+
+def _validate_controller(text: str) -> str:
+    if not (_CLASS.fullmatch(text) or _FUNCTION.fullmatch(text)):
+        raise ValueError(
+            f"invalid class reference {text!r}; expected e.g. my_module:MyClass, or"
+            " servo.c:torque_nm for a function in C"
+        )
+    return text
 
 
 def _validate_reference(text: str) -> str:
-    if re.fullmatch(r"([A-Za-z_]\w*\.)*[A-Za-z_]\w*:[A-Za-z_]\w*", text) is None:
+    if _CLASS.fullmatch(text) is None:
         raise ValueError(f"invalid class reference {text!r}; expected e.g. my_module:MyClass")
     return text
 
@@ -44,10 +61,10 @@ def _validate_protocol(text: str) -> str:
 def _validate_controllers(value: Any) -> Any:
     match value:
         case str():
-            _validate_reference(value)
+            _validate_controller(value)
         case dict() if all(isinstance(reference, str) for reference in value.values()):
             for reference in value.values():
-                _validate_reference(reference)
+                _validate_controller(reference)
         case _:
             raise ValueError(
                 "must be a class, such as my_module:MyServo, or a table with one for each joint"
@@ -59,11 +76,16 @@ Reference = Annotated[str, AfterValidator(_validate_reference)]
 """A reference to a custom class, such as `my_module:MyServo`."""
 ProtocolOrReference = Annotated[str, AfterValidator(_validate_protocol)]
 """The name of a built-in election protocol, or a `Reference`."""
+ControllerReference = Annotated[str, AfterValidator(_validate_controller)]
+"""A `Reference`, or a file and a function, such as `servo.c:torque_nm`."""
 ControllerReferences = Annotated[Any, AfterValidator(_validate_controllers)]
-"""One class for all boards, or a table of classes by joint."""
+"""One controller for all boards, or a table of controllers by joint."""
 
 
 SERVO, ELECTION = ControllerInterface("torque_nm", "seen"), ControllerInterface("vote", "now")
+ELECTION_IN_C = (
+    "write an election rule as a Python class, or replace the firmware of all boards (source)"
+)
 
 
 class Controllers(NamedTuple):
@@ -105,15 +127,14 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
             if problem := interface_problem(objects[reference], interface, params):
                 controllers.errors.append(f"{path}: {objects[reference].__name__}: {problem}")
             continue
-        module, _, _name = reference.partition(":")
-        file = _find_module(module, [*folders, Path.cwd()])
+        file = _find_file(reference, [*folders, Path.cwd()])
         if file is None:
-            searched = ", ".join(map(str, dict.fromkeys(folders)))
-            fix = f"; write {reference.replace('.py:', ':')}" if module.endswith(".py") else ""
-            controllers.errors.append(
-                f"{path}: {module.replace('.', '/')}.py not found in {searched}, the working"
-                f" directory or the Python path{fix}"
-            )
+            controllers.errors.append(f"{path}: {_not_found(reference, folders)}")
+            continue
+        if file.suffix in COMPILED_SUFFIXES:  # Its hash depends on the board's build keys.
+            controllers.sources[reference] = Source(reference, str(file), "")
+            if interface is ELECTION:
+                controllers.errors.append(f"{path}: {file.name} is C; {ELECTION_IN_C}")
             continue
         source = Source(reference, str(file), hashlib.sha256(file.read_bytes()).hexdigest())
         controllers.sources[reference] = source
@@ -123,7 +144,13 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
             problems[key] = check_in_subprocess(source, interface, params) if usable else None
         if problems[key] is not None:
             controllers.errors.append(f"{path}: {problems[key]}")
+    controllers.errors.extend(_unused_build_keys(tree, controllers.sources))
     return controllers._replace(errors=list(dict.fromkeys(controllers.errors)))
+
+
+def is_compiled(source: Source) -> bool:
+    """Return whether a source is a file in C or C++."""
+    return source.path.endswith(COMPILED_SUFFIXES)
 
 
 def reference_for(joint: str, board_reference: str | None, common: Any) -> str | None:
@@ -186,6 +213,23 @@ def _unused_params(tree: dict[str, Any]) -> Iterator[str]:
         yield "params: no board has a custom controller; for the election, use election.params"
 
 
+def _unused_build_keys(tree: dict[str, Any], sources: dict[str, Source]) -> Iterator[str]:
+    for _, board in _boards(tree):
+        key = f"board.{board.get('joint')}"
+        named = reference_for(
+            str(board.get("joint")), board.get("controller"), tree.get("controller")
+        )
+        source = sources.get(str(named))
+        # A controller that is not found has its own error.
+        if "source" in board or (named and (source is None or is_compiled(source))):
+            continue
+        for name in filter(board.get, ("include_dirs", "defines")):
+            yield (
+                f"{key}.{name}: applies only to a board with a source or a controller in C; set"
+                f" {key}.source or {key}.controller"
+            )
+
+
 def _protocol_problems(tree: dict[str, Any]) -> Iterator[str]:
     """Check the choice of protocol, and the parameters of a built-in one."""
     election = _table(tree, "election")
@@ -232,6 +276,25 @@ def _unknown_joints(tree: dict[str, Any]) -> Iterator[str]:
             if joint not in joints:
                 choices = ", ".join(map(str, joints))
                 yield f"controller.{joint}: unknown joint; choose from {choices}"
+
+
+def _not_found(reference: str, folders: Sequence[Path]) -> str:
+    module, searched = reference.partition(":")[0], ", ".join(map(str, dict.fromkeys(folders)))
+    file = module if module.endswith(COMPILED_SUFFIXES) else f"{module.replace('.', '/')}.py"
+    fix = f"; write {reference.replace('.py:', ':')}" if module.endswith(".py") else ""
+    return f"{file} not found in {searched}, the working directory or the Python path{fix}"
+
+
+def _find_file(reference: str, folders: Sequence[Path]) -> Path | None:
+    """Return the Python module that a reference names, or else its file in C or C++, or None."""
+    name = reference.partition(":")[0]
+    if not _FUNCTION.fullmatch(reference):
+        return _find_module(name, folders)
+    if _CLASS.fullmatch(reference) and (module := _find_module(name, folders)):
+        return module
+    files = (Path(folder, name) for folder in (*folders, *sys.path))
+    # A link keeps its own name and folder, in which the compiler looks for headers.
+    return next((file.absolute() for file in files if os.path.isfile(file)), None)  # noqa: PTH113 - never raises
 
 
 def _find_module(module: str, folders: Sequence[Path]) -> Path | None:

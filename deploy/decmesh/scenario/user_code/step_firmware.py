@@ -11,7 +11,7 @@ from decmesh.scenario.schema.tables import BoardTable
 from module_agent.mcu.cores import ELF_MAGIC, McuError
 from module_agent.mcu.mailbox import MAILBOX_SYMBOL
 from module_agent.step.sources import SUFFIXES, Sources, base_folder, read_sources
-from protocol.robot.scenario import ConflictError
+from protocol.robot.scenario import ConflictError, CustomClass
 from protocol.robot.serial_port import SerialSpec
 from protocol.robot.step import StepBuild, StepSpec, rounded_param_problems
 
@@ -74,19 +74,30 @@ def source_keys(path: str, build: StepBuild | None) -> dict[str, Any]:
     return {key: value for key, value in keys.items() if value}
 
 
+def compiled_keys(controller: CustomClass, path: str) -> dict[str, Any]:
+    """Return the keys that resolve to a controller in C, whose file is at `path`."""
+    assert controller.build is not None
+    keys = source_keys(path, controller.build)
+    del keys["source"]
+    return {"controller": f"{path}:{controller.build.servo}"} | keys
+
+
 def _sources(board: BoardTable) -> Sources:
     """Read the sources of a board that has some. Raises `McuError`."""
     assert board.source is not None
     first, *others = board.source if isinstance(board.source, list) else [board.source]
     if not (isinstance(board.source, list) or board.include_dirs or board.defines):
         return read_sources(Path(first))
-    folder = base_folder(Path(first))
-    build = StepBuild(
+    return read_sources(Path(first), step_build(board, base_folder(Path(first)), others))
+
+
+def step_build(board: BoardTable, folder: Path, others: Sequence[str] = ()) -> StepBuild:
+    """Return a board's build keys and its further sources, with paths from `folder`."""
+    return StepBuild(
         tuple(_relative(path, folder) for path in others),
         tuple(_relative(path, folder) for path in board.include_dirs),
         tuple((name, macro_text(value)) for name, value in sorted(board.defines.items())),
     )
-    return read_sources(Path(first), build)
 
 
 def _relative(path: str, folder: Path) -> str:
@@ -128,9 +139,6 @@ def source_conflicts(boards: Sequence[BoardTable]) -> Iterator[str]:
     """Yield an error for each source that cannot be read or does not suit its board."""
     for board in boards:
         key = f"board.{board.joint}"
-        for name in ("include_dirs", "defines"):
-            if board.source is None and getattr(board, name):
-                yield f"{key}.{name}: applies only to a board with a source; set {key}.source"
         if board.source is None or _elf(board):
             continue
         try:

@@ -1,0 +1,125 @@
+"""A controller whose control law is a function in C or C++ (`c/step/decmesh_servo.h`).
+
+The rest of the board is built-in. `c/step/port/servo.c` makes the function a step function, so the
+engines of step boards run it: a host library in its own process, or an emulated chip.
+"""
+
+from collections import deque
+from dataclasses import replace
+from math import isfinite
+from struct import Struct
+
+from module_agent.firmware.board_log import BoardLog
+from module_agent.firmware.config import BoardConfig
+from module_agent.firmware.control.servo import load_stiffness_nm_rad
+from module_agent.firmware.controller import FaultError, ServoInput
+from module_agent.step.engine import StepInputs
+from module_agent.step.engines import build_engine
+from module_agent.step.layout import to_float32
+from protocol.robot.states import FaultCode
+from protocol.wire.user_frames import USER_DATA_BYTES_MAX, UserFrame
+
+SERVO_INPUT = Struct("<3i17f")
+"""`decmesh_servo_input` after its readings. New fields go at the end."""
+WAITING_LINES_MAX = 1 << 16
+"""More than a block of the native loop can print. It bounds a log that is never read."""
+
+
+class ServoLog(BoardLog):
+    """An engine's log whose lines keep their ticks, even if the runtime takes them much later.
+
+    The native loop runs many ticks before it returns to the runtime.
+    """
+
+    def __init__(self, config: BoardConfig, printed: BoardLog) -> None:
+        super().__init__(config.tick_s)
+        self._printed = printed
+        self._ticks_per_period = _ticks_per_period(config)
+        self._waiting: deque[tuple[int, int, int, str]] = deque(maxlen=WAITING_LINES_MAX)
+
+    def end_tick(self, tick: int, *, final: bool) -> None:
+        """Keep the lines of a tick, under the plant's number of that tick."""
+        for _, number, time_ns, text in self._printed.take(tick, final=final):
+            self._waiting.append((tick * self._ticks_per_period, number, time_ns, text))
+
+    def take(self, tick: int, *, final: bool) -> list[tuple[int, int, int, str]]:
+        """Return the lines of all ticks since the last call."""
+        if final:
+            self.end_tick(tick, final=True)
+        lines = list(self._waiting)
+        self._waiting.clear()
+        return lines
+
+
+class CompiledServo:
+    """The controller of one incarnation of a board with a control law in C."""
+
+    def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
+        """Start the function's engine. Raises `ScenarioError`."""
+        self._config = engine_config(config)
+        self._engine = build_engine(self._config, run_id, incarnation)
+        assert self._engine.log is not None
+        self.log = ServoLog(config, self._engine.log)
+        self.load_report = self._engine.load_report
+        self._gains, self._arithmetic = config.gains, config.math
+        given_nm_rad = config.gains.load_stiffness_nm_rad
+        self._configured_nm_rad = config.gains.kp_nm_rad if given_nm_rad is None else given_nm_rad
+
+    def torque_nm(self, seen: ServoInput) -> float:
+        """Call the function. Raises `FaultError`."""
+        data, observation, present = self._packed(seen), seen.observation, 0
+        for link, neighbour in enumerate(observation.neighbours):
+            present |= (neighbour.incarnation != 0) << link
+        frames = (
+            UserFrame(0, data[:USER_DATA_BYTES_MAX], 0),
+            UserFrame(0, data[USER_DATA_BYTES_MAX:], 0),
+        )
+        inputs = StepInputs(self._config, seen.tick, observation.readings, present, frames)
+        try:
+            torque_nm = self._engine.step(inputs).torque_nm
+        finally:
+            self.log.end_tick(seen.tick, final=False)
+        if not isfinite(torque_nm):
+            line = f"invalid torque: the function must return a finite number (got {torque_nm})"
+            raise FaultError(FaultCode.CONTROLLER_NO_TORQUE, summary=line, trace=line)
+        return torque_nm
+
+    def _packed(self, seen: ServoInput) -> bytes:
+        """Return the input with the gains that the built-in servo would use in this tick."""
+        gains, body = self._gains, seen.body
+        carried = body.supported
+        load_nm_rad = load_stiffness_nm_rad(carried, self._arithmetic)
+        scale = gains.g_servo * load_nm_rad if gains.heard == "gains" else gains.g_servo
+        compensated_nm_rad = self._configured_nm_rad if gains.heard == "nothing" else load_nm_rad
+        values = (
+            seen.reference_rad,
+            seen.error_rad,
+            seen.rate_rad_s,
+            *seen.controlled,
+            *body.joint,
+            *body.link,
+            carried.sway_rad(),
+            carried.sway_rad_s(),
+            carried.mass_kg,
+            load_nm_rad,
+            scale * gains.kp_nm_rad,
+            scale * gains.kd_nm_s_rad,
+            scale * gains.ki_nm_rad_s,
+            gains.gravity_weight * compensated_nm_rad,
+        )
+        try:
+            return SERVO_INPUT.pack(seen.tick, seen.enabled, seen.state, *values)
+        except OverflowError:
+            return SERVO_INPUT.pack(seen.tick, seen.enabled, seen.state, *map(to_float32, values))
+
+
+def engine_config(config: BoardConfig) -> BoardConfig:
+    """Return the configuration of the step board that runs only this board's control law."""
+    step = config.compiled
+    assert step is not None
+    period_ticks = max(1, step.period_ticks // _ticks_per_period(config))
+    return replace(config, step=step._replace(period_ticks=period_ticks))
+
+
+def _ticks_per_period(config: BoardConfig) -> int:
+    return 1 if config.cadence is None else config.cadence.ticks_per_period[config.index]
