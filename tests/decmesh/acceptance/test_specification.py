@@ -55,7 +55,7 @@ def test_the_commented_table_is_valid_when_uncommented() -> None:
         ({"tolerate": ["cut=1s"]}, "not a table"),
         ({"allow": ["chater"]}, "'chatter'"),
         ({"run.mode": "realtime"}, "realtime"),
-        ({"board.hip.command": ["true"]}, "board.hip.command"),
+        ({"board.hip.command": ["./absent"]}, "board.hip.command"),
     ],
 )
 def test_invalid_input_is_rejected_before_any_run(
