@@ -335,6 +335,13 @@ def test_children_are_started_by_module_command() -> None:
     assert users == []
 
 
+def test_mujoco_is_imported_in_one_place() -> None:
+    """A plain import would start an interpreter that searches the working directory."""
+    plain = re.compile(r"^\s*import mujoco\b", re.MULTILINE)
+    users = [_name(path) for path in _files(*PRODUCT) if plain.search(path.read_text("utf-8"))]
+    assert users == ["plant_server/body/mujoco_library.py"]
+
+
 def test_every_figure_style_turns_mathtext_off() -> None:
     for path in _files("deploy"):
         for node in _nodes(path):

@@ -12,10 +12,10 @@ accelerations are those of the last step.
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-import mujoco
 import numpy as np
 
 from plant_server.body.linkage import Linkage
+from plant_server.body.mujoco_library import mujoco
 from plant_server.body.mujoco_model import (
     CONTACT_RADIUS_M,
     HINGE,

@@ -14,10 +14,10 @@ from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from typing import Any
 
-import mujoco
 import numpy as np
 
 from plant_server.body.linkage import Linkage
+from plant_server.body.mujoco_library import mujoco
 from plant_server.body.stops import Stops
 from protocol.robot.hardware import FootSpec
 from protocol.robot.structure import GROUND

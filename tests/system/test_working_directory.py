@@ -33,6 +33,12 @@ from decmesh.launch.workers import LocalPool
 with LocalPool(eval, import_main=False) as pool:
     print(pool.run_tasks(["__import__('os').environ.get('PYTHONSAFEPATH')"], repr))
 """
+LOAD_MUJOCO = """
+import os
+import decmesh.bodies.robot_import.model, plant_server.body.biped_model
+
+print(os.environ.get("PYTHONSAFEPATH"))
+"""
 
 
 @pytest.fixture
@@ -68,3 +74,10 @@ def test_an_external_program_imports_from_its_folder(tmp_path, start):
     process = decmesh("run", "paper", "--duration", "0.05", "--set", command, cwd=tmp_path)
     assert process.returncode == ExitCode.OK, process.stderr
     assert (tmp_path / "imported").exists()
+
+
+def test_loading_mujoco_imports_nothing_and_keeps_the_environment(folder):
+    pytest.importorskip("mujoco")
+    command = [sys.executable, "-P", "-c", LOAD_MUJOCO]
+    process = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True)
+    assert process.stdout == "None\n"

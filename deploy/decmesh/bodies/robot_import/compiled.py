@@ -9,8 +9,6 @@ from typing import Any, NamedTuple
 from warnings import catch_warnings
 from xml.etree.ElementTree import Element, tostring
 
-import mujoco
-
 from decmesh.bodies.robot_import import urdf
 from decmesh.bodies.robot_import.contacts import enable_paired_shapes
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
@@ -26,6 +24,7 @@ from decmesh.bodies.robot_import.removed_options import update_removed_options
 from decmesh.bodies.robot_import.source import parse_document, read_referenced
 from decmesh.bodies.robot_import.xacro_elements import report_leftovers
 from decmesh.tabular.columns import Floats
+from plant_server.body.mujoco_library import mujoco
 
 NEGLIGIBLE_KG = 1e-6
 """MuJoCo requires a mass for every moving body. At most this mass counts as none."""

@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any
 
-import mujoco
 import numpy as np
 
 from decmesh.bodies.robot_import.diagnostic_groups import DiagnosticGroups
 from decmesh.tabular.columns import Floats
+from plant_server.body.mujoco_library import mujoco
 
 FLAT_M = 0.005
 """Points up to this far above the lowest one belong to the sole."""

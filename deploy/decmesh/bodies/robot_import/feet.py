@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-import mujoco
 import numpy as np
 from scipy.spatial import ConvexHull, QhullError
 
@@ -22,6 +21,7 @@ from decmesh.bodies.robot_import.legs import Limb, ancestors
 from decmesh.bodies.robot_import.mesh_files import MeshError, MissingMeshError
 from decmesh.bodies.robot_import.pitch_axes import SAGITTAL, pitch_hinges
 from decmesh.tabular.columns import Floats
+from plant_server.body.mujoco_library import mujoco
 
 MESHES_MAX = 100
 """The most meshes that are read for one part of a foot."""

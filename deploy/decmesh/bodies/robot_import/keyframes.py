@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-import mujoco
 import numpy as np
 
 from decmesh.bodies.robot_import.compiled import CompiledRobot
@@ -17,6 +16,7 @@ from decmesh.bodies.robot_import.error import RobotError
 from decmesh.bodies.robot_import.legs import Limb, ancestors
 from decmesh.bodies.robot_import.source import file_text, parse_document
 from decmesh.tabular.columns import Floats
+from plant_server.body.mujoco_library import mujoco
 
 SEARCHED_FILES_MAX, SEARCHED_BYTES_MAX = 30, 1 << 20
 

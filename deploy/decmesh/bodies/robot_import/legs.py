@@ -10,10 +10,10 @@ from itertools import combinations
 from math import cos, radians
 from typing import Any, NamedTuple
 
-import mujoco
 import numpy as np
 
 from decmesh.tabular.columns import Floats
+from plant_server.body.mujoco_library import mujoco
 
 MISMATCH_MAX = 0.25
 """The largest relative difference in mass or reach between two legs."""

@@ -6,12 +6,12 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from xml.etree.ElementTree import Element
 
-import mujoco
 import numpy as np
 from scipy.spatial.transform import Rotation
 
 from decmesh.bodies.robot_import.mesh_files import MeshError, read_vertices
 from decmesh.tabular.columns import Floats
+from plant_server.body.mujoco_library import mujoco
 
 
 class MeshShape(NamedTuple):

@@ -8,7 +8,6 @@ from math import acos, degrees
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-import mujoco
 import numpy as np
 
 from decmesh.bodies.robot_import.axes import Axis, RobotAxes, find_frame
@@ -24,6 +23,7 @@ from decmesh.bodies.robot_import.pitch_axes import SAGITTAL, oblique_hinges, pit
 from decmesh.bodies.robot_import.series import SeriesKind, series_hinges
 from decmesh.bodies.robot_import.solids import Geometry, geometry_of
 from decmesh.tabular.columns import Floats
+from plant_server.body.mujoco_library import mujoco
 
 WORLD = 0
 """The number of the world body."""

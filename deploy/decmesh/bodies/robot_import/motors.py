@@ -3,10 +3,10 @@
 from math import inf
 from typing import Any
 
-import mujoco
 import numpy as np
 
 from decmesh.bodies.robot_import.compiled import CompiledRobot
+from plant_server.body.mujoco_library import mujoco
 
 UNLIMITED_NM = 1e9
 """Files use such values for "no limit"."""

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 from xml.etree.ElementTree import Element, tostring
 
-import mujoco
 import numpy as np
 
 from decmesh.bodies.robot_import.compiled import CompiledRobot, quiet_mujoco
@@ -19,6 +18,7 @@ from decmesh.bodies.robot_import.packages import mesh_paths
 from decmesh.bodies.robot_import.removed_options import update_removed_options
 from decmesh.bodies.robot_import.source import parse_document
 from decmesh.bodies.shapes import Shape
+from plant_server.body.mujoco_library import mujoco
 
 MESH_SUFFIXES = (".stl", ".STL", ".obj", ".OBJ")
 """The formats that MuJoCo reads. For any other mesh, a file of the same name in one is used."""

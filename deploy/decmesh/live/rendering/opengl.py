@@ -50,7 +50,7 @@ class OpenGlRenderer:
 
     def __init__(self, backend: str, shapes: Sequence[Shape], size_px: tuple[int, int]) -> None:
         os.environ["PYOPENGL_PLATFORM"] = backend
-        import mujoco  # noqa: PLC0415 - an optional dependency
+        from plant_server.body.mujoco_library import mujoco  # noqa: PLC0415 - optional
 
         if backend == "egl":
             from mujoco.egl import GLContext  # noqa: PLC0415 - it loads the driver
