@@ -5,12 +5,15 @@ from os import PathLike, fspath
 from typing import Literal
 
 from decmesh.api.argument_errors import naming_arguments
-from decmesh.api.scenario import Changes, EditableScenario, importable_tables
+from decmesh.api.scenario import Changes, EditableScenario, importable_tables, warn_at_call
 from decmesh.api.sweeps import open_sweep
 from decmesh.failure import FailedError, writing
 from decmesh.metrics.judging.kinds import VerdictKind
 from decmesh.scenario.key_units import in_key_unit
+from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
+from decmesh.scenario.reading import WrittenScenario
 from decmesh.scenario.settings import hint
+from decmesh.scenario.specification import specification_notes
 from decmesh.tolerance.claims import Claim, parse_claim
 from decmesh.tolerance.options import StressOptions, deadline_after
 from decmesh.tolerance.output import folder_name, require_tables, run_with_progress, write_results
@@ -79,7 +82,15 @@ def stress(
         options = StressOptions(
             runs, _kinds(allow), longest, only, faults, push_n, random, claims, patterns
         )
-        return _run(StressTest(source, options), out, scheduler, workers, time_s)
+        return _run(_noted_test(source, options), out, scheduler, workers, time_s)
+
+
+def _noted_test(source: WrittenScenario, options: StressOptions) -> StressTest:
+    """Return the validated test, and warn of the keys that it does not use."""
+    test = StressTest(source, options)
+    for note in (*unused_key_notes(source.tree, IN_PROCESS), *specification_notes(source.tree)):
+        warn_at_call(note)
+    return test
 
 
 def _with_tables(

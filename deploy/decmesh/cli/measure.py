@@ -1,5 +1,6 @@
 """The command group `decmesh measure`: `consensus`, `te` and `posture`."""
 
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Annotated
 
@@ -16,7 +17,8 @@ from decmesh.cli.study_runner import (
     statuses_of,
     warnings_of,
 )
-from decmesh.cli.terminal import JsonOption, OutOption, SetOption, print_result
+from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log, print_result
+from decmesh.cli.unused_keys import note_unused_keys
 
 app = typer.Typer(
     no_args_is_help=True,
@@ -67,6 +69,7 @@ def te(
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--values") from error
     points = period_study.points(periods_s, settings or [])
+    _print_notes(period_study.SCENARIO, settings or [], points, enabled=scenario.election.enabled)
     with open_study(
         period_study.SCENARIO,
         settings or [],
@@ -91,6 +94,19 @@ def te(
         warnings = warnings_of(statuses_of(study))
         print_result(facts, [te_table(study.rows), *warnings], write, as_json=as_json)
     close_study(study)
+
+
+def _print_notes(
+    source: str, settings: Sequence[str], points: Sequence[Mapping[str, str]], *, enabled: bool
+) -> None:
+    from decmesh.studies.study.overlaps import replaced_settings
+
+    _without_elections, *periods = ([f"{key}={point[key]}" for key in point] for point in points)
+    for note in replaced_settings(source, settings, periods):
+        log(note)
+    if not enabled:
+        log("--values is not used, because elections are off; set election.enabled=true")
+    note_unused_keys(source, settings, in_process=True, tests_requirements=False)
 
 
 app.command()(posture)

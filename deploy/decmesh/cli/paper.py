@@ -16,10 +16,12 @@ from decmesh.cli.terminal import (
     JsonOption,
     OutOption,
     SetOption,
+    log,
     out,
     print_files,
     print_json,
 )
+from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.folders import new_folder
 from protocol.process.stop_signals import (
@@ -57,6 +59,7 @@ def paper(
         for enabled in ("false", "true")
     ]
     required(planar(scenarios[0], "decmesh paper"), None, recorded=True)
+    _print_notes(scenario, settings or [], twin=twin)
     check_emulation(scenarios[0])
     folder = new_folder(out_folder, scenarios[0].name)
     run_folders = [new_folder(folder / name, name) for name in CONTROLLERS]
@@ -89,6 +92,21 @@ def paper(
         out.print(verdict_line(runs, gate))
         print_files(files)
     raise typer.Exit(exit_code(runs, gate))
+
+
+def _print_notes(source: str, settings: Sequence[str], *, twin: bool) -> None:
+    """Print the notes about keys that neither of the two runs uses."""
+    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+    from decmesh.studies.study.overlaps import replaced_settings
+
+    distributed = [*settings, "election.enabled=true"]
+    runs = [*settings, "election.enabled=false"], distributed
+    for note in (
+        *replaced_list_notes(source, settings),
+        *replaced_settings(source, settings, runs),
+    ):
+        log(note)
+    note_unused_keys(source, distributed, in_process=twin)
 
 
 def _print_unfinished_paper(

@@ -39,6 +39,7 @@ from decmesh.cli.run_printing import run_and_print
 from decmesh.cli.run_verdict import exit_code, with_junit
 from decmesh.cli.scenarios import complete_name
 from decmesh.cli.terminal import JsonOption, OutOption, SetOption, log
+from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.failure import FailedError
 from decmesh.launch import rigs
 from decmesh.launch.folders import RUNS, new_folder
@@ -128,7 +129,7 @@ def plant(
     loaded = load_with_shortcuts(_load, source, shortcuts, settings, is_test=is_test)
     resolved = required(loaded, require, recorded=True)
     gate = GateOptions(strict, allow or (), junit)
-    note_overridden_pace(pace, settings)
+    _print_notes(source, settings, pace)
     options = program_options(pace=pace, patience=patience, plug_within=plug_within, hold=hold)
     options += program_options(zenoh_config=zenoh_config, realtime_priority=realtime_priority)
     needs_results = bool(is_test or resolved.requirements or out_folder or as_json or report)
@@ -164,6 +165,11 @@ def _load(source: str, settings: list[str]) -> Scenario:
     from decmesh.scenario.load import load
 
     return load(source, settings, lambda _source: False)
+
+
+def _print_notes(source: str, settings: list[str], pace: Text) -> None:
+    note_overridden_pace(pace, settings)
+    note_unused_keys(source, settings, in_process=False)
 
 
 def _check_outputs(

@@ -35,6 +35,7 @@ from decmesh.cli.terminal import (
     SetOption,
     log,
 )
+from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.launch.cable_loss import CableLoss, parse_cable_losses
 from decmesh.launch.emulation import check_emulation
 from decmesh.launch.folders import new_folder
@@ -175,11 +176,11 @@ def run(
     loaded = load_with_shortcuts(load, source, shortcuts, overrides, is_test=is_test)
     resolved = required(loaded, require, recorded=True, twin=twin)
     gate = GateOptions(strict, allow or (), junit)
-    _note_unused_keys(source, settings or [], pace)
     _check_clock(in_realtime=resolved.realtime is not None, twin=twin, pace=pace)
     _check_launch(
         twin=twin, by_hand=by_hand, namespaces=namespaces, clients=bool(zenoh_config or live)
     )
+    _print_notes(source, overrides, pace, rate, twin=twin)
     losses = _checked_losses(resolved, cable_loss or [], namespaces=namespaces)
     target = gdb_target(resolved, gdb, patience=patience, by_hand=by_hand, namespaces=namespaces)
     check_emulation(resolved)
@@ -205,16 +206,11 @@ def _load(source: str, overrides: list[str], rate_hz: float | None, *, twin: boo
     return load_at_rate(source, overrides, rate_hz)
 
 
-def _note_unused_keys(source: str, settings: list[str], pace: float | None) -> None:
-    from decmesh.scenario.reading import tree_of
-    from decmesh.scenario.specification import ALLOW, TOLERATE, specification_notes
-    from protocol.process.scenario_loader import is_resolved
-
-    note_overridden_pace(pace, settings)
-    if not is_resolved(source):
-        own = [each for each in settings if each.startswith((ALLOW, TOLERATE))]
-        for note in specification_notes(tree_of(source, own)):
-            log(note)
+def _print_notes(
+    source: str, overrides: list[str], pace: float | None, rate_hz: float | None, *, twin: bool
+) -> None:
+    note_overridden_pace(pace, [each for each in overrides if not isinstance(each, OptionSetting)])
+    note_unused_keys(source, _overrides(overrides, None, realtime=bool(rate_hz)), in_process=twin)
 
 
 def _priority_options(scenario: Scenario) -> list[str]:

@@ -214,11 +214,10 @@ def _print_report(
     """Print the warnings, board backends and stability of a valid scenario."""
     from decmesh.launch.native.choice import choose_loop
     from decmesh.metrics.injected.lost_events import event_warnings
-    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.requirements import requirement_notes
     from decmesh.stability import bus, redundancy_text, stability, stability_text
 
-    warnings = [*_host_warnings(scenario), *replaced_list_notes(name, settings)]
+    warnings = [*_host_warnings(scenario), *_file_warnings(name, settings)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
     warnings += [*space_warnings(size, RUNS), *stimulus_notes(scenario), *event_warnings(scenario)]
     warnings += [*firmware_notes(scenario), *requirement_notes(scenario.requirements)]
@@ -228,6 +227,7 @@ def _print_report(
     warnings += stability_text.election_warnings(robot, loop)
     warnings += redundancy_text.redundancy_warnings(scenario, loop.redundancy)
     warnings += [*stability_text.friction_notes(robot), *_emulation_warnings(scenario)]
+    warnings += stability_text.program_notes(scenario)
     if is_resolved(name) and any("--set " in line for line in warnings):
         warnings.append("a resolved scenario accepts no --set; apply the settings to its TOML file")
     if as_json:
@@ -262,6 +262,13 @@ def _print_report(
     ):
         out.print(line, markup=False, highlight=False, soft_wrap=True)
     _print_stability(scenario, robot, loop)
+
+
+def _file_warnings(name: str, settings: list[str]) -> list[str]:
+    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
+    from decmesh.scenario.messages.unused_keys import unused_key_notes, written_tables
+
+    return [*replaced_list_notes(name, settings), *unused_key_notes(written_tables(name, settings))]
 
 
 def _host_warnings(scenario: Scenario) -> list[str]:

@@ -9,6 +9,7 @@ import typer
 
 from decmesh.cli.options.strict import strict_code
 from decmesh.cli.terminal import log
+from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.launch.workers import Result, Work
 from decmesh.progress import progress
 from decmesh.sweep.journal import Journal, study_folder
@@ -99,11 +100,17 @@ def check_run_count(runs: int) -> None:
 
 
 def warn_of_replaced(settings: Sequence[str], cases: "Sequence[PostureCase]") -> None:
-    """Print a warning for each `--set` that the cases of a posture study override."""
+    """Print a warning for each `--set` and each key that the cases of a posture study replace."""
+    from decmesh.studies.posture.replaced_keys import replaced_key_notes
     from decmesh.studies.study.overlaps import replaced_settings
 
     for line in replaced_settings(cases[0].scenario, settings, (case.settings for case in cases)):
         log(line)
+    for source in dict.fromkeys(case.scenario for case in cases):
+        for line in replaced_key_notes(source, settings, cases):
+            log(line)
+        with_elections = [*settings, "election.enabled=true"]
+        note_unused_keys(source, with_elections, in_process=True, tests_requirements=False)
 
 
 def require_complete(study: "Study") -> None:

@@ -7,6 +7,7 @@ import typer
 
 from decmesh.cli.options.parts_option import PartsOption
 from decmesh.cli.terminal import JsonOption, SetOption, print_json
+from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
 from protocol.process.scenario_loader import is_resolved
@@ -132,4 +133,5 @@ def _read_tunable(name: str, settings: list[str]) -> "tuple[WrittenScenario, Sce
         options = " --set ".join(lockstep_overrides(scenario.rig.transport))
         line = f"{name}: tuning does not support realtime mode; add --set {options}"
         raise FailedError(ExitCode.BAD_INPUT, line)
+    note_unused_keys(name, settings, in_process=False, tests_requirements=False)
     return source, scenario

@@ -107,6 +107,15 @@ def friction_notes(scenario: Scenario) -> list[str]:
     return [note] if joints else []
 
 
+def program_notes(scenario: Scenario) -> list[str]:
+    """Return a note that the analysis models the built-in board in place of external programs."""
+    note = (
+        f"the external program of {', '.join(scenario.rig.commands)} is not analysed: the verdicts"
+        " assume the built-in control law; use decmesh test to run the program"
+    )
+    return [note] if scenario.rig.commands else []
+
+
 def brake_notes(scenario: Scenario) -> list[str]:
     """Return a note if a fail-operational robot has joints that go limp without their board."""
     boards = scenario.boards[: len(scenario.built_in)]

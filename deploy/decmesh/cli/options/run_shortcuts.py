@@ -154,14 +154,14 @@ def load_with_shortcuts(
     from decmesh.scenario.messages.replaced_lists import replaced_list_notes
 
     scenario = load(source, with_shortcuts(source, shortcuts, settings))
-    without_effect = list(_without_links(shortcuts, source, scenario, settings))
+    _check_links(shortcuts, source, scenario, settings)
     cut_off = list(_duration_notes(shortcuts, source, scenario))
     if is_test or scenario.requirements:
         for line in (*cut_off, *_override_notes(shortcuts, scenario, only_milder=True)):
             raise typer.BadParameter(f"{line}, so a pass would prove too little; {TEST_FIX}")
         for line in _replaced_notes(shortcuts, scenario, settings, only_milder=True):
             raise typer.BadParameter(f"{line}, so a pass would prove too little; {SETTING_FIX}")
-    without_effect += _replaced_notes(shortcuts, scenario, settings)
+    without_effect = _replaced_notes(shortcuts, scenario, settings)
     overridden = (*_override_notes(shortcuts, scenario), *link_override_notes(scenario, settings))
     for note in (*replaced_list_notes(source, settings), *without_effect, *cut_off, *overridden):
         log(note)
@@ -169,10 +169,10 @@ def load_with_shortcuts(
     return scenario
 
 
-def _without_links(
+def _check_links(
     shortcuts: Sequence[Shortcut], source: str, scenario: Scenario, settings: Sequence[str]
-) -> Iterator[str]:
-    """Reject a link option for a robot without links, and yield a note for a link setting."""
+) -> None:
+    """Reject a link option for a robot without links. A link setting only gets a note."""
     if any(scenario.adjacency):
         return
     problem = f"has no effect, because {source} has one board and no links"
@@ -182,7 +182,6 @@ def _without_links(
     for option in settings:
         if isinstance(option, OptionSetting) and option.key == "link.trace":
             raise typer.BadParameter(f"{option.typed} {problem}; omit the option")
-    yield from (f"--set {text} {problem}" for text in settings if re.match(r"\s*link\.", text))
 
 
 def _duration_notes(

@@ -9,6 +9,7 @@ from decmesh.studies.consensus import comparison, variants, wireless_cases
 from decmesh.studies.consensus.arc_file import GraphFileOptions
 from decmesh.studies.consensus.case import ConsensusCase
 from decmesh.studies.consensus.run import grid
+from decmesh.studies.consensus.step_choice import unused_scenario_notes
 from decmesh.studies.consensus.variants import Variant
 
 EPOCHS, PROTOCOL_EPOCHS = 1000, 100
@@ -69,7 +70,7 @@ def cases_of(
 
 
 def case_notes(cases: Sequence[ConsensusCase]) -> Iterator[str]:
-    """Yield the warnings about cases that may fail even without loss."""
+    """Yield the warnings about cases that may fail even without loss, and about unused keys."""
     wired = [case for case in cases if case.air is None and not case.variant.broadcasts]
     if too_short := [case for case in wired if case.rounds < comparison.needed_rounds(case)]:
         yield (
@@ -79,6 +80,8 @@ def case_notes(cases: Sequence[ConsensusCase]) -> Iterator[str]:
         )
     if note := comparison.unlisted_neighbours_note(cases):
         yield note
+    for firmware in filter(None, dict.fromkeys(case.variant.protocol.firmware for case in cases)):
+        yield from unused_scenario_notes(firmware)
 
 
 def _variants(

@@ -2,13 +2,14 @@
 
 import json
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
 from decmesh.launch.emulation import reject_serial_chips
 from decmesh.scenario.load import load
+from decmesh.scenario.messages.unused_keys import FIRMWARE_ONLY, notes_of, written_tables
 from module_agent.firmware.config import BoardConfig, board_config
 from module_agent.step.engines import firmware_file
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -58,6 +59,12 @@ def first_board(firmware: StepFirmware) -> BoardConfig:
     if scenario.digest.hex() != firmware.digest:
         raise ScenarioError("its files have changed during the measurement; repeat the command")
     return board_config(scenario, scenario.joints[0])
+
+
+def unused_scenario_notes(firmware: StepFirmware) -> Iterator[str]:
+    """Yield a note if the firmware's scenario has faults or settings that a measurement omits."""
+    if firmware.scenario != SOURCE_SCENARIO:
+        yield from notes_of(written_tables(firmware.scenario), FIRMWARE_ONLY)
 
 
 def _check_boards(scenario: Scenario) -> None:

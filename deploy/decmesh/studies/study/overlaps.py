@@ -15,6 +15,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any
 
+from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
 from decmesh.scenario.settings import (
     ALL_LINKS,
     LINK,
@@ -24,8 +25,9 @@ from decmesh.scenario.settings import (
     protocol_key,
     value_of,
 )
+from decmesh.scenario.specification import specification_notes
 from decmesh.studies.study.design import DesignError, KeyGroup, Point, ValueRange, VariedKey
-from decmesh.studies.study.source import StudySource, load_source, written
+from decmesh.studies.study.source import StudySource, load_source, tables_of, written
 from module_agent.firmware.config import Source
 from protocol.robot.scenario import ScenarioError
 
@@ -148,7 +150,7 @@ def overlap_warnings(
 ) -> list[str]:
     """Apply rule 2 and return its warnings. Raises `DesignError`."""
     check = _EffectCheck(source, settings, given)
-    return [*check.varied_keys(), *check.settings()]
+    return [*check.varied_keys(), *check.settings(), *check.unused_keys()]
 
 
 class _EffectCheck:
@@ -204,6 +206,15 @@ class _EffectCheck:
                 ]
                 names = " and ".join(causes or self._first)
                 yield f"warning: --set {setting} has no effect, because --vary {names} overrides it"
+
+    def unused_keys(self) -> list[str]:
+        """Return the notes about unused keys that hold before any variation and at every probe."""
+        settings, notes = self._settings, []
+        for point in {(), *(tuple(point.items()) for point in self._points)}:
+            if self._digest(settings, point) is not None:
+                tables = tables_of(self._source, self._order.for_point(dict(point)))
+                notes.append([*unused_key_notes(tables, IN_PROCESS), *specification_notes(tables)])
+        return [note for note in next(iter(notes), ()) if all(note in other for other in notes)]
 
     def _cause_of(self, key: str) -> str:
         for setting in self._settings:

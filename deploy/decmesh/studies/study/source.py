@@ -4,7 +4,9 @@ from collections.abc import Sequence
 from copy import deepcopy
 
 from decmesh.scenario.load import load, resolved
+from decmesh.scenario.messages.unused_keys import Table, written_tables
 from decmesh.scenario.reading import WrittenScenario, read_scenario
+from decmesh.scenario.settings import apply_setting, in_applicable_order
 from decmesh.scenario.user_code.controllers import MayImport
 from protocol.robot.scenario import Scenario
 
@@ -14,6 +16,16 @@ StudySource = str | WrittenScenario
 def written(source: StudySource) -> WrittenScenario:
     """Return tables that the caller may modify. Raises `ScenarioError`."""
     return read_scenario(source) if isinstance(source, str) else deepcopy(source)
+
+
+def tables_of(source: StudySource, settings: Sequence[str]) -> Table:
+    """Return the tables of a valid scenario with its `--set` options."""
+    if isinstance(source, str):
+        return written_tables(source, settings)
+    tree = written(source).tree
+    for setting in in_applicable_order(settings):
+        list(apply_setting(tree, setting))
+    return tree
 
 
 def load_source(
