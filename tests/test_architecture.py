@@ -24,6 +24,7 @@ LISTED_IMPORTS = {"decmesh.cli.command_table": {entry.module for entry in ENTRIE
 RUNTIME_FOLDERS = ("module_agent/process/", "plant_server/process/")
 """The only folders in which boards and plant use the operating system and the network."""
 ZENOH_CLIENTS = {
+    "deploy/boards/hip_board.py",
     "deploy/boards/smallest_board.py",
     "deploy/decmesh/conformance/harness.py",
     "deploy/decmesh/launch/control_client.py",
