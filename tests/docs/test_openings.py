@@ -31,7 +31,9 @@ GUIDES = [page for page in PAGES if page.stem not in {*REFERENCES, "tutorial"}]
 """The tutorial opens with the installation. `test_blocks.py` compares all of its output."""
 INTRODUCTION_LINES_MAX = 12
 LINES_WITHOUT_CONTENTS_MAX = 300
-QUICK = ("bus", "how-it-works", "network", "own-controllers", "scenarios", "stability")
+QUICK = (
+    "bus", "how-it-works", "network", "own-boards", "own-controllers", "scenarios", "stability",
+)  # fmt: skip
 """Guides whose first command takes a second or two, and that no other test runs."""
 
 
