@@ -173,7 +173,7 @@ class EditableScenario:
         if file.parent.resolve() != Path.cwd():
             resolve_paths(tables, Path())  # In the file, they would start at its own folder.
         with atomic_text(file.resolve()) as output:
-            output.write(scenario_text(tables, base, file.parent))
+            output.write(scenario_text(tables, base, file.parent, by_joint=True))
         return file
 
 

@@ -23,11 +23,14 @@ REGISTERS_PATH = re.compile(r"board\.(?:[^.]+\.)?mcu\.registers\.")
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
 
 
-def scenario_text(tables: Mapping[str, Any], base: Path | None, folder: Path) -> str:
+def scenario_text(
+    tables: Mapping[str, Any], base: Path | None, folder: Path, *, by_joint: bool = False
+) -> str:
     """Return the text of a scenario file that is to be saved in `folder`.
 
-    With a `base`, the file extends it and contains only the differences. Raises `ScenarioError`, or
-    ValueError for a value that TOML cannot represent.
+    With a `base`, the file extends it and contains only the differences. Changed boards are a whole
+    list, which programs read in the files of `tune` and in findings, unless `by_joint` is set.
+    Raises `ScenarioError`, or ValueError for a value that TOML cannot represent.
     """
     version = {"format": tables.get("format", CURRENT_FORMAT)}
     complete = version | _without_extends(tables)
@@ -35,7 +38,8 @@ def scenario_text(tables: Mapping[str, Any], base: Path | None, folder: Path) ->
         return _toml_in(folder, complete)
     base_tables = _without_extends(tree_of(str(base)))
     changed = version | differences(complete, base_tables)
-    for extension in (_with_boards_by_joint(changed, complete, base_tables), changed):
+    short = [_with_boards_by_joint(changed, complete, base_tables)] if by_joint else []
+    for extension in (*short, changed):
         with suppress(ResolutionError):
             if extended(base_tables, extension) == complete:
                 return _toml_in(folder, {EXTENDS: _extends_value(base, folder), **extension})
