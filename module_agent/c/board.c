@@ -126,7 +126,7 @@ static void hold_shared_posture(board_t *board, int64_t slot, sample_t shared) {
     failsafe_t *failsafe = &board->failsafe;
     failsafe_shared(failsafe, slot, &shared);
     angle_t posture = board->file->holds_orientation ? shared.link : controlled_variable(board, &shared);
-    board->isolated_rad = posture.rad - (has_custom_servo(board) ? 0.0 : failsafe_sag_rad(failsafe, &shared));
+    board->isolated_rad = posture.rad - (has_custom_servo(board) && !custom_gets_gains(failsafe) ? 0.0 : failsafe_sag_rad(failsafe, &shared));
     if (!board->holds || !board->view.revised) board->held_rad = board->isolated_rad;
     failsafe->goal_due = false;
 }
@@ -145,6 +145,7 @@ static double drive(board_t *board, int64_t slot, angle_t controlled, const samp
     if (has_custom_servo(board)) {
         double custom_nm = board->custom->torque_nm(board->custom, &input, controlled);
         if (has_failed(board)) return 0.0;
+        if (supervised && custom_gets_gains(&board->failsafe)) servo_infer_integral(&board->servo, &input, custom_nm);
         return supervised ? failsafe_torque_nm(&board->failsafe, custom_nm, enabled) : custom_nm;
     }
     if (has_feature(board->file, FEATURE_ESTIMATORS)) {

@@ -212,7 +212,8 @@ void failsafe_prepare(failsafe_t *failsafe, servo_input_t *input, bool enabled,
     failsafe->servo->high_nm =
         clamp(force_n * file->failsafe_sole_behind_m - spring_nm, -limit_nm, limit_nm);
   }
-  bool knows_gains = !(CUSTOM_PARTS && has_feature(file, FEATURE_CUSTOM_CONTROLLER));
+  bool knows_gains = !(CUSTOM_PARTS && has_feature(file, FEATURE_CUSTOM_CONTROLLER)) ||
+                     custom_gets_gains(failsafe);
   if (failsafe->holds_posture && failsafe->view->revised && knows_gains &&
       file->controls == CONTROLS_LINK_ORIENTATION)
     input->error.rad_s *= isolated_rate_factor(failsafe, &input->body->carried);

@@ -31,7 +31,18 @@ typedef struct {
   int substituted_ticks;
   int64_t complete_tick; /* of the newest complete sample, as of the previous tick */
   double torque_nm;
+#if CUSTOM_PARTS
+  bool custom_gets_gains; /* The custom controller is in C, whose input has the scenario's gains. */
+#endif
 } failsafe_t;
+
+static inline bool custom_gets_gains(const failsafe_t *failsafe) {
+#if CUSTOM_PARTS
+  return failsafe->custom_gets_gains;
+#else
+  return (void)failsafe, false;
+#endif
+}
 
 void failsafe_begin(failsafe_t *failsafe, const board_file_t *file, view_t *view, servo_t *servo);
 /* Whether a new board leaves its joint to the brake, because it knows nothing above. */

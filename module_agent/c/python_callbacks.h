@@ -203,6 +203,11 @@ static bool callbacks_begin(callbacks_t *self, board_t *board, PyObject *owner, 
   if (has_feature(board->file, FEATURE_CUSTOM_RULE) && board->file->period_ticks != 0)
     self->custom.elect = call_election;
   board->custom = &self->custom;
+  PyObject *gets_gains = PyObject_GetAttrString(owner, "_servo_gets_gains");
+  if (gets_gains == NULL)
+    return false;
+  board->failsafe.custom_gets_gains = gets_gains == Py_True;
+  Py_DECREF(gets_gains);
   return self->servo_method != NULL;
 }
 

@@ -30,3 +30,5 @@ double servo_torque_nm(servo_t *servo, const servo_input_t *input);
 double feedback_scale(const servo_t *servo, const carried_t *carried);
 /* The error at which the torque holds a load at rest; 0 if there is none. */
 double resting_error_rad(const servo_t *servo, const carried_t *carried, double passive_nm);
+/* Set the integral with which this servo would give another controller's unsaturated torque. */
+void servo_infer_integral(servo_t *servo, const servo_input_t *input, double torque_nm);

@@ -57,6 +57,8 @@ class CallingBoard(BoardInC):
     def __init__(self, config: BoardConfig, run_id: int, incarnation: int) -> None:
         """Raise ValueError, naming the cause, if the C board rejects the configuration."""
         types = InputTypes(mass=PortableMass if config.math.portable else CarriedMass)
+        self._servo_gets_gains = config.compiled is not None
+        """Read by the C code; see `Supervisor`."""
         super().__init__(config, run_id, incarnation, types)
         self.votes: deque[Gossip] = deque(maxlen=1)
         """The latest vote that is silent or has a payload or an estimate. A reader that needs all

@@ -79,6 +79,22 @@ class Servo:
             self.integral_rad_s = integral
         return torque
 
+    def infer_integral(self, seen: ServoInput, torque_nm: float) -> None:
+        """Set the integral with which this servo would give another controller's torque.
+
+        A saturated torque does not show the integral, which then stays.
+        """
+        gains, carried = self.gains, seen.body.supported
+        gain = feedback_scale(self._config, carried) * gains.ki_nm_rad_s
+        if gain == 0.0 or abs(torque_nm) >= gains.torque_limit_nm:
+            return
+        load_nm_rad = self._load_nm_rad(carried)
+        servo = gains.kp_nm_rad * seen.error_rad + gains.kd_nm_s_rad * seen.rate_rad_s
+        if self._scales_gains:
+            servo *= load_nm_rad
+        gravity_nm = gains.gravity_weight * load_nm_rad * carried.sway_rad()
+        self.integral_rad_s = (-(gravity_nm + gains.g_servo * servo) - torque_nm) / gain
+
     def resting_error_rad(self, carried: CarriedMass, passive_nm: float) -> float:
         """Return the error at which the torque holds a load at rest; 0 if there is none."""
         gains, scale = self.gains, feedback_scale(self._config, carried)

@@ -3,7 +3,9 @@
     body, state = supervisor.assess(tick, body, state)      before the election
     torque_nm = supervisor.torque_nm(controller, seen)      instead of the controller's own
 
-The controller itself stays the same in every state, so a custom one is supervised too.
+The controller itself stays the same in every state, so a custom one is supervised too. A controller
+in C gets the scenario's gains as inputs, so a built-in servo serves as its model: an isolated board
+takes the sag and the damping from it.
 
 A board becomes alert at the first sign of a fault, and stays so (S34). Until then it acts as in
 basic mode, apart from the sole limit. Under version 1 of the rules, no board becomes alert.
@@ -46,7 +48,7 @@ class Supervisor:
         """Take the built-in servo within the board's controller, if it has one."""
         assert config.failsafe is not None
         self._config, self._failsafe = config, config.failsafe
-        self._view, self._servo = view, servo
+        self._view, self._servo = view, servo if config.compiled is None else Servo(config)
         self._ground = GroundContact(
             config.failsafe.timeout_ticks, rides_out_flaps=config.failsafe.revised
         )
@@ -191,11 +193,14 @@ class Supervisor:
         """Run the controller. The built-in integrator is frozen while the other leg may resist."""
         follows = self.ankle_link is not None and self.ankle_link.share != 0.0
         waits = self.holds_posture and self._config.leg is not None
-        if self._servo is None or not (follows or waits):
+        if self._servo is None:
             return controller.torque_nm(seen)
         integral_rad_s = self._servo.integral_rad_s
         torque_nm = controller.torque_nm(seen)
-        self._servo.integral_rad_s = integral_rad_s
+        if follows or waits:
+            self._servo.integral_rad_s = integral_rad_s
+        elif self._config.compiled is not None:
+            self._servo.infer_integral(seen, torque_nm)
         return torque_nm
 
     def _recovers(self, body: BodySample | None, sample_state: State, *, holds: bool) -> bool:
@@ -263,7 +268,7 @@ class Supervisor:
 
     def _with_isolated_damping(self, seen: ServoInput) -> ServoInput:
         if self._servo is None or not self._failsafe.revised:
-            return seen  # The gains of a custom controller are unknown.
+            return seen  # The gains of a controller in Python are unknown.
         gains, scale = self._config.gains, feedback_scale(self._config, seen.body.supported)
         factor = isolated_rate_factor(
             gains.kp_nm_rad * scale, gains.kd_nm_s_rad * scale, self._failsafe.kd_nm_s_rad
