@@ -30,7 +30,7 @@ EARLIER_HEADERS = (
 """Hashes of earlier versions of `HEADERS`, of which existing projects have copies."""
 PORT_SOURCES = (SUPPORT / "port/main.c", SUPPORT / "port/startup.c")
 CXX_RUNTIME = SUPPORT / "port/runtime.cpp"
-SERVO_ADAPTER = SUPPORT / "port/servo.c"
+SERVO_ADAPTER = SUPPORT / "port/servo_adapter.c"
 PORT_SCRIPT = SUPPORT / "port/chip.ld"
 RUNNER = SUPPORT / "runner.c"
 COMPILER_WARNING = re.compile(r"\S.*:\d+: warning: ")

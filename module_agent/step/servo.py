@@ -1,6 +1,6 @@
 """A controller whose control law is a function in C or C++ (`c/step/decmesh_servo.h`).
 
-The rest of the board is built-in. `c/step/port/servo.c` makes the function a step function, so the
+The rest of the board is built-in. `c/step/port/servo_adapter.c` makes it a step function, so the
 engines of step boards run it: a host library in its own process, or an emulated chip.
 """
 

@@ -6,7 +6,9 @@ from module_agent.mcu.compiler import CXX_SUFFIXES
 from module_agent.step.build import SUPPORT
 
 TWO_LEGS = "minimal for two legs"
+SERVO = "servo"
 TEMPLATES = {
+    SERVO: ("servo/servo.c", "servo/robot.toml", "decmesh_servo.h", "decmesh.h"),
     "minimal": ("minimal/board.c", "minimal/robot.toml", "decmesh.h"),
     TWO_LEGS: ("two_legs/board.c", "two_legs/robot.toml", "decmesh.h"),
     "interrupts": (

@@ -58,14 +58,18 @@ def group(settings: Settings) -> Group:
 
 
 def whole_runs(settings: Settings) -> Group:
-    """Return the group that measures `minimal`, without and with loss, a cut and a hot-plug."""
+    """Return the group that measures `minimal` and `servo`, without and with faults."""
     contenders, ratios, figure = [], [], "trajectory_ticks_per_s"
     for suffix, tables in VARIANTS.items():
-        name, measure = "minimal" + suffix, partial(_whole_run, settings, tables)
+        name, measure = "minimal" + suffix, partial(_whole_run, settings, "minimal", tables)
         contenders += [
             Contender(name, partial(measure, None)),
             Contender(name + LOOP_OFF, partial(measure, None, PYTHON_LOOP)),
+            Contender(
+                servo := "servo" + suffix, partial(_whole_run, settings, "servo", tables, None)
+            ),
         ]
+        ratios.append(Ratio(f"{servo}, of {name} (goal: 1)", servo, name, figure))
         ratios.append(Ratio(f"{name}, of loop off", name, name + LOOP_OFF, figure))
         if settings.baseline:
             contenders.append(Contender(name + BASELINE, partial(measure, settings.baseline)))
@@ -74,19 +78,24 @@ def whole_runs(settings: Settings) -> Group:
     return Group("libraries", "host libraries, ticks per second of CPU time", contenders, ratios)
 
 
-def minimal_robot(folder: Path, tables: str) -> Path:
-    """Write the template `minimal`, and return a scenario file that adds some tables to it."""
-    write_template("minimal", folder)
+def minimal_robot(folder: Path, tables: str, template: str = "minimal") -> Path:
+    """Write a template, and return a scenario file that adds some tables to it."""
+    write_template(template, folder)
     path = folder / "variant.toml"
     path.write_text(f'extends = "robot.toml"\n{tables}', encoding="utf-8")
     return path
 
 
 def _whole_run(
-    settings: Settings, tables: str, checkout: str | None, environment: dict[str, str] | None = None
+    settings: Settings,
+    template: str,
+    tables: str,
+    checkout: str | None,
+    environment: dict[str, str] | None = None,
 ) -> Figures:
     with TemporaryDirectory(prefix="decmesh-bench-") as folder:
-        job = "trajectory", minimal_robot(Path(folder), tables), settings.ticks / TICKS_PER_CPU_S
+        robot = minimal_robot(Path(folder), tables, template)
+        job = "trajectory", robot, settings.ticks / TICKS_PER_CPU_S
         return measure_in(checkout, *job, environment=environment)
 
 

@@ -37,21 +37,21 @@ TemplateOption = Annotated[
     str | None,
     typer.Option(
         "--template",
-        help="Write a board with its own CAN protocol, and a scenario: minimal (one step "
-        "function), interrupts (bare metal) or serial (a real chip in the loop).",
+        help="Write C code and a scenario. A control law for any joint: servo. Firmware with its "
+        "own CAN protocol: minimal (one step function), interrupts (bare metal) or serial (a real "
+        "chip in the loop).",
     ),
 ]
 LegsOption = Annotated[
     int | None,
-    typer.Option("--legs", min=1, max=2, help="Legs of the minimal template's robot. Default: 1."),
+    typer.Option("--legs", min=1, max=2, help="Legs of the robot of servo or minimal. Default: 1."),
 ]
 ScenarioOption = Annotated[
     str | None,
     typer.Option(
         "--scenario",
-        help="Build this scenario's step boards as a run does, or enlarge the built-in "
-        "firmware's buffers to fit its boards. With --template minimal: use its robot, which "
-        "has two legs.",
+        help="Build this scenario's C code as a run does, or enlarge the built-in firmware's "
+        "buffers to fit its boards. With --template: use its robot.",
     ),
 ]
 
@@ -119,7 +119,8 @@ def firmware(
     if folder is not None and template is not None:
         command = f"decmesh run {shlex.quote(str(folder / 'robot.toml'))}"
         if template == "serial":
-            log(f"Flash the chip, then run: {command} --set board.knee.serial.port=PORT")
+            joint = "knee" if scenario is None else "JOINT"
+            log(f"Flash the chip, then run: {command} --set board.{joint}.serial.port=PORT")
         else:
             log(f"Run it with: {command}")
 
@@ -140,6 +141,10 @@ def _targets(
     if template is not None and settings:
         message = "cannot be combined with --template; write the template first"
         raise typer.BadParameter(message, param_hint="--set")
+    if template is not None and template.name == "servo":
+        if _step_build(folder, template, options, optional=core is None) is None:
+            return []
+        template = None  # Its scenario defines the build.
     if folder is not None and (
         is_serial_folder(folder) if template is None else template.name == "serial"
     ):
@@ -155,7 +160,9 @@ def _targets(
     if template is None and not _is_step_folder(folder):
         build = _mailbox_build(folder, _buffer_sizes(scenario) | options)
     elif scenario is not None:
-        message = "needs a scenario whose boards have a source; name one, or remove the option"
+        message = (
+            "needs a scenario with a source or a controller in C; name one, or remove the option"
+        )
         raise typer.BadParameter(message, param_hint="--scenario" if name else "--set")
     else:
         build = _step_build(folder, template, options, optional=core is None)

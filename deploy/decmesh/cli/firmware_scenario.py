@@ -37,12 +37,13 @@ def load_for_build(name: str, settings: Sequence[str]) -> Scenario:
 
 
 def source_builds(scenario: Scenario) -> list[SourceBuild]:
-    """Return the distinct builds of a scenario's step boards. Raises `McuError`."""
+    """Return the distinct builds of step boards and controllers in C. Raises `McuError`."""
     builds: dict[Sources, SourceBuild] = {}
+    rig = scenario.rig
     for board in scenario.boards:
-        if board.step is not None and board.step.kind == "source":
-            source = Path(scenario.rig.firmware[board.joint])
-            sources = read_sources(source, board.step.build)
+        if (spec := board.step or board.compiled) is not None and spec.kind == "source":
+            source = Path(rig.firmware[board.joint] if board.step else rig.sources[spec.sha256])
+            sources = read_sources(source, spec.build)
             builds.setdefault(sources, SourceBuild(source, sources, [])).joints.append(board.joint)
     return list(builds.values())
 
@@ -57,8 +58,12 @@ def folder_scenario(folder: Path) -> str | None:
     if not file.is_file():
         return None
     from decmesh.scenario.reading import read_scenario
+    from decmesh.scenario.user_code.controllers import names_compiled_controller
 
-    boards = [board for board in _boards(read_scenario(str(file)).tree) if "source" in board]
+    tree = read_scenario(str(file)).tree
+    boards = [board for board in _boards(tree) if "source" in board]
+    if not boards and names_compiled_controller(tree):
+        return str(file)
     if any(_defines_build(board, folder) for board in boards):
         return str(file)
     with suppress(McuError):  # The build reports it.

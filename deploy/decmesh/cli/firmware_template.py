@@ -2,11 +2,17 @@
 
 from copy import deepcopy
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import typer
 
-SOURCE = "board.c"
+if TYPE_CHECKING:
+    from decmesh.scenario.reading import WrittenScenario
+    from protocol.robot.scenario import Scenario
+
+SOURCE, CONTROLLER = "board.c", "servo.c:torque_nm"
+INTERRUPTS_KEYS = {"source": ".", "mcu": {"registers": {"0x40021000": 0x02000000}}}
+"""The register makes the clock controller report a locked PLL, for which main.c waits."""
 BUS = {"kind": "can-fd", "ready_ms": 0.2}
 """The frames of six boards then arrive within a tick of 1 ms."""
 
@@ -31,7 +37,7 @@ def choose_template(
     name: str | None, legs: int | None, robot: str | None, folder: Path | None
 ) -> Template | None:
     """Return the template that the options select, if any. Raises `ScenarioError`."""
-    from module_agent.step.templates import TEMPLATES, TWO_LEGS
+    from module_agent.step.templates import SERVO, TEMPLATES, TWO_LEGS
 
     names = [key for key in TEMPLATES if key != TWO_LEGS]
     if name not in (None, *names):
@@ -39,36 +45,101 @@ def choose_template(
         raise typer.BadParameter(message, param_hint="--template")
     if name is None and legs is None:
         return None
-    if name is None or (name != "minimal" and (robot is not None or legs not in (None, 1))):
-        hint = "--scenario" if name and robot else "--legs"
-        problem = f"cannot be combined with --template {name}" if name else "needs a template"
-        raise typer.BadParameter(f"{problem}; use --template minimal", param_hint=hint)
+    if name is None:
+        raise typer.BadParameter("needs a template; use --template minimal", param_hint="--legs")
+    if legs not in (None, 1):
+        _check_two_legs(name, "--legs")
+    if name == SERVO and (robot is not None or legs not in (None, 1)):
+        return _servo_for_robot(robot or "biped", legs, folder or Path())
     if robot is not None:
-        return _for_robot(robot, legs, folder or Path())
+        return _firmware_for_robot(name, robot, legs, folder or Path())
     return Template(name if legs in (None, 1) else TWO_LEGS)
 
 
-def _for_robot(robot: str, legs: int | None, folder: Path) -> Template:
-    """Return the minimal template with a copy of a scenario, whose boards all run its source."""
-    from decmesh.scenario.load import resolved
+def _check_two_legs(name: str, option: str) -> None:
+    if name not in ("minimal", "servo"):
+        message = f"--template {name} does not support two legs; use --template minimal or servo"
+        raise typer.BadParameter(message, param_hint=option)
+
+
+def _read_robot(robot: str, legs: int | None) -> "tuple[WrittenScenario, Scenario]":
+    """Return a scenario with the given number of legs, as written and resolved."""
     from decmesh.scenario.reading import read_scenario
+
+    written = read_scenario(robot)
+    if legs is not None and legs != written.tree.get("body", {}).get("legs", 1):
+        written.tree["body"] = written.tree.get("body", {}) | {"legs": legs}
+    return written, _resolved(written, written.tree)
+
+
+def _resolved(written: "WrittenScenario", tree: dict[str, Any]) -> "Scenario":
+    """Resolve other tables in place of a file's own. Raises `ScenarioError`."""
+    from decmesh.scenario.load import resolved
+
+    return resolved(written._replace(tree=deepcopy(tree)), (), lambda _source: False)
+
+
+def _servo_for_robot(robot: str, legs: int | None, folder: Path) -> Template:
+    """Return the servo template with a scenario that extends the robot.
+
+    The control law runs on the knees, or without one on every joint. Custom code stays in place.
+    """
+    from decmesh.scenario.writing import scenario_text
+    from module_agent.step.build import SUPPORT
+    from module_agent.step.templates import SERVO
+
+    written, scenario = _read_robot(robot, legs)
+    free = [
+        board.joint
+        for board in scenario.boards[: min(scenario.holders.start, len(scenario.built_in))]
+        if not (board.controller or board.step) and board.joint not in scenario.rig.commands
+    ]
+    if not free:
+        message = f"every joint of {robot} already runs custom code; remove it from one joint"
+        raise typer.BadParameter(message, param_hint="--scenario")
+    joints = [joint for joint in free if "knee" in joint] or free
+
+    def with_controller(reference: str) -> dict[str, Any]:
+        common = written.tree.get("controller", {})
+        return written.tree | {"controller": common | dict.fromkeys(joints, reference)}
+
+    _resolved(written, with_controller(f"{SUPPORT / SERVO}/{CONTROLLER}"))
+    return Template(SERVO, scenario_text(with_controller(CONTROLLER), written.path, folder))
+
+
+def _firmware_for_robot(name: str, robot: str, legs: int | None, folder: Path) -> Template:
+    """Return a template with a copy of a scenario, whose boards all run its source."""
     from decmesh.scenario.writing import scenario_text
     from module_agent.step.build import SUPPORT
     from module_agent.step.templates import TEMPLATES, TWO_LEGS
 
-    written = read_scenario(robot)
-    tree = deepcopy(written.tree)
-    settings = [] if legs is None else [f"body.legs={legs}"]
-    if not resolved(written, settings, lambda _source: False).has_two_legs:
-        message = f"{robot} has one leg, but with --template it needs two; add --legs 2"
+    written, scenario = _read_robot(robot, legs)
+    if scenario.has_two_legs:
+        _check_two_legs(name, "--scenario")
+        name = TWO_LEGS
+    elif problem := _chain_problem(scenario):
+        message = f"the template's {SOURCE} needs {problem} in {robot}; use --template servo"
         raise typer.BadParameter(message, param_hint="--scenario")
-    tree["body"] = tree.get("body", {}) | {"legs": 2}
+    tree = written.tree
     tree.setdefault("bus", dict(BUS))
     tree.pop("failsafe", None)  # It configures the built-in firmware.
-    source = str(SUPPORT / TEMPLATES[TWO_LEGS][0])
-    resolved(written._replace(tree=_with_source(tree, source)), (), lambda _source: False)
-    return Template(TWO_LEGS, scenario_text(_with_source(tree, SOURCE), None, folder))
+    _resolved(written, _with_keys(tree, {"source": str(SUPPORT / TEMPLATES[name][0])}))
+    keys = INTERRUPTS_KEYS if name == "interrupts" else {"source": SOURCE}
+    return Template(name, scenario_text(_with_keys(tree, keys), None, folder))
 
 
-def _with_source(tree: dict[str, Any], source: str) -> dict[str, Any]:
-    return deepcopy(tree | {"board": [board | {"source": source} for board in tree["board"]]})
+def _chain_problem(scenario: "Scenario") -> str | None:
+    """Return what a planar robot lacks for the templates' estimate of its posture."""
+    boards = scenario.boards[: len(scenario.built_in)]
+    if branch := next((board for board in boards if board.parent is not None), None):
+        return f"a chain, but {branch.joint} starts a branch"
+    return None if boards[-1].imu else f"an IMU on the top segment, but {boards[-1].joint} has none"
+
+
+def _with_keys(tree: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:
+    """Add keys to every board. A board keeps the values of its own `mcu` table."""
+    boards = [board | keys for board in tree["board"]]
+    for board, own in zip(boards, tree["board"], strict=True):
+        if "mcu" in own:
+            board["mcu"] = keys.get("mcu", {}) | own["mcu"]
+    return tree | {"board": boards}

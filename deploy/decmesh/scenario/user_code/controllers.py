@@ -153,6 +153,11 @@ def is_compiled(source: Source) -> bool:
     return source.path.endswith(COMPILED_SUFFIXES)
 
 
+def names_compiled_controller(tree: dict[str, Any]) -> bool:
+    """Return whether a controller of a scenario is written like a function in C or C++."""
+    return any(_FUNCTION.fullmatch(use.reference) for use in _uses(tree))
+
+
 def reference_for(joint: str, board_reference: str | None, common: Any) -> str | None:
     """Return a board's controller: from its own table, or else the scenario's `controller`."""
     reference: str | None = board_reference or (
