@@ -10,6 +10,7 @@ cannot pair a record with the wrong file.
 
 import hashlib
 import json
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -32,6 +33,7 @@ from module_agent.mcu.preprocessing import Preprocessed, preprocess
 from protocol.process.cache_folder import CACHE, cache_folder
 
 RECORD_VERSION = 2
+RECORD_NAME = re.compile(r"(build|headers)-[0-9a-f]{32}")
 Result = TypeVar("Result")
 
 
@@ -65,6 +67,11 @@ def cached_build(
     raise McuError(
         f"the sources in {compilation.folder} keep changing; wait until they are written"
     )
+
+
+def is_record(path: Path) -> bool:
+    """Return whether a file is a record of a build cache."""
+    return path.parent.name == "firmware" and bool(RECORD_NAME.fullmatch(path.name))
 
 
 def _preprocessed(compilation: Compilation) -> tuple[Preprocessed | None, str]:

@@ -544,7 +544,9 @@ def _mcu_conflicts(scenario: Scenario) -> Iterator[str]:
             continue
         runs_firmware = board.compiled is None
         unsupported = {
-            f"in realtime; set {_to_lockstep(scenario)}": scenario.realtime is not None,
+            f"in realtime; set {_to_lockstep(scenario)}, or run a controller in C without mcu": (
+                scenario.realtime is not None
+            ),
             "with a custom controller in Python; write it in C (controller=FILE.c:FUNCTION)": (
                 runs_firmware and board.controller is not None
             ),

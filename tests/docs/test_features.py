@@ -28,6 +28,7 @@ from tests.realtime.robot import RealtimeRobot
 PAGE = CHAPTERS / "features.md"
 TEMPLATES = ROOT / "module_agent" / "c" / "step"
 SOURCE = "board.{joint}.source={source}"
+LAW = "board.{joint}.controller={templates}/servo/servo.c:torque_nm"
 CHIP = "board.{joint}.mcu.core=cortex-m4f"
 CAN_FD = ("bus.kind=can-fd", "bus.data_bit_rate=10000000", "run.link_frame=compact")
 RS485, UART = ((f"bus.kind={kind}", "bus.bit_rate=25000000") for kind in ("rs485", "uart"))
@@ -95,7 +96,16 @@ BOARDS = {
     "Python controller": Feature(
         ["board.{joint}.controller=computed_torque:ComputedTorque"],
         "Python controller",
-        lambda board: board.controller,
+        lambda board: board.controller and not board.compiled,
+    ),
+    "Controller in C, host library": Feature(
+        [LAW], "controller in C", lambda board: board.compiled and not board.mcu, [needs_compiler]
+    ),
+    "Controller in C, emulated chip": Feature(
+        [LAW, CHIP],
+        "controller in C|emulat",
+        lambda board: board.compiled and board.mcu,
+        [needs_compiler, needs_emulator],
     ),
     "External program": Feature(
         ['board.{joint}.command=["{{python}}", "-m", "deploy.boards.smallest_board", "{{board}}"]'],
@@ -105,7 +115,7 @@ BOARDS = {
     "Built-in firmware, emulated chip": Feature(
         [CHIP],
         "mailbox firmware|emulat",
-        lambda board: board.mcu and not board.step,
+        lambda board: board.has_mailbox_firmware,
         [needs_emulator],
     ),
     **STEP_BOARDS,
@@ -148,7 +158,7 @@ def load_pair(pair: tuple[str, str], bus: Sequence[str]) -> Scenario:
         if first in STEP_BOARDS:
             placed += [("Step board, host library", joint) for joint in ("ankle", "knee")]
     settings = [
-        setting.format(joint=joint, source=source)
+        setting.format(joint=joint, source=source, templates=TEMPLATES)
         for name, joint in placed
         for setting in FEATURES[name].settings
     ]

@@ -234,7 +234,7 @@ def _transport_conflicts(
     for joint in [board.joint for board in boards if board.command][:1]:
         yield (
             f'rig.transport: "datagram" needs built-in boards, but {joint} is an external program;'
-            " remove its command key or set rig.transport=stream"
+            " set rig.transport=stream, or replace only its control law (controller)"
         )
 
 

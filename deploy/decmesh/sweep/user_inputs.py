@@ -19,6 +19,7 @@ from typing import Any
 import module_agent
 import plant_server
 import protocol
+from module_agent.mcu.cache import is_record
 from protocol.robot.scenario import Scenario
 
 Inputs = dict[str, str]
@@ -107,6 +108,8 @@ class _Observer:
         """Add a file if it is the user's; return whether it is."""
         path = file.resolve()
         if path.suffix == CACHE_SUFFIX or any(map(path.is_relative_to, _installation())):
+            return False
+        if is_record(path):  # The journal key already has the hash of the built file.
             return False
         if path not in self.files:
             self.files[path] = _file_fingerprint(path)

@@ -1,0 +1,53 @@
+"""An imported robot with the user's C on its knee, from the command line."""
+
+import json
+import os
+
+import pytest
+
+from protocol.process.cache_folder import CACHE
+from protocol.process.exit_codes import ExitCode
+from tests.commands import decmesh
+from tests.decmesh.bodies.robot_import.models import WALKER, path_of
+from tests.module_agent.step.projects import needs_compiler
+
+pytest.importorskip("mujoco")
+pytestmark = [pytest.mark.processes, needs_compiler]
+
+ROBOT = """\
+extends = "../walker.toml"
+controller = { leg_joint = "servo.c:torque_nm" }
+
+[[link]]
+link = "all"
+loss = 0.1
+"""
+GAIN = "= seen->kp_nm_rad"
+
+
+def test_an_imported_robot_passes_with_its_law_and_fails_with_a_flipped_gain(tmp_path):
+    def command(line, *more):
+        environment = os.environ | {CACHE: str(tmp_path / "cache")}
+        return decmesh(*line.split(), *more, cwd=tmp_path, env=environment)
+
+    def state_sha256(name, *options):
+        result = command(f"run knee/robot.toml --duration 1 --out {name}", *options)
+        assert result.returncode == ExitCode.OK, result.stderr
+        assert "stuck" not in result.stderr
+        return json.loads((tmp_path / name / "summary.json").read_text())["state_sha256"]
+
+    assert command("import --out walker.toml", path_of(WALKER)).returncode == ExitCode.OK
+    assert command("firmware knee --template servo").returncode == ExitCode.OK
+    (tmp_path / "knee/robot.toml").write_text(ROBOT)
+
+    assert state_sha256("processes") == state_sha256("twin", "--twin")
+    assert command("replay processes --controllers knee").returncode == ExitCode.OK
+    passed = command("test knee/robot.toml")
+    assert passed.returncode == ExitCode.OK, passed.stdout
+
+    law = tmp_path / "knee/servo.c"
+    assert GAIN in law.read_text()
+    law.write_text(law.read_text().replace(GAIN, "= -seen->kp_nm_rad"))
+    failed = command("test knee/robot.toml")
+    assert failed.returncode == ExitCode.VIOLATED, failed.stdout
+    assert "[fall]" in failed.stdout
