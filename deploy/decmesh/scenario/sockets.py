@@ -40,7 +40,7 @@ def socket_conflicts(sockets: Sequence[SocketTable], boards: Sequence[BoardTable
         if boards[parent].command:
             yield (
                 f"{path}: the external board of {joint} cannot carry a socket; remove"
-                f" board.{parent}.command or use another segment"
+                f" board.{parent}.command and set its controller instead, or use another segment"
             )
 
 
