@@ -10,6 +10,7 @@ Some keys are unused because of another key; every command reports those. A comm
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import PurePath
 from typing import Any, NamedTuple
 
 from pydantic import BaseModel
@@ -22,6 +23,7 @@ from protocol.process.streams import one_line
 Table = Mapping[str, Any]
 EACH = "*"
 LISTED_MAX = 4
+BOARD_PROGRAMS = ("decmesh", "module_agent")
 
 
 class Unused(NamedTuple):
@@ -44,6 +46,12 @@ def _value(table: Table, key: str, default: object = None) -> Any:
 
 def _is_not_passive(table: Table) -> bool:
     return bool(_value(table, "unattended.how") != "passive")
+
+
+def _has_own_control_law(board: Table) -> bool:
+    """Return whether a board is an external program other than decmesh's, which loads classes."""
+    command = board.get("command") or ()
+    return bool(command) and not any(PurePath(word).name in BOARD_PROGRAMS for word in command)
 
 
 def _has_step_boards(tables: Table) -> bool:
@@ -113,7 +121,7 @@ BY_BOARD = (
         "controller",
         "an external program has its own control law",
         "remove the board's controller or its command",
-        lambda board: board.get("command"),
+        _has_own_control_law,
     ),
     Unused(
         "source include_dirs defines",
@@ -211,7 +219,7 @@ def _overridden_controllers(tables: Table) -> Iterator[str]:
     """Yield each top-level `controller` key that no board falls back on."""
     common = tables.get("controller")
     replaced = {
-        joint: bool(board.get("controller") or board.get("command"))
+        joint: bool(board.get("controller")) or _has_own_control_law(board)
         for joint, board in _entries(tables.get("board"))
     }
     if isinstance(common, Mapping):

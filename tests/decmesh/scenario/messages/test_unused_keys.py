@@ -73,6 +73,7 @@ def test_the_network_and_the_pace_are_unused_only_in_process(setting):
         (["board.hip.source=board.c", "board.hip.mcu.elf=board.elf"], "board.hip.source"),
         (["board.*.source=board.c", "run.link_frame=compact"], "run.link_frame"),
         ([PROGRAM, f"controller={SERVO}"], None),
+        (['board.hip.command=["decmesh", "board", "hip"]', f"controller.hip={SERVO}"], None),
         ([PROGRAM, f"controller.knee={SERVO}"], None),
         (["board.hip.source=board.c", "board.hip.mcu.core=cortex-m7"], None),
     ],
