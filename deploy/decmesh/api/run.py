@@ -61,7 +61,7 @@ def run(
 
     """
     if processes:
-        resolved, classes = resolve(scenario, set, seed)
+        resolved, classes = resolve(scenario, set, seed, in_process=False)
         require_importable(classes, "used with processes=True")
         if realtime_priority:
             priority.check_priority(in_realtime=resolved.realtime is not None)

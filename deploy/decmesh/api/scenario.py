@@ -17,6 +17,7 @@ from decmesh.scenario.load import load, resolved
 from decmesh.scenario.messages.key_suggestions import unknown_key
 from decmesh.scenario.messages.replaced_lists import dropped_board_notes
 from decmesh.scenario.messages.stimulus_notes import stimulus_notes
+from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
 from decmesh.scenario.reading import (
     SCENARIOS,
     WrittenScenario,
@@ -139,8 +140,11 @@ class EditableScenario:
 
         """
         from decmesh.stability.advice import stability_with_advice  # noqa: PLC0415 - imports scipy
+        from decmesh.stability.stability_text import program_notes  # noqa: PLC0415 - as above
 
         scenario = _warn_about_stimuli(self.resolved())
+        for note in (*unused_key_notes(self.tables), *program_notes(scenario)):
+            warn_at_call(note)
         planar = stability_with_advice(scenario, self._resolve_with)
         if not scenario.has_two_legs:
             return planar
@@ -178,7 +182,11 @@ class EditableScenario:
 
 
 def resolve(
-    scenario: str | PathLike[str] | EditableScenario, changes: Changes | None, seed: int | None
+    scenario: str | PathLike[str] | EditableScenario,
+    changes: Changes | None,
+    seed: int | None,
+    *,
+    in_process: bool = True,
 ) -> tuple[Scenario, dict[str, type]]:
     """Return the resolved scenario and its class objects by reference. Raises `ScenarioError`."""
     changes = with_seed(changes, seed)
@@ -188,7 +196,10 @@ def resolve(
         return _warn_about_stimuli(load(fspath(scenario), list(changes))), {}
     else:
         edited = EditableScenario(scenario, changes)
-    return _warn_about_stimuli(edited.resolved()), replace_classes(edited.tables)
+    robot = _warn_about_stimuli(edited.resolved())
+    for note in unused_key_notes(edited.tables, IN_PROCESS if in_process else ()):
+        warn_at_call(note)
+    return robot, replace_classes(edited.tables)
 
 
 def importable_tables(

@@ -10,9 +10,11 @@ from decmesh.acceptance.runs import TEST_RUNS
 from decmesh.acceptance.specification import Specification, reject_resolved
 from decmesh.acceptance.suite import Suite, folder_name, write_result
 from decmesh.api.argument_errors import naming_arguments
-from decmesh.api.scenario import Changes, EditableScenario, importable_tables
+from decmesh.api.scenario import Changes, EditableScenario, importable_tables, warn_at_call
 from decmesh.api.sweeps import listed, open_sweep, reject
 from decmesh.scenario.key_units import in_key_unit
+from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
+from decmesh.scenario.reading import WrittenScenario
 from decmesh.tolerance.options import deadline_after
 
 Source = str | PathLike[str] | EditableScenario
@@ -66,10 +68,17 @@ def test(
 test.__test__ = False  # type: ignore[attr-defined]
 
 
+def _noted(source: WrittenScenario) -> WrittenScenario:
+    has_programs = any(board.get("command") for board in source.tree["board"])
+    for note in unused_key_notes(source.tree, () if has_programs else IN_PROCESS):
+        warn_at_call(note)
+    return source
+
+
 def _specification(scenario: Source, changes: Changes | None, seed: int | None) -> Specification:
     if isinstance(scenario, EditableScenario):
-        source = importable_tables(scenario, changes, seed, ())
+        source = _noted(importable_tables(scenario, changes, seed, ()))
         return Specification(source.path.stem, source, is_edited=True)
     reject_resolved(name := fspath(scenario))
-    source = importable_tables(name, changes, seed, ())
+    source = _noted(importable_tables(name, changes, seed, ()))
     return Specification(name, source, is_edited=bool(changes) or seed is not None)

@@ -100,6 +100,7 @@ def _specification(name: str, settings: Sequence[str]) -> "Specification":
     from decmesh.scenario.load import load, resolved
     from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.messages.stimulus_notes import stimulus_notes
+    from decmesh.scenario.messages.unused_keys import IN_PROCESS, unused_key_notes
     from decmesh.scenario.reading import read_scenario
     from decmesh.scenario.requirements import requirement_notes
 
@@ -110,6 +111,8 @@ def _specification(name: str, settings: Sequence[str]) -> "Specification":
         log(note)
     source = read_scenario(name)
     resolved(source, settings, lambda _source: False)  # Applies the settings to the tables.
+    for note in unused_key_notes(source.tree, () if scenario.rig.commands else IN_PROCESS):
+        log(note)
     return Specification(name, source, is_edited=bool(settings))
 
 

@@ -172,3 +172,23 @@ def test_a_generated_file_has_no_note(argv):
     command(*argv)
     (file,) = Path().glob("**/*.toml")
     assert list(unused_key_notes(written_tables(str(file)), IN_PROCESS)) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("call", [decmesh.run, decmesh.Robot, decmesh.test])
+def test_the_api_warns_at_the_call(call):
+    with pytest.warns(UserWarning, match=UNUSED) as warnings:
+        call("robot.toml")
+    assert noted("\n".join(str(each.message) for each in warnings)) == [REALTIME, SECURITY]
+    assert {each.filename for each in warnings} == {__file__}
+
+
+@pytest.mark.slow
+def test_test_applies_allow_and_require_and_names_the_other_keys():
+    assert noted(command("test", "robot.toml", "--workers", "1").stderr) == [REALTIME, SECURITY]
+
+
+@pytest.mark.slow
+def test_the_check_of_the_api_warns_of_a_program():
+    with pytest.warns(UserWarning, match="external program of hip is not analysed"):
+        assert decmesh.Scenario("paper", {"board.hip.command": ["./hip"]}).check().stable

@@ -57,6 +57,7 @@ def test_the_minimal_board_straightens_the_robot_with_one_winner_per_election(pr
 @pytest.mark.slow
 @needs_compiler
 @needs_emulator
+@pytest.mark.filterwarnings("ignore:board.knee.source is not used")
 def test_library_and_elf_compute_the_same_bits(project):
     result = firmware(project, "--core", "cortex-m4f", "--json")
     assert "warning" not in result.output
