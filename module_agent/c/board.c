@@ -145,7 +145,7 @@ static double drive(board_t *board, int64_t slot, angle_t controlled, const samp
     if (has_custom_servo(board)) {
         double custom_nm = board->custom->torque_nm(board->custom, &input, controlled);
         if (has_failed(board)) return 0.0;
-        if (supervised && custom_gets_gains(&board->failsafe)) servo_infer_integral(&board->servo, &input, custom_nm);
+        if (CUSTOM_PARTS && supervised && custom_gets_gains(&board->failsafe)) servo_infer_integral(&board->servo, &input, custom_nm);
         return supervised ? failsafe_torque_nm(&board->failsafe, custom_nm, enabled) : custom_nm;
     }
     if (has_feature(board->file, FEATURE_ESTIMATORS)) {

@@ -45,12 +45,15 @@ double resting_error_rad(const servo_t *servo, const carried_t *carried, double 
   return (feedback - file->ki_nm_rad_s * servo->integral_rad_s) / file->kp_nm_rad;
 }
 
+#if CUSTOM_PARTS /* On a chip, a second caller would keep the control law from being inlined. */
 void servo_infer_integral(servo_t *servo, const servo_input_t *input, double torque_nm) {
   const carried_t *carried = &input->body->carried;
   double gain = feedback_scale(servo, carried) * servo->file->ki_nm_rad_s;
-  if (gain != 0.0 && fabs(torque_nm) < servo->file->torque_limit_nm)
+  double limit_nm = servo->file->torque_limit_nm;
+  if (gain != 0.0 && -limit_nm < torque_nm && torque_nm < limit_nm)
     servo->integral_rad_s = (control_law_nm(servo, input->error, 0.0, carried) - torque_nm) / gain;
 }
+#endif
 
 /* Clamp a value. Sets `winds_up` if it saturates and the error drives it further out. */
 static double saturate(double value, double low, double high, double error_rad, bool *winds_up) {

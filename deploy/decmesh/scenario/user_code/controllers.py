@@ -297,7 +297,7 @@ def _find_file(reference: str, folders: Sequence[Path]) -> Path | None:
         return _find_module(name, folders)
     if _CLASS.fullmatch(reference) and (module := _find_module(name, folders)):
         return module
-    files = (Path(folder, name) for folder in (*folders, *sys.path))
+    files = (folder / name for folder in (*folders, *map(Path, sys.path)))
     # A link keeps its own name and folder, in which the compiler looks for headers.
     return next((file.absolute() for file in files if os.path.isfile(file)), None)  # noqa: PTH113 - never raises
 
