@@ -1,4 +1,8 @@
-"""In-memory spools for tests, built without files or processes."""
+"""In-memory spools for tests, built without files or processes.
+
+`spool` runs the Python tick loop, so a test that replays it compares Python with C. Other tests can
+use `native_spool`, which has the same records and is several times as fast.
+"""
 
 from functools import cache
 
@@ -10,6 +14,7 @@ from plant_server.session.record import TickRecord, TickWallTimes
 from plant_server.spool.spool import Spool
 from protocol.robot.scenario import LinkFaults, Scenario
 from protocol.wire.timing import TickTiming, Timing
+from tests.decmesh.native_runs import run_natively
 from tests.realtime.robot import MS, Host, RealtimeRobot
 
 SHORT = {
@@ -46,9 +51,15 @@ def spool(name: str = "paper", *settings: str) -> Spool:
     return run_to_spool(load(name, list(settings or SHORT[name])))
 
 
-def run_to_spool(scenario: Scenario) -> Spool:
+@cache
+def native_spool(name: str = "paper", *settings: str) -> Spool:
+    """Return the spool of a short run on the native tick loop."""
+    return run_to_spool(load(name, list(settings or SHORT[name])), run_natively)
+
+
+def run_to_spool(scenario: Scenario, run=run_twin) -> Spool:
     """Run a scenario in-process and return its spool."""
-    ticks, outcome = run_twin(scenario)
+    ticks, outcome = run(scenario)
     walls: list[TickWallTimes | None] = [None] * len(ticks)
     return Spool(scenario, {"mode": "twin"}, ticks, walls, [], outcome, complete=True)
 

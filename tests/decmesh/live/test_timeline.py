@@ -25,7 +25,7 @@ from decmesh.recording.trajectory import PER_TICK, STATES
 from plant_server.spool import spool as spool_module
 from plant_server.spool.spool import SpoolWriter
 from tests.decmesh.recordings import read_back
-from tests.decmesh.spools import realtime_spool, spool
+from tests.decmesh.spools import native_spool, realtime_spool
 
 pytestmark = pytest.mark.slow
 
@@ -38,15 +38,21 @@ FAULTS = (
 )
 CUT = 'event=[{at_s=0.12, do="cut", link="ankle-knee", duration_s=0.2}]'
 RUNS = {
-    "faults": lambda: spool("paper", *SHORT, FAULTS),
-    "quorum": lambda: spool("paper", *SHORT, FAULTS, "election.protocol=quorum"),
-    "event-triggered": lambda: spool("paper", *SHORT, CUT, "election.protocol=event-triggered"),
-    "wireless": lambda: spool("wireless", *SHORT),
-    "bus": lambda: spool("can-fd", *SHORT, CUT, "bus.every_ticks=2", "election.rounds=6"),
+    "faults": lambda: native_spool("paper", *SHORT, FAULTS),
+    "quorum": lambda: native_spool("paper", *SHORT, FAULTS, "election.protocol=quorum"),
+    "event-triggered": lambda: native_spool(
+        "paper", *SHORT, CUT, "election.protocol=event-triggered"
+    ),
+    "wireless": lambda: native_spool("wireless", *SHORT),
+    "bus": lambda: native_spool("can-fd", *SHORT, CUT, "bus.every_ticks=2", "election.rounds=6"),
     "realtime": lambda: realtime_spool(*SHORT, CUT),
-    "never healed": lambda: spool("paper", *SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'),
-    "overrun": lambda: spool("paper", *SHORT, "board.ankle.clock.overrun_at_s=[0.002, 0.003]"),
-    "off": lambda: spool("paper", *SHORT, "election.enabled=false"),
+    "never healed": lambda: native_spool(
+        "paper", *SHORT, 'event=[{at_s=0.2, do="cut", link="all"}]'
+    ),
+    "overrun": lambda: native_spool(
+        "paper", *SHORT, "board.ankle.clock.overrun_at_s=[0.002, 0.003]"
+    ),
+    "off": lambda: native_spool("paper", *SHORT, "election.enabled=false"),
 }
 WITH_ELECTIONS = pytest.mark.parametrize("name", [name for name in RUNS if name != "off"])
 LOSS_CAUSES = {"cut", "corrupt", "dropped", "void", "no receiver"}

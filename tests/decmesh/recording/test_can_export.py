@@ -28,7 +28,7 @@ from plant_server.bus.frame_times import frame_time_ns
 from protocol.process.exit_codes import ExitCode
 from protocol.wire.frames import LinkFrame, TorqueFrame, decode, encode, is_sealed, seal
 from protocol.wire.trace import HeardFrame
-from tests.decmesh.spools import SHORT, run_to_spool, spool
+from tests.decmesh.spools import SHORT, native_spool, run_to_spool
 from tests.recorded import write_mcap
 
 pytestmark = pytest.mark.slow
@@ -92,7 +92,7 @@ def assert_recorded_values(database, message, recorded):
     ],
 )
 def test_cantools_decodes_the_recorded_values(tmp_path, settings, log, frames):
-    write_mcap(spool("can-fd", BRIEF, *settings), tmp_path / "run.mcap")
+    write_mcap(native_spool("can-fd", BRIEF, *settings), tmp_path / "run.mcap")
     result = CliRunner().invoke(app, ["export", str(tmp_path), "--to", "candump", "--json"])
     names = dict.fromkeys(["bus.log", log, "bus.dbc", "standard.dbc"])
     assert json.loads(result.stdout) == {"files": [str(tmp_path / name) for name in names]}
@@ -114,7 +114,7 @@ def from_binary16(bits):
     "scenario", [("can-fd",), ("can-fd", "bus.extended_ids=true"), ("biped", *BIPED)]
 )
 def test_the_standard_dbc_has_valid_floats_and_the_same_values(tmp_path, scenario):
-    messages, _ = exported(spool(*scenario, BRIEF), tmp_path)
+    messages, _ = exported(native_spool(*scenario, BRIEF), tmp_path)
     paths = tmp_path / "bus.dbc", tmp_path / "standard.dbc"
     floats, standard = map(cantools.database.load_file, paths)
     assert {s.length for m in standard.messages for s in m.signals if s.is_float} == {32}
@@ -132,7 +132,7 @@ def test_the_standard_dbc_has_valid_floats_and_the_same_values(tmp_path, scenari
 
 
 def test_the_ankle_link_decodes_to_the_torque_and_health_of_each_leg(tmp_path):
-    recorded = spool("biped", *BIPED, BRIEF)
+    recorded = native_spool("biped", *BIPED, BRIEF)
     write_mcap(recorded, tmp_path / "run.mcap")
     messages, _ = exported(tmp_path, tmp_path)
     database = cantools.database.load_file(tmp_path / "bus.dbc")
@@ -155,7 +155,7 @@ def test_the_ankle_link_decodes_to_the_torque_and_health_of_each_leg(tmp_path):
 
 
 def test_frames_end_at_the_times_of_the_recorded_bus(tmp_path):
-    recorded = spool("can-fd", BRIEF, "bus.background_load=0.2")
+    recorded = native_spool("can-fd", BRIEF, "bus.background_load=0.2")
     messages, notes = exported(recorded, tmp_path)
     transmissions = collect(RecordSource(recorded)).trajectory.bus.transmissions.tolist()
     assert [(round(m.timestamp * 1e6), m.arbitration_id // 32 - 1) for m in messages] == [
@@ -175,7 +175,7 @@ def test_frames_end_at_the_times_of_the_recorded_bus(tmp_path):
     ],
 )
 def test_fragments_do_not_overlap_and_join_to_valid_frames(tmp_path, settings):
-    recorded = spool("paper", "run.duration_s=0.06", *settings)
+    recorded = native_spool("paper", "run.duration_s=0.06", *settings)
     bus, (messages, notes) = recorded.scenario.bus, exported(recorded, tmp_path)
     assert {message.is_fd for message in messages} == {bus.kind == "can-fd"}
     for before, after in pairwise(messages):
@@ -198,7 +198,7 @@ def test_fragments_do_not_overlap_and_join_to_valid_frames(tmp_path, settings):
 
 
 def test_time_ranges_divide_the_log_of_an_overloaded_bus_with_hot_plug(tmp_path):
-    recorded = spool("hotplug", *SHORT["hotplug"], "run.link_frame=compact", "bus.kind=can")
+    recorded = native_spool("hotplug", *SHORT["hotplug"], "run.link_frame=compact", "bus.kind=can")
     write_mcap(recorded, tmp_path / "run.mcap")
     logs = []
     for origin, *times in ((recorded,), (tmp_path, None, 0.301), (tmp_path, 0.301)):
@@ -219,13 +219,15 @@ def with_last_receipt(recorded, **changes):
 
 
 def test_content_that_fails_the_recorded_checksum_is_marked_as_unknown(tmp_path):
-    messages, notes = exported(with_last_receipt(spool("can-fd", BRIEF), sent_crc=1), tmp_path)
+    messages, notes = exported(
+        with_last_receipt(native_spool("can-fd", BRIEF), sent_crc=1), tmp_path
+    )
     assert [(m.arbitration_id, m.data) for m in messages if not any(m.data)] == [(62, bytes(48))]
     assert " 1 CAN" in notes[1]
 
 
 def test_an_external_board_has_the_bytes_that_its_neighbour_forwarded(tmp_path):
-    recorded = spool("can-fd", BRIEF)
+    recorded = native_spool("can-fd", BRIEF)
     run_id = decode(TorqueFrame, recorded.ticks[0].answers[2]).run_id
     # The sample is too old for its values to be restored, so encoding them again gives other bytes.
     sent = seal(struct.pack("<BIHiBB2e", 0x61, run_id, 1, 39, 1, 255, 0.5, 0.25))
@@ -268,6 +270,6 @@ def test_user_frames_keep_their_identifiers_and_data(tmp_path, monkeypatch, on_b
 )
 def test_an_export_without_can_traffic_is_rejected(tmp_path, scenario, start_s, cause):
     with pytest.raises(FailedError, match=cause) as caught:
-        exported(spool(*scenario), tmp_path, TimeRange(start_s))
+        exported(native_spool(*scenario), tmp_path, TimeRange(start_s))
     assert caught.value.code == ExitCode.BAD_INPUT
     assert not [*tmp_path.iterdir()]

@@ -12,7 +12,7 @@ from decmesh.recording.reading import read_recording
 from decmesh.recording.table_files import Table, write_tables
 from protocol.robot.events import event_of, tag_of
 from protocol.robot.named_events import fields_with_names
-from tests.decmesh.spools import spool, timed
+from tests.decmesh.spools import native_spool, timed
 from tests.recorded import tables, write_mcap
 
 pytestmark = pytest.mark.slow
@@ -22,13 +22,13 @@ pytestmark = pytest.mark.slow
 def events(tmp_path_factory: pytest.TempPathFactory) -> Table:
     """Return the event table of a run with many kinds of event."""
     path = tmp_path_factory.mktemp("storm") / "run.mcap"
-    records = timed(spool("storm"))
+    records = timed(native_spool("storm"))
     write_mcap(records, path)
     return tables(read_recording(path))["events"]
 
 
 def test_an_event_has_a_column_for_each_of_its_fields_and_names_boards(events: Table) -> None:
-    records = spool("storm")
+    records = native_spool("storm")
     recorded = [(r.tick, event) for r in records.ticks for event in r.events]
     rows = zip(*(column.tolist() for column in events.values()), strict=True)
     for (tick, event), values in zip(recorded, rows, strict=True):

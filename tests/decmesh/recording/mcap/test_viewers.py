@@ -28,7 +28,7 @@ from tests.decmesh.recording.mcap.test_file import (
     with_edge_cases,
     written,
 )
-from tests.decmesh.spools import realtime_spool, spool, timed
+from tests.decmesh.spools import native_spool, realtime_spool, timed
 from tests.recorded import recorded_trajectory
 
 PUBLISHED = json.loads((Path(__file__).parent / "foxglove/schemas.json").read_text("utf-8"))
@@ -50,7 +50,7 @@ TILTED = (
 
 @cache
 def recorded(*name: str) -> Spool:
-    return timed(spool(*name))
+    return timed(native_spool(*name))
 
 
 @pytest.fixture(
@@ -68,7 +68,7 @@ def stored_messages(records: Spool, tmp_path: Path) -> MessagesByTopic:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "make_spool",
-    [lambda: recorded("storm"), lambda: with_edge_cases(spool()), realtime_spool],
+    [lambda: recorded("storm"), lambda: with_edge_cases(native_spool()), realtime_spool],
     ids=["storm", "odd", "realtime"],
 )
 def test_messages_match_the_published_schemas(tmp_path: Path, make_spool: Any) -> None:

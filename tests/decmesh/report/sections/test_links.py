@@ -15,7 +15,7 @@ from decmesh.report.runs import analyse_recording
 from decmesh.report.sections.links import traffic
 from protocol.robot.states import COUNTERS
 from protocol.wire.frames import TorqueFrame, decode, encode
-from tests.decmesh.spools import spool
+from tests.decmesh.spools import native_spool
 from tests.recorded import write_mcap
 
 pytestmark = pytest.mark.slow
@@ -28,7 +28,7 @@ UNEXPECTED = "Unexpected rejected frames"
 
 def recorded(tmp_path, extra=(), settings=(REPLUG,), time_range=WHOLE_RUN):
     """Record a run whose boards report more rejections: board, first tick, reason and count."""
-    records = spool("paper", *SHORT, *settings)
+    records = native_spool("paper", *SHORT, *settings)
     ticks = list(records.ticks)
     for board, first_tick, reason, count in extra:
         for row, record in enumerate(ticks):
