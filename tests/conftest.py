@@ -15,6 +15,7 @@ import pytest
 from decmesh.__main__ import YOUNG_OBJECTS_MAX
 from decmesh.launch.allocator import retain_freed_memory
 from protocol.process.stop_signals import STOP_SIGNALS
+from tests import forks
 from tests.cores import CORE_COUNTS, on_cores
 from tests.cpu_times import CpuTimes
 
@@ -54,11 +55,18 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         metavar="N",
         help="list the N test files with the most CPU time, child processes included",
     )
+    parser.addoption(
+        "--times-table",
+        type=Path,
+        metavar="FILE",
+        help="append the CPU and wall time of every test file to a CSV file",
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if shown := config.getoption("--expensive-files"):
-        config.pluginmanager.register(CpuTimes(shown))
+    shown, table = config.getoption("--expensive-files"), config.getoption("--times-table")
+    if shown or table:
+        config.pluginmanager.register(CpuTimes(shown, table))
 
 
 QUICK = "core or not (slow or sampling or processes)"
@@ -89,6 +97,20 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker("sampling")
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Choose between forks and new interpreters, before any fixture starts a process."""
+    forks.policy.may_fork = not any(map(item.get_closest_marker, ("core", "interpreters")))
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _children_forked() -> Iterator[None]:
+    """Let a launcher in the test process use the fork servers."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("decmesh.children.subprocess", forks.forking_subprocess())
+        yield
+
+
 @pytest.fixture(autouse=True)
 def _stop_signals_restored() -> Iterator[None]:
     """Undo a command's signal handlers. The processes of later tests would inherit `SIG_IGN`."""
@@ -107,11 +129,14 @@ def _each_core_count(request: pytest.FixtureRequest) -> Iterator[None]:
 
 @pytest.fixture(scope="session", autouse=True)
 def _shared_firmware_cache(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Give all workers one cache, so that each firmware is built once."""
+    """Give all workers one cache, so that each firmware is built once.
+
+    `.ci/run` sets `DECMESH_TEST_CACHE`, to share the cache between its runs of pytest too.
+    """
     base = tmp_path_factory.getbasetemp()
     shared = base.parent if "PYTEST_XDIST_WORKER" in os.environ else base
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("DECMESH_CACHE", str(shared / "cache"))
+        patch.setenv("DECMESH_CACHE", os.environ.get("DECMESH_TEST_CACHE", str(shared / "cache")))
         yield
 
 

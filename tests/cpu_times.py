@@ -1,12 +1,19 @@
-"""A pytest plugin that lists the test files with the most CPU time, child processes included."""
+"""A pytest plugin that measures the CPU and wall time of each test file, child processes included.
 
+A file with far more wall time than CPU time mostly waits, and can run beside the others.
+"""
+
+import csv
+import fcntl
+import os
+import time
 from collections import Counter
 from contextlib import suppress
 
 import psutil
 import pytest
 
-PROPERTY = "cpu_s"
+PROPERTY = "cpu_and_wall_s"
 
 
 def process_tree_cpu_s():
@@ -20,11 +27,13 @@ def process_tree_cpu_s():
 
 
 class CpuTimes:
-    """Each worker measures when it leaves a file; the reports carry the time to the controller."""
+    """Each worker measures when it leaves a file; the reports carry the times to the controller."""
 
-    def __init__(self, shown):
+    def __init__(self, shown, table):
+        """List the `shown` most expensive files, and append all to the CSV file `table`, if any."""
         self._shown = shown
-        self._by_file = Counter()
+        self._table = table
+        self._cpu_s, self._wall_s = Counter(), Counter()
         self._leaves_file = False
         self._measured_s = None
 
@@ -32,21 +41,42 @@ class CpuTimes:
     def pytest_runtest_protocol(self, item, nextitem):
         self._leaves_file = nextitem is None or nextitem.path != item.path
         if self._measured_s is None:
-            self._measured_s = process_tree_cpu_s()
+            self._measured_s = process_tree_cpu_s(), time.monotonic()
         return (yield)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self):
         report = yield
         if report.when == "teardown" and self._leaves_file:
-            before_s, self._measured_s = self._measured_s, process_tree_cpu_s()
-            report.user_properties.append((PROPERTY, max(0.0, self._measured_s - before_s)))
+            before_s, self._measured_s = self._measured_s, (process_tree_cpu_s(), time.monotonic())
+            used_s = [max(0.0, b - a) for a, b in zip(before_s, self._measured_s, strict=True)]
+            report.user_properties.append((PROPERTY, used_s))
         return report
 
     def pytest_runtest_logreport(self, report):
-        self._by_file[report.fspath] += dict(report.user_properties).get(PROPERTY, 0.0)
+        cpu_s, wall_s = dict(report.user_properties).get(PROPERTY, (0.0, 0.0))
+        self._cpu_s[report.fspath] += cpu_s
+        self._wall_s[report.fspath] += wall_s
 
-    def pytest_terminal_summary(self, terminalreporter):
-        terminalreporter.section(f"most expensive files, of {self._by_file.total():,.0f} CPU-s")
-        for file, cpu_s in self._by_file.most_common(self._shown):
-            terminalreporter.line(f"{cpu_s:7.1f} s  {file}")
+    def pytest_terminal_summary(self, terminalreporter, config):
+        if hasattr(config, "workerinput"):
+            return
+        if self._shown:
+            totals = f"{self._cpu_s.total():,.0f} CPU-s and {self._wall_s.total():,.0f} s"
+            terminalreporter.section(f"most expensive files, of {totals}")
+            terminalreporter.line("  CPU (s)  wall (s)  file")
+            for file, cpu_s in self._cpu_s.most_common(self._shown):
+                terminalreporter.line(f"{cpu_s:9.1f} {self._wall_s[file]:9.1f}  {file}")
+        if self._table:
+            self._append_to_table(config.getoption("markexpr"))
+
+    def _append_to_table(self, selection):
+        """Append, so that one table holds all runs of pytest in `.ci/run`."""
+        self._table.parent.mkdir(parents=True, exist_ok=True)
+        with self._table.open("a", encoding="utf-8", newline="") as stream:
+            fcntl.flock(stream, fcntl.LOCK_EX)
+            rows = csv.writer(stream, lineterminator="\n")
+            if stream.seek(0, os.SEEK_END) == 0:
+                rows.writerow(("file", "cpu_s", "wall_s", "selection"))
+            for file, cpu_s in self._cpu_s.most_common():
+                rows.writerow((file, f"{cpu_s:.2f}", f"{self._wall_s[file]:.2f}", selection))

@@ -21,6 +21,7 @@ from protocol.robot.scenario import Scenario, canonical
 from protocol.wire.status import BoardStatus, RobotStatus
 from tests.commands import decmesh
 from tests.decmesh.recordings import run
+from tests.forks import popen
 
 TIMEOUT_S = 120.0
 """Timeout for events that must happen, generous enough for a slow machine."""
@@ -47,7 +48,7 @@ class Rig:
         """Start `python -m COMMAND`. Read its output with `output_of`."""
         log = (self.folder / f"{name or command[0]}.{len(self.processes)}.log").open("w")
         with log:
-            process = subprocess.Popen(
+            process = popen(
                 [sys.executable, "-m", *command],
                 stdin=stdin,
                 stdout=log,

@@ -36,6 +36,8 @@ from tests.system.rig import (
     twin_digest,
 )
 
+pytestmark = pytest.mark.interpreters
+
 GONE_WITHIN_S = 2.0
 SLOW_MACHINE_S = 10.0
 """Extra time, because the requirement concerns the processes and not the machine's speed."""
