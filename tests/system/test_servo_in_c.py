@@ -1,4 +1,4 @@
-"""An imported robot with the user's C on its knee, from the command line."""
+"""A control law in C in real processes, from the command line."""
 
 import json
 import os
@@ -21,6 +21,17 @@ controller = { leg_joint = "servo.c:torque_nm" }
 [[link]]
 link = "all"
 loss = 0.1
+"""
+PRINTING_LAW = """\
+#include "decmesh_servo.h"
+#include <stdio.h>
+
+float law(const decmesh_config *config, const decmesh_servo_input *seen) {
+  static int calls;
+  if (calls++ == 0)
+    puts("first call");
+  return -config->torque_limit_nm * seen->error_rad;
+}
 """
 GAIN = "= seen->kp_nm_rad"
 
@@ -51,3 +62,13 @@ def test_an_imported_robot_passes_with_its_law_and_fails_with_a_flipped_gain(tmp
     failed = command("test knee/robot.toml")
     assert failed.returncode == ExitCode.VIOLATED, failed.stdout
     assert "[fall]" in failed.stdout
+
+
+@pytest.mark.parametrize("options", [[], ["--twin"], ["--rate", "200"]], ids=str)
+def test_the_output_of_a_law_is_recorded(tmp_path, tmp_path_factory, options):
+    (tmp_path / "law.c").write_text(PRINTING_LAW)
+    environment = os.environ | {CACHE: str(tmp_path_factory.getbasetemp() / "cache")}
+    settings = "--duration", "0.2", "--set", "board.knee.controller=law.c:law"
+    decmesh("run", "paper", *settings, *options, "--out", "run", cwd=tmp_path, env=environment)
+    lines = json.loads(decmesh("log", tmp_path / "run", "--json").stdout)["lines"]
+    assert {(line["joint"], line["text"]) for line in lines} == {("knee", "first call")}
