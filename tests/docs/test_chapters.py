@@ -120,8 +120,10 @@ def test_example_controllers_match_the_built_in_files(tmp_path: Path) -> None:
         )
         assert code == after_docstring.lstrip().replace(imports, "from decmesh import BoardConfig,")
         assert len(code.splitlines()) <= 30
-    (chosen,) = (block.text for block in examples if block.kind == "toml")
+    by_joint, chosen = (block.text for block in examples if block.kind == "toml")
     path = tmp_path / "example.toml"
+    path.write_text(by_joint, encoding="utf-8")
+    assert [bool(board.controller) for board in load(str(path)).boards] == [False, False, True]
     path.write_text(f'extends = "paper"\n{chosen}', encoding="utf-8")
     scenario = load(str(path))
     assert scenario.election.rule is not None
