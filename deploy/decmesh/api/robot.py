@@ -220,6 +220,8 @@ class Robot:
             self._parts.append(block)
             if self._columns is not None:
                 self._columns.add_block(block)
+            if self.scenario.compiled:
+                self._collect_reports(final=False)
             return
         record = self._twin.tick()
         self._parts.append(record)

@@ -281,7 +281,7 @@ def _host_warnings(scenario: Scenario) -> list[str]:
 
 
 def _emulation_warnings(scenario: Scenario) -> Iterator[str]:
-    if emulated := [board.joint for board in scenario.boards if board.mcu and not board.step]:
+    if emulated := [board.joint for board in scenario.boards if board.has_mailbox_firmware]:
         yield (
             f"the firmware and clock rate of {', '.join(emulated)} are not analysed: the verdicts"
             " assume the built-in control law without overruns; run the scenario to test them"
@@ -316,7 +316,12 @@ def _backends(scenario: Scenario) -> "dict[str, BackendChoice]":
     built_in = {joint: choose_backend(board_config(scenario, joint)) for joint in joints}
     external = BackendChoice("external", "the scenario specifies a command")
     for board in scenario.boards:
-        if (mcu := board.mcu) is not None:
+        if board.controller is not None and board.compiled is not None:
+            backend, reason = built_in[board.joint]
+            place = f"on an emulated {board.mcu.core}" if board.mcu else "as a host library"
+            reason += f"; {board.controller.reference} runs {place}"
+            built_in[board.joint] = BackendChoice(backend, reason)
+        elif (mcu := board.mcu) is not None:
             firmware = scenario.rig.firmware.get(board.joint, "built-in firmware")
             reason = f"{firmware} on an emulated {mcu.core} at {mcu.clock_mhz:g} MHz"
             built_in[board.joint] = BackendChoice("C", reason)

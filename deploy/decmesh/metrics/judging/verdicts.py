@@ -185,7 +185,7 @@ def _overruns(metrics: RunMetrics) -> Iterator[RunVerdict]:
     for joint, load in run.mcu.items():
         if load.first_overrun_tick is not None:
             detail = f"its worst tick needs {ceil(load.load_max * load.clock_mhz):,} MHz"
-            if run.scenario.has_step_boards:
+            if not run.scenario.boards[run.scenario.joints.index(joint)].has_mailbox_firmware:
                 detail = f"at {load.clock_mhz:g} MHz it was busy and wrote no torque in them"
             message = (
                 f"{joint} overran {load.overruns:,} of {_ticks(load.ticks)}, first"

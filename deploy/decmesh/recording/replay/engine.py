@@ -238,7 +238,7 @@ class Replay:
         firmware = self.twin.build_incarnation(board, incarnation, failsafe)
         if isinstance(firmware, Board):
             self._watch_links(board, firmware)
-        if firmware.config.mcu is not None and firmware.config.step is None:
+        if firmware.config.has_mailbox_firmware:
             self._overruns[board] = OverrunRule(firmware.config.election)
         self.all_boards.setdefault(firmware.config.index, []).append(firmware)
         self.twin.admit(firmware)

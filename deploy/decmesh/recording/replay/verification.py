@@ -177,9 +177,7 @@ def verify(
             complete=overview.last.complete,
             other_arithmetic=other_arithmetic(overview.last.facts),
             other_engine=_other_engine(head),
-            emulated=[
-                board.joint for board in head.scenario.boards if board.mcu and not board.step
-            ],
+            emulated=[board.joint for board in head.scenario.boards if board.has_mailbox_firmware],
             not_executed=custom.substituted,
             external=unverified_reports(head),
             substituted=substituted_joints(head.scenario, overview.last.facts),
