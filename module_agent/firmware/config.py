@@ -232,6 +232,10 @@ def incarnation_config(
     scenario: Scenario, board: int, module: Module | None, failsafe: FailsafeSettings
 ) -> BoardConfig:
     """Return the configuration of a board whose failsafe settings may differ from the scenario."""
+    if scenario.has_ankle_link and failsafe != scenario.failsafe and not failsafe.operational:
+        # The ankles remain neighbours, although this board runs in basic mode.
+        config = replace(board_config(scenario, scenario.joints[board]), failsafe=None)
+        return replace(config, file=encode_board_file(file_fields(config, scenario)))
     if failsafe != scenario.failsafe:
         scenario = structs.replace(scenario, failsafe=failsafe)
     return board_config(scenario, scenario.joints[board], module)

@@ -11,12 +11,13 @@ from decmesh.conformance.suite import run_clauses
 from decmesh.launch.twin import Twin
 from decmesh.scenario.load import load
 from module_agent.assembly import assemble
+from module_agent.firmware.config import incarnation_config
 from module_agent.mcu.build import build_firmware, cached_firmware, export_sources
 from module_agent.mcu.cores import McuError
 from module_agent.mcu.image import load_image
 from protocol.process.exit_codes import ExitCode
 from protocol.robot.events import BasicBoard
-from protocol.robot.failsafe import BASIC_BOARD_NOTE, EARLIER_RULES_NOTE
+from protocol.robot.failsafe import BASIC, BASIC_BOARD_NOTE, EARLIER_RULES_NOTE
 from protocol.robot.states import FAIL_OPERATIONAL, State
 from protocol.wire.wire_features import FAILSAFE_BITS
 from tests import commands
@@ -85,6 +86,13 @@ def test_a_holder_need_not_declare_the_mode():
     assert modes == [False] * 6 + [True] * 6
     noted = [event.board for event in plant.events if isinstance(event, BasicBoard)]
     assert noted == [*range(6)]
+
+
+def test_an_ankle_without_the_mode_keeps_its_link_to_the_other_ankle():
+    pytest.importorskip("mujoco")
+    config = incarnation_config(load("biped", ["link.loss=0.1"]), 0, None, BASIC)
+    assert (config.failsafe, config.other_ankle) == (None, 3)
+    assert "fail_operational" not in json.loads(config.file)
 
 
 def test_an_external_board_with_the_mode_gets_no_note(tmp_path):
