@@ -44,9 +44,12 @@ def deploy(
     """
     from decmesh.hosts import compose, folders, parts
     from decmesh.scenario.load import load
+    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from protocol.process.scenario_loader import is_resolved
 
     loaded = load(scenario, settings or [])
+    for note in replaced_list_notes(scenario, settings or []):
+        log(note)
     placed = parts.with_named_hosts(loaded)
     keys = parts.keys_of(placed, now=datetime.now(UTC), valid_days=VALID_DAYS)
     with writing(folder, "--to"):

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from decmesh.cli.options.parts_option import PartsOption
-from decmesh.cli.terminal import JsonOption, SetOption, print_json
+from decmesh.cli.terminal import JsonOption, SetOption, log, print_json
 from decmesh.cli.unused_keys import note_unused_keys
 from decmesh.failure import FailedError
 from protocol.process.exit_codes import ExitCode
@@ -120,6 +120,7 @@ def _read_module(scenario: Scenario, option: str) -> Attach:
 def _read_tunable(name: str, settings: list[str]) -> "tuple[WrittenScenario, Scenario]":
     """Read a scenario, apply `--set` and validate it. Raises `ScenarioError` or `FailedError`."""
     from decmesh.scenario.load import resolved
+    from decmesh.scenario.messages.replaced_lists import replaced_list_notes
     from decmesh.scenario.reading import read_scenario
 
     if is_resolved(name):
@@ -133,5 +134,7 @@ def _read_tunable(name: str, settings: list[str]) -> "tuple[WrittenScenario, Sce
         options = " --set ".join(lockstep_overrides(scenario.rig.transport))
         line = f"{name}: tuning does not support realtime mode; add --set {options}"
         raise FailedError(ExitCode.BAD_INPUT, line)
+    for note in replaced_list_notes(name, settings):
+        log(note)
     note_unused_keys(name, settings, in_process=False, tests_requirements=False)
     return source, scenario
