@@ -7,6 +7,7 @@ from protocol.robot.body_changes import BodyCommand
 from protocol.robot.events import Scheduled, SidewaysPush, SupportCommand
 from protocol.robot.modules import Attach
 from protocol.robot.settings import BoardSettings, ElectionSettings, RigSettings
+from protocol.robot.step_conflicts import TO_CONTROLLER
 
 TO_ONE_LEG = "set body.legs=1"
 SIDEWAYS_ON_ONE_LEG = (
@@ -44,7 +45,8 @@ def feature_conflicts(
     }
     for feature, is_used in features.items():
         if is_used:
-            yield f"{feature} is not supported with two legs; remove it, or {TO_ONE_LEG}"
+            fix = TO_CONTROLLER if feature.startswith("board.") else "remove it"
+            yield f"{feature} is not supported with two legs; {fix}, or {TO_ONE_LEG}"
     for holder in boards[len(CHAIN_JOINTS) :]:
         if holder.step:
             yield f"board.{holder.joint}: a holder cannot be a step board; remove its firmware"
