@@ -343,7 +343,7 @@ class ScenarioTable(StrictTable):
     """Version of the file format. In format 1, gravity_weight multiplies K_p instead of m g h."""
     extends: str = ""
     """Base scenario: a name, or a path relative to this file or else to the working folder. Tables
-    are merged, lists replaced."""
+    are merged and lists replaced; `[board.hip]` changes one inherited board."""
     description: str = ""
     """One-line description, shown in reports. It is part of the scenario digest."""
     require: Requirements = []
