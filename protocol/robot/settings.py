@@ -206,6 +206,8 @@ class RigSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True)
     """The warnings that the scenario file allows, kept for `decmesh save`."""
     tolerate: Annotated[dict[str, str], ADDED] = {}
     """The limits of the file's claims by kind of fault, kept for `decmesh save`."""
+    overridden_controllers: Annotated[tuple[str, ...], ADDED] = ()
+    """The controllers that the scenario states, but that lose to another on every board."""
 
 
 class AirSettings(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -34,7 +34,7 @@ def test_no_gate_of_an_in_process_run_passes_unless_it_is_allowed(tmp_path, gate
     command = "run", "paper", "--twin", "--json", "--junit", "junit.xml", *OPTIONS, *gate
     done = decmesh(*command, cwd=tmp_path)
     assert (done.returncode, json.loads(done.stdout)["status"]) == (code, "inconclusive")
-    assert "external programs" in failed_cases(tmp_path / "junit.xml")
+    assert "own code" in failed_cases(tmp_path / "junit.xml")
     done = decmesh(*command, "--allow", KIND, cwd=tmp_path)
     assert (done.returncode, json.loads(done.stdout)["status"]) == (ExitCode.OK, "pass")
     assert not failed_cases(tmp_path / "junit.xml")

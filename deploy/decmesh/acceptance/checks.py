@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from decmesh.acceptance.results import Check
 from decmesh.acceptance.runs import OwnResult
 from decmesh.acceptance.specification import Specification
-from decmesh.metrics.judging.judgement import Status, worst
+from decmesh.metrics.judging.judgement import Status, status_for
 from decmesh.stability.rounds import election_remedy
 from decmesh.tolerance.claim_text import claim_result, election_text
 from decmesh.tolerance.faults import seconds
@@ -40,7 +40,7 @@ def own_checks(spec: Specification, result: OwnResult, file: str) -> Iterator[Ch
     general = [reason for reason in result.reasons if reason.subject not in result.requirements]
     lines = [f"{each.message} [{each.kind}]" if each.kind else each.message for each in general]
     message, *further = lines or [_extent(spec, result)]
-    run = Check(spec.name, "run", "run", worst(each.status for each in general), message, further)
+    run = Check(spec.name, "run", "run", status_for(general), message, further)
     yield _with_commands(spec, run, file) if general else run
     for text, (status, message) in result.requirements.items():
         reasons = [reason for reason in result.reasons if reason.subject == text]

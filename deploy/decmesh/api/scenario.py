@@ -27,6 +27,7 @@ from decmesh.scenario.reading import (
 )
 from decmesh.scenario.settings import KeyPathError, joints_of, put
 from decmesh.scenario.user_code.class_objects import replace_classes, require_importable
+from decmesh.scenario.user_code.precedence import precedence_notes
 from decmesh.scenario.writing import inline, scenario_text
 from protocol.process.scenario_loader import is_resolved
 from protocol.robot.scenario import Scenario, ScenarioError
@@ -71,7 +72,8 @@ class EditableScenario:
         else:
             self._file, self.tables, self._folders = read_scenario(fspath(source))
             if self._file.parent != SCENARIOS and "extends" in self.tables:
-                for note in dropped_board_notes(read_layers(fspath(source))):
+                layers = read_layers(fspath(source))
+                for note in (*dropped_board_notes(layers), *precedence_notes(layers, self.tables)):
                     warn_at_call(note)
         self._assigned: tuple[str, ...] = ()
         for key, value in (changes or {}).items():

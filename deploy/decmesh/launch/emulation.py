@@ -48,13 +48,33 @@ def reject_serial_chips(scenario: Scenario, feature: str) -> None:
 
 
 def firmware_notes(scenario: Scenario) -> list[str]:
-    """Return warnings about source files that are not compiled, or not in the digest."""
+    """Return warnings about unread parameters, and files that are not compiled or not hashed."""
     builds = dict.fromkeys(_source_builds(scenario).values())
-    if not builds:
+    if not (builds or scenario.compiled):
         return []
     from module_agent.step.notes import source_notes  # noqa: PLC0415 - as above
 
-    return list(dict.fromkeys(note for build in builds for note in source_notes(*build)))
+    notes = [note for build in builds for note in source_notes(*build)]
+    return list(dict.fromkeys([*notes, *_param_notes(scenario)]))
+
+
+def _param_notes(scenario: Scenario) -> Iterator[str]:
+    """Yield a line for each parameter of controllers in C that none of its recipients mentions.
+
+    Top-level parameters reach every custom controller, so one reader suffices.
+    """
+    from module_agent.step.notes import unread_params  # noqa: PLC0415 - as above
+
+    unread, read = set[str](), set[str]()
+    for index, board in enumerate(scenario.boards):
+        names = set[str]()
+        if index in scenario.compiled and board.controller is not None and board.params:
+            file = Path(scenario.rig.sources[board.controller.module])
+            names.update(unread_params(file, board.controller.build, board.params))
+        unread |= names
+        read |= board.params.keys() - names
+    for name in sorted(unread - read):
+        yield f"params.{name} does not occur in the controller's source; check its spelling"
 
 
 def _problems(scenario: Scenario) -> Iterator[str]:

@@ -59,6 +59,7 @@ from decmesh.scenario.ticks import ResolutionError, whole_ticks
 from decmesh.scenario.two_legs.choice import choose_legs, with_joint_names
 from decmesh.scenario.user_code import controllers
 from decmesh.scenario.user_code.compiled import with_compiled_controllers
+from decmesh.scenario.user_code.precedence import overridden_controllers
 from decmesh.scenario.user_code.step_firmware import firmware_path, serial_ports, step_spec
 from module_agent.firmware.config import Source
 from module_agent.firmware.superposition import FULL
@@ -198,6 +199,8 @@ def _validate_and_resolve(
         scenario = _resolve(path.stem, table, custom.sources, folders, body)
     except ConflictError as error:
         raise ScenarioError(f"{path}: {error}") from error
+    if overridden := overridden_controllers(path, source.tree):
+        scenario = replace(scenario, rig=replace(scenario.rig, overridden_controllers=overridden))
     return _checked(path, table, with_rounds_for_medium(scenario) if is_automatic else scenario)
 
 

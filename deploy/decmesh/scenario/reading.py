@@ -27,6 +27,7 @@ from decmesh.scenario.settings import (
 )
 from decmesh.scenario.ticks import ResolutionError
 from decmesh.scenario.traces.files import with_trace_paths
+from decmesh.scenario.user_code.controllers import resolve_compiled_paths
 from decmesh.scenario.user_code.programs import resolve_here
 from decmesh.scenario.user_code.step_firmware import resolve_firmware_paths
 from protocol.process.text_file import TextFileError, read_text
@@ -132,6 +133,7 @@ def resolve_paths(tree: dict[str, Any], folder: Path) -> None:
     resolve_here(tree, folder)
     resolve_keys_folder(tree, folder)
     resolve_firmware_paths(tree, folder)
+    resolve_compiled_paths(tree, folder)
 
 
 def _base_path(path: Path, base_name: str, *, depth: int) -> Path:

@@ -46,7 +46,8 @@ def journal_key(scenario: Scenario, **inputs: object) -> str:
     if scenario.measures_roll:
         inputs["leg_rules"] = scenario.leg_rules
     inputs["firmware"] = built_in_firmware_hashes(scenario) or None
-    inputs["substituted"] = sorted(scenario.rig.commands) or None  # The digest omits programs.
+    unused_code = [*sorted(scenario.rig.commands), *scenario.rig.overridden_controllers]
+    inputs["substituted"] = unused_code or None  # It changes the verdict, but not the digest.
     given = {name: value for name, value in sorted(inputs.items()) if value is not None}
     if not given:
         return scenario.digest.hex()

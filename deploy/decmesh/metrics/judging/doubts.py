@@ -23,7 +23,7 @@ class Doubt(NamedTuple):
 
 NO_OUTAGE = "a requested outage never happened"
 DOUBTS = {
-    "substituted-board": Doubt(Category.UNCONFIRMED, "an external program did not run"),
+    "substituted-board": Doubt(Category.UNCONFIRMED, "the scenario's own code did not run"),
     "board-death": Doubt(Category.UNCONFIRMED, "a board died"),
     "controller-fault": Doubt(Category.UNCONFIRMED, "a board's code failed"),
     "no-outage": Doubt(Category.UNCONFIRMED, NO_OUTAGE, "recovery_ms"),

@@ -31,7 +31,8 @@ FEASIBLE = Gate(EXIT_CODE.categories | {Category.LOST_POSTURE}).allowing({Verdic
 """If the best candidate passes this, the violations of the others do not affect the exit code."""
 
 TRIAL = Gate(
-    DEFAULT.categories - {Category.FAULTY_ELECTIONS, Category.UNFINISHED, Category.UNDECIDED},
+    DEFAULT.categories
+    - {Category.SUBSTITUTION, Category.FAULTY_ELECTIONS, Category.UNFINISHED, Category.UNDECIDED},
     allowed=frozenset({VerdictKind.LATE_FAULT}),
     binding=frozenset(),
 )
@@ -42,6 +43,7 @@ RECOVERY = STRICT.allowing(
         VerdictKind.FOOT_SLIP,
         VerdictKind.FAILED_ELECTIONS,
         VerdictKind.ANKLE_LINK,
+        VerdictKind.SUBSTITUTED_BOARD,
     }
 )
 """The warnings that keep such a run from ending early. A longer run cannot undo the others."""

@@ -85,7 +85,8 @@ class VerdictKind(StrEnum):
     disturbance began [too late](#follow-up) to show its effect."""
     SUBSTITUTED_BOARD = "substituted-board"
     """The built-in board stood in for an external program. An in-process run starts no program,
-    and `decmesh board` starts the built-in board."""
+    and `decmesh board` starts the built-in board. Or a stated controller runs on no board, because
+    one with a more specific key has priority."""
 
 
 class RunVerdict(NamedTuple):
@@ -103,7 +104,7 @@ class Category(StrEnum):
     """The classes of reasons why a run might not pass, from the most serious."""
 
     SUBSTITUTION = "substitution"
-    """The run did not use the scenario's program, so no other reason can make it fail."""
+    """The run did not use the scenario's own code, so no other reason can make it fail."""
     FATAL = "fatal"
     """The body fell, the integration diverged, or a board died or crashed."""
     VIOLATION = "violation"

@@ -52,5 +52,5 @@ def substitution_cases(
     kind = VerdictKind.SUBSTITUTED_BOARD.value
     if kind in allow or all(reason.kind != kind for reason in reasons):
         return []
-    message = f"inconclusive: the built-in board stood in for an external program [{kind}]"
-    return [JunitCase(group, "external programs", "failure", message)]
+    message = f"inconclusive: the scenario's own code did not run [{kind}]"
+    return [JunitCase(group, "own code", "failure", message)]

@@ -55,6 +55,12 @@ def _substitution(metrics: RunMetrics) -> Iterator[RunVerdict]:
     if joints := metrics.trajectory.substituted:
         fix = "decmesh test and decmesh run without --twin start it"
         yield RunVerdict(VerdictKind.SUBSTITUTED_BOARD.value, f"{substitution_text(joints)}; {fix}")
+    for reference in metrics.trajectory.scenario.rig.overridden_controllers:
+        message = (
+            f"{reference} runs on no board, because another controller has priority; set it for"
+            " the board itself, e.g. as board.hip.controller or board.left_hip.controller"
+        )
+        yield RunVerdict(VerdictKind.SUBSTITUTED_BOARD.value, message)
 
 
 def _ending(metrics: RunMetrics) -> Iterator[RunVerdict]:

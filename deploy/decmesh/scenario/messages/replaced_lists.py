@@ -14,7 +14,7 @@ from pydantic import TypeAdapter
 
 from decmesh.scenario.board_changes import BOARD
 from decmesh.scenario.messages.pasted_text import plain_syntax
-from decmesh.scenario.reading import SCENARIOS, extended, read_layers
+from decmesh.scenario.reading import SCENARIOS, extended, read_layers, tree_of
 from decmesh.scenario.requirements import normalised
 from decmesh.scenario.schema.event_tables import (
     AnyEvent,
@@ -22,6 +22,7 @@ from decmesh.scenario.schema.event_tables import (
     NamedLinkFaultTable,
 )
 from decmesh.scenario.settings import SAME_EVENTS, joints_of, value_of
+from decmesh.scenario.user_code.precedence import precedence_notes
 from protocol.process.scenario_loader import is_resolved
 
 EXPLAINED_HEADER = "# The smallest failing scenario that decmesh explain found.\n"
@@ -70,7 +71,9 @@ def replaced_list_notes(source: str, settings: Sequence[str] = ()) -> Iterator[s
     """Yield a line for each list that drops inherited entries. Raises `ScenarioError`."""
     if is_resolved(source):
         return
-    layers = [_Layer(*layer) for layer in read_layers(source)]
+    files = read_layers(source)
+    yield from precedence_notes(files, tree_of(source, settings))
+    layers = [_Layer(*file) for file in files]
     for key, _, text in (setting.partition("=") for setting in settings):
         if (name := plain_syntax(key).strip()) in (BOARD, *LISTS):
             value = value_of(text.strip())

@@ -148,6 +148,31 @@ def find(tree: dict[str, Any], folders: Sequence[Path], may_import: MayImport) -
     return controllers._replace(errors=list(dict.fromkeys(controllers.errors)))
 
 
+def resolve_compiled_paths(tree: dict[str, Any], folder: Path) -> None:
+    """Tie each controller in C to its file in `folder`, in place, if there is one.
+
+    A file of the same name beside an extending scenario then cannot take its place.
+    """
+
+    def tied(reference: Any) -> Any:
+        if not (isinstance(reference, str) and _FUNCTION.fullmatch(reference)):
+            return reference
+        name, _, function = reference.partition(":")
+        file = (folder / name).absolute()
+        is_module = _CLASS.fullmatch(reference) and find_module(name, [folder, Path.cwd()])
+        is_valid = _FUNCTION.fullmatch(absolute := f"{file}:{function}")
+        return absolute if is_valid and os.path.isfile(file) and not is_module else reference  # noqa: PTH113 - never raises
+
+    sides = _table(_table(tree, "body"), "board").values()
+    for table in (tree, *(board for _, board in _boards(tree)), *sides):
+        if isinstance(table, dict) and "controller" in table:
+            value = table["controller"]
+            by_joint = isinstance(value, dict)
+            table["controller"] = (
+                {k: tied(v) for k, v in value.items()} if by_joint else tied(value)
+            )
+
+
 def is_compiled(source: Source) -> bool:
     """Return whether a source is a file in C or C++."""
     return source.path.endswith(COMPILED_SUFFIXES)
@@ -294,15 +319,15 @@ def _find_file(reference: str, folders: Sequence[Path]) -> Path | None:
     """Return the Python module that a reference names, or else its file in C or C++, or None."""
     name = reference.partition(":")[0]
     if not _FUNCTION.fullmatch(reference):
-        return _find_module(name, folders)
-    if _CLASS.fullmatch(reference) and (module := _find_module(name, folders)):
+        return find_module(name, folders)
+    if _CLASS.fullmatch(reference) and (module := find_module(name, folders)):
         return module
     files = (folder / name for folder in (*folders, *map(Path, sys.path)))
     # A link keeps its own name and folder, in which the compiler looks for headers.
     return next((file.absolute() for file in files if os.path.isfile(file)), None)  # noqa: PTH113 - never raises
 
 
-def _find_module(module: str, folders: Sequence[Path]) -> Path | None:
+def find_module(module: str, folders: Sequence[Path]) -> Path | None:
     """Return a module's file from one of the folders or the Python path, or None."""
     for folder in folders:
         path = folder.joinpath(*module.split(".")).with_suffix(".py")

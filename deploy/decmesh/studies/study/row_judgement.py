@@ -37,7 +37,8 @@ def evidence_of(run: RunAnalysis) -> dict[str, Any]:
     }
     if follow_up is not None:
         evidence["late_plugs"] = late_plugs(run.trajectory.scenario)
-    if run.trajectory.substituted or (follow_up and follow_up.problems and not falls_later):
+    is_substituted = any(verdict.kind == SUBSTITUTED for verdict in run.verdicts)
+    if is_substituted or (follow_up and follow_up.problems and not falls_later):
         evidence["allow"] = sorted(set(run.allow))
     return evidence
 
@@ -80,8 +81,8 @@ def verdict_line(
     undecided = [row for row in rows if row[STATUS] == Status.INCONCLUSIVE]
     if any(SUBSTITUTED in status_in(row).kinds for row in undecided) and SUBSTITUTED not in allow:
         return (
-            f"{line}; a study starts no external program, so use decmesh test, or accept the"
-            f" built-in board with --allow {SUBSTITUTED}"
+            f"{line}; an external program or a controller did not run. decmesh test starts programs"
+            f" and names overridden controllers; --allow {SUBSTITUTED} accepts the substitution"
         )
     if any(EVIDENCE not in row or row[EVIDENCE]["lacks_follow_up"] for row in undecided):
         return f"{line}; --strict follows faults beyond the end of each run, and is a gate"

@@ -82,7 +82,7 @@ def test_an_error_names_the_option(
         pytest.param("run biped --rate 500", "^--rate 500: realtime mode", marks=needs_mujoco),
         pytest.param("run biped --realtime", "^--realtime: realtime mode", marks=needs_mujoco),
         ("run can-fd --rate 500", r"^can-fd with --rate changed: bus: .*; omit --rate or remove"),
-        ("run cortex-m --realtime --rate 100", "; omit --realtime and --rate$"),
+        ("run cortex-m --realtime --rate 100", "; omit --realtime and --rate, or "),
         ("run can-fd --rate 500 --loss 1% --delay 2ms", "^can-fd with --rate, --loss, --delay "),
         ("run scenario.json --realtime", "; --realtime needs a TOML file"),
         ("run paper --seed -1", "^--seed -1: .* too small"),
