@@ -233,7 +233,7 @@ class Board(Firmware):
         """Start the view's tick, and add the board's own readings if they are usable."""
         self.view.advance(tick)
         if self.supervisor is not None:
-            self.supervisor.advance(tick, observation.neighbours)
+            self.supervisor.advance(tick, self._present(observation))
         if self._sockets:
             self._note_empty_sockets(observation)
         measured = self.sensing.read(observation)
@@ -245,10 +245,15 @@ class Board(Firmware):
         if self.sensing.safe:
             self.view.add_measurement(observation.tick, measured)
 
+    def _present(self, observation: Observation) -> list[bool]:
+        """Return for each link whether the board takes its neighbour for present."""
+        entries = zip(self.receivers, observation.neighbours, strict=True)
+        return [receiver.is_present(neighbour) for receiver, neighbour in entries]
+
     def _note_empty_sockets(self, observation: Observation) -> None:
         """Stop waiting for sockets without a board, until a module sends its first sample."""
         for link, branch in self._sockets:
-            if not observation.neighbours[link].incarnation:
+            if not self.receivers[link].is_present(observation.neighbours[link]):
                 self.view.empty_branches.add(branch)
 
     def _delayed_sample(self, tick: int) -> tuple[BodySample | None, State]:
@@ -349,8 +354,8 @@ class Board(Firmware):
         if election.due(round_):
             if self.config.compact_frames:
                 urgency = compact_urgency(urgency)
-            roster = observation.neighbours
-            present_links = [link for link in self._voting_links if roster[link].incarnation]
+            present = self._present(observation)
+            present_links = [link for link in self._voting_links if present[link]]
             if self.relay is not None:
                 present_links = [link for link in present_links if not self.relay.is_bypassed(link)]
             try:

@@ -11,6 +11,8 @@ A board becomes alert at the first sign of a fault, and stays so (S34). Until th
 basic mode, apart from the sole limit. Under version 1 of the rules, no board becomes alert.
 """
 
+from collections.abc import Sequence
+
 from module_agent.firmware.config import BoardConfig
 from module_agent.firmware.control.servo import Servo, feedback_scale
 from module_agent.firmware.controller import Controller, ServoInput
@@ -27,7 +29,7 @@ from protocol.robot.hardware import GRAVITY_M_S2
 from protocol.robot.scenario import Controls
 from protocol.robot.states import State
 from protocol.wire.ankle_frame import PAUSE_REQUEST
-from protocol.wire.frames import NO_TICK, LinkFrame, Neighbour
+from protocol.wire.frames import NO_TICK, LinkFrame
 
 SUBSTITUTED_TICKS_MIN = 20
 """Samples that lack accelerations for this long are substitutes, made by a board above."""
@@ -88,12 +90,12 @@ class Supervisor:
         """Whether a new board leaves its joint to the brake, because it knows nothing above."""
         return self._failsafe.braked and self._view.newest_complete_tick == NO_TICK
 
-    def advance(self, tick: int, roster: tuple[Neighbour, ...]) -> None:
+    def advance(self, tick: int, present: Sequence[bool]) -> None:
         """Start a tick, before any frame is consumed."""
         self._ground.advance(tick)
-        if self._failsafe.load_braked and not roster[self._child_links[0]].incarnation:
+        if self._failsafe.load_braked and not present[self._child_links[0]]:
             self._view.note_absent_child()
-        if self.ankle_link is not None and not roster[self._other_link].incarnation:
+        if self.ankle_link is not None and not present[self._other_link]:
             self.ankle_link.note_absence(tick)
 
     def receive_from_below(self, frame: LinkFrame) -> None:

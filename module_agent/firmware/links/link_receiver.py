@@ -80,6 +80,10 @@ class LinkInput(ABC, Generic[Message]):
     def check_tick(self, tick: int) -> None:
         """Raise `ProtocolError` if a frame with this sending tick is not acceptable."""
 
+    def is_present(self, neighbour: Neighbour) -> bool:
+        """Return whether the board takes this neighbour for present, given its roster entry."""
+        return neighbour.incarnation != 0
+
     def read(self, payload: bytes) -> Message | None:
         """Decode and validate a frame. If it is invalid, count the reason and return None."""
         try:
