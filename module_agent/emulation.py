@@ -14,7 +14,7 @@ from module_agent.mcu.cores import BuildResourceError, McuError, require_extra
 from module_agent.mcu.image import FirmwareImage, load_image, load_verified_image
 from protocol.robot.scenario import ScenarioError, UnfitMachineError
 from protocol.wire.frames import Observation
-from protocol.wire.wire_features import FAILSAFE_BITS
+from protocol.wire.wire_features import FAILSAFE_BITS, NEIGHBOUR_TIMEOUT
 
 
 class BudgetedBoard(EmulatedBoard):
@@ -26,6 +26,12 @@ class BudgetedBoard(EmulatedBoard):
     def __init__(self, host: Board, image: FirmwareImage) -> None:
         """Boot the firmware. Raises `McuError` if it cannot start."""
         super().__init__(host, image)
+        if host.config.neighbour_timeout_ticks and not image.features & NEIGHBOUR_TIMEOUT.bit:
+            raise McuError(
+                f"{image.path} lacks the feature {NEIGHBOUR_TIMEOUT.name} (for"
+                f" {NEIGHBOUR_TIMEOUT.setting}); build the current firmware with"
+                " -DNEIGHBOUR_TIMEOUT=1, or remove the key"
+            )
         missing = FAILSAFE_BITS & ~image.features
         self.config = replace(host.config, wire_features=host.config.wire_features & ~missing)
         assert host.config.mcu is not None

@@ -17,6 +17,9 @@ void board_begin(board_t *board, const board_file_t *file, int64_t run_id, int64
     board->next_slot = board->now.about.tick = NO_TICK;
     board->reference_rad = file->reference_rad;
     for (int i = 0; i < file->neighbours.count; i++) link_begin(&board->links[i], file, i, run_id);
+#if NEIGHBOUR_TIMEOUT
+    presence_begin(&board->presence, file);
+#endif
     view_begin(&board->view, file);
     sensing_begin(&board->sensing, file);
 #if SIDEWAYS_BALANCE
@@ -94,9 +97,12 @@ static void hear(board_t *board, int64_t slot) {
 #endif
     for (int i = 0; i < board->file->neighbours.count; i++) {
         int count = link_take(&board->links[i], slot, &board->now.neighbours[i], arrived);
-        if (board->view.positions[i] == OTHER_ANKLE && board->now.neighbours[i].incarnation == 0) {
+        if (board->view.positions[i] == OTHER_ANKLE && known_neighbours(board)[i].incarnation == 0) {
             ankle_note_absence(&board->failsafe.ankle_link, slot);
         }
+#if NEIGHBOUR_TIMEOUT
+        presence_update(&board->presence, i, slot, count > 0);
+#endif
         for (int j = 0; j < count; j++) {
             bool has_vote = board->view.positions[i] != OTHER_ANKLE;
             receive_body_and_copies(board, i, arrived[j]);
@@ -192,7 +198,7 @@ void board_play(board_t *board, int64_t slot) {
     }
     board->next_slot = slot + 1;
     board->pending = false;
-    view_advance(&board->view, slot, now->neighbours);
+    view_advance(&board->view, slot, known_neighbours(board));
     ground_advance(&board->failsafe.ground, slot);
     bool safe = sensing_read(&board->sensing, seen_slot, &now->readings);
     if (safe) view_sense(&board->view, seen_slot, &board->sensing.selected, board->estimators.tilt);

@@ -11,6 +11,7 @@
 #include "election.h"
 #include "estimators.h"
 #include "failsafe.h"
+#include "presence.h"
 #include "sensing.h"
 #include "sideways_balance.h"
 
@@ -58,6 +59,9 @@ typedef struct {
 #if SIDEWAYS_BALANCE
     sideways_t sideways;
 #endif
+#if NEIGHBOUR_TIMEOUT
+    presence_t presence;
+#endif
     view_t view;
     link_t links[LINKS_MAX];
     int64_t refused[REASONS], state_ticks[STATES];
@@ -78,6 +82,15 @@ static inline bool has_custom_election(const board_t *board) {
 
 static inline bool has_failed(const board_t *board) {
     return CUSTOM_PARTS && board->custom != NULL && board->custom->failed;
+}
+
+/* The neighbours as the board knows them: incarnation 0 is absent. Only the tick barrier and the
+ * validation of frames may read the plant's roster directly. */
+static inline const neighbour_t *known_neighbours(const board_t *board) {
+#if NEIGHBOUR_TIMEOUT
+    if (board->presence.timeout_slots != 0) return board->presence.neighbours;
+#endif
+    return board->now.neighbours;
 }
 
 /* The enabling variable y. */

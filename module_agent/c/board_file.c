@@ -128,6 +128,10 @@ static const char *invalid_key(const board_file_t *file) {
     if (file->period_ticks != 0 && file->period_ticks < file->ticks_per_round) return "period_ticks";
     if (file->lumped_delay_ticks < 0) return "lumped_delay_ticks";
     if (file->estimator_further_delay_ticks < 0) return "estimator_further_delay_ticks";
+#if NEIGHBOUR_TIMEOUT
+    int64_t timeout_ticks = file->neighbour_timeout_ticks;
+    if (timeout_ticks < 0 || timeout_ticks > INT32_MAX) return "neighbour_timeout_ticks";
+#endif
     if (file->quorum_voters < 0 || file->quorum_voters > VOTERS_MAX) return "quorum_voters";
     if (is_quorum(file) && file->period_ticks == 0) return "quorum_voters";
     if (weakest < 0 || weakest > FULL_STRENGTH) return "wireless_weakest";

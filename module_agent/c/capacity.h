@@ -56,6 +56,11 @@
 /* The feature `sideways-balance`, whose frame fields follow those of spare links. */
 #define SIDEWAYS_BALANCE SPARE_LINKS
 
+/* 1: support `network.neighbour_timeout_ms` (presence.h). */
+#ifndef NEIGHBOUR_TIMEOUT
+#define NEIGHBOUR_TIMEOUT (!BOARD_ON_CHIP)
+#endif
+
 /* 1: support only `run.arithmetic = "portable"`, so that libm's trigonometry is not linked. */
 #ifndef PORTABLE_ONLY
 #define PORTABLE_ONLY BOARD_ON_CHIP

@@ -65,6 +65,9 @@ static void enrol(void) {
                    (file.failsafe_revised != 0) << 5;
     features |= has_feature(&file, FEATURE_SPARE_LINKS) << 6;
     features |= has_feature(&file, FEATURE_TWO_LEGS) << 7; /* It decodes the roll. */
+#if NEIGHBOUR_TIMEOUT
+    features |= (file.neighbour_timeout_ticks != 0) << 8;
+#endif
     write_array(&to, 12 + (features != 0));
     write_int(&to, WIRE_VERSION);
     write_text(&to, file.rig);

@@ -64,9 +64,10 @@ static PyObject *numbers(const callbacks_t *self, input_type_t kind, const void 
 }
 
 static PyObject *roster_of(const callbacks_t *self, const seen_t *now) {
+  const neighbour_t *known = known_neighbours(self->board);
   PyObject *roster = PyTuple_New(now->neighbour_count);
   for (uint32_t i = 0; roster != NULL && i < now->neighbour_count; i++) {
-    const neighbour_t *other = &now->neighbours[i];
+    const neighbour_t *other = &known[i];
     PyObject *entry = RECORD(NEIGHBOUR_TYPE, INT(other->incarnation), INT(other->completed_tick),
                              INT(other->waits));
     if (entry == NULL)
@@ -90,10 +91,12 @@ static PyObject *servo_input_of(const callbacks_t *self, const servo_input_t *in
       RECORD(BODY_TYPE, NUMBERS(ANGLE_TYPE, sample->joint), NUMBERS(ANGLE_TYPE, sample->link),
              NUMBERS(MASS_TYPE, sample->carried),
              sample->felt ? NUMBERS(DYNAMICS_TYPE, sample->dynamics) : Py_NewRef(Py_None));
+  /* As in `without_roster`, a command must not announce a cut. */
+  uint32_t command_size = board->file->neighbour_timeout_ticks == 0 ? now->command_size : 0;
   PyObject *observation =
       RECORD(OBSERVATION_TYPE, INT(board->run_id), INT(board->incarnation), INT(now->about.tick),
              NUMBERS(READINGS_TYPE, now->readings),
-             PyBytes_FromStringAndSize((const char *)now->command, now->command_size),
+             PyBytes_FromStringAndSize((const char *)now->command, command_size),
              roster_of(self, now), roll_tuple(&now->roll));
   PyObject *state = PyTuple_GetItem(PyTuple_GET_ITEM(self->types, STATE_MEMBERS), input->state);
   return RECORD(INPUT_TYPE, INT(input->tick), PyBool_FromLong(board_is_enabled(board)),

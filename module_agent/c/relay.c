@@ -72,7 +72,7 @@ const neighbour_t *relay_voters(const board_t *board) {
   relay_t *relay = board->relay;
   for (int link = 0; link < board->file->neighbours.count; link++) {
     bool bypassed = relay->round - relay->copy_rounds[link] <= 1;
-    relay->voters[link] = bypassed ? (neighbour_t){0} : board->now.neighbours[link];
+    relay->voters[link] = bypassed ? (neighbour_t){0} : known_neighbours(board)[link];
   }
   return relay->voters;
 }

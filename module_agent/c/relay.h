@@ -77,5 +77,5 @@ static inline const neighbour_t *awaited_voters(const board_t *board) {
   if (board->relay != NULL)
     return relay_voters(board);
 #endif
-  return board->now.neighbours;
+  return known_neighbours(board);
 }

@@ -483,6 +483,9 @@ typedef struct {
 #if SIDEWAYS_BALANCE
     double sideways_limit_nm;
 #endif
+#if NEIGHBOUR_TIMEOUT
+    int64_t neighbour_timeout_ticks;
+#endif
 } board_file_t;
 
 static const struct {
@@ -598,5 +601,8 @@ static const struct {
 #endif
 #if SIDEWAYS_BALANCE
     {"sideways_limit_nm", REAL, 0, offsetof(board_file_t, sideways_limit_nm), true},
+#endif
+#if NEIGHBOUR_TIMEOUT
+    {"neighbour_timeout_ticks", INTEGER, 0, offsetof(board_file_t, neighbour_timeout_ticks), true},
 #endif
 };

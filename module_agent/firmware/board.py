@@ -30,7 +30,7 @@ from module_agent.firmware.election.epochs import Election, Gossip, ReceivedGoss
 from module_agent.firmware.failsafe.supervisor import Supervisor
 from module_agent.firmware.firmware import Actuation, Firmware
 from module_agent.firmware.links.frame_writer import FrameWriter, TickOutput
-from module_agent.firmware.links.link_receiver import LinkEnd, missing_link
+from module_agent.firmware.links.link_receiver import LinkEnd, missing_link, without_roster
 from module_agent.firmware.links.relay import Relay
 from module_agent.firmware.missed_deadline import MissedDeadline
 from module_agent.firmware.sensing.body_view import AngleAndRate, BodySample, BodyView
@@ -385,6 +385,8 @@ class Board(Firmware):
                 self.held_rad = target.rad
             goal_rad = self._isolated_rad if self._holds_posture else self.held_rad
         error_rad, rate_rad_s = target.rad - goal_rad, target.rad_s
+        if self.config.neighbour_timeout_ticks:
+            observation = without_roster(observation, self.receivers)
         control_fields = tick, enabled, self.reference_rad, error_rad, rate_rad_s
         servo_input = ServoInput(*control_fields, controlled, body, self._sample_state, observation)
         try:

@@ -98,7 +98,7 @@ class CallingBoard(BoardInC):
         present: int,
         enabled: bool,
     ) -> RoundResult:
-        """Run a round. `present` has a bit for each link with a neighbour on the roster."""
+        """Run a round. `present` has a bit for each link whose neighbour is awaited."""
         election = self.election
         assert election is not None
         received = [

@@ -189,6 +189,8 @@ class BoardConfig:
     detours: tuple[Detour, ...] = ()
     sideways: SidewaysGains | None = None
     """None: the board neither sends nor uses the trunk's roll."""
+    neighbour_timeout_ticks: int = 0
+    """Time without a frame after which a neighbour is absent. 0: the plant's roster decides."""
 
     @property
     def grounded(self) -> bool:
@@ -297,6 +299,7 @@ def board_config(scenario: Scenario, joint: str, module: Module | None = None) -
         compiled=_step_config(scenario, index, board.compiled),
         bus=scenario.bus,
         failsafe=failsafe_config(scenario, index, board),
+        neighbour_timeout_ticks=scenario.neighbour_timeout_ticks,
     )
     return _with_file(_with_spare_links(_on_two_legs(config, scenario), scenario), scenario)
 
@@ -485,6 +488,7 @@ def _feature_fields(config: BoardConfig) -> dict[str, Any]:
         "integral_leak_rad": config.integral_leak_rad,
         "spare_neighbours": config.spare_neighbours,
         "detours": tuple(board for detour in config.detours for board in detour),
+        "neighbour_timeout_ticks": config.neighbour_timeout_ticks,
     }
     if Feature.LOAD_GRAVITY in features:
         values["gravity_weight"] = config.gains.gravity_weight

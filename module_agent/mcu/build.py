@@ -46,6 +46,7 @@ DEFAULT_OPTIONS = {
     "LATE_FRAMES": 8,
     "LINKS_MAX": 2,
     "MAILBOX_BYTES": 3072,
+    "NEIGHBOUR_TIMEOUT": 0,
     "OVERRUNS_MAX": 16,
     "SAMPLES": 160,
     "STACK_BYTES": 2048,
@@ -74,6 +75,7 @@ def buffer_sizes(*configs: BoardConfig) -> dict[str, int]:
             "ESTIMATOR_DELAY_MAX": estimators.further_delay_ticks if estimators else 0,
             "LINKS_MAX": links,
             "MAILBOX_BYTES": max(MAILBOX_BYTES_PER_LINK * links, _mailbox_for(config.file)),
+            "NEIGHBOUR_TIMEOUT": int(config.neighbour_timeout_ticks > 0),
             "OVERRUNS_MAX": len(config.clock.overrun_ticks),
             "SAMPLES": config.lumped_delay_ticks + HISTORY_SAMPLES,
         }

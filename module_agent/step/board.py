@@ -154,16 +154,17 @@ class StepBoard(Firmware):
             self.receivers,
         )
         inbox: list[UserFrame] = []
-        present = 0
         for link, neighbour in enumerate(observation.neighbours):
             receivers[link].begin(tick, neighbour, inbox)
-            present |= (neighbour.incarnation != 0) << link
         if isinstance(order, BroadcastOrder):
             self._receive_broadcast(order, inbox)
         else:
             self._deliver(self._without_bus() if order is None else order.frames, inbox)
         if self.config.bus is not None:  # The sizes of classical CAN need no padding.
             inbox = [UserFrame(identifier, padded_data(data), ns) for identifier, data, ns in inbox]
+        present = 0
+        for link, neighbour in enumerate(observation.neighbours):
+            present |= receivers[link].is_present(neighbour) << link
         return StepInputs(
             self._commanded, tick, observation.readings, present, inbox, observation.roll
         )

@@ -4,6 +4,7 @@
 2. Each frame in it is held until the bus has delivered it. Its own link faults apply from then.
 3. A receipt names a tick when all of its frames have been consumed. A tick without frames counts
    as one frame that does not need the bus, so that receipts always show the state of the link.
+4. Only frames restart the neighbour timeout (S38), because a real board sees nothing else.
 """
 
 from collections.abc import Iterable, Iterator
@@ -39,6 +40,8 @@ class ReceiverState(NamedTuple):
     unheard_ticks: int = 0
     corrupt: int = 0
     overflowed: int = 0
+    expiry_tick: int = 0
+    """That of the neighbour timeout, if there is one."""
 
 
 class UserFrameReceiver(TickBuffer[UserFrames]):
@@ -73,6 +76,8 @@ class UserFrameReceiver(TickBuffer[UserFrames]):
             self._held.clear()
             self._late.clear()
         self.heard_mask = 0
+        if self.timeout is not None:
+            self.timeout.update(tick, has_frame=False)
         self._held.pop(tick - 1 - AGE_TICKS_MAX, None)
         if entry := self.pop_message(tick - 1, neighbour):
             message = entry[0]
@@ -110,7 +115,12 @@ class UserFrameReceiver(TickBuffer[UserFrames]):
 
     def export_state(self) -> ReceiverState:
         """Return the state between two ticks."""
-        return ReceiverState(self.link.in_burst, self.newest_tick, self.unheard_ticks)
+        return ReceiverState(
+            in_burst=self.link.in_burst,
+            newest_tick=self.newest_tick,
+            unheard_ticks=self.unheard_ticks,
+            expiry_tick=0 if self.timeout is None else self.timeout.expiry_tick,
+        )
 
     def export_flights(self) -> Iterator[Flight]:
         """Yield the frames that can still be consumed."""
@@ -127,6 +137,8 @@ class UserFrameReceiver(TickBuffer[UserFrames]):
         self.link.in_burst = bool(state.in_burst)
         self.newest_tick, self.unheard_ticks = state.newest_tick, state.unheard_ticks
         self.rejected += {Reason.CORRUPT: state.corrupt, Reason.SIZE: state.overflowed}
+        if self.timeout is not None:
+            self.timeout.expiry_tick = state.expiry_tick
         self._consumed_tick = tick - 2
         self._waiting.clear()
         self._held.clear()
@@ -148,6 +160,8 @@ class UserFrameReceiver(TickBuffer[UserFrames]):
                 self.rejected[Reason.SIZE] += 1
                 return
             inbox.append(frames[index])
+            if self.timeout is not None:
+                self.timeout.update(self._consumed_tick + 1, has_frame=True)
         if batch.unconsumed == 1 << index:
             self.add_receipt(batch.message)
         batch.unconsumed &= ~(1 << index)

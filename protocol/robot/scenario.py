@@ -173,6 +173,10 @@ class Scenario(
     """Cables in addition to the body's links, as sorted pairs of board indices."""
     leg_rules: Annotated[LegRules, ADDED] = FIRST_LEG_RULES
     """The version of the rules for two legs. It is not part of the digest."""
+    neighbour_timeout_ticks: Annotated[int, Meta(ge=0, lt=2**31), ADDED] = 0
+    """Time without a frame after which a board takes a neighbour for absent (S38). 0: it reads the
+    plant's roster.
+    """
 
     def __post_init__(self) -> None:
         """Raise ValueError for the first conflict between values."""

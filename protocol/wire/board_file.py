@@ -245,6 +245,13 @@ class BoardFile(NamedTuple):
         0.0
     )
     sideways_limit_nm: Annotated[float, field("limit of the sum of both terms", unit="N m")] = 0.0
+    neighbour_timeout_ticks: Annotated[
+        int,
+        field(
+            "time without a frame until a neighbour is absent; a board must declare it to enrol",
+            unit="ticks",
+        ),
+    ] = 0
 
 
 FEATURE_KEYS = BoardFile._fields[BoardFile._fields.index("features") :]

@@ -1,8 +1,8 @@
 """The features that a board declares when it enrols.
 
 A board that ignored one of them would still complete its ticks, so the run would be silently wrong.
-The plant rejects a board that lacks a feature that changes the frames. Fail-operational mode does
-not change them, so a board without it is admitted, and the run records that.
+The plant therefore rejects a board that lacks one. The exception is fail-operational mode: a board
+without it is admitted, and the run records that.
 """
 
 from functools import reduce
@@ -29,7 +29,9 @@ QUORUM = WireFeature(4, Feature.QUORUM, "election.protocol")
 CUSTOM_RULE = WireFeature(8, Feature.CUSTOM_RULE, "election.protocol")
 SPARE_LINKS = WireFeature(64, Feature.SPARE_LINKS, "network.spare_links")
 ROLL = WireFeature(128, "roll", "body.legs")
-WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE, SPARE_LINKS, ROLL)
+NEIGHBOUR_TIMEOUT = WireFeature(256, "neighbour-timeout", "network.neighbour_timeout_ms")
+"""It is not a `Feature`, because an earlier C board rejects an unknown one without naming it."""
+WIRE_FEATURES = (COMPACT_FRAME, BUS, QUORUM, CUSTOM_RULE, SPARE_LINKS, ROLL, NEIGHBOUR_TIMEOUT)
 FAIL_OPERATIONAL_BIT = 16
 """Optional: the board implements `failsafe.mode = "fail-operational"`."""
 REVISED_RULES_BIT = 32
@@ -51,6 +53,7 @@ def required_features(scenario: Scenario) -> int:
         CUSTOM_RULE: election.enabled and new_rule,
         SPARE_LINKS: bool(scenario.spare_links),
         ROLL: scenario.measures_roll,
+        NEIGHBOUR_TIMEOUT: scenario.neighbour_timeout_ticks > 0,
     }
     return reduce(or_, (feature.bit for feature, is_used in used.items() if is_used), 0)
 

@@ -68,6 +68,18 @@ FEATURES = {
         "two-arms",
         [*ESTIMATORS, 'event=[{do="cut",at_s=0.02,link="hip-left_shoulder",duration_s=0.05}]'],
     ),
+    "neighbour-timeout": (
+        "paper",
+        [
+            "network.neighbour_timeout_ms=4",
+            "election.period_s=0.01",
+            "election.incomplete=keep-last",
+            "failsafe.mode=fail-operational",
+            "unattended.how=braked",
+            "link=[{link='all',loss=0.3,jitter_ms=2}]",
+            f"event=[{CUT}]",
+        ],
+    ),
     "sockets": ("add-module", ["event.0.at_s=0.05", "event.1.at_s=0.12", "event.2.at_s=0.18"]),
 }
 """Scenario and settings, to be run for `DURATION`."""

@@ -84,6 +84,7 @@ def find_conflicts(
     if run is not None:
         yield from _run_conflicts(run, election)
         yield from _engine_conflicts(run, len(boards))
+        yield from _timeout_conflicts(tree, run)
         for i, board in enumerate(boards):
             if board is not None:
                 is_ankle = i in ANKLES if two_legs else i == 0
@@ -126,6 +127,14 @@ def _sockets(
     valid, sockets = list(filter(None, boards)), list(filter(None, tables))
     errors = list(socket_conflicts(sockets, valid)) if sockets else []
     return errors, None if errors else with_sockets(valid, sockets)
+
+
+def _timeout_conflicts(tree: dict[str, Any], run: RunTable) -> Iterator[str]:
+    if (table := _if_valid(NetworkTable, tree.get("network", {}))) is not None:
+        try:
+            table.timeout_ticks(run.tick_ms)
+        except ResolutionError as error:
+            yield str(error)
 
 
 def _spare_links(

@@ -34,7 +34,7 @@ from protocol.robot.structure import all_pairs
 def scenario_tables(scenario: Scenario) -> Table:
     """Return all tables but the events. Addresses and pace are omitted: they affect no motion."""
     run, tick_ms = scenario.run, in_ms(scenario.run.tick_s)
-    names, spare_links = scenario.link_names, list(map(scenario.link_name, scenario.spare_links))
+    names = scenario.link_names
     tables: Table = {
         "format": CURRENT_FORMAT,
         "description": scenario.description,
@@ -42,7 +42,7 @@ def scenario_tables(scenario: Scenario) -> Table:
         "run": table_of(RunTable, run, tick_ms, pace=None, mode=None, duration_s=None)
         | {"duration_s": duration(run.ticks, run.tick_s), "seed": run.seed},
         "election": _election(scenario),
-        "network": spare_links and {"spare_links": spare_links},
+        "network": _network(scenario),
         "bus": scenario.bus and _bus(scenario.bus),
         "failsafe": scenario.failsafe.operational and to_tables(scenario.failsafe),
         "board": [_board(scenario, board) for board in scenario.built_in],
@@ -102,6 +102,14 @@ def _initial_link_tables(scenario: Scenario) -> list[Table]:
         tables.append(link_keys(pairs, scenario) | fault_keys(changes, in_ms(scenario.run.tick_s)))
         faults = {other: faults[other] for other in faults if other not in pairs}
     return tables
+
+
+def _network(scenario: Scenario) -> Table:
+    table: Table = {
+        "spare_links": list(map(scenario.link_name, scenario.spare_links)),
+        "neighbour_timeout_ms": in_ms(scenario.neighbour_timeout_ticks * scenario.run.tick_s),
+    }
+    return {key: value for key, value in table.items() if value}
 
 
 def _election(scenario: Scenario) -> Table:

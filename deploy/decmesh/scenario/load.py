@@ -316,6 +316,7 @@ def _resolve(
         body=body,
         leg_rules=FIRST_LEG_RULES if body is None else table.body.rules,
         spare_links=network.spare_links,
+        neighbour_timeout_ticks=table.network.timeout_ticks(table.run.tick_ms),
     )
 
 

@@ -12,6 +12,7 @@
 /* The bits of the optional constant `decmesh_features`. */
 #define MAILBOX_FAIL_OPERATIONAL 16u
 #define MAILBOX_REVISED_RULES 32u
+#define MAILBOX_NEIGHBOUR_TIMEOUT 256u
 
 /* Must hold the board configuration, and all frames that arrive in one tick. */
 #ifndef MAILBOX_BYTES

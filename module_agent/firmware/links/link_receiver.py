@@ -8,6 +8,7 @@
 4. Only the link model loses, delays, duplicates or corrupts buffered frames, so the result does not
    depend on the real network.
 5. On a bus, a frame is held until the plant reports its delivery. Its faults apply from then.
+6. With a neighbour timeout, only the consumed frames decide whether the neighbour is present (S38).
 """
 
 from abc import ABC, abstractmethod
@@ -16,7 +17,7 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import Any, Generic, TypeVar
 
-from module_agent.firmware.links.link_model import FrameDelivery, LinkModel
+from module_agent.firmware.links.link_model import BoardLink, FrameDelivery, LinkModel
 from protocol.robot.bus import AGE_TICKS_MAX
 from protocol.wire.frames import (
     ECHO_AGE_TICKS_MAX,
@@ -52,6 +53,8 @@ class LinkInput(ABC, Generic[Message]):
 
     def __init__(self, link: LinkModel, *, run_id: int, boards: int) -> None:
         self.link = link
+        self.timeout = link.timeout if isinstance(link, BoardLink) else None
+        """None: the roster shows whether the neighbour is present, as a detect pin would."""
         self.run_id = run_id
         self.boards = boards
         self.rejected: Counter[Reason] = Counter()
@@ -82,7 +85,7 @@ class LinkInput(ABC, Generic[Message]):
 
     def is_present(self, neighbour: Neighbour) -> bool:
         """Return whether the board takes this neighbour for present, given its roster entry."""
-        return neighbour.incarnation != 0
+        return neighbour.incarnation != 0 if self.timeout is None else self.timeout.is_present
 
     def read(self, payload: bytes) -> Message | None:
         """Decode and validate a frame. If it is invalid, count the reason and return None."""
@@ -232,6 +235,8 @@ class LinkReceiver(TickBuffer[LinkFrame], LinkEnd):
         self.heard_mask, self.delivered_mask = 0, 1
         for frame in arrived:
             self.add_receipt(frame)
+        if self.timeout is not None:
+            self.timeout.update(tick, has_frame=bool(arrived))
         return arrived
 
     def _take_on_time(self, sent_tick: int, neighbour: Neighbour) -> LinkFrame | None:
@@ -271,6 +276,17 @@ class LinkReceiver(TickBuffer[LinkFrame], LinkEnd):
             elif tick - 1 - frame.tick + late_ticks <= LATE_TICKS_MAX:
                 self._late.setdefault(tick + late_ticks, []).append(frame)
         return on_time
+
+
+def without_roster(observation: Observation, receivers: Sequence[LinkInput[Any]]) -> Observation:
+    """Return the observation that custom code sees on a board with a neighbour timeout.
+
+    Incarnation 1 marks the neighbours that the board takes for present. The command is removed,
+    because it can announce a cut.
+    """
+    entries = zip(receivers, observation.neighbours, strict=True)
+    known = tuple(Neighbour(int(end.is_present(entry)), NO_TICK, 0) for end, entry in entries)
+    return observation._replace(neighbours=known, command=b"")
 
 
 def missing_link(observation: Observation, receivers: Sequence[LinkInput[Any]]) -> int | None:

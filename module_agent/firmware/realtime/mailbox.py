@@ -101,6 +101,8 @@ class Mailbox(LinkEnd):
             del self._late[slot]
         consumed = [self._consume(frame, tick) for frame in due if frame.tick > self.newest_tick]
         self.heard_mask = int(bool(consumed))
+        if self.timeout is not None:
+            self.timeout.update(tick, has_frame=bool(consumed))
         return consumed
 
     def check_tick(self, tick: int) -> None:

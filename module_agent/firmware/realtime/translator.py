@@ -46,6 +46,7 @@ class SlotTranslator:
             election=election,
             estimators=estimators,
             failsafe=failsafe,
+            neighbour_timeout_ticks=self.whole_periods(config.neighbour_timeout_ticks),
             clock=STEADY,  # In realtime, the runtime owns the clock and its imperfections.
         )
 

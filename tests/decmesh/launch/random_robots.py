@@ -44,7 +44,7 @@ def add_spare_links(rng: Random, tables: Table, legs: int) -> bool:
     spares = rng.sample(candidates, min(len(candidates), rng.choice((1, 1, 2, 3))))
     if not spares:
         return False
-    tables["network"] = {"spare_links": spares}
+    tables["network"] = tables.get("network", {}) | {"spare_links": spares}
     tables["run"]["link_frame"] = "full"
     tables.pop("bus", None)
     tables["election"] |= _some(rng, 0.4, incomplete="keep-last")
@@ -107,6 +107,8 @@ def random_tables(rng: Random) -> Table:
         tables["event"] += [plug, {"at_s": _ms(rng, 150, 280), "do": "unplug", "joint": "neck"}]
     for board in rng.sample(boards, rng.randint(0, len(boards))):
         board.setdefault("actuator", {})["armature_kg_m2"] = rng.choice((0.02, 0.5, 20.0))
+    if timeout_ms := Random(run["seed"]).choice((0, 0, 0, 1, 3, 10)):
+        tables["network"] = {"neighbour_timeout_ms": timeout_ms}
     return tables
 
 
@@ -114,9 +116,8 @@ def _biped_tables(rng: Random) -> Table:
     """Return the robot `biped` with random hardware and one-sided faults."""
     tables = tomllib.loads(files("decmesh.scenarios").joinpath("biped.toml").read_text())
     planar = random_tables(rng)
-    tables |= {
-        key: planar[key] for key in ("run", "failsafe", "unattended", "bus") if key in planar
-    }
+    shared = "run", "failsafe", "unattended", "bus", "network"
+    tables |= {key: planar[key] for key in shared if key in planar}
     tables["run"] |= {"engine": "mujoco", "ground_friction": rng.choice((1.0, 0.1))}
     tables["election"] = {"period_s": _ms(rng, 20, 80)}
     tables["body"]["others"] = rng.choice(("boards", "boards", "rigid"))

@@ -46,6 +46,7 @@ class StepRules(NamedTuple):
     ready_ns: int
     has_bus: bool
     no_estimate: float
+    neighbour_timeout_ticks: int
 
 
 class BoardRow(NamedTuple):
@@ -97,6 +98,7 @@ class StepTransfer:
         sizes = range(USER_DATA_BYTES_MAX + 1)
         self._padded_sizes = array("q", sizes if self._bus is None else map(padded_length, sizes))
         self._pause_ticks, self._resume_tick = 0, plant.tick
+        self._timeout_ticks = scenario.neighbour_timeout_ticks
 
     @property
     def _boards(self) -> list[StepBoard | None]:
@@ -125,8 +127,16 @@ class StepTransfer:
         Until `store`, the boards reject every tick, because their libraries may be ahead.
         """
         plant, bus, limits = self._plant, self._bus, self._limits
-        frames = limits.identifier_max, limits.bytes_max, self._ready_ns
-        rules = StepRules(plant.run_id, KINDS[UserFrames], *frames, bus is not None, NO_ESTIMATE)
+        rules = StepRules(
+            run_id=plant.run_id,
+            message_kind=KINDS[UserFrames],
+            identifier_max=limits.identifier_max,
+            bytes_max=limits.bytes_max,
+            ready_ns=self._ready_ns,
+            has_bus=bus is not None,
+            no_estimate=NO_ESTIMATE,
+            neighbour_timeout_ticks=self._timeout_ticks,
+        )
         places = plant.size * NEIGHBOURS_MAX
         links, parameters, flights = [ReceiverState()] * places, [PERFECT] * places, bytearray()
         for link, receiver in self._receivers():

@@ -1,4 +1,4 @@
-"""The `[network]` table: cables in addition to those along the body."""
+"""The `[network]` table: spare cables, and the detection of absent neighbours."""
 
 from collections.abc import Sequence
 from typing import Annotated
@@ -7,18 +7,27 @@ from pydantic import Field
 
 from decmesh.scenario.schema.event_tables import directed_pairs
 from decmesh.scenario.schema.strict_table import StrictTable
-from decmesh.scenario.ticks import ResolutionError
+from decmesh.scenario.ticks import ResolutionError, require_whole_ticks
 from protocol.robot.network import MESH_BOARDS_MAX, Link
 
 
 class NetworkTable(StrictTable):
-    """Cables in addition to those along the body."""
+    """Spare cables, and the detection of absent neighbours."""
 
     spare_links: Annotated[
         list[Annotated[str, Field(max_length=200)]], Field(max_length=MESH_BOARDS_MAX)
     ] = []  # noqa: RUF012 - pydantic copies the default
     """[Redundant cables](network.md) between boards that are not neighbours, e.g. `["ankle-hip"]`.
     With two legs, a name without a side applies to both."""
+    neighbour_timeout_ms: Annotated[float, Field(gt=0.0, le=60_000.0)] | None = None
+    """A board takes a neighbour for [absent](network.md#detect-an-absent-neighbour) after this long
+    without a frame. Default: it knows at once, as with a detect pin."""
+
+    def timeout_ticks(self, tick_ms: float) -> int:
+        """Return the neighbour timeout, or 0 without one. Raises `ResolutionError`."""
+        if (timeout_ms := self.neighbour_timeout_ms) is None:
+            return 0
+        return require_whole_ticks(timeout_ms, tick_ms, "network.neighbour_timeout_ms")
 
     def resolved(self, joints: Sequence[str]) -> tuple[Link, ...]:
         """Return the spare links as sorted index pairs. Raises `ResolutionError`."""

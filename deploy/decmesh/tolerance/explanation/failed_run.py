@@ -106,7 +106,8 @@ class FailedRun:
     def with_spare_links(self, suggestion: Suggestion) -> "FailedRun":
         """Return the run of the same events on a robot with more cables."""
         scenario, links, settings = suggestion
-        tree = deepcopy(self.tree) | {"network": {"spare_links": list(links)}}
+        tree = deepcopy(self.tree)
+        tree["network"] = tree.get("network", {}) | {"spare_links": list(links)}
         for key, _, value in (setting.partition("=") for setting in settings):
             put(tree, key, value_of(value))
         resolve = self.resolve if self.file else partial(_with_events, scenario)

@@ -20,6 +20,7 @@ typedef struct { /* `FRAME_ROW`; unused data bytes are 0 */
 typedef struct { /* `StepRules` */
   int64_t run_id, message_kind, identifier_max, bytes_max, ready_ns, has_bus;
   double no_estimate;
+  int64_t neighbour_timeout_ticks;
 } step_rules_t;
 
 typedef struct { /* `BoardRow` */
@@ -29,7 +30,7 @@ typedef struct { /* `BoardRow` */
 } step_board_t;
 
 typedef struct { /* `ReceiverState` */
-  int64_t in_burst, newest_tick, unheard_ticks, corrupt, overflowed;
+  int64_t in_burst, newest_tick, unheard_ticks, corrupt, overflowed, expiry_tick;
 } step_link_t;
 
 typedef struct { /* `FLIGHT_ROW`: a frame, or one copy of it, that a receiver holds */
@@ -114,7 +115,7 @@ void log_user_torque(loop_t *loop, int board, log_t *log);
 /* Queue the frames of the tick, and advance the bus to its end. */
 void step_user_bus(loop_t *loop);
 
-/* Fill the frames of each board's request. Returns false if memory has run out. */
+/* Fill the frames and `present` of each board's request. Returns false if memory has run out. */
 bool receive_user_frames(loop_t *loop);
 void undo_reception(loop_t *loop);
 bool reserve_flights(receiver_t *receiver, size_t count);

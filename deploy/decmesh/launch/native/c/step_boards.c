@@ -30,9 +30,6 @@ static void read_sensors(loop_t *loop, int board) {
     narrow[i] = (float)wide[i];
   memcpy((char *)readings + offsetof(decmesh_readings, joint_rad), narrow, sizeof narrow);
   readings->tick = (int32_t)loop->progress->tick;
-  readings->present = 0;
-  for (int link = 0; link < link_count(loop, board); link++)
-    readings->present |= (uint32_t)is_present(loop, loop->cables[board][link].neighbour) << link;
 }
 
 static bool is_valid(const loop_t *loop, int index) {

@@ -81,6 +81,7 @@ static void consume(const reception_t *at, const flight_t *flight) {
     decmesh_frame *frame = &inputs->frames[inputs->frame_count++];
     *frame = flight->user.frame;
     frame->size = (uint32_t)steps->padded_sizes[frame->size];
+    receiver->state.expiry_tick = at->tick + steps->rules->neighbour_timeout_ticks;
   }
   int64_t bit = INT64_C(1) << flight->user.place;
   if (flight->unconsumed == bit)
@@ -188,6 +189,18 @@ static void deliver_without_bus(loop_t *loop, int board) {
   }
 }
 
+/* The bits of the neighbours that a board takes for present, after the frames of this tick. */
+static uint32_t present_mask(loop_t *loop, int board) {
+  bool has_timeout = loop->steps->rules->neighbour_timeout_ticks != 0;
+  uint32_t mask = 0;
+  for (int link = 0; link < link_count(loop, board); link++) {
+    reception_t at = reception(loop, board, link);
+    bool is_recent = at.tick < at.receiver->state.expiry_tick;
+    mask |= (uint32_t)(has_timeout ? is_recent : is_present(loop, at.sender)) << link;
+  }
+  return mask;
+}
+
 bool receive_user_frames(loop_t *loop) {
   steps_t *steps = loop->steps;
   bool uses_bus = steps->rules->has_bus && loop->progress->tick > 0;
@@ -212,6 +225,8 @@ bool receive_user_frames(loop_t *loop) {
     reception_t at = reception(loop, delivery.receiver, delivery.link);
     deliver(&at, delivery.age, delivery.place);
   }
+  for (int board = 0; board < loop->size; board++)
+    steps->stations[board].request.inputs.readings.present = present_mask(loop, board);
   return true;
 }
 
