@@ -215,7 +215,7 @@ def _print_report(
     from decmesh.launch.native.choice import choose_loop
     from decmesh.metrics.injected.lost_events import event_warnings
     from decmesh.scenario.requirements import requirement_notes
-    from decmesh.stability import bus, redundancy_text, stability, stability_text
+    from decmesh.stability import bus, redundancy_text, silences, stability, stability_text
 
     warnings = [*_host_warnings(scenario), *_file_warnings(name, settings)]
     backends, tick_loop, size = _backends(scenario), choose_loop(scenario), expected_size(scenario)
@@ -226,6 +226,7 @@ def _print_report(
     warnings += bus.bus_warnings(scenario, forecast) if forecast else ()
     warnings += stability_text.election_warnings(robot, loop)
     warnings += redundancy_text.redundancy_warnings(scenario, loop.redundancy)
+    warnings += silences.timeout_warnings(scenario)
     warnings += [*stability_text.friction_notes(robot), *_emulation_warnings(scenario)]
     warnings += stability_text.program_notes(scenario)
     if is_resolved(name) and any("--set " in line for line in warnings):

@@ -215,22 +215,36 @@ def _simulated(layout: BusLayout, sizes: dict[Link, int]) -> _Simulation:
 
 def _simulate(layout: BusLayout, sizes: dict[Link, int]) -> _Simulation:
     """Run the bus; also return the ages, in ticks, that each link's newest frame had."""
+    robot, newest = RobotBus(layout), dict.fromkeys(sizes, -1)
+    ages: dict[Link, set[int]] = {link: set() for link in sizes}
+    ticks = min(max(FRAMES_MAX // max(len(sizes), 1), TICKS_MIN), TICKS_MAX)
+    for tick, delivered in enumerate(_deliveries(robot, sizes, ticks)):
+        newest.update(delivered)
+        for link, link_ages in ages.items():
+            link_ages.add(min(tick - newest[link], LATE_TICKS_MAX))
+    return robot, ages
+
+
+def bus_deliveries(scenario: Scenario, ticks: int) -> Iterator[list[tuple[Link, int]]]:
+    """Yield for each tick the link and sending tick of the frames that leave the bus in it."""
+    layout = bus_layout(scenario)
+    assert layout is not None
+    return _deliveries(RobotBus(layout), _frame_sizes(scenario), ticks)
+
+
+def _deliveries(
+    robot: RobotBus, sizes: dict[Link, int], ticks: int
+) -> Iterator[list[tuple[Link, int]]]:
     answers = [
         NO_FRAME._replace(
             incarnation=1,
             links=tuple(LinkUse(0, 0, 0, sizes[board, neighbour]) for neighbour in neighbours),
         )
-        for board, neighbours in enumerate(layout.adjacency)
+        for board, neighbours in enumerate(robot.layout.adjacency)
     ]
-    robot, newest = RobotBus(layout), dict.fromkeys(sizes, -1)
-    ages: dict[Link, set[int]] = {link: set() for link in sizes}
-    for tick in range(min(max(FRAMES_MAX // max(len(sizes), 1), TICKS_MIN), TICKS_MAX)):
-        for (link, sent_tick), status in robot.step(tick, answers).settled.items():
-            if status is BusStatus.DELIVERED:
-                newest[link] = sent_tick
-        for link, link_ages in ages.items():
-            link_ages.add(min(tick - newest[link], LATE_TICKS_MAX))
-    return robot, ages
+    for tick in range(ticks):
+        settled = robot.step(tick, answers).settled
+        yield [frame for frame, status in settled.items() if status is BusStatus.DELIVERED]
 
 
 def _has_slots(bus: BusSettings) -> bool:

@@ -1,0 +1,108 @@
+"""The longest silence of each link in a run without events, compared with the neighbour timeout.
+
+A worst-case bound would reject good timeouts: 10 ms of jitter allows 10 ms of silence, but almost
+never causes it. The arrivals are therefore drawn with the firmware's link model and the run's seed,
+after the bus has carried the largest frames. In realtime, every board is assumed to be on time.
+"""
+
+from collections.abc import Iterable, Iterator
+from itertools import pairwise
+
+from decmesh.stability.bus import bus_deliveries
+from plant_server.bus.scheduler import Link
+from protocol.robot.link_faults import LinkModel
+from protocol.robot.occupancy import scheduled_modules
+from protocol.robot.scenario import Scenario
+from protocol.robot.structure import all_pairs
+
+FRAMES_MAX, TICKS_MIN = 40_000, 200
+"""The extent of the simulation, over all links. A frame takes some microseconds."""
+NAMED_MAX = 4
+
+
+def timeout_warnings(scenario: Scenario) -> Iterator[str]:
+    """Yield a warning if a board would take a working neighbour for absent."""
+    if not (timeout_ticks := scenario.neighbour_timeout_ticks):
+        return
+    silences = longest_silences(scenario)
+    if not (tripped := [link for link, ticks in silences.items() if ticks >= timeout_ticks]):
+        return
+    joints, tick_ms = scenario.joints, 1e3 * scenario.run.tick_s
+    names = ", ".join(
+        f"{joints[sender]} → {joints[other]}" for sender, other in tripped[:NAMED_MAX]
+    )
+    more = f" and {len(tripped) - NAMED_MAX} more" * (len(tripped) > NAMED_MAX)
+    longest_ticks = max(silences.values())
+    yield (
+        f"network.neighbour_timeout_ms: {timeout_ticks * tick_ms:g} ms is too short, so boards take"
+        f" working neighbours for absent; the links {names}{more} are silent for up to"
+        f" {longest_ticks * tick_ms:g} ms without any event; use at least --set"
+        f" network.neighbour_timeout_ms={(longest_ticks + 1) * tick_ms:.12g}"
+    )
+
+
+def longest_silences(scenario: Scenario) -> dict[Link, int]:
+    """Return the most consecutive ticks in which each working link delivers no frame."""
+    boards = set(scenario.built_in).union(*scheduled_modules(scenario))
+    links = [link for link in all_pairs(scenario.adjacency) if boards.issuperset(link)]
+    ticks = min(scenario.run.ticks, max(FRAMES_MAX // max(len(links), 1), TICKS_MIN))
+    departures = _departures(scenario, links, ticks)
+    silences = {}
+    for link in links:
+        faults = scenario.initial_link_parameters(*link)
+        if faults.cut or faults.loss == 1.0:
+            continue
+        period = scenario.boards[link[1]].ticks_per_period or 1
+        end_slot = ticks // period
+        slots = {
+            slot for slot in _arrival_slots(scenario, link, departures[link]) if slot < end_slot
+        }
+        # The last frame of the warm-up arrives in slot 0.
+        gaps = pairwise(sorted({0, *slots, end_slot}))
+        silences[link] = period * max((later - earlier - 1 for earlier, later in gaps), default=0)
+    return silences
+
+
+def _departures(scenario: Scenario, links: list[Link], ticks: int) -> dict[Link, dict[int, int]]:
+    """Return for each link the tick in which each frame leaves the bus, by its sending tick.
+
+    Step boards choose their own frames; they are assumed to get one through in every tick.
+    """
+    if scenario.bus is None or scenario.has_step_boards:
+        periods = [board.ticks_per_period or 1 for board in scenario.boards]
+        return {link: {tick: tick for tick in range(0, ticks, periods[link[0]])} for link in links}
+    departures: dict[Link, dict[int, int]] = {link: {} for link in all_pairs(scenario.adjacency)}
+    for tick, delivered in enumerate(bus_deliveries(scenario, ticks)):
+        for link, sent_tick in delivered:
+            departures[link][sent_tick] = tick
+    return departures
+
+
+def _arrival_slots(scenario: Scenario, link: Link, departures: dict[int, int]) -> Iterable[int]:
+    """Return the receiver's loop periods in which it consumes a frame."""
+    sender, receiver = link
+    faults = scenario.initial_link_parameters(sender, receiver)
+    model = LinkModel(
+        seed=scenario.run.seed, sender=sender, receiver=receiver, initial_faults=faults
+    )
+    sender_period, period = (scenario.boards[board].ticks_per_period or 1 for board in link)
+    arrivals = []
+    # A frame that the bus drops still advances the state of loss bursts.
+    for sent_tick in range(0, max(departures, default=0) + 1, sender_period):
+        late_ticks = model.delivery(sent_tick).late_ticks
+        if (tick := departures.get(sent_tick)) is not None:
+            arrivals += [
+                (tick // period + 1 + -(-late // period), sent_tick) for late in late_ticks
+            ]
+    if scenario.realtime is None:
+        return (slot for slot, _ in arrivals)
+    return _not_overtaken(sorted(arrivals))
+
+
+def _not_overtaken(arrivals: list[tuple[int, int]]) -> Iterator[int]:
+    """Yield the slots of the frames that a realtime board uses: those newer than all before."""
+    newest_tick = -1
+    for slot, sent_tick in arrivals:
+        if sent_tick > newest_tick:
+            newest_tick = sent_tick
+            yield slot
